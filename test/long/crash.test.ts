@@ -75,7 +75,8 @@ describe('acknowledged messages', () => {
     expect(chat.errors).toEqual([])
     await chat.settled()
 
-    const [restarted, friend] = [users[0]!, users[1]!]
+    const restarted = users[0]!
+    const friend = users[1]!
     const had = chat.deliveries(restarted)
     await chat.restart(restarted, 'd1', async () => {
       for (let n = 0; n < 7; n++) await chat.send(friend, restarted)

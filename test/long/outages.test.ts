@@ -164,10 +164,8 @@ describe('an outage', () => {
   })
 
   it('of a whole set affects only that set', async () => {
-    const [living, dead] = [
-      await cluster.usersOf('s1', 12, 'outage'),
-      await cluster.usersOf('s2', 12, 'outage')
-    ]
+    const living = await cluster.usersOf('s1', 12, 'outage')
+    const dead = await cluster.usersOf('s2', 12, 'outage')
     const chat = new ChatWorkload(cluster, { sendTimeoutMs: 120_000 })
     await chat.connect([...living, ...dead])
     const inside = conversations(living)

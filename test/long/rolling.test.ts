@@ -60,7 +60,7 @@ describe('a cluster with traffic', () => {
 
   async function stateInTable(id: string): Promise<string | undefined> {
     const table = await cluster.cluster.control.any(node => node.table())
-    return table.sets.flatMap(({ transfers }) => transfers).find(one => one.id === id)?.state
+    return table.sets.flatMap(({ transfers }) => transfers).find(entry => entry.id === id)?.state
   }
 
   /** A user who knows only the gateway s1-t1. */

@@ -104,7 +104,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
     if (!file) return
     expect(await (await files.download(session, file)).text()).toBe(text)
     const { messages } = await client.history(team, { from: 1, limit: 5 })
-    expect(messages.map(one => one.text).join()).toContain('earliest')
+    expect(messages.map(message => message.text).join()).toContain('earliest')
   }
 
   const hasExpired = (msgid: number) =>
@@ -155,7 +155,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
         const read: Message[] = []
         for (let after = 0; after < sentIn(session).at(-1)!.msgid; after = read.at(-1)!.msgid)
           read.push(...(await client.history(session, { from: after + 1, limit: 200 })).messages)
-        expect(read.filter(one => one.text !== '')).toMatchObject(sentIn(session))
+        expect(read.filter(message => message.text !== '')).toMatchObject(sentIn(session))
         for (const { text, content } of read.filter(({ from }) => from === client.uid)) {
           for (const file of content.files ?? [])
             expect(await (await new sdk.Files(client).download(session, file)).text()).toBe(text)
@@ -180,7 +180,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
       .toHaveLength(uids.length)
     await expect
       .poll(
-        async () => (await new sdk.Directory(ann).search('soren')).map(one => one.uid),
+        async () => (await new sdk.Directory(ann).search('soren')).map(profile => profile.uid),
         patiently
       )
       .toEqual(expect.arrayContaining(uids.slice(1)))
@@ -195,7 +195,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
       body: { place: sdk.p2pSession(ann.uid, uids[1]!), leg: 'a'.repeat(12), hasVideo: false }
     })
     await expect
-      .poll(() => delivered.get(uids[1]!)!.map(one => one.text), patiently)
+      .poll(() => delivered.get(uids[1]!)!.map(message => message.text), patiently)
       .toEqual(expect.arrayContaining(['reply', 'Voice call']))
   })
 })

@@ -14,9 +14,9 @@ export const readStateMutants: readonly Mutant[] = [
       packet: sent => {
         if (sent.kind !== 'SLOT_READ_OK') return sent
         const { members } = newState()
-        const sessions = sent.payload.sessions.map(one => ({
-          ...one,
-          state: { ...one.state, members }
+        const sessions = sent.payload.sessions.map(session => ({
+          ...session,
+          state: { ...session.state, members }
         }))
         return { ...sent, payload: { ...sent.payload, sessions } }
       }
@@ -30,7 +30,7 @@ export const readStateMutants: readonly Mutant[] = [
     tamper: () => ({
       packet: sent => {
         if (sent.kind !== 'RECEIPTS') return sent
-        const items = sent.payload.items.map(one => ({ ...one, msgid: one.msgid + 1 }))
+        const items = sent.payload.items.map(item => ({ ...item, msgid: item.msgid + 1 }))
         return { ...sent, payload: { items } }
       }
     })

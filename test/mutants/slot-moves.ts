@@ -70,7 +70,10 @@ export const moveMutants: readonly Mutant[] = [
     tamper: () =>
       ofReads(read => ({
         ...read,
-        sessions: read.sessions.map(one => ({ ...one, state: { ...one.state, ordinal: 0 } }))
+        sessions: read.sessions.map(session => ({
+          ...session,
+          state: { ...session.state, ordinal: 0 }
+        }))
       }))
   },
   {
@@ -88,7 +91,7 @@ export const moveMutants: readonly Mutant[] = [
     tamper: () =>
       ofReads(read => ({
         ...read,
-        sessions: read.sessions.map(one => ({ ...one, senders: Buffer.alloc(0) })),
+        sessions: read.sessions.map(session => ({ ...session, senders: Buffer.alloc(0) })),
         rows: read.rows.filter(({ key }) => !isOf('dedup', key))
       }))
   },

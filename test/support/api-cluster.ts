@@ -19,7 +19,9 @@ export async function startApiCluster(
   settings: Partial<ClusterConfigInput> = {}
 ): Promise<ApiCluster> {
   const ports = await freePorts(8)
-  const [httpPort, grpcPort, entryPort] = [ports.pop()!, ports.pop()!, ports.pop()!]
+  const httpPort = ports.pop()!
+  const grpcPort = ports.pop()!
+  const entryPort = ports.pop()!
   const node = (id: string) => ({ id, peerPort: ports.pop()!, controlPort: ports.pop()! })
   const test = await TestCluster.startIn(mkdtempSync(join(tmpdir(), 'ringset-api-')), {
     cluster: { name: 'api', slotCount: 64, tenants: [{ id: 'acme', prefix: 'acme-', slots: 4 }] },

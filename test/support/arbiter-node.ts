@@ -67,10 +67,10 @@ export class ArbiterNode {
 
   #answerAsObservers(): void {
     const sent = this.env.take()
-    for (const one of sent) {
-      const { to, packet: request } = one
+    for (const packet of sent) {
+      const { to, packet: request } = packet
       if (request.kind !== 'OBSERVE') {
-        this.env.sent.push(one)
+        this.env.sent.push(packet)
         continue
       }
       const observer = to.slice('observer/'.length)

@@ -87,7 +87,7 @@ export class BrowserPush {
    */
   async notification(body: string): Promise<ShownNotification> {
     const found = await eventually(`the notification "${body}"`, timeoutMs, () =>
-      this.#displayed.find(one => one.body === body)
+      this.#displayed.find(notification => notification.body === body)
     )
     this.#displayed.splice(this.#displayed.indexOf(found), 1)
     return found
@@ -98,7 +98,9 @@ export class BrowserPush {
     const origin = this.#origin
     let registrationId = ''
     session.on('ServiceWorker.workerRegistrationUpdated', ({ registrations }) => {
-      const own = registrations.find(one => !one.isDeleted && one.scopeURL.startsWith(origin))
+      const own = registrations.find(
+        registration => !registration.isDeleted && registration.scopeURL.startsWith(origin)
+      )
       registrationId = own?.registrationId ?? registrationId
     })
     session.on('BackgroundService.backgroundServiceEventReceived', ({ backgroundServiceEvent }) => {

@@ -15,11 +15,11 @@ export function explainable<State, Input>(
   state: State,
   apply: (state: State, input: Input, outcomeKnown: boolean) => State | undefined
 ): boolean {
-  if (operations.every(one => one.return === Number.POSITIVE_INFINITY)) return true
-  const firstReturn = Math.min(...operations.map(one => one.return))
-  return operations.some((one, index) => {
-    if (one.call > firstReturn) return false
-    const next = apply(state, one.input, one.return !== Number.POSITIVE_INFINITY)
+  if (operations.every(operation => operation.return === Number.POSITIVE_INFINITY)) return true
+  const firstReturn = Math.min(...operations.map(operation => operation.return))
+  return operations.some((operation, index) => {
+    if (operation.call > firstReturn) return false
+    const next = apply(state, operation.input, operation.return !== Number.POSITIVE_INFINITY)
     if (next === undefined) return false
     return explainable(operations.toSpliced(index, 1), next, apply)
   })

@@ -66,9 +66,9 @@ export class ClientHarness {
   open(): Dialed {
     const { last } = this
     last.events.onOpen({
-      send: one => {
+      send: packet => {
         const takes = !last.closed && !last.full
-        if (takes) last.sent.push({ ...one })
+        if (takes) last.sent.push({ ...packet })
         return takes
       },
       close: () => {
@@ -96,8 +96,8 @@ export class ClientHarness {
   }
 
   take<K extends KindName>(link: Dialed, kind: K): Packet<K>[] {
-    const taken = link.sent.filter(one => one.kind === kind)
-    for (const one of taken) link.sent.splice(link.sent.indexOf(one), 1)
+    const taken = link.sent.filter(packet => packet.kind === kind)
+    for (const packet of taken) link.sent.splice(link.sent.indexOf(packet), 1)
     return taken as Packet<K>[]
   }
 

@@ -18,7 +18,7 @@ export class FaultTime implements FaultPorts {
     const timer = { atMs: this.#nowMs + ms, run }
     this.#timers.push(timer)
     return () => {
-      this.#timers = this.#timers.filter(one => one !== timer)
+      this.#timers = this.#timers.filter(other => other !== timer)
     }
   }
 
@@ -29,7 +29,7 @@ export class FaultTime implements FaultPorts {
       const due = this.#timers.filter(({ atMs }) => atMs <= untilMs)
       const next = due.sort((a, b) => a.atMs - b.atMs)[0]
       if (next === undefined) break
-      this.#timers = this.#timers.filter(one => one !== next)
+      this.#timers = this.#timers.filter(timer => timer !== next)
       this.#nowMs = Math.max(this.#nowMs, next.atMs)
       next.run()
     }

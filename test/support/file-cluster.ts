@@ -36,7 +36,9 @@ export async function startFileCluster(
   backupDirectory?: string
 ): Promise<FileCluster> {
   const ports = await freePorts(9)
-  const [first, second, httpPort] = [ports.pop()!, ports.pop()!, ports.pop()!]
+  const first = ports.pop()!
+  const second = ports.pop()!
+  const httpPort = ports.pop()!
   const node = (id: string) => ({ id, peerPort: ports.pop()!, controlPort: ports.pop()! })
   const config: ClusterConfigInput = {
     cluster: { name: 'files' },

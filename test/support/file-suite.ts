@@ -193,7 +193,8 @@ export function fileSuite(cluster: () => FileCluster, stored: () => Promise<stri
     const { ann, session } = await users()
     const past = await sendPicture(ann, session)
     await ann.client.setRetention(session, { maxCount: 1 })
-    const [first, second] = [await sendPicture(ann, session), await sendPicture(ann, session)]
+    const first = await sendPicture(ann, session)
+    const second = await sendPicture(ann, session)
     const third = await sendPicture(ann, session)
     await untilDeleted([...first.ids, ...second.ids])
     expect(await left([...past.ids, ...third.ids])).toHaveLength(4)
@@ -201,7 +202,8 @@ export function fileSuite(cluster: () => FileCluster, stored: () => Promise<stri
 
   it.concurrent('an erasure deletes the sent and the unsent files of the user, and no others', async () => {
     const { ann, bob, session } = await users()
-    const [own, other] = [await sendPicture(ann, session), await sendPicture(bob, session)]
+    const own = await sendPicture(ann, session)
+    const other = await sendPicture(bob, session)
     const unsent = await ann.files.upload(session, picture())
     await ann.client.close()
     await cluster().test.logicClient().eraseUser(ann.uid)
@@ -220,7 +222,7 @@ export function fileSuite(cluster: () => FileCluster, stored: () => Promise<stri
     expect(results.find(({ status }) => status === 'rejected')).toMatchObject({
       reason: { code: 'FILE_QUOTA_EXCEEDED' }
     })
-    await ann.files.discard(session, results.find(one => one.status === 'fulfilled')!.value)
+    await ann.files.discard(session, results.find(result => result.status === 'fulfilled')!.value)
 
     const larger = await beginUpload(cluster(), ann, { session, sizeBytes: 10, sentBytes: 4 * mib })
     larger.put.end(Buffer.alloc(4 * mib))

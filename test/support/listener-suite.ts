@@ -17,7 +17,7 @@ let compress = false
 
 /** A suite that runs over each transport, and over WebSocket also with compression. */
 export function overEach(name: string, tests: (scheme: ClientScheme) => void): void {
-  for (const one of frameSchemes) describeOver(name, one, false, tests)
+  for (const scheme of frameSchemes) describeOver(name, scheme, false, tests)
   describeOver(name, 'ws', true, tests)
 }
 

@@ -143,7 +143,8 @@ async function compare(
     answers.push((await once(flooding, 'message'))[0])
     await sleep(300)
   }
-  const [before, after] = [without.summary(), during.summary()]
+  const before = without.summary()
+  const after = during.summary()
   const shown = (ms: number): string => ms.toFixed(1).padStart(6)
   console.log(
     `${name.padEnd(10)} p50 ${shown(before.p50Ms)} → ${shown(after.p50Ms)}  p99 ${shown(before.p99Ms)} → ${shown(after.p99Ms)} ms  × ${(after.p99Ms / before.p99Ms).toFixed(2)}  ${JSON.stringify(answers)}`

@@ -198,7 +198,9 @@ export class ModelCluster {
         const amendments = all.filter(({ header }) => header?.target)
         const messages = all
           .slice(from - 1, from - 1 + limit)
-          .map(message => amendments.reduce((shown, one) => amended(shown, one, 'ann'), message))
+          .map(message =>
+            amendments.reduce((shown, amendment) => amended(shown, amendment, 'ann'), message)
+          )
         const found = { session, first: 1, latest: all.length, messages, stale: false, archivedTo }
         return answer(request, 'HISTORY_OK', found)
       }
@@ -223,7 +225,9 @@ export class ModelCluster {
     if (this.refusal !== undefined) return refused(request, this.refusal)
     const { session, clientMsgId, type, body } = request.payload
     const { peer, messages } = this.sessions.get(session)!
-    const known = messages.find(one => one.from === 'ann' && one.clientMsgId === clientMsgId)
+    const known = messages.find(
+      message => message.from === 'ann' && message.clientMsgId === clientMsgId
+    )
     const { msgid, atMs } =
       known ?? this.write(peer, 'ann', { deviceId: this.#deviceId, clientMsgId, type, body })
     return answer(request, 'ACK', { clientMsgId, session, msgid, atMs, duplicate: !!known })
@@ -244,7 +248,7 @@ export class ModelCluster {
     const changed = [...this.sessions.values()].filter(
       ({ changedAt = 0 }) => !compare && changedAt > since
     )
-    const heads = [...changed.map(one => pageOf(one, 1)), ...pages]
+    const heads = [...changed.map(session => pageOf(session, 1)), ...pages]
       .map(({ session, latest }) => ({ session, msgid: latest }))
       .filter(({ session, msgid }) => msgid !== known.get(session))
     const reads = changed.map(stateOf)
@@ -266,7 +270,10 @@ export class ModelCluster {
     // Large messages make a page shorter.
     const listed = following.slice(0, Math.min(limit, 10 + this.#random.below(200)))
     return {
-      conversations: listed.map(one => ({ state: stateOf(one), message: one.messages.at(-1)! })),
+      conversations: listed.map(session => ({
+        state: stateOf(session),
+        message: session.messages.at(-1)!
+      })),
       next: listed.length < following.length ? placeOf(listed.at(-1)!) : '',
       total: this.sessions.size
     }

@@ -68,7 +68,7 @@ export class RawMqtt {
   constructor(port: number, request: Partial<IConnectPacket>, prefix = '') {
     const { protocolVersion = 5 } = request
     this.#options = { protocolVersion }
-    const reader = parser(this.#options).on('packet', one => this.received.push(one))
+    const reader = parser(this.#options).on('packet', packet => this.received.push(packet))
     this.socket = connect(port, '127.0.0.1').on('data', chunk => reader.parse(chunk))
     this.closed = new Promise(resolve => this.socket.on('error', () => {}).on('close', resolve))
     this.socket.write(prefix)

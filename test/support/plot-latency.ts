@@ -12,7 +12,9 @@ interface Result {
 }
 
 const [otherName, ...files] = process.argv.slice(2)
-const [width, height, margin] = [320, 240, 60]
+const width = 320
+const height = 240
+const margin = 60
 const rates = [50, 200, 500, 1_000, 2_000]
 const timesMs = [0.3, 1, 3, 10, 30, 100, 300, 1_000]
 const builds = [
@@ -30,7 +32,9 @@ const text = (left: number, top: number, content: unknown, attributes = ''): str
 /** Through the medians of the rounds. */
 function curve(results: readonly Result[], figure: 'p50Ms' | 'p99Ms', colour: string): string[] {
   const points = [...new Set(results.map(({ name }) => name))].map(name => {
-    const values = results.filter(one => one.name === name).map(one => one.parts.at(-1)![figure])
+    const values = results
+      .filter(result => result.name === name)
+      .map(result => result.parts.at(-1)![figure])
     const median = values.sort((a, b) => a - b)[values.length >> 1]!
     return [x(Number.parseInt(name.replace(',', ''), 10)), y(median)] as const
   })
@@ -51,7 +55,7 @@ function panel(file: string, index: number): string[] {
     ...rates.map(rate => text(x(rate), height + 18, rate)),
     text(width / 2, height + 38, 'messages a second (solid: p99, dashed: p50)'),
     ...builds.flatMap(({ name, suffix, colour }, i) => {
-      const own = results.filter(one => one.name.endsWith(suffix))
+      const own = results.filter(result => result.name.endsWith(suffix))
       const label = text(4, 14 + 14 * i, name, `fill="${colour}" text-anchor="start"`)
       return [label, ...curve(own, 'p50Ms', colour), ...curve(own, 'p99Ms', colour)]
     }),

@@ -60,7 +60,7 @@ export class PushEndpoint {
   }
 
   payloadsOf(device: string): PushPayload[] {
-    return this.received.filter(one => one.device === device).map(one => one.payload)
+    return this.received.filter(push => push.device === device).map(push => push.payload)
   }
 
   close(): void {
@@ -71,7 +71,8 @@ export class PushEndpoint {
   async #verify(authorization: string): Promise<string> {
     const [, token = '', key = ''] = /^vapid t=(\S+), k=(\S+)$/.exec(authorization)!
     const point = Buffer.from(key, 'base64url')
-    const [x, y] = [point.toString('base64url', 1, 33), point.toString('base64url', 33)]
+    const x = point.toString('base64url', 1, 33)
+    const y = point.toString('base64url', 33)
     const publicKey = await importJWK({ kty: 'EC', crv: 'P-256', x, y }, 'ES256')
     await jwtVerify(token, publicKey, { audience: this.origin, requiredClaims: ['sub', 'exp'] })
     return key
@@ -80,11 +81,9 @@ export class PushEndpoint {
   /** RFC 8291, section 3.4, for one record. */
   #decrypt(device: string, body: Buffer): string {
     const { ecdh, auth } = this.#devices.get(device)!
-    const [salt, senderKey, record] = [
-      body.subarray(0, 16),
-      body.subarray(21, 86),
-      body.subarray(86)
-    ]
+    const salt = body.subarray(0, 16)
+    const senderKey = body.subarray(21, 86)
+    const record = body.subarray(86)
     const info = Buffer.concat([Buffer.from('WebPush: info\0'), ecdh.getPublicKey(), senderKey])
     const secret = Buffer.from(hkdfSync('sha256', ecdh.computeSecret(senderKey), auth, info, 32))
     const derive = (name: string, sizeBytes: number) =>

@@ -183,7 +183,7 @@ export class RouterWorld {
   /** Returns the response to `sequence` and removes it from `outside`. */
   answer(sequence: number): Packet {
     const at = this.outside.findIndex(
-      one => one.packet.bootId === 5_000 && one.packet.sequence === sequence
+      packet => packet.packet.bootId === 5_000 && packet.packet.sequence === sequence
     )
     if (at < 0) throw new Error(`no answer to ${sequence}`)
     return this.outside.splice(at, 1)[0]!.packet
@@ -232,9 +232,9 @@ export class RouterWorld {
 
   /** Returns the packets of one kind to other roles and removes them. */
   take<K extends KindName>(kind: K): { to: EndpointId; payload: PayloadOf<K> }[] {
-    const taken = this.outside.filter(one => one.packet.kind === kind)
-    this.outside = this.outside.filter(one => one.packet.kind !== kind)
-    return taken.map(one => ({ to: one.to, payload: one.packet.payload as PayloadOf<K> }))
+    const taken = this.outside.filter(packet => packet.packet.kind === kind)
+    this.outside = this.outside.filter(packet => packet.packet.kind !== kind)
+    return taken.map(packet => ({ to: packet.to, payload: packet.packet.payload as PayloadOf<K> }))
   }
 }
 

@@ -27,7 +27,8 @@ const listeners = ['master', 'volume', 'filer', 's3'].flatMap(name => [
 export async function startSeaweed(): Promise<Seaweed> {
   const program = programPath('SeaweedFS')
   const directory = mkdtempSync(join(tmpdir(), 'ringset-seaweed-'))
-  const [identityFile, credentialsFile] = [join(directory, 's3.json'), join(directory, 'key')]
+  const identityFile = join(directory, 's3.json')
+  const credentialsFile = join(directory, 'key')
   const credentials = [{ accessKey: account.accessKeyId, secretKey: account.secretAccessKey }]
   const identities = [{ name: 'ringset', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }]
   writeFileSync(identityFile, JSON.stringify({ identities }))

@@ -60,7 +60,9 @@ export async function inspect(person: Person, name: string): Promise<void> {
 /** The entry point has a node of its own, so that any leader can be killed. */
 const layout: typeof threeNodes = config => {
   const nodes = threeNodes(config)
-  const spare = config.nodes.find(one => nodes.every(({ peerPort }) => peerPort !== one.peerPort))!
+  const spare = config.nodes.find(node =>
+    nodes.every(({ peerPort }) => peerPort !== node.peerPort)
+  )!
   const { roles } = nodes[0]!
   return [
     ...nodes,

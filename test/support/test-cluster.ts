@@ -134,7 +134,7 @@ export class TestCluster {
     return config.nodes.flatMap(({ host, roles }) =>
       roles.flatMap(role =>
         role.role === 'transfer' && (setId ?? role.set) === role.set
-          ? clientAddresses(config, host, role).filter(one => isWebSocket(one) === web)
+          ? clientAddresses(config, host, role).filter(address => isWebSocket(address) === web)
           : []
       )
     )

@@ -86,7 +86,7 @@ export class TransferHarness {
   /** Returns and removes the packets of a kind to other processes. */
   take<K extends KindName>(kind: K): FromTransfer<K>[] {
     const taken = this.env.sent.filter(({ packet: one }) => one.kind === kind)
-    for (const one of taken) this.env.sent.splice(this.env.sent.indexOf(one), 1)
+    for (const packet of taken) this.env.sent.splice(this.env.sent.indexOf(packet), 1)
     return taken as unknown as FromTransfer<K>[]
   }
 

@@ -59,8 +59,8 @@ export class UserWorld extends RouterWorld {
         this.#env.now += 10
         this.#logic.tick()
       }
-      const answers = this.outside.filter(one => one.to === 'logic/l1')
-      this.outside = this.outside.filter(one => one.to !== 'logic/l1')
+      const answers = this.outside.filter(packet => packet.to === 'logic/l1')
+      this.outside = this.outside.filter(packet => packet.to !== 'logic/l1')
       for (const { from, packet: one } of answers) this.#logic.onPacket(from, one)
     }
   }
@@ -128,10 +128,12 @@ export class UserWorld extends RouterWorld {
   /** All messages and notices for the device since `outside` was emptied. */
   received(uid: string) {
     const connId = this.#connIds.get(uid)!
-    const packets = this.outside.map(one => one.packet)
+    const packets = this.outside.map(packet => packet.packet)
     const isOwn = ({ connIds }: { connIds: number[] }): boolean => connIds.includes(connId)
-    const pages = packets.flatMap(one => (one.kind === 'DELIVER' ? one.payload.items : []))
-    const notices = packets.flatMap(one => (one.kind === 'NOTIFY' ? one.payload.items : []))
+    const pages = packets.flatMap(packet => (packet.kind === 'DELIVER' ? packet.payload.items : []))
+    const notices = packets.flatMap(packet =>
+      packet.kind === 'NOTIFY' ? packet.payload.items : []
+    )
     return {
       messages: pages.filter(isOwn).flatMap(({ page }) => page.messages),
       reads: notices.filter(isOwn).flatMap(({ notice }) => notice.reads),

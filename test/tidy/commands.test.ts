@@ -28,7 +28,7 @@ describe('commands that the pages show', () => {
       if (words[0] === '--help') continue
       let command = program
       while (command.commands.length > 0) {
-        const next = command.commands.find(one => one.name() === words[0])
+        const next = command.commands.find(command => command.name() === words[0])
         expect(next, `${page}: ${line}`).toBeDefined()
         command = next!
         words.shift()

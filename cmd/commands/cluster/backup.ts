@@ -255,7 +255,11 @@ async function runList(options: RepositoryOptions): Promise<void> {
   const backups = found.map(({ objects, isComplete, ...one }) => ({ ...one, complete: isComplete }))
   if (options.json) return printJson({ backups })
   if (backups.length === 0) return print('The repository has no backup.')
-  const rows = backups.map(one => [one.name, one.clusterId, one.complete ? 'yes' : 'no'])
+  const rows = backups.map(backup => [
+    backup.name,
+    backup.clusterId,
+    backup.complete ? 'yes' : 'no'
+  ])
   for (const line of tableLines(['name', 'cluster', 'complete'], rows)) print(line)
   for (const { name, atMs } of backups) {
     if (atMs > Date.now() + 60_000) note(`warning: a wrong clock has named ${name}`)

@@ -164,7 +164,7 @@ function numberList(text: string): number[] {
 function phaseList(text: string): Phase[] {
   return text.split(',').map(item => {
     const [given, duration] = item.split(':')
-    const name = phaseNames.find(one => one === given)
+    const name = phaseNames.find(name => name === given)
     if (name === undefined) throw new InvalidArgumentError(`Phases are ${phaseNames.join(', ')}.`)
     return { name, seconds: duration === undefined ? undefined : seconds(duration) }
   })

@@ -205,7 +205,7 @@ async function listForCluster(options: JsonOptions & TargetOptions): Promise<voi
   const scenarios = shippedScenarios()
   const obstacles = await obstaclesOn(options, scenarios)
   if (options.json) {
-    printJson(scenarios.map((one, i) => ({ ...one, obstacle: obstacles[i] ?? null })))
+    printJson(scenarios.map((scenario, i) => ({ ...scenario, obstacle: obstacles[i] ?? null })))
     return
   }
   const rows = scenarios.map(({ name }, i) => {
@@ -261,7 +261,9 @@ async function suite(options: SuiteCommandOptions): Promise<void> {
   const scenarios =
     only?.map(name => findScenario(name)) ??
     shippedScenarios().filter(({ byNameOnly }) => !byNameOnly)
-  const twice = scenarios.find(({ name }, i) => scenarios.findIndex(one => one.name === name) < i)
+  const twice = scenarios.find(
+    ({ name }, i) => scenarios.findIndex(scenario => scenario.name === name) < i
+  )
   if (twice !== undefined) {
     throw new RingsetError('USAGE', `two scenarios have the name ${twice.name}`)
   }

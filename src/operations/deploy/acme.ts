@@ -50,7 +50,8 @@ export function isDue(pem: string | undefined, name: string, nowMs: number): boo
   if (!pem) return true
   const certificate = new X509Certificate(pem)
   if (isTemporary(certificate) || !certificate.checkHost(name)) return true
-  const [fromMs, untilMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)]
+  const fromMs = Date.parse(certificate.validFrom)
+  const untilMs = Date.parse(certificate.validTo)
   return untilMs - nowMs < (untilMs - fromMs) / 3
 }
 

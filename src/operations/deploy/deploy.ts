@@ -170,7 +170,7 @@ export function readDeployment(directory: string): {
   const { config, problems } = checkConfigText(text)
   const invalid = (reason: string) => new RingsetError('CONFIG_INVALID', reason)
   if (config === undefined)
-    throw invalid(problems.map(one => describeProblem(path, one)).join('\n'))
+    throw invalid(problems.map(problem => describeProblem(path, problem)).join('\n'))
   if (config.entry.publicUrl === undefined || !config.tls.useNodeCertificate) {
     throw invalid('a deployment needs `entry.publicUrl` and `tls.useNodeCertificate`')
   }

@@ -25,7 +25,8 @@ export function chooseProcesses(options: ProcessOptions): {
   reason: string
 } {
   const { cores = 1 } = options
-  const processes = options.processes ?? processLayouts.findLast(one => cores >= coresMin[one])!
+  const processes =
+    options.processes ?? processLayouts.findLast(layout => cores >= coresMin[layout])!
   const rule = `sets get their own processes from ${coresMin.set} cores, gateways from ${coresMin.gateway}`
   const cause = options.processes
     ? `--processes is ${processes}`

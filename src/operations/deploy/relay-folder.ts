@@ -30,7 +30,7 @@ export interface RelayFolderOptions {
  */
 export async function writeRelayFolder(options: RelayFolderOptions): Promise<string[]> {
   const { config, id, folder } = options
-  const relay = config.cluster.relays.find(one => one.id === id)
+  const relay = config.cluster.relays.find(relay => relay.id === id)
   if (relay === undefined) {
     const text = `add a relay with the id ${id} to \`cluster.relays\` in the configuration file`
     throw new RingsetError('USAGE', text)

@@ -49,7 +49,7 @@ export async function storeFiles(
     host,
     place: host.replaceAll(':', '-'),
     listenHost,
-    peers: hosts.map(one => hostPort(one, storePorts.master))
+    peers: hosts.map(host => hostPort(host, storePorts.master))
   }
   const names = ['filer.toml', 'master.toml', ...storeParts.map(part => `${part}.options`)]
   return {
@@ -77,7 +77,8 @@ async function kept(path: string, create: () => Promise<{ certificate: string; k
 
 /** Mutual TLS on all ports except that of S3, which checks signatures. */
 function securityFile(): string {
-  const [own, ca] = [`"${installed.store}/own.pem"`, `ca = "${installed.store}/ca.pem"`]
+  const own = `"${installed.store}/own.pem"`
+  const ca = `ca = "${installed.store}/ca.pem"`
   const parts = ['master', 'volume', 'filer', 'client']
   const sections = ['grpc.s3', ...parts.flatMap(part => [`grpc.${part}`, `https.${part}`])]
   const texts = sections.map(

@@ -107,7 +107,8 @@ export function attentionOf(sample: ClusterSample): Attention {
     ...relayChecks(sample),
     ...draining(sample)
   ]
-  const texts = (level: Level) => found.filter(one => one.level === level).map(({ text }) => text)
+  const texts = (level: Level) =>
+    found.filter(finding => finding.level === level).map(({ text }) => text)
   const problems = [...problemsOf(clusterStatus(sample)), ...texts('fail')]
   return { problems, warnings: texts('warn') }
 }

@@ -132,13 +132,15 @@ export function configuration(path: string): {
   const { config, problems, warnings } = checkConfigText(text)
   const remedy = `ringset config check ${path} lists all problems`
   const findings = [
-    ...problems.slice(0, problemsShown).map(one => {
-      return fail('config', describeProblem(path, one), remedy)
+    ...problems.slice(0, problemsShown).map(problem => {
+      return fail('config', describeProblem(path, problem), remedy)
     }),
     // The check of the files reports that one.
     ...warnings
       .filter(({ rule }) => rule !== 'shared-file-store')
-      .map(one => warn('config', describeProblem(path, one), 'ringset config explain nodes'))
+      .map(warning =>
+        warn('config', describeProblem(path, warning), 'ringset config explain nodes')
+      )
   ]
   return { config, findings: orOk(findings, 'config', path) }
 }

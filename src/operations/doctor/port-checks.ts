@@ -33,7 +33,7 @@ export async function ports(
   ])
   const text = `${open.length} accept connections, ${closed.length} of stopped nodes are free`
   return orOk(
-    found.filter(one => one !== undefined),
+    found.filter(finding => finding !== undefined),
     'ports',
     text
   )

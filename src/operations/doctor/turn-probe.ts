@@ -118,7 +118,8 @@ export async function probeTurn(
   try {
     const udp = attribute(types.transport, Buffer.of(17, 0, 0, 0))
     const challenge = await ask(encode(methods.allocate, [udp]))
-    const [realm, nonce] = [challenge.get(types.realm), challenge.get(types.nonce)]
+    const realm = challenge.get(types.realm)
+    const nonce = challenge.get(types.nonce)
     if (!realm || !nonce) throw new Error('it does not ask for a credential')
     const key = createHash('md5').update(`${user}:${realm}:${password}`).digest()
     const proof = [

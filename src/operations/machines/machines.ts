@@ -116,7 +116,7 @@ function lostMachines(
     // A busy node may miss the first request, which includes the handshake.
     if (sample.nodes.some(({ status }) => status === undefined)) sample = await control.sample()
     const silent = config.nodes.filter(
-      ({ id }) => !sample.nodes.some(one => one.id === id && one.status)
+      ({ id }) => !sample.nodes.some(node => node.id === id && node.status)
     )
     const lost = remove.filter(host =>
       config.nodes.every(node => node.host !== host || silent.includes(node))

@@ -56,10 +56,8 @@ export class FileMove {
 
   /** Returns the number of files that it has copied. Throws the errors of the store. */
   async copy(): Promise<number> {
-    const [own, other] = [
-      textOf(join(this.#folder, markerName)),
-      await retried(() => this.#target.readMarker())
-    ]
+    const own = textOf(join(this.#folder, markerName))
+    const other = await retried(() => this.#target.readMarker())
     if (own !== undefined && other === undefined) await retried(() => this.#target.writeMarker(own))
     else if (own !== undefined && own !== other) {
       throw new RingsetError('FILE_STORE_NOT_OWNED', `${this.#target.location} has another owner`)

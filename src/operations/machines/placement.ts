@@ -44,7 +44,8 @@ export function placeNodes(
   const loadOf = (host: string) =>
     placed.filter(one => one.host === host).length - (add.includes(host) ? 1e6 : 0)
   for (const group of [arbiterGroup, ...config.sets.map(({ id }) => id)]) {
-    const wanted = replicas.filter(one => one.group === group && !one.joins).length >= 5 ? 5 : 3
+    const wanted =
+      replicas.filter(replica => replica.group === group && !replica.joins).length >= 5 ? 5 : 3
     const holders = placed.filter(one => one.group === group).map(({ host }) => host)
     const free = hosts.filter(host => !holders.includes(host)).sort((a, b) => loadOf(a) - loadOf(b))
     for (const host of free.slice(0, Math.max(0, wanted - holders.length)))

@@ -86,7 +86,7 @@ export async function planChange(directory: string, request: Request): Promise<P
   }
   if (changesStore || store)
     steps.push({ do: 'verify', text: 'check that each machine finds all files' })
-  const idle = add.filter(host => !joiners.some(one => one.host === host))
+  const idle = add.filter(host => !joiners.some(joiner => joiner.host === host))
   const storeHosts = store?.kind === 'seaweedfs' ? hosts.slice(0, 3) : (seaweedfs ?? [])
   return { request, hosts, storeHosts, steps, notes: await notesOf(config, request, hosts, idle) }
 }

@@ -26,7 +26,7 @@ export async function awaitStore(site: Site, hosts: readonly string[]): Promise<
     site.onProgress(`checking SeaweedFS on ${host}`)
     await persist(site, async () => {
       const servers = await weed(site, host, ['cluster.ps'])
-      const absent = hosts.find(one => !servers.includes(hostPort(one, storePorts.volume)))
+      const absent = hosts.find(host => !servers.includes(hostPort(host, storePorts.volume)))
       if (absent !== undefined) {
         const text = `SeaweedFS on ${absent} has not joined: check the firewall, and \`journalctl -t ringset-store\``
         throw new RingsetError('FILE_STORE_FAILED', text)

@@ -99,7 +99,8 @@ it('refuses to start a renamed node, or a cluster that has lost its data', async
 })
 
 it('checks the ports, the DNS, the disk, the memory and the version of a machine', async () => {
-  const [direct, behind] = [await testDeployment(1), await testDeployment(1, { behind: 'caddy' })]
+  const direct = await testDeployment(1)
+  const behind = await testDeployment(1, { behind: 'caddy' })
   const check =
     (found: Partial<Survey>, { directory } = direct) =>
     () =>

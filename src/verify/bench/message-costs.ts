@@ -74,8 +74,8 @@ export function costsPerMessage(
     }
   }
   const isPacket = ([name]: [string, number]) => name.startsWith('packets')
-  const packets = [...sums].filter(one => isPacket(one) && one[1] >= listedPerMessage).sort()
-  const listed = [...[...sums].filter(one => !isPacket(one)), ...packets]
+  const packets = [...sums].filter(sum => isPacket(sum) && sum[1] >= listedPerMessage).sort()
+  const listed = [...[...sums].filter(sum => !isPacket(sum)), ...packets]
   return {
     processorMsOfBusiestProcess: rounded(busiestMs),
     ...Object.fromEntries(listed.map(([name, each]) => [name, rounded(each)]))

@@ -86,7 +86,7 @@ function ratios(own: readonly BenchRun[], other: readonly BenchRun[]): BenchRun[
   const measured = new Map(other.filter(run => run.perMessage).map(run => [run.name, run]))
   return [...measured].map(([name, run]) => {
     const median = (runs: readonly BenchRun[], figure: string): number => {
-      const values = runs.filter(one => one.name === name).map(one => figuresOf(one)[figure] ?? 0)
+      const values = runs.filter(run => run.name === name).map(run => figuresOf(run)[figure] ?? 0)
       return values.sort((a, b) => a - b)[values.length >> 1]!
     }
     const facts = Object.keys(figuresOf(run))

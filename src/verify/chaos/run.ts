@@ -416,7 +416,7 @@ class ChaosRun {
     const workload = this.#workload!
     const features = this.#features!
     const entries = cluster.config.nodes.filter(node =>
-      node.roles.some(one => one.role === 'entry')
+      node.roles.some(role => role.role === 'entry')
     )
     return {
       rate: workload.rate,
@@ -424,7 +424,9 @@ class ChaosRun {
       samples: workload.samples().filter(({ dueMs }) => dueMs >= startMs),
       reads: workload.reads.filter(({ atMs }) => atMs >= startMs),
       errors: new Map(workload.errors),
-      attempts: [...workload.groupMessages, ...features.samples].filter(one => one.atMs >= startMs),
+      attempts: [...workload.groupMessages, ...features.samples].filter(
+        operation => operation.atMs >= startMs
+      ),
       features,
       entryNodes: entries.map(({ id }) => id),
       receiver,

@@ -73,7 +73,8 @@ const subjects: Readonly<Partial<Record<keyof Scenario['expect'], readonly [stri
 export function violations(written: unknown, cluster: ClusterKind): Violation[] {
   const file = asObject(written)
   const faults = (Array.isArray(file.faults) ? file.faults : []).map(asObject)
-  const [sets, layout] = [valid(file, 'sets'), valid(file, 'layout')]
+  const sets = valid(file, 'sets')
+  const layout = valid(file, 'layout')
   const isKnown = cluster === 'temporary' && sets !== undefined && layout !== undefined
   const names = isKnown ? { ...plannedNames({ sets, layout }), layout } : undefined
   return [

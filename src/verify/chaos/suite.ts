@@ -92,8 +92,8 @@ function reportOf(
     if (first !== undefined) rows.push(rowOf([first, ...others]))
     if (first === undefined || others.length + 1 < runs) notRun.push(name)
   }
-  const open = notRun.length > 0 || rows.some(one => one.verdict === 'inconclusive')
-  const failed = rows.some(one => one.verdict === 'fail' || one.verdict === 'failed')
+  const open = notRun.length > 0 || rows.some(row => row.verdict === 'inconclusive')
+  const failed = rows.some(row => row.verdict === 'fail' || row.verdict === 'failed')
   const verdict = failed ? 'fail' : open ? 'inconclusive' : 'pass'
   const stopped = signal.aborted && notRun.length > 0
   return { format: 1, verdict, runs, rows, notRun, stopped, seconds: Math.round(seconds) }

@@ -227,7 +227,8 @@ describe('exactly the right check fails', () => {
   })
 
   it('reassigned: the msgid of one message came with another', () => {
-    const [first, second] = [sendOf(1), sendOf(2)]
+    const first = sendOf(1)
+    const second = sendOf(2)
     const acked = { ...first, type: 'ok', value: { msgid: 1, duplicate: false } } as const
     const judgement = judge(at(first, acked, second, receiveOf(1, 1)), { without: ['loss'] })
     expect(red(judgement)).toEqual([])

@@ -177,7 +177,8 @@ export class Inboxes {
 function p2pUsers(session: string): readonly string[] {
   const parts = session.split('/')
   if (parts.length !== 3 || parts[0] !== 'p2p') return []
-  const [a, b] = [unescaped(parts[1]!), unescaped(parts[2]!)]
+  const a = unescaped(parts[1]!)
+  const b = unescaped(parts[2]!)
   return a === b ? [a] : [a, b]
 }
 

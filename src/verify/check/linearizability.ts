@@ -108,7 +108,10 @@ class Searcher<State, Input> {
     this.#model = model
     this.#budget = budget
     this.#order = callOrder(operations)
-    this.#known = operations.reduce((sum, one) => (Number.isFinite(one.return) ? sum + 1 : sum), 0)
+    this.#known = operations.reduce(
+      (sum, operation) => (Number.isFinite(operation.return) ? sum + 1 : sum),
+      0
+    )
     this.#left = this.#known
     this.#after = this.#predecessors()
     this.#head = 2 * count

@@ -15,7 +15,7 @@ const toggles = fc.array(
 function toggled(changes: readonly (readonly number[])[]): [LinearizedSet, Set<number>] {
   const set = new LinearizedSet(size)
   const plain = new Set<number>()
-  for (const index of changes.flat().filter(one => one < size)) {
+  for (const index of changes.flat().filter(change => change < size)) {
     if (plain.delete(index)) set.remove(index)
     else {
       plain.add(index)

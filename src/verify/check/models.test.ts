@@ -136,7 +136,7 @@ function applyPresence(
 ): PlainRoutes | undefined {
   if (input.kind === 'lookup') {
     const show = (routes: readonly { device: string; connection: string }[]) =>
-      JSON.stringify(routes.map(one => [one.device, one.connection]).sort())
+      JSON.stringify(routes.map(route => [route.device, route.connection]).sort())
     const all = Object.entries(state).map(([device, { connection }]) => ({ device, connection }))
     return !outcomeKnown || show(all) === show(input.routes) ? state : undefined
   }

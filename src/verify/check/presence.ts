@@ -76,14 +76,14 @@ const presence: Model<Routes, PresenceInput> = {
 function routesOf(byDevice: ReadonlyMap<string, Route>): Routes {
   const routes = [...byDevice.values()]
   const lines = routes.map(
-    one => `${one.device}\n${one.connection}\n${one.connSeq}\n${one.class ?? ''}`
+    route => `${route.device}\n${route.connection}\n${route.connSeq}\n${route.class ?? ''}`
   )
   return { byDevice, key: lines.sort().join('\n'), view: viewOf(routes) }
 }
 
 function viewOf(routes: LookupResult['routes']): string {
   return routes
-    .map(one => `${one.device}\n${one.connection}`)
+    .map(route => `${route.device}\n${route.connection}`)
     .sort()
     .join('\n')
 }

@@ -31,7 +31,9 @@ function read(msgid: number, answer: Partial<typeof state>): Lines {
 /** The conversation list of a user. */
 function list(uid: string, settled: boolean, ...conversations: Partial<typeof state>[]): Lines {
   const line = { process: `${uid}#2`, f: 'conversations', key: uid } as const
-  const value = { conversations: conversations.map(one => ({ ...state, ...one })) }
+  const value = {
+    conversations: conversations.map(conversation => ({ ...state, ...conversation }))
+  }
   return [
     { ...line, type: 'invoke', value: { settled } },
     { ...line, type: 'ok', value }

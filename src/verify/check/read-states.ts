@@ -83,7 +83,7 @@ export class ReadStates {
   /** Call once, after the last line. */
   check() {
     for (const { uid, state, line } of this.#answers) this.#checkUnread(uid, state, line)
-    for (const one of this.#settled) this.#checkSettled(one)
+    for (const answered of this.#settled) this.#checkSettled(answered)
     return this.#findings.check('read-state', 'read states')
   }
 
@@ -100,7 +100,8 @@ export class ReadStates {
         `has ${name} ${state[name]}, but ${before[name]} was known before`
       )
     }
-    let [own, peers] = [0, 0]
+    let own = 0
+    let peers = 0
     for (const [reader, msgid] of getOrInsert(this.#asked, session, () => new Map())) {
       if (reader === uid) own = msgid
       else peers = Math.max(peers, msgid)
@@ -118,7 +119,8 @@ export class ReadStates {
     const { session, readTo, latest, unread } = state
     if (latest - readTo > spanMax) return
     const messages = this.#messages.session(session)
-    let [others, unknown] = [0, 0]
+    let others = 0
+    let unknown = 0
     for (let msgid = readTo + 1; msgid <= latest; msgid++) {
       const sender = messages.senderAt(msgid)
       // The message may have expired before the answer.

@@ -11,7 +11,7 @@ export function prepareSequence(operations: readonly Operation<SequenceResult>[]
   readonly model: Model<number, SequenceResult>
 } {
   const sorted = [...operations].sort((a, b) => a.input.first - b.input.first)
-  return { operations: sorted.map(one => ({ ...one, chain: 0 })), model: sequence }
+  return { operations: sorted.map(operation => ({ ...operation, chain: 0 })), model: sequence }
 }
 
 const sequence: Model<number, SequenceResult> = {

@@ -131,12 +131,12 @@ describe('a session as a log', () => {
         : send(10 * index, 10 * index + 35, index, 0)
     )
     let last = 0
-    const answered = sends.map(one => {
-      if (one.return === never) {
-        if (one.message % 2 === 0) last++
-        return one
+    const answered = sends.map(send => {
+      if (send.return === never) {
+        if (send.message % 2 === 0) last++
+        return send
       }
-      return { ...one, msgid: ++last }
+      return { ...send, msgid: ++last }
     })
     expect(sessionLog(answered, [latest(40_000, 40_001, last)])).toBe('linearizable')
     expect(sessionLog(answered, [latest(40_000, 40_001, last + 501)])).toBe('violation')
@@ -220,10 +220,11 @@ function receives(random: Prng, history: readonly Timed[]): Timed[] {
       return other.kind === 'send' && other.message === input.message && at !== never
     })?.input.msgid
     const msgid = acked ?? Math.max(1, input.msgid + pick(random, [0, 0, 0, -1, 1]))
-    const holders = [...history, ...received.values()].filter(one => {
-      return one.return !== never && one.input.kind !== 'latest' && one.input.msgid === msgid
+    const holders = [...history, ...received.values()].filter(timed => {
+      return timed.return !== never && timed.input.kind !== 'latest' && timed.input.msgid === msgid
     })
-    if (holders.some(one => 'message' in one.input && one.input.message !== input.message)) continue
+    if (holders.some(holder => 'message' in holder.input && holder.input.message !== input.message))
+      continue
     const sinceMs = effect === never ? call : pick(random, [effect, effect, call])
     const at = sinceMs + 0.01 + random.float() * Math.min(end - call, 1)
     const receive = { kind: 'receive', message: input.message, msgid } as const

@@ -54,6 +54,6 @@ export function isFailure<T>(result: T | RingsetError): result is RingsetError {
 
 /** The value at the end of a `history` operation. */
 export function recordedPage(page: HistoryPage) {
-  const messages = page.messages.map(one => ({ ...one, first: expiryIn(one)?.first }))
+  const messages = page.messages.map(message => ({ ...message, first: expiryIn(message)?.first }))
   return pageValue({ ...page, messages })
 }

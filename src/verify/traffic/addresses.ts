@@ -17,7 +17,9 @@ export function gatewayAddresses(
   for (const { host, roles } of config.nodes) {
     for (const role of roles) {
       if (set !== undefined && !('set' in role && role.set === set)) continue
-      const addresses = clientAddresses(config, host, role).filter(one => isWebSocket(one) === web)
+      const addresses = clientAddresses(config, host, role).filter(
+        address => isWebSocket(address) === web
+      )
       for (const address of addresses) all.set(address, 'id' in role ? role.id : '')
     }
   }

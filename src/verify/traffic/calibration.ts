@@ -54,7 +54,10 @@ export async function calibrate(workload: Workload, range: RateRange): Promise<v
     const { idle, total } = processorTimes(cpus())
     const nowMs = performance.now()
     const samples = workload.samples().slice(first)
-    const waitsMs = Float64Array.from(samples, one => (one.ackedMs || nowMs) - one.dueMs).sort()
+    const waitsMs = Float64Array.from(
+      samples,
+      message => (message.ackedMs || nowMs) - message.dueMs
+    ).sort()
     const busyShare = total > before.total ? 1 - (idle - before.idle) / (total - before.total) : 0
     return { busyShare, ackMs: waitsMs[waitsMs.length >> 1] ?? stepMs }
   })

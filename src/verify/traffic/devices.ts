@@ -131,7 +131,8 @@ export class Devices {
       const { uid, deviceId, client, held } = device
       const name = `${uid}/${deviceId}`
       const lacking = this.sessionsOf(uid).flatMap(session => {
-        const [has, latest] = [held.get(session) ?? 0, this.latestOf(session)]
+        const has = held.get(session) ?? 0
+        const latest = this.latestOf(session)
         return has < latest ? [`${name} has ${has} of ${latest} messages of ${session}`] : []
       })
       lacking.push(...(this.groups?.missing(device) ?? []))

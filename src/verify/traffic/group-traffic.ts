@@ -69,7 +69,7 @@ export class GroupTraffic {
     for (let i = 0; i < count; i++) {
       // The sets are the homes in turn, so that each fault meets a group.
       const names = Array.from({ length: namesTried }, (_, n) => `${prefix}group-${i + 1}-${n}`)
-      const name = names.find(one => this.#homeOf(one) === sets[i % sets.length]) ?? names[0]!
+      const name = names.find(name => this.#homeOf(name) === sets[i % sets.length]) ?? names[0]!
       this.#options.onName('group', name)
       const owner = uids[i % uids.length]!
       const group = { name, session: groupSession(name), owner, latest: 0, members: new Map() }

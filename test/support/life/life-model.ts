@@ -56,13 +56,13 @@ export async function expectModel(
   const present = model.sent.filter(({ session, msgid }) => !isLost(model, session, msgid))
   const textOf = ({ session, versions, isRecalled }: Sent): string =>
     isRecalled ? '' : versions.findLast(({ msgid }) => !isLost(model, session, msgid))!.text
-  for (const session of new Set(model.sent.map(one => one.session))) {
+  for (const session of new Set(model.sent.map(sent => sent.session))) {
     const history = await wholeHistory(reader, session)
     const shown = history
       .filter(({ type }) => type !== 'break')
-      .map(one => `${one.msgid} ${one.from} ${one.text}`)
-    const wanted = present.filter(one => one.session === session)
-    expect(shown, session).toEqual(wanted.map(one => `${one.msgid} ${one.from} ${textOf(one)}`))
+      .map(message => `${message.msgid} ${message.from} ${message.text}`)
+    const wanted = present.filter(sent => sent.session === session)
+    expect(shown, session).toEqual(wanted.map(sent => `${sent.msgid} ${sent.from} ${textOf(sent)}`))
     const breaks = history.filter(({ type }) => type === 'break').map(({ msgid }) => msgid)
     for (const gap of model.gaps) if (gap.session === session) expect(breaks).toContain(gap.to)
   }

@@ -89,7 +89,7 @@ export class Life {
     }
     for (const recalls of [true, false, true]) {
       const target = this.#pick(
-        sent.filter(one => !one.isRecalled && !isLost(this.#model, one.session, one.msgid))
+        sent.filter(sent => !sent.isRecalled && !isLost(this.#model, sent.session, sent.msgid))
       )
       const { session, msgid, from } = target
       const client = await this.#site.client(from)
@@ -108,7 +108,7 @@ export class Life {
     const { sent } = this.#model
     const received = (type: string, session: string) =>
       this.#webhook.events
-        .filter(one => one.type === type && one.data.conversation === session)
+        .filter(event => event.type === type && event.data.conversation === session)
         .map(({ data }) => data)
     const isReceived = ({ session, msgid, isRecalled, versions }: Sent): boolean =>
       received('message.created', session).some(
@@ -117,16 +117,16 @@ export class Life {
       (!isRecalled ||
         isLost(this.#model, session, msgid) ||
         received('message.recalled', session).some(({ target }) => target === msgid))
-    await expect.poll(() => sent.filter(one => !isReceived(one)), patiently).toEqual([])
-    for (const session of new Set(sent.map(one => one.session))) {
-      const old = sent.filter(one => one.session === session).at(-2 * keptMessages)!
+    await expect.poll(() => sent.filter(sent => !isReceived(sent)), patiently).toEqual([])
+    for (const session of new Set(sent.map(sent => sent.session))) {
+      const old = sent.filter(sent => sent.session === session).at(-2 * keptMessages)!
       await expect
         .poll(() => received('conversation.expired', session).at(-1)?.first ?? 0, patiently)
         .toBeGreaterThan(old.msgid)
     }
     await this.#site.sinksAreUpToDate()
     // The answer to an edit has no msgid.
-    for (const { session, versions } of sent.filter(one => !one.isRecalled)) {
+    for (const { session, versions } of sent.filter(sent => !sent.isRecalled)) {
       for (const version of versions) {
         version.msgid ||= Number(
           received('message.edited', session).find(({ text }) => text === version.text)!.msgid
@@ -216,7 +216,7 @@ export class Life {
   async eraseGuest(): Promise<void> {
     const model = this.#model
     await this.#site.erase(model.guest)
-    for (const one of model.sent) one.isRecalled ||= one.from === model.guest
+    for (const sent of model.sent) sent.isRecalled ||= sent.from === model.guest
     model.guest = `guest${this.#names++}`
     await (await this.#site.client('ann')).group('team').add([model.guest])
   }
@@ -277,10 +277,10 @@ export class Life {
     await this.#site.cli.run('archive', 'refill', directory)
     await this.#acceptGaps(false)
     const safe = [
-      ...model.sent.filter(one => !isLost(model, one.session, one.msgid)),
+      ...model.sent.filter(sent => !isLost(model, sent.session, sent.msgid)),
       ...this.#model.sent.slice(count)
     ]
-    expect(safe.filter(one => isLost(this.#model, one.session, one.msgid))).toEqual([])
+    expect(safe.filter(sent => isLost(this.#model, sent.session, sent.msgid))).toEqual([])
   }
 
   async #acceptGaps(areKnown: boolean): Promise<void> {

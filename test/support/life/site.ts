@@ -65,7 +65,7 @@ export class Site {
       return (
         hasLeaders &&
         sinks.length > 0 &&
-        sinks.every(one => one.state === 'ok' && one.waiting === 0)
+        sinks.every(sink => sink.state === 'ok' && sink.waiting === 0)
       )
     })
   }

@@ -37,13 +37,13 @@ export async function prune(
   earlierFiles: Iterable<string>,
   policy: Policy
 ): Promise<string[]> {
-  const all = (await repository.backups()).filter(one => one.clusterId === newest.clusterId)
+  const all = (await repository.backups()).filter(backup => backup.clusterId === newest.clusterId)
   const kept = keptOf(
     all.filter(({ isComplete }) => isComplete),
     policy
   )
   const running = all.filter(
-    one => !one.isComplete && Math.abs(newest.atMs - one.atMs) < abandonedMs
+    backup => !backup.isComplete && Math.abs(newest.atMs - backup.atMs) < abandonedMs
   )
   for (const backup of all) if (backup.name === newest.name) kept.add(backup)
   const unused = new Set(running.length > 0 ? [] : earlierFiles)
@@ -54,7 +54,7 @@ export async function prune(
     for (const [id, size] of files)
       for (const part of partsOf(prefix + id, size)) unused.delete(part)
   }
-  const old = all.filter(one => !kept.has(one) && !running.includes(one))
+  const old = all.filter(backup => !kept.has(backup) && !running.includes(backup))
   for (const backup of old) await repository.remove(backup)
   for (const object of unused) await repository.store.remove(object)
   return old.map(({ name }) => name)

@@ -121,7 +121,9 @@ export class Repository {
     recipients: readonly string[]
   ): Promise<void> {
     const encrypter = encrypterFor(recipients)
-    let [held, heldBytes, count] = [[] as Buffer[], 0, 0]
+    let held = [] as Buffer[]
+    let heldBytes = 0
+    let count = 0
     const flush = async (): Promise<void> => {
       const all = Buffer.concat(held)
       const part = all.subarray(0, partBytes)

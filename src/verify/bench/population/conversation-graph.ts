@@ -62,7 +62,8 @@ export class ConversationGraph {
   /** Number of conversations of each user who is online, ascending. */
   onlineCounts(): Uint32Array {
     const counts = new Uint32Array(this.users)
-    for (const members of [this.starters, this.partners]) for (const one of members) counts[one]!++
+    for (const members of [this.starters, this.partners])
+      for (const member of members) counts[member]!++
     return counts.slice(0, this.online).sort()
   }
 }
@@ -114,7 +115,8 @@ function skewed(shape: { users: number; conversations: number; online: number })
     }
     return sum
   }
-  let [low, high] = [0, most]
+  let low = 0
+  let high = most
   for (let step = 0; step < 40; step++) {
     const middle = (low + high) / 2
     if (distribute(middle) <= conversations) low = middle

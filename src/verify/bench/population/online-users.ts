@@ -180,7 +180,8 @@ export class OnlineUsers {
     const { starters, partners } = this.#graph
     const chosen = this.#random.below(this.#conversations.length)
     const at = this.#conversations[chosen]!
-    const [starter, partner] = [starters[at]!, partners[at]!]
+    const starter = starters[at]!
+    const partner = partners[at]!
     const sender = this.#clients[this.#random.below(2) === 0 ? starter : partner]!
     this.#sessions[chosen] ||= p2pSession(uidOf(starter), uidOf(partner))
     sender.send(this.#sessions[chosen], body, deadlineAtMs, onDone)

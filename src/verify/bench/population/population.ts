@@ -99,7 +99,8 @@ export class Population {
     await pause(settleSeconds * 1_000)
     const meter = await UsageMeter.start(this.#own.cluster.control)
     const { comparisons: before, disconnections } = users
-    let [counted, busiest] = [before, 0]
+    let counted = before
+    let busiest = 0
     const timer = setInterval(() => {
       busiest = Math.max(busiest, users.comparisons - counted)
       counted = users.comparisons

@@ -102,7 +102,7 @@ describe('a scenario for a running cluster', () => {
   })
 
   it('is classified for each built-in scenario', () => {
-    const free = shippedScenarios().filter(one => needThrowAway(one).length === 0)
+    const free = shippedScenarios().filter(scenario => needThrowAway(scenario).length === 0)
     expect(free.map(({ name }) => name)).toContain('everything-at-once')
     expect(free.map(({ name }) => name)).not.toContain('add-set-under-load')
   })

@@ -77,7 +77,7 @@ export async function obstaclesOn(
 ): Promise<(string | undefined)[]> {
   const reached = await reach(place)
   const abilities = await abilitiesOf(reached).finally(() => reached.cluster.control.close())
-  return scenarios.map(one => obstacle(fitted(one, abilities.config), abilities)?.message)
+  return scenarios.map(scenario => obstacle(fitted(scenario, abilities.config), abilities)?.message)
 }
 
 function refuse(reason: RingsetError | undefined): void {

@@ -62,7 +62,7 @@ describe.skipIf(process.platform !== 'linux')('the remains of a dead drill', () 
   it('are removed: nodes that still write, and their folder', async () => {
     const folder = folderNamed(afterDeath)
     const nodes = await Promise.all([nodeIn(folder), nodeIn(folder), nodeIn(folder)])
-    const ends = nodes.map(one => once(one, 'exit'))
+    const ends = nodes.map(node => once(node, 'exit'))
     await sweepFolders()
     expect(existsSync(folder)).toBe(false)
     for (const [, signal] of await Promise.all(ends)) expect(signal).toBe('SIGKILL')

@@ -56,7 +56,7 @@ async function runAgain(cluster: RunningCluster, changes: OpenChanges): Promise<
       else await cluster.startNode(id)
     })
   )
-  for (const one of started) if (one.status === 'rejected') throw one.reason
+  for (const result of started) if (result.status === 'rejected') throw result.reason
   changes.end(nodes)
   rmSync(copiesFolder(cluster), { recursive: true, force: true })
 }

@@ -145,8 +145,8 @@ export function orderOf(all: readonly Disturbance[], leaseMs: number): RequestOf
       pressures.length === 0
         ? undefined
         : {
-            stalledShare: Math.max(...pressures.map(one => one.stalledShare)),
-            heldBytes: Math.max(...pressures.map(one => one.heldBytes))
+            stalledShare: Math.max(...pressures.map(pressure => pressure.stalledShare)),
+            heldBytes: Math.max(...pressures.map(pressure => pressure.heldBytes))
           }
   }
 }

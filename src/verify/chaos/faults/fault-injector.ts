@@ -169,7 +169,7 @@ export class FaultInjector {
       })
     )
     // Repair all nodes before an error is thrown.
-    for (const one of repaired) if (one.status === 'rejected') throw one.reason
+    for (const result of repaired) if (result.status === 'rejected') throw result.reason
   }
 
   async #repair(id: string): Promise<void> {
@@ -261,8 +261,8 @@ function isData(path: string): boolean {
 /** Applies the work to all nodes before it throws an error. */
 async function all<T>(nodes: readonly string[], work: (id: string) => Promise<T>): Promise<T[]> {
   const done = await Promise.allSettled(nodes.map(async id => work(id)))
-  return done.map(one => {
-    if (one.status === 'rejected') throw one.reason
-    return one.value
+  return done.map(result => {
+    if (result.status === 'rejected') throw result.reason
+    return result.value
   })
 }

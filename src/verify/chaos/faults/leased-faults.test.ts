@@ -5,7 +5,7 @@ import { LeasedFaults } from './leased-faults.ts'
 
 const open: LeasedFaults[] = []
 afterEach(async () => {
-  for (const one of open.splice(0)) await one.end()
+  for (const faults of open.splice(0)) await faults.end()
 })
 
 /** @param answers how each node responds to an order. */

@@ -46,7 +46,7 @@ export class LeasedFaults {
   }
 
   #touched(): string[] {
-    return [...new Set([...this.#active].flatMap(one => [...one.keys()]))]
+    return [...new Set([...this.#active].flatMap(disturbances => [...disturbances.keys()]))]
   }
 
   /** @returns when the last responding node applied its order; 0: none did. */
@@ -57,7 +57,9 @@ export class LeasedFaults {
   /** One order at a time, so that an older order never arrives after a newer one. */
   #tell(id: string): Promise<number> {
     const order = (this.#orders.get(id) ?? Promise.resolve(0)).then(async () => {
-      const here: Disturbance[] = [...this.#active].flatMap(one => one.get(id) ?? [])
+      const here: Disturbance[] = [...this.#active].flatMap(
+        disturbances => disturbances.get(id) ?? []
+      )
       // A node that is down or paused receives the order with the next renewal, or its lease ends.
       const told = await this.#node(id)
         .calls.setFaults(orderOf(here, leaseMs))

@@ -56,7 +56,7 @@ export class RemoteInjector {
     const results = await Promise.allSettled(
       nodes.map(id => this.#awaitReturn(id).finally(() => this.#orders.delete(id)))
     )
-    for (const one of results) if (one.status === 'rejected') throw one.reason
+    for (const result of results) if (result.status === 'rejected') throw result.reason
   }
 
   undoAll(): Promise<void> {

@@ -30,7 +30,7 @@ function setUp() {
   } as unknown as DrillCluster
   const watch = new ClusterWatch(cluster, new HistoryRecorder())
   const seen = () =>
-    watch.sights.map(({ node, pid, epochs }) => [node, pid, ...epochs.map(one => one.epoch)])
+    watch.sights.map(({ node, pid, epochs }) => [node, pid, ...epochs.map(epoch => epoch.epoch)])
   return { nodes, asked, watch, seen }
 }
 

@@ -119,7 +119,7 @@ export class ClusterWatch {
   }
 
   #sightsOf(node: string, pid: number): NodeSights {
-    const known = this.sights.find(one => one.node === node && one.pid === pid)
+    const known = this.sights.find(sight => sight.node === node && sight.pid === pid)
     if (known !== undefined) return known
     const nothing = { epochs: [], memory: [], answered: [] }
     const sights: NodeSights = { node, pid, ...nothing, lastMs: performance.now() }

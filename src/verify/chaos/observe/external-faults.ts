@@ -54,7 +54,7 @@ export function externalFaults(
 }
 
 function silences({ sights }: Observations, id: string, endMs: number): Period[] {
-  const answered = sights.filter(({ node }) => node === id).flatMap(one => one.answered)
+  const answered = sights.filter(({ node }) => node === id).flatMap(sight => sight.answered)
   return answered.flatMap(({ untilMs }, i) => {
     const next = answered[i + 1]
     if (next === undefined && endMs - untilMs <= joinMs) return []
@@ -73,7 +73,8 @@ function leaderless(
   const own = followings.filter(({ node }) => node === id)
   return own.flatMap(({ atMs, group, led, wasLed }) => {
     if (led || !wasLed) return []
-    const toMs = own.find(one => one.group === group && one.led && one.atMs > atMs)?.atMs ?? endMs
+    const toMs =
+      own.find(change => change.group === group && change.led && change.atMs > atMs)?.atMs ?? endMs
     if (toMs - atMs < electionTimeouts * raft.electionMinMs) return []
     // The replica has first waited for its election timeout.
     const fromMs = atMs - 2 * raft.electionMinMs - reportMs

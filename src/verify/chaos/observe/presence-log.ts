@@ -93,7 +93,7 @@ export class PresenceLog {
       if (!killsNodes(action)) continue
       for (const transfer of nodes.flatMap(gatewaysOf)) {
         const dead = [...this.#lives.values()]
-          .filter(one => one.transfer === transfer && one.firstMs < atMs)
+          .filter(live => live.transfer === transfer && live.firstMs < atMs)
           .sort((a, b) => b.firstMs - a.firstMs)[0]
         if (dead === undefined) continue
         found.push({ fault, transfer, ms: this.#namedUntil(dead, atMs, endMs) - atMs })

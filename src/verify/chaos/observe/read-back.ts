@@ -35,7 +35,7 @@ export async function readBack(
       set,
       replica: voters[turn % voters.length]!
     }))
-    const refused = await Promise.all(leaders.map(one => handOver(control, one, withinMs)))
+    const refused = await Promise.all(leaders.map(leader => handOver(control, leader, withinMs)))
     const missing = await traffic.byNewDevices(`r${turn + 1}`, withinMs)
     if (missing.length > 0) {
       const led = leaders.map(({ set, replica }) => `replica ${replica} led ${set}`)

@@ -16,7 +16,7 @@ export async function sinkBacklog(
   if (receiver !== undefined) {
     return remaining(patienceMs, signal, async () =>
       samples
-        .filter(one => one.ackedMs > 0 && receiver.arrivalMs(one) === 0)
+        .filter(sample => sample.ackedMs > 0 && receiver.arrivalMs(sample) === 0)
         .map(({ msgid, session }) => `the sink has no event for msgid ${msgid} of ${session}`)
     )
   }

@@ -33,8 +33,8 @@ export function usersBack(
   return faults.flatMap(({ atMs, undoneMs }, fault) => {
     const overMs = undoneMs || endMs
     return takes[fault]!.flatMap(transfer => {
-      const later = faults.filter((one, i) => takes[i]!.includes(transfer) && one.atMs > overMs)
-      const untilMs = Math.min(overMs + noticeMs, ...later.map(one => one.atMs))
+      const later = faults.filter((fault, i) => takes[i]!.includes(transfer) && fault.atMs > overMs)
+      const untilMs = Math.min(overMs + noticeMs, ...later.map(fault => fault.atMs))
       const own = outages.filter(({ transfer: lost, sinceMs, lostMs }) => {
         // Devices that connected during the fault can only be disconnected by its repair.
         const late = sinceMs <= atMs && lostMs <= untilMs

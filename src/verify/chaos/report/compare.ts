@@ -65,7 +65,7 @@ export function compareReports(
   const names = (runs: readonly ChaosReport[]) => [...new Set(runs.map(({ scenario }) => scenario))]
   const both = names(before).filter(name => names(after).includes(name))
   const pairs = both.map(scenario => {
-    const of = (runs: readonly ChaosReport[]) => runs.filter(one => one.scenario === scenario)
+    const of = (runs: readonly ChaosReport[]) => runs.filter(run => run.scenario === scenario)
     return { scenario, before: of(before), after: of(after) }
   })
   const reasons = pairs.flatMap(pair =>
@@ -106,7 +106,7 @@ function obstacles(before: readonly ChaosReport[], after: readonly ChaosReport[]
     found.push(`seeds ${seeds(before)} in A, ${seeds(after)} in B`)
   }
   const known = [...before, ...after].map(({ conditions }) => conditions)
-  if (new Set(known.map(one => one.scenarioCrc32)).size > 1) {
+  if (new Set(known.map(conditions => conditions.scenarioCrc32)).size > 1) {
     found.push('its faults, load or length differ')
   }
   const machines = [...new Set(known.map(({ machine }) => machine))]
@@ -134,15 +134,17 @@ function figuresOf(
   after: readonly ChaosReport[]
 ): ComparedFigure[] {
   const figures = (Object.keys(measureNames) as (keyof SuiteMeasures)[]).flatMap(field => {
-    const [old, now] = [timesOf(before, field), timesOf(after, field)]
+    const old = timesOf(before, field)
+    const now = timesOf(after, field)
     if (old.length === 0) return []
     const count = (all: readonly Percentiles[]): number =>
-      all.reduce((sum, one) => sum + one.count, 0)
+      all.reduce((sum, percentiles) => sum + percentiles.count, 0)
     const unrecovered = now.length === 0 && isOfEveryRecovery(field)
     const few = count(old) < timesLeast || (count(now) < timesLeast && !unrecovered)
     return (['p50Ms', 'p99Ms'] as const).map(percentile => {
       const measure = `${measureNames[field]} ${percentile.slice(0, 3)}`
-      const times = (all: readonly Percentiles[]): number[] => all.map(one => one[percentile])
+      const times = (all: readonly Percentiles[]): number[] =>
+        all.map(percentiles => percentiles[percentile])
       const judged = percentile === 'p50Ms' && !few
       return { scenario, measure, ...changeOf(times(old), times(now), judged) }
     })
@@ -185,6 +187,7 @@ function changeOf(old: readonly number[], now: readonly number[], judged: boolea
 
 function isClearlyMore(more: readonly number[], less: readonly number[]): boolean {
   const { times, ms } = Math.min(more.length, less.length) < several.runs ? single : several
-  const [high, low] = [percentiles(more).p50Ms, percentiles(less).p50Ms]
+  const high = percentiles(more).p50Ms
+  const low = percentiles(less).p50Ms
   return high > low * times && high - low > ms && Math.min(...more) > Math.max(...less)
 }

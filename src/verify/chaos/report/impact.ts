@@ -32,14 +32,15 @@ export function impactRows(facts: RunFacts): ImpactRow[] {
   const during = operationsOf(facts).filter(({ atMs }) =>
     faults.some(fault => fault.atMs <= atMs && atMs < (fault.repairedMs || endMs))
   )
-  const isAffected = (one: OperationSample): boolean =>
-    faultsFor(one, facts).some(
-      fault => fault.atMs <= one.atMs + one.ms && one.atMs < (fault.repairedMs || endMs)
+  const isAffected = (operation: OperationSample): boolean =>
+    faultsFor(operation, facts).some(
+      fault =>
+        fault.atMs <= operation.atMs + operation.ms && operation.atMs < (fault.repairedMs || endMs)
     )
   return operationNames.flatMap(operation => {
     const own = during.filter(({ name }) => name === operation)
     if (own.length === 0) return []
-    const unaffected = outcomesOf(own.filter(one => !isAffected(one)))
+    const unaffected = outcomesOf(own.filter(operation => !isAffected(operation)))
     return { operation, affected: outcomesOf(own.filter(isAffected)), unaffected }
   })
 }
@@ -86,10 +87,10 @@ function worked(
   { wrong, failed, omitted }: NonNullable<RunFacts['features']>
 ): ReportCheck {
   const { attempts = [], electionMinMs, startMs } = facts
-  const unexplained = attempts.flatMap(one => {
-    const { name, sets, atMs, ms, error } = one
+  const unexplained = attempts.flatMap(attempt => {
+    const { name, sets, atMs, ms, error } = attempt
     if (error === undefined) return []
-    const near = faultsFor(one, facts)
+    const near = faultsFor(attempt, facts)
     if ([atMs, atMs + ms].some(oneMs => isDisturbed(near, oneMs, electionMinMs))) return []
     const when = `at ${((atMs - startMs) / 1_000).toFixed(1)} s`
     return {
@@ -99,7 +100,7 @@ function worked(
   })
   const errors = [...failed, ...unexplained]
   const problems = [...wrong, ...errors.map(({ what, error }) => `could not ${what}: ${error}`)]
-  const tried = operationNames.filter(name => attempts.some(one => one.name === name))
+  const tried = operationNames.filter(name => attempts.some(attempt => attempt.name === name))
   const texts = [
     `${counted(attempts.length, 'operation')} (${tried.join(', ')})`,
     counted(problems.length, 'problem'),

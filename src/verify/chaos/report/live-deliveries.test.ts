@@ -16,9 +16,9 @@ const moves: FaultRecord = { ...down, action: 'moveSlots', nodes: [], sets: [], 
 /** Whether `delivery` passes if one message is late. s1 has an outage from 3 s to `outToMs`. */
 function isExcused(faults: FaultRecord[], set: string, dueMs: number, outToMs = 3_200): boolean {
   const all = traffic(3_000, outToMs, 12_000)
-  const late = all.find(one => one.homeSet === 's2' && one.dueMs >= dueMs)
-  const samples = all.map(one =>
-    one === late ? { ...one, receiverSet: set, liveWaitMs: 25_000 } : one
+  const late = all.find(message => message.homeSet === 's2' && message.dueMs >= dueMs)
+  const samples = all.map(message =>
+    message === late ? { ...message, receiverSet: set, liveWaitMs: 25_000 } : message
   )
   const { checks } = buildReport(facts({ faults, samples }))
   return checks.find(({ name }) => name === 'delivery')!.ok === true

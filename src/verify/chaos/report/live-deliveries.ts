@@ -72,7 +72,9 @@ function ofSet(fault: FaultRecord, { set, firstAckMs, fullRateMs }: Recovery): D
 function ofMoves(faults: readonly FaultRecord[]): Disturbance[] {
   const moves = faults.filter(({ nodes }) => nodes.length === 0).map(periodOf)
   const others = faults.filter(({ nodes }) => nodes.length > 0).map(periodOf)
-  return moves.filter(move => others.some(one => one.fromMs < move.toMs && move.fromMs < one.toMs))
+  return moves.filter(move =>
+    others.some(other => other.fromMs < move.toMs && move.fromMs < other.toMs)
+  )
 }
 
 function periodOf({ atMs, repairedMs }: FaultRecord): Disturbance {

@@ -55,7 +55,7 @@ describe('recovery', () => {
 
   it('includes the arbiter group if its leader was hit, without message times', () => {
     const { samples, leaderChanges } = facts()
-    const changes = leaderChanges.map(one => ({ ...one, group: 'arbiter' }))
+    const changes = leaderChanges.map(change => ({ ...change, group: 'arbiter' }))
     const hit = { ...kill, sets: [], ledGroups: ['arbiter'] }
     const found = recoveries([hit], samples, { leaderChanges: changes, followings: [] }, 12_000)
     expect(found).toMatchObject([{ set: 'arbiter', electedMs: 150, firstAckMs: null }])
@@ -90,9 +90,10 @@ describe('recovery', () => {
 
   it('separates the time of a fault from the time after it', () => {
     const { samples } = facts()
-    const [fault, undoneMs] = [{ ...kill, undoneMs: 8_000 }, 8_000]
-    const slower = samples.map(one => {
-      return one.dueMs < undoneMs ? one : { ...one, ackedMs: one.dueMs + 70 }
+    const fault = { ...kill, undoneMs: 8_000 }
+    const undoneMs = 8_000
+    const slower = samples.map(sample => {
+      return sample.dueMs < undoneMs ? sample : { ...sample, ackedMs: sample.dueMs + 70 }
     })
     const p99s = { before: { p99Ms: 5 }, during: { p99Ms: 5 }, after: { p99Ms: 70 } }
     expect(untouched([fault], slower)).toMatchObject(p99s)
@@ -106,7 +107,7 @@ describe('recovery', () => {
       const { samples } = facts()
       const slow = samples
         .filter(({ homeSet }) => homeSet === 's2')
-        .map(one => ({ ...one, [which]: 's1', ackedMs: one.dueMs + 9_000 }))
+        .map(sample => ({ ...sample, [which]: 's1', ackedMs: sample.dueMs + 9_000 }))
       const found = untouched([kill], [...samples, ...slow])
       expect(found).toMatchObject({ before: { p99Ms: 5 }, during: { p99Ms: 5 } })
     }
@@ -114,9 +115,11 @@ describe('recovery', () => {
 
   it('measures the rate by messages that were due, not by the backlog', () => {
     // For two seconds after the outage, a tenth of the due messages is acknowledged in time.
-    const samples = traffic(6_000, 6_200, 12_000).map(one => {
-      const late = one.homeSet === 's1' && one.dueMs >= 6_200 && one.dueMs < 8_200
-      return late && one.number % 20 !== 1 ? { ...one, ackedMs: one.dueMs + 300 } : one
+    const samples = traffic(6_000, 6_200, 12_000).map(message => {
+      const late = message.homeSet === 's1' && message.dueMs >= 6_200 && message.dueMs < 8_200
+      return late && message.number % 20 !== 1
+        ? { ...message, ackedMs: message.dueMs + 300 }
+        : message
     })
     const [one] = recoveries([kill], samples, facts(), 12_000)
     expect(one!.firstAckMs).toBe(205)
@@ -124,10 +127,11 @@ describe('recovery', () => {
   })
 
   it('does not reach the rate while users wait, also if the machine was slow before', () => {
-    const samples = traffic(6_000, 6_200, 12_000).map((one, i) => {
-      if (one.dueMs < 5_500) return i % 3 === 0 ? { ...one, ackedMs: one.dueMs + 400 } : one
-      const waits = one.dueMs > 6_200 && one.dueMs < 10_000 && i % 5 === 0
-      return waits ? { ...one, ackedMs: 10_500 } : one
+    const samples = traffic(6_000, 6_200, 12_000).map((message, i) => {
+      if (message.dueMs < 5_500)
+        return i % 3 === 0 ? { ...message, ackedMs: message.dueMs + 400 } : message
+      const waits = message.dueMs > 6_200 && message.dueMs < 10_000 && i % 5 === 0
+      return waits ? { ...message, ackedMs: 10_500 } : message
     })
     const pause = { ...kill, undoneMs: 10_000, repairedMs: 10_000 }
     expect(recoveries([pause], samples, facts(), 12_000)[0]!.fullRateMs).toBeGreaterThan(4_000)
@@ -143,10 +147,10 @@ describe('recovery', () => {
     ['to another set', 's2']
   ])('does not reach the rate while users of a frozen gateway wait: messages %s', (_, homeSet) => {
     // These users write in one half of each two seconds.
-    const samples = traffic(6_000, 6_200, 12_000).map(one => {
-      const { senderSet, dueMs } = one
+    const samples = traffic(6_000, 6_200, 12_000).map(message => {
+      const { senderSet, dueMs } = message
       const waits = senderSet === 's1' && dueMs > 6_200 && dueMs < 10_000 && dueMs % 2_000 > 1_000
-      return waits ? { ...one, homeSet, ackedMs: 10_300 } : one
+      return waits ? { ...message, homeSet, ackedMs: 10_300 } : message
     })
     const pause = { ...kill, undoneMs: 10_000, repairedMs: 10_000 }
     expect(recoveries([pause], samples, facts(), 12_000)[0]!.fullRateMs).toBeGreaterThan(4_000)

@@ -89,7 +89,7 @@ export interface RecoveryTimes {
 
 export function recoveryTimes(all: readonly Recovery[]): RecoveryTimes {
   const times = (field: Exclude<keyof Recovery, 'fault' | 'set'>): Percentiles =>
-    percentiles(all.flatMap(one => (one[field] === null ? [] : [one[field]])))
+    percentiles(all.flatMap(recovery => (recovery[field] === null ? [] : [recovery[field]])))
   return {
     detected: times('detectedMs'),
     elected: times('electedMs'),
@@ -128,9 +128,10 @@ export function recoveries(
       const traffic = traffics.get(set)!
       const led = succession(faults, record, set, leadership, endMs)
       const firstAckMs = traffic.firstAck(fromMs, endMs)
-      const later = faults.filter(one => one.atMs > atMs && one.sets.includes(set))
+      const later = faults.filter(fault => fault.atMs > atMs && fault.sets.includes(set))
       // The repair and the next fault delay messages for reasons of their own.
-      const aloneMs = Math.min(undoneMs || endMs, ...later.map(one => one.atMs)) - traffic.inTimeMs
+      const aloneMs =
+        Math.min(undoneMs || endMs, ...later.map(fault => fault.atMs)) - traffic.inTimeMs
       return {
         fault,
         set,
@@ -168,13 +169,15 @@ function succession(
 ): Succession {
   if (!ledGroups.includes(set)) return {}
   // After this fault ended, later changes of leader belong to the next fault that hits the leader.
-  const next = faults.filter(one => {
-    return undoneMs > 0 && one.atMs >= undoneMs && one.ledGroups.includes(set)
+  const next = faults.filter(fault => {
+    return undoneMs > 0 && fault.atMs >= undoneMs && fault.ledGroups.includes(set)
   })
-  const untilMs = Math.min(endMs, ...next.map(one => one.atMs))
+  const untilMs = Math.min(endMs, ...next.map(fault => fault.atMs))
   const own = leaderChanges.filter(({ group }) => group === set)
-  const term = own.findLast(one => one.atMs <= atMs)?.term ?? 0
-  const change = own.find(one => one.atMs > atMs && one.atMs <= untilMs && one.term > term)
+  const term = own.findLast(change => change.atMs <= atMs)?.term ?? 0
+  const change = own.find(
+    change => change.atMs > atMs && change.atMs <= untilMs && change.term > term
+  )
   const query = { group: set, faultNodes: nodes, afterMs: atMs, untilMs }
   return {
     noticedMs: noticedAt(followings, query, term),

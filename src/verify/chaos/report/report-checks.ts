@@ -241,8 +241,8 @@ function delivered(
     name: 'delivery',
     ok: count === 0 ? 'unknown' : p99Ms <= mostMs && forgotten.length === 0,
     detail: `${scope}connected devices received ${counted(count, 'message')} ${times} after the acknowledgement, which took p50 ${duration(ackMs)}; limits: p99 ${duration(mostMs)}, each ${duration(forgottenMs)}`,
-    examples: forgotten.slice(0, examplesMax).map(one => {
-      const { session, msgid, sender, receiver, liveWaitMs, ownWait } = one
+    examples: forgotten.slice(0, examplesMax).map(message => {
+      const { session, msgid, sender, receiver, liveWaitMs, ownWait } = message
       const user = ownWait ? sender : receiver
       return `a connected device of ${user} received msgid ${msgid} of ${session} after ${duration(liveWaitMs)}`
     }),
@@ -366,7 +366,7 @@ function moved({ sealedMs }: RunFacts, least: number): ReportCheck {
  * A process must not continue after a disk error, because it could acknowledge data that is lost.
  */
 function stopped({ failStops }: RunFacts): ReportCheck {
-  const ranOn = failStops.filter(one => !one.stopped)
+  const ranOn = failStops.filter(stop => !stop.stopped)
   return {
     name: 'fail-stop',
     ok: ranOn.length === 0,

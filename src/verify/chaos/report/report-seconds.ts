@@ -48,7 +48,8 @@ export function secondRows(
     }
   }
   return rows.map(({ ackTook, deliveryTook, ...row }, second) => {
-    const [ack, delivery] = [percentiles(ackTook), percentiles(deliveryTook)]
+    const ack = percentiles(ackTook)
+    const delivery = percentiles(deliveryTook)
     return {
       second,
       ...row,

@@ -7,8 +7,8 @@ import type { RunFacts } from './report-checks.ts'
 
 /** Messages of the set that are due from then on are not acknowledged. */
 function mute(set: string, fromMs: number) {
-  return traffic(6_000, 6_200, 12_000).map(one => {
-    return one.homeSet === set && one.dueMs >= fromMs ? { ...one, ackedMs: 0 } : one
+  return traffic(6_000, 6_200, 12_000).map(message => {
+    return message.homeSet === set && message.dueMs >= fromMs ? { ...message, ackedMs: 0 } : message
   })
 }
 
@@ -65,9 +65,9 @@ describe('a report', () => {
 
   /** Messages that are acknowledged in this period arrive with a heartbeat. */
   const heartbeatsAlone = (fromMs: number, toMs: number, liveWaitMs = 10_600) =>
-    traffic(6_000, 6_200, 12_000).map(one => {
-      const isLate = one.ackedMs >= fromMs && one.ackedMs <= toMs
-      return isLate ? { ...one, receiverSet: 's1', liveWaitMs } : one
+    traffic(6_000, 6_200, 12_000).map(message => {
+      const isLate = message.ackedMs >= fromMs && message.ackedMs <= toMs
+      return isLate ? { ...message, receiverSet: 's1', liveWaitMs } : message
     })
 
   const heartbeatsUntilRepair = { samples: heartbeatsAlone(6_000, 9_900) }
@@ -76,7 +76,7 @@ describe('a report', () => {
   const unanswered = (count: number) => {
     const samples = traffic(6_000, 6_200, 12_000)
     const due = samples.filter(({ dueMs, homeSet }) => dueMs > 6_000 && homeSet === 's2')
-    for (const one of due.slice(0, count)) one.ackedMs = 0
+    for (const message of due.slice(0, count)) message.ackedMs = 0
     return samples
   }
 
@@ -167,7 +167,10 @@ describe('a report', () => {
   const busy = { processors: { count: 2, busyShare: 1, waitShare: 0.7 } }
   const slow = { samples: traffic(6_000, 6_600, 12_000) }
   const sluggish = {
-    samples: traffic(6_000, 6_200, 12_000).map(one => ({ ...one, ackedMs: one.dueMs + 60 }))
+    samples: traffic(6_000, 6_200, 12_000).map(message => ({
+      ...message,
+      ackedMs: message.dueMs + 60
+    }))
   }
 
   it.each([
@@ -338,7 +341,7 @@ describe('a report', () => {
     const open = buildReport(facts({ interrupted: true, judgement: oneAcknowledged().judge() }))
     expect(open.verdict).toBe('interrupted')
     for (const name of ['loss', 'settled', 'serving']) {
-      const check = open.checks.find(one => one.name === name)
+      const check = open.checks.find(check => check.name === name)
       expect(check).toMatchObject({ ok: 'unknown', examples: [] })
     }
     const deaths = [{ node: 's1-b', atMs: 4_000, cause: 'SIGKILL' }]

@@ -221,9 +221,9 @@ export function buildReport(facts: RunFacts): ChaosReport {
     recoveries: found,
     recoveryMs: recoveryTable(faults, found),
     wrongOnline: facts.wrongOnline,
-    wrongOnlineMs: percentiles(facts.wrongOnline.map(one => one.ms)),
-    usersBack: facts.usersBack.map(one => ({ ...one, ms: one.ms.map(Math.round) })),
-    usersBackMs: percentiles(facts.usersBack.flatMap(one => one.ms)),
+    wrongOnlineMs: percentiles(facts.wrongOnline.map(online => online.ms)),
+    usersBack: facts.usersBack.map(back => ({ ...back, ms: back.ms.map(Math.round) })),
+    usersBackMs: percentiles(facts.usersBack.flatMap(back => back.ms)),
     sealedMs: percentiles(facts.sealedMs ?? []),
     operations: facts.outcomes,
     leaders: facts.leaderChanges.map(({ atMs, group, node, term, untilMs }) => {

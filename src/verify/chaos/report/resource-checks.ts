@@ -53,9 +53,9 @@ function grown({ faults, samples, scenario, sights, startMs, endMs }: RunFacts):
     return { name, ok: 'unknown', detail: 'no node ran long enough', examples: [] }
   }
   const sum = (bytesOf: (one: MemoryGrowth) => number): number =>
-    nodes.reduce((total, one) => total + bytesOf(one), 0)
-  const beforeBytes = sum(one => one.beforeBytes)
-  const endBytes = sum(one => one.endBytes)
+    nodes.reduce((total, node) => total + bytesOf(node), 0)
+  const beforeBytes = sum(growth => growth.beforeBytes)
+  const endBytes = sum(growth => growth.endBytes)
   const times = endBytes / beforeBytes
   // Half of the messages came between the middles of the two quarters.
   const { largeMessages } = scenario.workload
@@ -63,13 +63,13 @@ function grown({ faults, samples, scenario, sights, startMs, endMs }: RunFacts):
   const limitBytes = growthBytes + (perMessage * samples.length) / 2
   // This fault fills the memory on purpose.
   const isHeld = faults.some(({ action }) => action === 'memoryPressure')
-  const over = isHeld ? [] : nodes.filter(one => one.endBytes - one.beforeBytes > limitBytes)
+  const over = isHeld ? [] : nodes.filter(node => node.endBytes - node.beforeBytes > limitBytes)
   return {
     name,
     ok: over.length === 0 && times <= (memoryTimes ?? Number.POSITIVE_INFINITY),
     detail: `${nodes.length} nodes used ${mib(beforeBytes)} in the second quarter and ${mib(endBytes)} in the last: factor ${times.toFixed(2)}${memoryTimes === undefined ? '' : `, limit ${memoryTimes}`}; limit for the growth of each: ${mib(limitBytes)}`,
-    examples: over.slice(0, examplesMax).map(one => {
-      return `${one.node} grew from ${mib(one.beforeBytes)} to ${mib(one.endBytes)}`
+    examples: over.slice(0, examplesMax).map(growth => {
+      return `${growth.node} grew from ${mib(growth.beforeBytes)} to ${mib(growth.endBytes)}`
     })
   }
 }

@@ -29,7 +29,9 @@ export class SetTraffic {
     const byDue = (a: MessageSample, b: MessageSample): number => a.dueMs - b.dueMs
     this.#sent = samples.filter(({ homeSet }) => homeSet === set).sort(byDue)
     this.#received = samples.filter(({ receiverSet }) => receiverSet === set).sort(byDue)
-    this.#passing = samples.filter(one => one.homeSet === set || one.senderSet === set).sort(byDue)
+    this.#passing = samples
+      .filter(sample => sample.homeSet === set || sample.senderSet === set)
+      .sort(byDue)
     const usual = this.#passing.filter(({ ackedMs }) => ackedMs > 0 && ackedMs <= faultMs)
     const waitsMs = Float64Array.from(usual, ({ dueMs, ackedMs }) => ackedMs - dueMs).sort()
     this.inTimeMs = Math.max(promptMs, waitsMs[Math.ceil(usualShare * waitsMs.length) - 1] ?? 0)

@@ -28,15 +28,15 @@ export const electionTimeouts = 8
 /** @param facts of a drill in which each replica was seen at least once. */
 export function stalls(facts: RunFacts): Stall[] {
   const { leaderChanges, commitWaits, sights, endMs } = facts
-  const lastMs = sights.reduce((last, one) => Math.max(last, one.lastMs), 0) || endMs
+  const lastMs = sights.reduce((last, sight) => Math.max(last, sight.lastMs), 0) || endMs
   const groups = new Set(leaderChanges.map(({ group }) => group))
   const leaderless = [...groups].flatMap(group => {
-    const own = leaderChanges.filter(one => one.group === group)
+    const own = leaderChanges.filter(change => change.group === group)
     return own.flatMap(({ untilMs }, i) =>
       stallsIn({ fromMs: untilMs, untilMs: own[i + 1]?.atMs ?? lastMs }, group, null, facts)
     )
   })
-  const led = commitWaits.flatMap(one => stallsIn(one, one.group, one.node, facts))
+  const led = commitWaits.flatMap(wait => stallsIn(wait, wait.group, wait.node, facts))
   return [...leaderless, ...led]
 }
 
@@ -44,12 +44,15 @@ export function stalls(facts: RunFacts): Stall[] {
 function stallsIn(whole: Period, group: string, leader: string | null, facts: RunFacts): Stall[] {
   const { followings, sights, startMs, electionMinMs } = facts
   if (whole.untilMs - whole.fromMs < leastMs) return []
-  const nodes = new Set(followings.filter(one => one.group === group).map(({ node }) => node))
+  const nodes = new Set(
+    followings.filter(following => following.group === group).map(({ node }) => node)
+  )
   const seen = sights.filter(({ node }) => nodes.has(node))
   const answeringIn = ({ fromMs, untilMs }: Period): number => {
     const middleMs = (fromMs + untilMs) / 2
-    const covers = (one: Period): boolean => one.fromMs <= middleMs && one.untilMs >= middleMs
-    return new Set(seen.filter(one => one.answered.some(covers)).map(({ node }) => node)).size
+    const covers = (period: Period): boolean =>
+      period.fromMs <= middleMs && period.untilMs >= middleMs
+    return new Set(seen.filter(sights => sights.answered.some(covers)).map(({ node }) => node)).size
   }
   const isMajority = (period: Period): boolean => answeringIn(period) * 2 > nodes.size
   const changesMs = seen.flatMap(({ answered }) =>
@@ -82,7 +85,7 @@ function divided(
     if (atMs - cutsMs.at(-1)! >= leastMs && whole.untilMs - atMs >= leastMs) cutsMs.push(atMs)
   }
   const pieces = cutsMs.map((fromMs, i) => ({ fromMs, untilMs: cutsMs[i + 1] ?? whole.untilMs }))
-  const firsts = pieces.filter((one, i) => i === 0 || stateOf(one) !== stateOf(pieces[i - 1]!))
+  const firsts = pieces.filter((piece, i) => i === 0 || stateOf(piece) !== stateOf(pieces[i - 1]!))
   return firsts.map(({ fromMs }, i) => ({
     fromMs,
     untilMs: firsts[i + 1]?.fromMs ?? whole.untilMs

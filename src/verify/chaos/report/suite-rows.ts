@@ -57,7 +57,7 @@ export function worstVerdict(runs: readonly Pick<SuiteRun, 'verdict'>[]): SuiteR
 export function rowOf(runs: readonly [SuiteRun, ...SuiteRun[]]): SuiteRow {
   const { scenario, seed } = runs[0]
   const sum = (field: 'faults' | 'seconds'): number =>
-    runs.reduce((all, one) => all + one[field], 0)
+    runs.reduce((all, run) => all + run[field], 0)
   return {
     scenario,
     seed,

@@ -74,7 +74,7 @@ function acknowledged(
     const { atMs, inForceMs } = faults[fault]!
     if (inForceMs === 0 || firstAckMs !== null) return false
     const fromMs = Math.max(atMs, inForceMs)
-    return samples.some(one => one.homeSet === set && one.dueMs > fromMs)
+    return samples.some(sample => sample.homeSet === set && sample.dueMs > fromMs)
   })
   return {
     name: at === 'p99' ? 'first-ack' : 'first-ack-median',
@@ -92,7 +92,7 @@ function acknowledged(
  */
 function withoutSendersMs({ isAttached, usersBack, scenario }: RunFacts, fault: number): number {
   const { count, p50Ms } = percentiles(
-    usersBack.flatMap(one => (one.fault === fault ? one.ms : []))
+    usersBack.flatMap(back => (back.fault === fault ? back.ms : []))
   )
   return isAttached && count > 0.75 * scenario.workload.users ? Math.min(p50Ms, moveMaxMs) : 0
 }

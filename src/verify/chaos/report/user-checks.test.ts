@@ -10,17 +10,17 @@ const named = (name: string, change: Partial<RunFacts>) =>
 
 /** Each tenth message is from user `c`, and is acknowledged after `ackMs`. */
 function withOther(ackMs: number, change: Partial<MessageSample> = {}): MessageSample[] {
-  return traffic(6_000, 6_200, 12_000).map((one, i) => {
-    const ackedMs = one.dueMs + ackMs
+  return traffic(6_000, 6_200, 12_000).map((message, i) => {
+    const ackedMs = message.dueMs + ackMs
     const other = { sender: 'c', receiver: 'a', session: 'p2p/a/c', ackedMs, ...change }
-    return i % 10 > 0 ? one : { ...one, ...other, deliveredMs: ackedMs + 3 }
+    return i % 10 > 0 ? message : { ...message, ...other, deliveredMs: ackedMs + 3 }
   })
 }
 
 describe('acknowledgement', () => {
   it('fails if all users wait without a fault', () => {
     const waiting = (ms: number) =>
-      traffic(6_000, 6_200, 12_000).map(one => ({ ...one, ackedMs: one.dueMs + ms }))
+      traffic(6_000, 6_200, 12_000).map(message => ({ ...message, ackedMs: message.dueMs + ms }))
     expect(named('acknowledgement', { samples: waiting(900) })?.ok).toBe(true)
     expect(named('acknowledgement', { samples: waiting(1_100) })?.ok).toBe(false)
   })
@@ -51,7 +51,10 @@ describe('fairness', () => {
   })
 
   it('passes if all users wait', () => {
-    const samples = withOther(3_000).map(one => ({ ...one, ackedMs: one.dueMs + 3_000 }))
+    const samples = withOther(3_000).map(message => ({
+      ...message,
+      ackedMs: message.dueMs + 3_000
+    }))
     expect(named('fairness', { samples })?.ok).toBe(true)
   })
 
@@ -77,9 +80,10 @@ describe('fairness', () => {
 describe('the order of sending', () => {
   /** All messages of `a` are acknowledged together; of `count` pairs, the msgids are swapped. */
   const swapped = (count: number): MessageSample[] => {
-    const samples = traffic(6_000, 6_200, 12_000).map(one => ({ ...one, ackedMs: 12_000 }))
+    const samples = traffic(6_000, 6_200, 12_000).map(message => ({ ...message, ackedMs: 12_000 }))
     for (let i = 0; i < 2 * count; i += 2) {
-      const [first, second] = [samples[i]!, samples[i + 1]!]
+      const first = samples[i]!
+      const second = samples[i + 1]!
       samples[i] = { ...first, msgid: second.msgid }
       samples[i + 1] = { ...second, msgid: first.msgid }
     }

@@ -69,7 +69,9 @@ export class GroupModel {
 
   /** The messages that each device of the user must receive. */
   deliveriesOf(uid: string): GroupEntry[] {
-    return this.#members.has(uid) ? this.entries.filter(one => this.wasMember(uid, one.msgid)) : []
+    return this.#members.has(uid)
+      ? this.entries.filter(entry => this.wasMember(uid, entry.msgid))
+      : []
   }
 
   #isMember(uid: string): boolean {

@@ -140,7 +140,7 @@ function stateProblem(model: GroupModel, state: GroupValue<'group.state'>): stri
   const interval = model.intervalAt(uid, latest)
   if (interval === undefined) return `knows of ${latest}, but was not a member then`
   const content = model.entries.filter(
-    one => one.kind === 'content' && one.broadcast !== false && one.msgid <= latest
+    entry => entry.kind === 'content' && entry.broadcast !== false && entry.msgid <= latest
   )
   const implied = Math.max(interval.from, content.findLast(({ from }) => from === uid)?.msgid ?? 0)
   if (readTo < Math.max(implied, readMin) || readTo > Math.max(implied, readMax)) {
@@ -149,11 +149,12 @@ function stateProblem(model: GroupModel, state: GroupValue<'group.state'>): stri
   const unread = content.filter(({ msgid }) => msgid > readTo)
   const counted = unread.filter(one => one.mentions?.includes(uid)).slice(-mentionsMax)
   const mentionsAt = (end: number): number => {
-    const recalled = new Set(model.entries.map(one => one.msgid <= end && one.recalls))
+    const recalled = new Set(model.entries.map(entry => entry.msgid <= end && entry.recalls))
     return counted.filter(({ msgid }) => !recalled.has(msgid)).length
   }
   // Recalls after the end of a membership count too, as soon as the set has them.
-  const [fewest, mentions] = [mentionsAt(Number.POSITIVE_INFINITY), mentionsAt(latest)]
+  const fewest = mentionsAt(Number.POSITIVE_INFINITY)
+  const mentions = mentionsAt(latest)
   const hasMentions = state.mentions >= fewest && state.mentions <= mentions
   if (unread.length === state.unread && hasMentions) return undefined
   const reported = `${state.unread} unread and ${state.mentions} mentions`

@@ -62,7 +62,8 @@ export class Side {
   }
 
   begin(carry: CarryMode): void {
-    const [own, peer] = [this.process, this.other.process]
+    const own = this.process
+    const peer = this.other.process
     const isOfNodes = [own, peer].every(one => one.endpoints.includes(observerEndpoint(one.nodeId)))
     this.use = isOfNodes ? new LinkUse(own.nodeId, peer.nodeId, own.nowMs()) : undefined
     this.open = true

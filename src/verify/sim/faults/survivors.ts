@@ -28,7 +28,7 @@ export function expendable(world: World, random: Random): SimProcess[] {
     const wanted = 1 + random.below(most)
     for (const { nodeId } of shuffled(places, random)) {
       if (places.filter(place => dead.has(place.nodeId)).length >= wanted) break
-      if (topology.groups.every(one => survivesWithout(one, nodeId))) dead.add(nodeId)
+      if (topology.groups.every(group => survivesWithout(group, nodeId))) dead.add(nodeId)
     }
   }
   return [...dead].map(nodeId => world.node(nodeId))

@@ -124,7 +124,8 @@ export class GroupDevice implements ClientEnd {
     }
     this.unfinished = 0
     this.#inbox = new Inbox(deliver, cursors, defaultInboxOptions, this.#position)
-    const [firstId, ceiling] = [run * idsPerRun, (run + 1) * idsPerRun]
+    const firstId = run * idsPerRun
+    const ceiling = (run + 1) * idsPerRun
     const sending = { ...defaultOutboxOptions, repeatMs: 4_000 }
     this.#outbox = new Outbox(kernel.nowMs(), random.id48(), firstId, ceiling, sending)
     const device = { deviceId: this.#deviceId, connSeq: this.#connSeq, freshTokens: true }
@@ -156,7 +157,9 @@ export class GroupDevice implements ClientEnd {
 
   /** Records the state and the preview of each group in the conversation list. */
   list(onDone: (done: boolean) => void = () => {}, after = ''): void {
-    const stored = new Map(this.#plan.sessions.map(one => [one, this.#cursorOf(one).stored]))
+    const stored = new Map(
+      this.#plan.sessions.map(session => [session, this.#cursorOf(session).stored])
+    )
     this.#request('CONVERSATIONS', { uid: this.uid, limit: 2, after }, page => {
       for (const { state, message } of page?.conversations ?? []) {
         this.#recordState(state, stored.get(state.session)!)
@@ -274,8 +277,8 @@ export class GroupDevice implements ClientEnd {
       if (answer === undefined) return
       const { latest, messages } = answer.page
       const { following, readTo, unread } = answer.state
-      const replies = messages.filter(one => one.header?.thread).map(({ msgid }) => msgid)
-      const shown = messages.find(one => one.msgid === root && isContent(one))
+      const replies = messages.filter(message => message.header?.thread).map(({ msgid }) => msgid)
+      const shown = messages.find(message => message.msgid === root && isContent(message))
       const count = shown && (shown.header?.replies?.count ?? 0)
       const bounds = {
         readMin: this.#plan.ofLostSet.has(this.uid) ? 0 : stored,

@@ -114,7 +114,9 @@ export class SimGroups implements GroupPlan {
         const copy = this.#copy(session, this.#setOf(uid))
         if (copy?.latest !== home.latest) return `the set of ${uid} lacks messages of ${session}`
         const latest = latestFor(member, home.latest)
-        const device = this.#devices.find(one => one.uid === uid && one.cursor(session) < latest)
+        const device = this.#devices.find(
+          device => device.uid === uid && device.cursor(session) < latest
+        )
         if (device === undefined) continue
         return `${device.name} has ${device.cursor(session)} of ${latest} messages of ${session}`
       }

@@ -250,7 +250,7 @@ export class TrafficWatch {
     presence.register = (rows, slot, uid, route, devicesMax) => {
       const newer = presence
         .routes(rows, slot, uid)
-        .find(one => one.deviceId === route.deviceId && one.connSeq > route.connSeq)
+        .find(other => other.deviceId === route.deviceId && other.connSeq > route.connSeq)
       const registration = register(rows, slot, uid, route, devicesMax)
       if (newer !== undefined && 'replaced' in registration) {
         throw new SimFailure(
@@ -275,10 +275,10 @@ export class TrafficWatch {
     presence.unregister = (rows, slot, uid, route) => {
       const other = presence
         .routes(rows, slot, uid)
-        .find(one => one.deviceId === route.deviceId && !sameConnection(one, route))
+        .find(other => other.deviceId === route.deviceId && !sameConnection(other, route))
       const removed = unregister(rows, slot, uid, route)
       if (other === undefined) return removed
-      if (!presence.routes(rows, slot, uid).some(one => sameConnection(one, other))) {
+      if (!presence.routes(rows, slot, uid).some(route => sameConnection(route, other))) {
         throw new SimFailure(
           'presence',
           `${uid}/${route.deviceId}: the end of ${shown(route)} removed ${shown(other)}`

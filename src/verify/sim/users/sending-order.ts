@@ -21,7 +21,7 @@ export class SendingOrder {
     const key = `${sender} ${session} ${Math.floor(msgid / eraMessages)}`
     const known = this.#stored.get(key) ?? []
     this.#stored.set(key, known)
-    const at = known.findLastIndex(one => one.number <= number)
+    const at = known.findLastIndex(stored => stored.number <= number)
     if (known[at]?.number === number) return
     known.splice(at + 1, 0, { number, msgid })
     const before = known[at]?.msgid ?? 0

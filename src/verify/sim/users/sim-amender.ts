@@ -113,13 +113,13 @@ export class SimAmender implements Role {
   get expiring(): { readonly session: string; readonly overdue: readonly number[] }[] {
     return this.#conversations
       .filter(({ policy }) => policy !== undefined)
-      .map(one => ({ session: one.session, overdue: overdueIn(one) }))
+      .map(conversation => ({ session: conversation.session, overdue: overdueIn(conversation) }))
   }
 
   /** The messages whose bodies no set may keep. */
   *erased(): Generator<{ readonly session: string; readonly msgid: number }> {
     for (const { session, sent } of this.#conversations) {
-      for (const { msgid, edits } of sent.filter(one => one.recalled)) {
+      for (const { msgid, edits } of sent.filter(sent => sent.recalled)) {
         for (const one of [msgid, ...edits]) yield { session, msgid: one }
       }
     }
@@ -197,7 +197,9 @@ export class SimAmender implements Role {
       if (maySet && random.below(25) === 0) yield* this.#setPolicy(conversation)
       const uid = pick(random, members)
       const choice = random.below(10)
-      const targets = sent.slice(-recentMessages).filter(one => !one.recalled && one.shown.has(uid))
+      const targets = sent
+        .slice(-recentMessages)
+        .filter(sent => !sent.recalled && sent.shown.has(uid))
       const mayBlock = !isGroup(session) && this.#hasGroup
       if (choice === 0 && mayBlock) yield* this.#toggleBlock(conversation, uid)
       else if (choice < 3) yield* this.#readRecent(conversation, uid)
@@ -293,7 +295,7 @@ export class SimAmender implements Role {
     const wrong = page.stale ? undefined : mismatch(conversation, uid, page.messages)
     if (wrong !== undefined) fail(wrong)
     const { keptCount = 0 } = conversation
-    const kept = sent.slice(-keptCount).find(one => !mayBeGone(sent, one))?.msgid ?? page.first
+    const kept = sent.slice(-keptCount).find(other => !mayBeGone(sent, other))?.msgid ?? page.first
     if (page.first > kept) fail(`${session} ${kept} has expired too early`)
   }
 
@@ -326,9 +328,9 @@ function* ask<K extends RequestWith<'gateways'>>(
   return (yield { kind, payload } as Request) as PayloadOf<AnswerKind<K>>
 }
 
-function mayBeGone(sent: readonly Sent[], one: Sent): boolean {
-  const { maxAgeMs = 0, maxCount = 0 } = one.timer ?? {}
-  return maxAgeMs > 0 || (maxCount > 0 && sent.length - sent.indexOf(one) > maxCount)
+function mayBeGone(sent: readonly Sent[], other: Sent): boolean {
+  const { maxAgeMs = 0, maxCount = 0 } = other.timer ?? {}
+  return maxAgeMs > 0 || (maxCount > 0 && sent.length - sent.indexOf(other) > maxCount)
 }
 
 /** The messages that must be gone once the conversation is at rest. */
@@ -349,7 +351,7 @@ function mismatch(
 ): string | undefined {
   for (const message of messages) {
     const { msgid, header, body } = message
-    const model = sent.find(one => one.msgid === msgid)
+    const model = sent.find(sent => sent.msgid === msgid)
     if (model !== undefined && !isContent(message) && mayBeGone(sent, model)) continue
     const shown = model?.shown.get(uid)
     const wanted =

@@ -106,8 +106,8 @@ export class Features {
   async verify(): Promise<void> {
     for (const team of this.#teams) {
       const set = this.#options.setOf(team.writer.uid)
-      const tries = this.#features.map(one =>
-        this.#must(`${one.name} in ${set}`, () => one.run(team))
+      const tries = this.#features.map(feature =>
+        this.#must(`${feature.name} in ${set}`, () => feature.run(team))
       )
       await Promise.all(tries)
     }

@@ -75,7 +75,7 @@ export async function kick(
   const laptop = await openSecond(users, client.uid, client.gateway)
   await backend.kick(client.uid)
   await users.soon('a kick ends all connections of the user', () => {
-    return [client, laptop].every(one => endOf(one) === 'KICKED')
+    return [client, laptop].every(client => endOf(client) === 'KICKED')
   })
   if (!isConnected(other)) users.wrong.push('a kick ended the connection of another user')
   const again = users.add(client.uid, 'mobile')

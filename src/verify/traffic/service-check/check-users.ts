@@ -204,7 +204,9 @@ export class CheckUsers {
     for (const metered of this.#metered) metered.release()
     const clients = [...this.#lasting, ...this.all.map(({ client }) => client)]
     await Promise.all(clients.map(client => client.close().catch(() => {})))
-    const removed = this.#folders.splice(0).map(one => rm(one, { recursive: true, force: true }))
+    const removed = this.#folders
+      .splice(0)
+      .map(folder => rm(folder, { recursive: true, force: true }))
     await Promise.all(removed)
   }
 

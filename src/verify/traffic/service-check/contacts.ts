@@ -68,6 +68,8 @@ export class Contacts {
 
   async #show(online: boolean, what: string): Promise<void> {
     const expected = online ? this.#uids.length - 1 : 0
-    await this.#users.soon(what, () => this.#contacts.every(one => one.online.size === expected))
+    await this.#users.soon(what, () =>
+      this.#contacts.every(contact => contact.online.size === expected)
+    )
   }
 }

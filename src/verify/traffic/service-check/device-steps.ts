@@ -57,7 +57,9 @@ export async function findEveryone(
     'presence shows all devices of all users',
     async () => {
       const found = await backend.lookup(uids)
-      missing = found.filter(one => one.routes.length !== devices.get(one.uid)).map(one => one.uid)
+      missing = found
+        .filter(routes => routes.routes.length !== devices.get(routes.uid))
+        .map(routes => routes.uid)
       return missing.length === 0
     },
     () => `presence is wrong for ${missing.length} of ${uids.length} users, such as ${missing[0]}`
@@ -76,9 +78,10 @@ export async function openBrowser(users: CheckUsers, pair: Pair): Promise<void> 
   const { items } = await browser.client.conversations()
   judgeState(
     users,
-    items.find(one => one.session === session)
+    items.find(item => item.session === session)
   )
-  let [unread, last] = [0, 0]
+  let unread = 0
+  let last = 0
   browser.client.on('conversation', shown => {
     if (shown.session === session) [unread, last] = [shown.unread, shown.latest?.msgid ?? 0]
   })
@@ -89,7 +92,9 @@ export async function openBrowser(users: CheckUsers, pair: Pair): Promise<void> 
     () => unread === 1 && last === messages + 1
   )
   users.compare('a new browser shows another message than was sent', browser.got)
-  const earlier = browser.got.filter(one => one.session !== session || one.msgid <= messages)
+  const earlier = browser.got.filter(
+    message => message.session !== session || message.msgid <= messages
+  )
   if (earlier.length > 0) {
     users.wrong.push(`a new browser received ${earlier.length} messages from before its start`)
   }

@@ -48,7 +48,9 @@ export async function signIn(
     await users.soon('a user who has signed in is connected', () => isConnected({ client }))
     for (const own of answers) {
       const ofSet = expected.of(own.uid)
-      const other = (await api.gateways(own.token)).gateways.find(one => !ofSet.includes(one))
+      const other = (await api.gateways(own.token)).gateways.find(
+        gateway => !ofSet.includes(gateway)
+      )
       if (other !== undefined) users.wrong.push(`${own.uid} is sent to ${other}, of another set`)
     }
     await signOut(users, entry, names[1]!)

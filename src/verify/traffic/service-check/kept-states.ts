@@ -56,7 +56,8 @@ export class KeptStates {
 
   /** Rejects with errors of the cluster. */
   async judge(): Promise<void> {
-    let [unread, shown] = [0, 0]
+    let unread = 0
+    let shown = 0
     await this.#each([...this.#ready], async (client, { friend }) => {
       if (!(await isKept(client, friend))) unread++
       if (await this.#isVisible(client, friend)) shown++

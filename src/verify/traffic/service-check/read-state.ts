@@ -5,7 +5,9 @@ import { fromFriend, messages } from './sending.ts'
 export async function markRead(users: CheckUsers, pair: Pair): Promise<void> {
   const { phone, laptop, friend } = pair
   const session = sessionOf(pair)
-  let [deliveredTo, seenTo, unread] = [0, 0, -1]
+  let deliveredTo = 0
+  let seenTo = 0
+  let unread = -1
   laptop.client.on('delivered', ({ uid, msgid }) => {
     if (uid === friend.client.uid) deliveredTo = msgid
   })
@@ -14,7 +16,7 @@ export async function markRead(users: CheckUsers, pair: Pair): Promise<void> {
   })
   const counts = async (): Promise<number[]> => {
     const lists = await Promise.all([laptop, friend].map(({ client }) => client.conversations()))
-    return lists.map(({ items }) => items.find(one => one.session === session)?.unread ?? -1)
+    return lists.map(({ items }) => items.find(item => item.session === session)?.unread ?? -1)
   }
   const [own, others] = await counts()
   const fromPhone = messages - fromFriend
@@ -79,7 +81,7 @@ async function readInSteps(
       `${expected} messages are unread on both devices`,
       async () => {
         const { items } = await client.conversations()
-        unread = items.find(one => one.session === session)?.unread ?? 0
+        unread = items.find(item => item.session === session)?.unread ?? 0
         return unread === expected && onOther() === expected
       },
       () => {

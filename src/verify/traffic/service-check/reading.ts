@@ -82,7 +82,7 @@ export async function listConversations(users: CheckUsers, pair: Pair): Promise<
     },
     () => `the pages of the conversation list have ${listed.length} entries instead of ${count}`
   )
-  const latest = listed.flatMap(one => one.latest ?? [])
+  const latest = listed.flatMap(conversation => conversation.latest ?? [])
   users.compare('the conversation list shows another message than was sent', latest)
   if (latest.some(({ atMs }, i) => atMs > (latest[i - 1]?.atMs ?? atMs))) {
     users.wrong.push('the conversation list does not begin with the newest message')

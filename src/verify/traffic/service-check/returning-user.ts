@@ -38,7 +38,8 @@ export class ReturningUser {
 
   /** Rejects with errors of the cluster. */
   async store(backend: LogicClient): Promise<void> {
-    const [uid, friend] = [this.#uid, this.#friend]
+    const uid = this.#uid
+    const friend = this.#friend
     const write = (from: string, to: string, body: string): Promise<void> =>
       this.#users.append(backend, { uid: from, to, body })
     // A user gets receipts only from those who have written back.

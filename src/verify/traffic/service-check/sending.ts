@@ -53,7 +53,9 @@ export async function send(
   for (let i = fromFriend; i < messages; i++) write(phone, i)
   await users.soon('messages are acknowledged', () => acks === messages)
   const received = (): number[] =>
-    [phone, laptop, friend].map(({ got }) => got.filter(one => one.session === session).length)
+    [phone, laptop, friend].map(
+      ({ got }) => got.filter(message => message.session === session).length
+    )
   await users.soon(
     'all devices have the messages',
     () => received().every(count => count === messages),
@@ -92,7 +94,8 @@ async function repeatKey(
   to: string
 ): Promise<void> {
   const { uid } = phone.client
-  const [key, body] = ['order 17', 'your order']
+  const key = 'order 17'
+  const body = 'your order'
   const what = 'a message with a key is acknowledged'
   const first = await users.result(what, phone.client.send({ to }, body, { key }))
   const again = await Promise.all([
@@ -119,8 +122,10 @@ async function repeatKey(
 
 /** The receipt for a message must arrive also if its receiver answers at once. */
 export async function answerAtOnce(users: CheckUsers, uid: string): Promise<void> {
-  const [customer, bot] = [users.lasting(uid), users.lasting(`${uid}'s bot`, { class: 'bot' })]
-  let [answers, deliveredTo] = [0, 0]
+  const customer = users.lasting(uid)
+  const bot = users.lasting(`${uid}'s bot`, { class: 'bot' })
+  let answers = 0
+  let deliveredTo = 0
   bot.on('message', ({ from, session }) => {
     if (from === uid) void bot.send({ session }, 'answer').catch(() => {})
   })

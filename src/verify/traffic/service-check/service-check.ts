@@ -203,7 +203,8 @@ export class ServiceCheck {
     const { devices, limits } = config
     const entry = demoEntryPoint(config)
     const users = this.#users
-    const [ann, lou] = [`${prefix}check-ann`, `${prefix}check-lou`]
+    const ann = `${prefix}check-ann`
+    const lou = `${prefix}check-lou`
     const pair: Pair = {
       phone: users.add(ann, 'mobile'),
       laptop: users.add(ann, 'desktop'),

@@ -59,14 +59,14 @@ export function timeline(report: ChaosReport): Markup {
   const groups = [...new Set(leaders.map(({ group }) => group))].sort()
   const lanes = groups.map((group, i) => {
     const bars = leaders
-      .filter(one => one.group === group)
+      .filter(leader => leader.group === group)
       .map(({ at, to, node, term }) => {
         const px = Math.max(1, x(to) - x(at))
         const label = px > node.length * 8 ? node : ''
         return html`<g><rect class="leader" x="${x(at)}" width="${px}" height="18"/><text class="inside" x="${x(at) + 5}" y="13">${label}</text><title>${node} leads ${group} in term ${term} from ${at.toFixed(1)} s</title></g>`
       })
     const gaps = stalls
-      .filter(one => one.group === group)
+      .filter(stall => stall.group === group)
       .map(({ from, to, lostMajority: lost }) => {
         const state = lost ? 'majority lost' : 'no leader'
         const px = Math.max(1, x(to) - x(from))

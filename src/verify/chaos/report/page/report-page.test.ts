@@ -22,8 +22,8 @@ function hostile(report: ChaosReport): ChaosReport {
   return {
     ...(changed(report) as ChaosReport),
     verdict,
-    checks: (changed(checks) as ChaosReport['checks']).map((one, i) => {
-      return { ...one, ok: checks[i]!.ok }
+    checks: (changed(checks) as ChaosReport['checks']).map((check, i) => {
+      return { ...check, ok: checks[i]!.ok }
     }),
     messages: { ...messages, errors: keyed(messages.errors) },
     recoveryMs: keyed(recoveryMs),
