@@ -1,21 +1,60 @@
+import type { Command } from 'commander'
 import {
+  arbiterGroup,
   type ChangeReport,
+  type HandOverReport,
   type PlacedReplica,
-  ReplicaOperator,
-  type TransferReport
+  ReplicaOperator
 } from '../src/operations/operators/replica-operator.ts'
-import { type ClusterOptions, wholeNumber } from './options.ts'
+import { type ClusterOptions, wholeNumber, withCluster } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'
 import { withControl } from './target.ts'
 
-export type ForcedOptions = ClusterOptions & { readonly force?: true }
+type ForcedOptions = ClusterOptions & { readonly force?: true }
 
 export const replicaNumber = wholeNumber(1, 255)
-export const forceText = 'proceed even if the group would then lose its majority with one zone'
+const forceText = 'proceed even if the group would then lose its majority with one zone'
 
-/**
- * The common part of `ringset router` and `ringset arbiter`: changes a group and prints the result.
- */
+/** Adds `add`, `promote` and `remove` to `ringset router`, or to `ringset arbiter`. */
+export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): void {
+  const isRouter = role === 'router'
+  const subcommand = (name: string, about: string, example: string): Command => {
+    const command = parent.command(isRouter ? `${name} <set>` : name).description(about)
+    if (name !== 'add') command.argument('<replica>', 'number of the replica', replicaNumber)
+    if (name !== 'remove') command.option('--force', forceText)
+    return withCluster(command, `ringset ${role} ${name} ${isRouter ? 's1 ' : ''}${example}`)
+  }
+  const given = (command: Command) => ({
+    set: isRouter ? command.args[0]! : arbiterGroup,
+    replica: command.processedArgs.at(-1) as number,
+    options: command.opts<ForcedOptions & { node: string }>()
+  })
+  const add = subcommand('add', 'add the waiting replica of a node, without a vote', '--node m4')
+  add.requiredOption('--node <id>', `node that has such a ${role} role with \`join: true\``)
+  add.action(() => {
+    const { set, options } = given(add)
+    return changeReplicas(
+      options,
+      group => group.add(set, options.node, options.force),
+      reportAdded
+    )
+  })
+  const promote = subcommand('promote', 'make a learner a voter', '4').action(() => {
+    const { set, replica, options } = given(promote)
+    return changeReplicas(
+      options,
+      group => group.promote(set, replica, options.force),
+      reportPromoted
+    )
+  })
+  const about = 'remove a replica permanently; a leader first hands leadership over'
+  const remove = subcommand('remove', about, '1').action(() => {
+    const { set, replica, options } = given(remove)
+    return changeReplicas(options, group => group.remove(set, replica), reportRemoved)
+  })
+}
+
+/** Changes a group and prints the result. */
 export async function changeReplicas<T>(
   options: ClusterOptions,
   work: (operator: ReplicaOperator) => Promise<T>,
@@ -26,7 +65,7 @@ export async function changeReplicas<T>(
   else describe(report)
 }
 
-export function reportTransfer({ set, from, to, term, gapMs }: TransferReport): void {
+export function reportHandOver({ set, from, to, term, gapMs }: HandOverReport): void {
   if (from.replica === to.replica)
     print(`${placeText(to)} is already the leader of ${set} (term ${term})`)
   else {
@@ -35,20 +74,20 @@ export function reportTransfer({ set, from, to, term, gapMs }: TransferReport): 
   }
 }
 
-export function reportAdded(report: ChangeReport): void {
+function reportAdded(report: ChangeReport): void {
   const done = report.changed ? 'is now a learner' : 'is already a learner'
   print(`${report.set}: ${placeText(report)} ${done}; ${membersText(report)}`)
   const command = report.set === 'arbiter' ? 'arbiter promote' : `router promote ${report.set}`
   note(`next: ringset ${command} ${report.replica}`)
 }
 
-export function reportPromoted(report: ChangeReport): void {
+function reportPromoted(report: ChangeReport): void {
   const done = report.changed ? 'is now a voter' : 'is already a voter'
   print(`${report.set}: ${placeText(report)} ${done}; ${membersText(report)}`)
 }
 
-export function reportRemoved(report: ChangeReport): void {
-  if (report.handOver !== null) reportTransfer(report.handOver)
+function reportRemoved(report: ChangeReport): void {
+  if (report.handOver !== null) reportHandOver(report.handOver)
   const done = report.changed ? 'was removed' : 'was already removed'
   print(`${report.set}: ${placeText(report)} ${done}; ${membersText(report)}`)
   note('remove its role from the configuration; its number cannot be reused')

@@ -28,7 +28,7 @@ export type HookedField =
 /** A text that other users see outside the text of a message. */
 export interface FieldText {
   /** Undefined for a text that stands for a message, such as that of a call. */
-  readonly field: HookedField | undefined
+  readonly field?: HookedField | undefined
   readonly uid: string
   /** The session. For a profile it is that of the user with the same user. */
   readonly place: string

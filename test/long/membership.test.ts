@@ -5,7 +5,7 @@ import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
 import type {
   ChangeReport,
-  TransferReport
+  HandOverReport
 } from '../../src/operations/operators/replica-operator.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'
@@ -70,7 +70,7 @@ describe('a set with traffic', () => {
     chat.history.fault(`promote ${newcomer}`)
     await more('with four voters')
 
-    const handOver = await set.ringset.json<TransferReport>(
+    const handOver = await set.ringset.json<HandOverReport>(
       ...['router', 'hand-over', 's1', '--to', String(newcomer)]
     )
     expect(handOver).toMatchObject({ from: { replica: first }, to: { node: 's1-new' } })

@@ -5,20 +5,11 @@ import {
   planArbiterRecovery,
   recoverArbiters
 } from '../../../src/operations/operators/arbiter-recovery.ts'
-import { arbiterGroup } from '../../../src/operations/operators/replica-operator.ts'
 import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
 import { clusterStatus } from '../../../src/services/control/cluster-status.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
-import {
-  changeReplicas,
-  type ForcedOptions,
-  forceText,
-  replicaNumber,
-  reportAdded,
-  reportPromoted,
-  reportRemoved
-} from '../../replica-changes.ts'
+import { addMemberCommands } from '../../replica-changes.ts'
 import { sampleOf, withControl } from '../../target.ts'
 
 interface RecoverOptions extends ClusterOptions {
@@ -31,32 +22,7 @@ export function configureArbiter(command: Command): void {
   const list = command.command('list').description('show the arbiters and their progress')
   withCluster(list, 'ringset arbiter list')
   list.action((options: ClusterOptions) => withControl(options, control => show(control, options)))
-  const add = command
-    .command('add')
-    .description('add the waiting arbiter of a node as a learner (without a vote)')
-    .requiredOption('--node <id>', 'node that has an arbiter role with `join: true`')
-    .option('--force', forceText)
-  withCluster(add, 'ringset arbiter add --node m4')
-  add.action((options: ForcedOptions & { node: string }) =>
-    changeReplicas(options, it => it.add(arbiterGroup, options.node, options.force), reportAdded)
-  )
-  const promote = command
-    .command('promote')
-    .description('make a learner a voter')
-    .argument('<replica>', 'number of the arbiter', replicaNumber)
-    .option('--force', forceText)
-  withCluster(promote, 'ringset arbiter promote 4')
-  promote.action((replica: number, options: ForcedOptions) =>
-    changeReplicas(options, it => it.promote(arbiterGroup, replica, options.force), reportPromoted)
-  )
-  const remove = command
-    .command('remove')
-    .description('remove an arbiter permanently; a leader first hands leadership over')
-    .argument('<replica>', 'number of the arbiter', replicaNumber)
-  withCluster(remove, 'ringset arbiter remove 3')
-  remove.action((replica: number, options: ClusterOptions) =>
-    changeReplicas(options, it => it.remove(arbiterGroup, replica), reportRemoved)
-  )
+  addMemberCommands(command, 'arbiter')
   const recovery = command
     .command('recover')
     .description('continue after the permanent loss of a majority of the arbiters')

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { file, id, line, listOf, milliseconds, settable, webAddress, yesOrNo } from './fields.ts'
+import { file, id, line, listOf, milliseconds, webAddress, yesOrNo } from './fields.ts'
 
 const hourMs = 3_600_000
 const keepPrivate = 'Only the user of the node should be able to read it.'
@@ -69,12 +69,11 @@ const phone = z.strictObject({
       tradeOff: '`"+"` allows all, including expensive ones.'
     }
   ),
-  users: settable(
-    listOf(uid, 1_000, {
-      about: 'The uid of a user who may call telephones.',
-      tradeOff: 'Each has one such call at a time.'
-    })
-  ),
+  users: listOf(uid, 1_000, {
+    about: 'The uid of a user who may call telephones.',
+    tradeOff: 'Each has one such call at a time.',
+    isSettable: true
+  }),
   maxDurationMs: milliseconds({
     range: { initial: 2 * hourMs, min: 60_000, max: 24 * hourMs },
     about: 'A call to a telephone ends after this time.',
@@ -89,12 +88,11 @@ export const calls = z.strictObject({
     tradeOff: 'Running calls continue.',
     isSettable: true
   }),
-  streamers: settable(
-    listOf(uid, 1_000, {
-      about: 'The uid of a user who may publish live streams, also in read-only rooms.',
-      tradeOff: 'Without any, all users who may write to a room may publish there.'
-    })
-  ),
+  streamers: listOf(uid, 1_000, {
+    about: 'The uid of a user who may publish live streams, also in read-only rooms.',
+    tradeOff: 'Without any, all users who may write to a room may publish there.',
+    isSettable: true
+  }),
   turn: turn.prefault({}),
   mediaServers: z.array(mediaServer).max(64).default([]),
   phone: phone.prefault({})

@@ -126,29 +126,26 @@ export const entry = z.strictObject({
       'How users prove who they are. `demo`: every name is accepted without a password. `accounts`: with the password of a built-in account. `oidc`: at your OpenID Connect provider. `jwt`: with a JWT of your identity provider. `webhook`: your own service decides. `none`: only your own service issues connect tokens.',
     tradeOff: '`demo` is possible only if the entry points listen on loopback.'
   }),
-  publicUrl: settable(
-    webAddress({
-      about:
-        'Address at which users reach the entry points, such as that of a proxy. `ringset status` shows it.',
-      tradeOff: 'Without it, the addresses that the entry points listen on are shown.'
-    })
-  ),
+  publicUrl: webAddress({
+    about:
+      'Address at which users reach the entry points, such as that of a proxy. `ringset status` shows it.',
+    tradeOff: 'Without it, the addresses that the entry points listen on are shown.',
+    isSettable: true
+  }),
   accounts: accounts.prefault({}),
   oidc: oidc.prefault({}),
   jwt: jwt.prefault({}),
   webhook: webhook.prefault({}),
-  administrators: settable(
-    listOf(z.string().min(1).max(256), 256, {
-      about: 'Uid of a user who may see and change the cluster in the console.',
-      tradeOff: 'In addition to the roles that the sign-in method gives.'
-    })
-  ),
-  viewers: settable(
-    listOf(z.string().min(1).max(256), 256, {
-      about: 'Uid of a user who may see the cluster in the console, but not change it.',
-      tradeOff: 'In addition to the roles that the sign-in method gives.'
-    })
-  ),
+  administrators: listOf(z.string().min(1).max(256), 256, {
+    about: 'Uid of a user who may see and change the cluster in the console.',
+    tradeOff: 'In addition to the roles that the sign-in method gives.',
+    isSettable: true
+  }),
+  viewers: listOf(z.string().min(1).max(256), 256, {
+    about: 'Uid of a user who may see the cluster in the console, but not change it.',
+    tradeOff: 'In addition to the roles that the sign-in method gives.',
+    isSettable: true
+  }),
   tokenMs: milliseconds({
     range: { initial: 60 * minuteMs, min: minuteMs, max: 7 * dayMs },
     about: 'Lifetime of the connect tokens that entry points issue.',

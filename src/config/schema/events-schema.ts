@@ -105,12 +105,11 @@ export const events = z.strictObject({
     tradeOff: 'Shorter warns earlier, also during short outages of a receiver.',
     isSettable: true
   }),
-  paused: settable(
-    listOf(z.string().max(63), 16, {
-      about: 'A sink that gets no events for now. `ringset events pause` and `resume` set it.',
-      tradeOff: 'Its events wait in the journal for `backlogMs`.'
-    })
-  ),
+  paused: listOf(z.string().max(63), 16, {
+    about: 'A sink that gets no events for now. `ringset events pause` and `resume` set it.',
+    tradeOff: 'Its events wait in the journal for `backlogMs`.',
+    isSettable: true
+  }),
   sinks: z.array(sink).max(sinksMax).default([]),
   webhooks: settable(z.array(webhook).max(sinksMax).default([]))
 })

@@ -32,7 +32,7 @@ const meta = (unit: Unit, note: FieldNote) => ({
 const optionalMeta = (note: FieldNote) => ({ ...meta('text', note), optional: true })
 
 /**
- * Marks a list, or all fields of a section, as a cluster-wide setting: `ringset config set`
+ * Marks all fields of a section as a cluster-wide setting: `ringset config set`
  * changes it while the nodes run. See "A limit" in docs/internals/extending.md.
  */
 export const settable = <T extends z.ZodType>(schema: T): T =>
@@ -75,24 +75,21 @@ export const word = <const T extends readonly [string, ...string[]]>(
     .default(initial as never)
     .meta(meta('text', note))
 
+const portNumber = z.int().min(1).max(65_535)
+
 /** Required: a port has no sensible default. */
-export const port = (note: FieldNote) => z.int().min(1).max(65_535).meta(meta('port', note))
+export const port = (note: FieldNote) => portNumber.meta(meta('port', note))
 
 /** A port for a listener that is off by default. */
 export const optionalPort = (note: FieldNote) =>
-  z
-    .int()
-    .min(1)
-    .max(65_535)
-    .optional()
-    .meta({ ...meta('port', note), optional: true })
+  portNumber.optional().meta({ ...meta('port', note), optional: true })
 
 export const clientAddress = (pattern: RegExp, note: FieldNote) =>
   z
     .string()
     .regex(pattern, { error: 'must be an address for clients' })
     .optional()
-    .meta({ ...meta('text', note), optional: true })
+    .meta(optionalMeta(note))
 
 export const absolutePath = (note: FieldNote) =>
   z
@@ -100,7 +97,7 @@ export const absolutePath = (note: FieldNote) =>
     .max(1_024)
     .regex(/^\/[^\p{Cc}]+$/u, { error: 'must be an absolute path' })
     .optional()
-    .meta({ ...meta('text', note), optional: true })
+    .meta(optionalMeta(note))
 
 /** 1–255: a replica id has one byte in packets. */
 export const replicaNumber = (note: FieldNote) => z.int().min(1).max(255).meta(meta('count', note))
@@ -168,11 +165,13 @@ function isNetwork(value: string): boolean {
 }
 
 /** Empty by default. The description is that of one item. */
-export const listOf = (item: z.ZodString, limit: number, note: FieldNote) =>
-  z
+export const listOf = (item: z.ZodString, limit: number, { isSettable, ...note }: FieldNote) => {
+  const list = z
     .array(item.meta(optionalMeta(note)))
     .max(limit)
     .default([])
+  return isSettable ? settable(list) : list
+}
 
 /** Required: the prefix of uids. */
 export const prefix = (limitBytes: number, note: FieldNote) =>

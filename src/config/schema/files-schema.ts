@@ -7,7 +7,6 @@ import {
   listOf,
   mib,
   milliseconds,
-  settable,
   text,
   webAddress,
   yesOrNo
@@ -79,12 +78,11 @@ export const files = z.strictObject({
       'A download that has begun is completed. Later ones are refused until the average is met.',
     isSettable: true
   }),
-  types: settable(
-    listOf(typePattern, 100, {
-      about: 'A media type that users may upload, or a family such as `image/*`.',
-      tradeOff: 'Without any, all types are accepted. Active content is never shown in the browser.'
-    })
-  ),
+  types: listOf(typePattern, 100, {
+    about: 'A media type that users may upload, or a family such as `image/*`.',
+    tradeOff: 'Without any, all types are accepted. Active content is never shown in the browser.',
+    isSettable: true
+  }),
   reserveBytes: bytes({
     range: { initial: 2 * gib, min: 0, max: 1024 * 1024 * gib },
     about: 'Uploads to the folder are refused if they would leave less free space on its disk.',

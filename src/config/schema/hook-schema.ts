@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { count, file, listOf, milliseconds, settable, webAddress, word, yesOrNo } from './fields.ts'
+import { count, file, listOf, milliseconds, webAddress, word, yesOrNo } from './fields.ts'
 
 export const hook = z.strictObject({
   url: webAddress({
@@ -26,12 +26,11 @@ export const hook = z.strictObject({
     tradeOff: 'Without it, users can show any text to others there.',
     isSettable: true
   }),
-  exemptBots: settable(
-    listOf(z.string().max(64).endsWith(':bot'), 1_000, {
-      about: 'The uid of a bot or a webhook whose texts the hook does not see.',
-      tradeOff: 'Only such a bot shows the pieces of a streamed message before its end.'
-    })
-  ),
+  exemptBots: listOf(z.string().max(64).endsWith(':bot'), 1_000, {
+    about: 'The uid of a bot or a webhook whose texts the hook does not see.',
+    tradeOff: 'Only such a bot shows the pieces of a streamed message before its end.',
+    isSettable: true
+  }),
   timeoutMs: milliseconds({
     range: { initial: 1_000, min: 10, max: 1_500 },
     about: 'Time for the answer of the hook.',

@@ -109,14 +109,13 @@ export const cluster = z.strictObject({
     tradeOff:
       'One client behind it can use all connections of a gateway. Prefer `proxyProtocolFrom`.'
   }),
-  proxyProtocolFrom: settable(
-    listOf(networkText, 100, {
-      about:
-        'Address or network of a [load balancer](../operate/load-balancers.md) that sends the PROXY protocol to the gateways. The limits per address then apply to its clients.',
-      tradeOff:
-        'Gateways refuse its connections without a header. It can claim any address for a client.'
-    })
-  ),
+  proxyProtocolFrom: listOf(networkText, 100, {
+    about:
+      'Address or network of a [load balancer](../operate/load-balancers.md) that sends the PROXY protocol to the gateways. The limits per address then apply to its clients.',
+    tradeOff:
+      'Gateways refuse its connections without a header. It can claim any address for a client.',
+    isSettable: true
+  }),
   relays: settable(z.array(relay).max(64).default([])),
   faultControl: yesOrNo(false, {
     about:

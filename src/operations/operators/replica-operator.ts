@@ -31,7 +31,7 @@ export interface PlacedReplica {
   readonly node: string
 }
 
-export interface TransferReport {
+export interface HandOverReport {
   readonly set: string
   readonly from: PlacedReplica
   readonly to: PlacedReplica
@@ -45,7 +45,7 @@ export interface ChangeReport extends PlacedReplica, Members {
   /** False when the group already had the change. */
   readonly changed: boolean
   /** The hand-over of leadership before the change; null when the replica was not the leader. */
-  readonly handOver: TransferReport | null
+  readonly handOver: HandOverReport | null
 }
 
 /** Used instead of the name of a set. */
@@ -78,7 +78,7 @@ export class ReplicaOperator {
    * @param set or `arbiterGroup`.
    * @param to undefined: the leader chooses. Throws the errors of the leader.
    */
-  handOver(set: string, to: number | undefined): Promise<TransferReport> {
+  handOver(set: string, to: number | undefined): Promise<HandOverReport> {
     return this.#atLeader(set, async (node, view) => {
       const done = await node.calls.transferLeadership({ set, to })
       return {
@@ -125,7 +125,7 @@ export class ReplicaOperator {
    */
   async remove(set: string, replica: number): Promise<ChangeReport> {
     const { view, listed } = await this.#look(set)
-    let handOver: TransferReport | null = null
+    let handOver: HandOverReport | null = null
     let members: Members & { changed: boolean }
     try {
       members = await this.#change(set, replica, 'remove')

@@ -39,9 +39,9 @@ export class CallAccess {
   }
 
   isOffered(uid: string, { kind, names }: CallTarget): boolean {
-    const { config, records, table } = this.#context
+    const { config, table } = this.#context
     const { enabled, mediaServers, streamers, phone } = config.calls
-    if (!enabled || records.sets === undefined) return false
+    if (!enabled) return false
     if (kind === 'stream')
       return mediaServers.length > 0 && (streamers.length === 0 || streamers.includes(uid))
     if (kind === 'phone')

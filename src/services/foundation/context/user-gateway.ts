@@ -1,6 +1,6 @@
 import { ignoring, RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
-import type { HookedField } from '../../../protocol/hook.ts'
+import type { FieldText } from '../../../protocol/hook.ts'
 import type { PayloadOf, RequestWith } from '../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { RequestOptions, RouteEnv } from '../../../roles/route/route-types.ts'
@@ -11,13 +11,7 @@ import type { NodeBackend } from './node-backend.ts'
 /** The requests that a user can make. */
 export type UserRequest = RequestWith<'gateways'>
 
-/** A text that readers see. Without `field`, it is that of a message. */
-export interface ShownText {
-  readonly field?: HookedField | undefined
-  /** The session. */
-  readonly place: string
-  readonly text: string
-}
+export type ShownText = Omit<FieldText, 'uid'>
 
 export interface UserGatewayPorts {
   readonly env: RouteEnv

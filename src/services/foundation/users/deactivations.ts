@@ -50,9 +50,7 @@ export class Deactivations {
 
   async has(uid: string): Promise<boolean> {
     checkUid(uid)
-    return (
-      this.#context.records.sets !== undefined && (await this.#states.get(uid, uid)) !== undefined
-    )
+    return (await this.#states.get(uid, uid)) !== undefined
   }
 
   /** A repetition also passes on the groups that have got an active member since. */
