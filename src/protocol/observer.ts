@@ -1,6 +1,6 @@
-import { type ErrorCode, errorCodes } from '../base/error-codes/error-codes.ts'
+import type { ErrorCode } from '../base/error-codes/error-codes.ts'
 import { type EndpointId, observerEndpoint } from './endpoint.ts'
-import { answer, type Packet, packet } from './packets/packet.ts'
+import { answer, errorPayload, type Packet, packet } from './packets/packet.ts'
 import type { Role, RoleEnv } from './role.ts'
 import { highestLevel } from './table/feature-level.ts'
 
@@ -176,8 +176,6 @@ export class Observer implements Role {
   }
 
   #refuse(from: EndpointId, request: Packet, code: ErrorCode): void {
-    const { number, summary: text } = errorCodes[code]
-    const payload = { code: number, text, retryAfterMs: 0, hint: undefined }
-    this.#env.send(from, answer(request, 'ERROR', payload))
+    this.#env.send(from, answer(request, 'ERROR', errorPayload(code)))
   }
 }

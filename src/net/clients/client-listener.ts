@@ -8,7 +8,13 @@ import { withDefaults } from '../../base/live-options.ts'
 import type { Instruments } from '../../base/ports.ts'
 import type { ClientEvents, ClientLinks } from '../../protocol/client-links.ts'
 import { encodeFrame, linkIndex } from '../../protocol/packets/frame.ts'
-import { answer, type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
+import {
+  answer,
+  errorPayload,
+  type Packet,
+  packet,
+  priorities
+} from '../../protocol/packets/packet.ts'
 import { type HostPort, listenOn } from '../address.ts'
 import type { Certificate } from '../certificate.ts'
 import { FailureLog } from '../failure-log.ts'
@@ -475,12 +481,11 @@ function encoded(sent: Packet, clusterTag: number): Buffer {
 
 function errorPacket(
   code: ErrorCode,
-  text: string = errorCodes[code].summary,
+  text?: string,
   details: { bootId?: number; sequence?: number; retryAfterMs?: number | undefined } = {}
 ): Packet<'ERROR'> {
   const { bootId = 0, sequence = 0, retryAfterMs = 0 } = details
-  const payload = { code: errorCodes[code].number, text, retryAfterMs, hint: undefined }
-  return packet('ERROR', payload, { bootId, sequence })
+  return packet('ERROR', errorPayload(code, text, retryAfterMs), { bootId, sequence })
 }
 
 function isPush({ kind }: Packet): boolean {

@@ -6,7 +6,7 @@ import { hostPort } from '../../base/host-port.ts'
 import { type Frame, linkIndex } from '../../protocol/packets/frame.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
-import { type Packet, packet } from '../../protocol/packets/packet.ts'
+import { errorPayload, type Packet, packet } from '../../protocol/packets/packet.ts'
 import { LinkUse } from '../../protocol/table/link-use.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
@@ -149,8 +149,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     if (this.#state === 'closing') return
     this.failure = code
     this.failureText = text
-    const payload = { code: errorCodes[code].number, text, retryAfterMs: 0, hint: undefined }
-    if (this.#state !== 'connecting') this.sendBare(packet('ERROR', payload))
+    if (this.#state !== 'connecting') this.sendBare(packet('ERROR', errorPayload(code, text)))
     this.finish()
   }
 

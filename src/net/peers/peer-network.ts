@@ -2,14 +2,14 @@ import type { TcpNetConnectOpts } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect } from 'node:tls'
 import { ByteWriter } from '../../base/bytes.ts'
-import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
+import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { assert, type RingsetError } from '../../base/errors.ts'
 import type { Instruments, Log, Metrics, Random } from '../../base/ports.ts'
 import type { CarryMode } from '../../protocol/carrier.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { encodeFrame, type Frame, linkIndex } from '../../protocol/packets/frame.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
-import { answer, type Packet, packet } from '../../protocol/packets/packet.ts'
+import { answer, errorPayload, type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import { type HostPort, parseDialed } from '../address.ts'
@@ -461,9 +461,8 @@ export class PeerNetwork implements LinkHost {
   }
 }
 
-function errorFrame({ code, message: text }: RingsetError): Buffer {
+function errorFrame({ code, message }: RingsetError): Buffer {
   const writer = new ByteWriter(512)
-  const payload = { code: errorCodes[code].number, text, retryAfterMs: 0, hint: undefined }
-  encodeFrame(writer, packet('ERROR', payload), linkIndex, linkIndex, 0, 0)
+  encodeFrame(writer, packet('ERROR', errorPayload(code, message)), linkIndex, linkIndex, 0, 0)
   return writer.copy()
 }

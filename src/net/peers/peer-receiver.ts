@@ -1,10 +1,10 @@
-import { type ErrorCode, errorCodeOf, errorCodes } from '../../base/error-codes/error-codes.ts'
+import { type ErrorCode, errorCodeOf } from '../../base/error-codes/error-codes.ts'
 import type { RingsetError } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { type Frame, linkIndex } from '../../protocol/packets/frame.ts'
 import { type KindName, requestsWith } from '../../protocol/packets/kinds.ts'
-import { answer, type Packet, packet } from '../../protocol/packets/packet.ts'
+import { answer, errorPayload, type Packet, packet } from '../../protocol/packets/packet.ts'
 import { mayUseRecord } from '../../protocol/records/collections.ts'
 import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
 import type { PeerLink } from './peer-link.ts'
@@ -72,9 +72,7 @@ export class PeerReceiver {
     const { kind, to, from, ...ids } = error.facts
     this.#context.metrics.count('link_refused_total')
     if (kind === 'ERROR') return
-    const code = errorCodes[error.code].number
-    const text = error.message.slice(0, 200)
-    const payload = { code, text, retryAfterMs: 0, hint: undefined }
+    const payload = errorPayload(error.code, error.message.slice(0, 200))
     const { bootId, sequence } = ids as { bootId: number; sequence: number }
     const sent = packet('ERROR', payload, { bootId, sequence })
     process.send(sent, from as number, to as number, link)
@@ -84,9 +82,7 @@ export class PeerReceiver {
     const { packet: received, to, from } = frame
     this.#context.metrics.count('link_refused_total')
     if (received.kind === 'ERROR') return
-    const { number, summary: text } = errorCodes[code]
-    const payload = { code: number, text, retryAfterMs: 0, hint: undefined }
-    process.send(answer(received, 'ERROR', payload), from, to, link)
+    process.send(answer(received, 'ERROR', errorPayload(code)), from, to, link)
   }
 
   /**

@@ -25,9 +25,9 @@ import {
   archivedMessages,
   archiveName
 } from './backup-archive.ts'
-import type { BackupWriter, Manifest } from './backup-folder.ts'
+import { type BackupWriter, groupFileName, type Manifest } from './backup-folder.ts'
 import { pauseOrStop, repeated, unanswered } from './cut.ts'
-import { rowsOf, type VerifiedBackup } from './verify-backup.ts'
+import type { VerifiedBackup } from './verify-backup.ts'
 
 export type ArchiveState = ResponseOf<'getArchive'>
 
@@ -213,7 +213,7 @@ async function* storedMessages({
   const owners = ownersOf(table.runs)
   for (const { id: set } of table.sets) {
     for await (const chunk of reader.chunks(set)) {
-      yield rowsOf(reader, set, chunk).flatMap(([key, row]) => {
+      yield reader.rows(groupFileName(set), chunk).flatMap(([key, row]) => {
         const { slot, kind, id } = slotRowName(key)
         if (kind !== timelineRows.name || owners[slot] !== set) return []
         return { session: id.slice(0, id.lastIndexOf('/')), encoded: rowContent(timelineRows, row) }

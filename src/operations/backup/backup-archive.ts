@@ -4,7 +4,7 @@ import type { SessionRange } from '../../roles/router/leader/retention/archive.t
 import { baseFields, baseRows } from '../../roles/router/state/retention/retention.ts'
 import { slotRowName } from '../../roles/router/state/rows/row-keys.ts'
 import type { ResponseOf } from '../../services/control/control-source.ts'
-import { ChunkWriter, readChunk } from '../../storage/rows/snapshot-chunk.ts'
+import { ChunkWriter } from '../../storage/rows/snapshot-chunk.ts'
 import type { BackupReader } from './backup-folder.ts'
 
 /*
@@ -45,18 +45,12 @@ export async function* archivedMessages(reader: BackupReader): AsyncGenerator<Ar
   if (archive === undefined) return
   let found = 0
   for await (const chunk of reader.chunksOf(archiveName)) {
-    const messages = messagesOf(reader, chunk)
+    const messages = reader
+      .rows(archiveName, chunk)
+      .map(([session, encoded]) => ({ session, encoded }))
     found += messages.length
     yield messages
   }
   if (found !== archive.rows)
     throw reader.damaged(archiveName, `has ${found} rows instead of ${archive.rows}`)
-}
-
-function messagesOf(reader: BackupReader, chunk: Buffer): ArchivedMessage[] {
-  try {
-    return readChunk(chunk).map(([session, encoded]) => ({ session, encoded }))
-  } catch (error) {
-    throw reader.damaged(archiveName, 'has a malformed row', error)
-  }
 }

@@ -8,6 +8,7 @@ import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import { textUpTo } from '../../config/text-of.ts'
 import { replaceFile } from '../../config/whole-file.ts'
+import { readChunk } from '../../storage/rows/snapshot-chunk.ts'
 
 /*
  * A backup is a folder: `manifest.json`, one file for each Raft group, and `SHA256SUMS`, which is
@@ -179,6 +180,15 @@ export class BackupReader {
       throw isOfFileSystem ? error : this.damaged(name, 'is damaged or cut short', error)
     }
     this.#compare(name, hash.digest('hex'))
+  }
+
+  /** The rows of a chunk of a file whose checksum is not verified yet. Throws BACKUP_DAMAGED. */
+  rows(name: string, chunk: Buffer): [string, Buffer][] {
+    try {
+      return readChunk(chunk)
+    } catch (error) {
+      throw this.damaged(name, 'has a malformed row', error)
+    }
   }
 
   damaged(name: string, what: string, cause?: unknown): RingsetError {

@@ -19,10 +19,10 @@ import { encodeEra, eraKey } from '../../roles/router/state/eras.ts'
 import { type Database, openDatabase } from '../../storage/database.ts'
 import { ChunkWriter } from '../../storage/rows/snapshot-chunk.ts'
 import { extractFiles } from './backup-files.ts'
-import { type Manifest, mustBeEmpty } from './backup-folder.ts'
+import { groupFileName, type Manifest, mustBeEmpty } from './backup-folder.ts'
 import { type RestoredSecrets, restoreSecrets } from './restore-secrets.ts'
 import { newClusterId, restoredTable } from './restored-table.ts'
-import { exclusionsOf, rowsOf, type VerifiedBackup, verifyBackup } from './verify-backup.ts'
+import { exclusionsOf, type VerifiedBackup, verifyBackup } from './verify-backup.ts'
 
 export interface RestoreOptions {
   readonly backupDirectory: string
@@ -168,7 +168,7 @@ async function install({ backup, table }: Restore, database: Database, set: stri
   }
   const replaced = replacedRows(table, set)
   for await (const chunk of reader.chunks(set)) {
-    await add(rowsOf(reader, set, chunk).filter(([key]) => !replaced.has(key)))
+    await add(reader.rows(groupFileName(set), chunk).filter(([key]) => !replaced.has(key)))
   }
   await add(replaced)
   await new Promise<void>(done => store.finishInstall({ term, vote: 0, commit: index }, done))

@@ -5,7 +5,6 @@ import type { RoutingTable } from '../../protocol/table/table.ts'
 import { decodeTable } from '../../protocol/table/table-codec.ts'
 import { storedTable } from '../../roles/arbiter/arbiter-machine.ts'
 import { decodeEra, isEraKey } from '../../roles/router/state/eras.ts'
-import { readChunk } from '../../storage/rows/snapshot-chunk.ts'
 import { archivedMessages } from './backup-archive.ts'
 import { type FileSizes, readFileSizes } from './backup-files.ts'
 import { BackupReader, type GroupEntry, groupFileName, type Manifest } from './backup-folder.ts'
@@ -84,20 +83,11 @@ async function readRows(
 ): Promise<void> {
   let found = 0
   for await (const chunk of reader.chunks(set)) {
-    for (const [key, value] of rowsOf(reader, set, chunk)) {
+    for (const [key, value] of reader.rows(groupFileName(set), chunk)) {
       found++
       onRow(key, value)
     }
   }
   if (found === rows) return
   throw reader.damaged(groupFileName(set), `has ${found} rows instead of ${rows}`)
-}
-
-/** The rows of a chunk whose checksum is not verified yet. Throws BACKUP_DAMAGED. */
-export function rowsOf(reader: BackupReader, set: string, chunk: Buffer): [string, Buffer][] {
-  try {
-    return readChunk(chunk)
-  } catch (error) {
-    throw reader.damaged(groupFileName(set), 'has a malformed row', error)
-  }
 }

@@ -1,8 +1,9 @@
-import { createConnection, createServer } from 'node:net'
+import { createConnection } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { hostPort } from '../../base/host-port.ts'
 import { type NodePort, portsOf } from '../../config/node-ports.ts'
 import type { NodeConfig } from '../../config/schema/schema.ts'
+import { isUsed } from '../launch/used-ports.ts'
 import { type Finding, fail, orOk } from './finding.ts'
 
 const connectMs = 1_500
@@ -29,7 +30,7 @@ export async function ports(
   const closed = absent.filter(({ host }) => isHere(host)).flatMap(withNode)
   const found = await Promise.all([
     ...open.map(async port => ((await connects(port)) ? undefined : unreachable(port))),
-    ...closed.map(async port => ((await isFree(port)) ? undefined : taken(port)))
+    ...closed.map(async port => ((await isUsed(port)) ? taken(port) : undefined))
   ])
   const text = `${open.length} accept connections, ${closed.length} of stopped nodes are free`
   return orOk(
@@ -72,14 +73,6 @@ function connects({ host, port }: Port): Promise<boolean> {
     socket.setTimeout(connectMs, () => end(false))
     socket.once('connect', () => end(true))
     socket.once('error', () => end(false))
-  })
-}
-
-function isFree({ host, port }: Port): Promise<boolean> {
-  return new Promise(resolve => {
-    const server = createServer()
-    server.once('error', () => resolve(false))
-    server.listen({ host, port, exclusive: true }, () => server.close(() => resolve(true)))
   })
 }
 

@@ -56,7 +56,7 @@ async function freeOffset(used: readonly Port[], taken: ReadonlySet<number>): Pr
 }
 
 /** Other errors, such as those of a foreign host, are reported by the node. */
-function isUsed({ host, port }: Port): Promise<boolean> {
+export function isUsed({ host, port }: Pick<Port, 'host' | 'port'>): Promise<boolean> {
   return new Promise(resolve => {
     const server = createServer()
     server.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRINUSE'))

@@ -1,3 +1,4 @@
+import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import type { KindName, PayloadOf } from './kinds.ts'
 
 /** Slot number of a packet that is not for a slot. */
@@ -122,4 +123,10 @@ export function isUrgent({ kind, priority }: Packet): boolean {
     default:
       return false
   }
+}
+
+/** The payload of an ERROR without a hint. The default text is the summary of the code. */
+export function errorPayload(code: ErrorCode, text?: string, retryAfterMs = 0): PayloadOf<'ERROR'> {
+  const { number, summary } = errorCodes[code]
+  return { code: number, text: text ?? summary, retryAfterMs, hint: undefined }
 }

@@ -1,4 +1,4 @@
-import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
+import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
 import { checkMessage } from '../../protocol/content/message-check.ts'
@@ -7,7 +7,7 @@ import { isFrom } from '../../protocol/endpoint.ts'
 import type { Hook } from '../../protocol/hook.ts'
 import { type PayloadOf, type RequestWith, requestsWith } from '../../protocol/packets/kinds.ts'
 import { plainHeader } from '../../protocol/packets/message-header.ts'
-import { answer, type Packet } from '../../protocol/packets/packet.ts'
+import { answer, errorPayload, type Packet } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
 import { parseSession, type SessionParts } from '../../protocol/session.ts'
 import { findReaders } from '../route/group-readers.ts'
@@ -268,16 +268,9 @@ export class Logic implements Role {
     this.#refuse(from, request, error.code, Number(error.facts.retryAfterMs ?? 0), error.message)
   }
 
-  #refuse(
-    from: EndpointId,
-    request: Packet,
-    code: ErrorCode,
-    retryAfterMs = 0,
-    text: string = errorCodes[code].summary
-  ): void {
-    const payload = { code: errorCodes[code].number, text, retryAfterMs, hint: undefined }
+  #refuse(from: EndpointId, request: Packet, code: ErrorCode, waitMs = 0, text?: string): void {
     this.#env.metrics.count('logic_refused_total')
-    this.#env.send(from, answer(request, 'ERROR', payload))
+    this.#env.send(from, answer(request, 'ERROR', errorPayload(code, text, waitMs)))
   }
 
   #announcement(): PayloadOf<'ANNOUNCE'> {

@@ -1,6 +1,5 @@
 import { createServer, type Server, type Socket } from 'node:net'
 import { ByteWriter } from '../../base/bytes.ts'
-import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { Instruments } from '../../base/ports.ts'
 import { type HostPort, listenOn } from '../../net/address.ts'
@@ -13,7 +12,7 @@ import type { Transport } from '../../net/transports/transport.ts'
 import { WebSocketAcceptor } from '../../net/transports/web-socket-acceptor.ts'
 import { WebSocketTransport } from '../../net/transports/web-socket-transport.ts'
 import { decodeFrame, encodeFrame, linkIndex } from '../../protocol/packets/frame.ts'
-import { type Packet, packet } from '../../protocol/packets/packet.ts'
+import { errorPayload, type Packet, packet } from '../../protocol/packets/packet.ts'
 import { closeSoon, joinTunnel } from './tunnel.ts'
 import type { Upstreams } from './upstreams.ts'
 
@@ -100,8 +99,7 @@ export class ClientPorts {
       if (bytes === undefined) return
       bytes = undefined
       clearTimeout(timer)
-      const error = { code: errorCodes[code].number, text, retryAfterMs: 0, hint: undefined }
-      if (client.writable) client.write(frameOf(packet('ERROR', error)))
+      if (client.writable) client.write(frameOf(packet('ERROR', errorPayload(code, text))))
       timer = closeSoon(client)
     }
     const late = () => refuse(new RingsetError('HANDSHAKE_TIMEOUT'))

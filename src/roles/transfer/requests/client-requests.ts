@@ -11,7 +11,7 @@ import {
 } from '../../../protocol/packets/kinds.ts'
 import type { Page } from '../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../protocol/packets/message-header.ts'
-import { answer, type Packet } from '../../../protocol/packets/packet.ts'
+import { answer, errorPayload, type Packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { isGroup } from '../../../protocol/session.ts'
 import type { RouteClient } from '../../route/route-client.ts'
@@ -408,9 +408,9 @@ export class ClientRequests {
     request: Packet,
     code: ErrorCode,
     retryAfterMs: number,
-    text: string = errorCodes[code].summary
+    text?: string
   ): void {
-    const payload = { code: errorCodes[code].number, text, retryAfterMs, hint: undefined }
+    const payload = errorPayload(code, text, retryAfterMs)
     this.#links.send(connection.connId, answer(request, 'ERROR', payload))
   }
 

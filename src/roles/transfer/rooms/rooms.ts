@@ -1,11 +1,11 @@
-import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
+import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { rateOf, TokenBucket, TokenBuckets } from '../../../base/token-bucket.ts'
 import type { ClientLinks } from '../../../protocol/client-links.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import { isFrom } from '../../../protocol/endpoint.ts'
 import { clientError } from '../../../protocol/packets/client-errors.ts'
-import { answer, type Packet } from '../../../protocol/packets/packet.ts'
+import { answer, errorPayload, type Packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { checkRoom, checkRoomMessage, leastCostBytes } from '../../../protocol/room.ts'
 import type { RouteClient } from '../../route/route-client.ts'
@@ -176,10 +176,9 @@ export class Rooms {
     connection: Connection,
     request: Packet,
     code: ErrorCode,
-    retryAfterMs = 0,
-    text: string = errorCodes[code].summary
+    waitMs = 0,
+    text?: string
   ): void {
-    const payload = { code: errorCodes[code].number, text, retryAfterMs, hint: undefined }
-    this.#links.send(connection.connId, answer(request, 'ERROR', payload))
+    this.#links.send(connection.connId, answer(request, 'ERROR', errorPayload(code, text, waitMs)))
   }
 }

@@ -3,7 +3,7 @@ import { RingsetError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { ClientLinks, TransferRole } from '../../../protocol/client-links.ts'
 import { type EndpointId, transferEndpoint } from '../../../protocol/endpoint.ts'
-import { type Packet, packet } from '../../../protocol/packets/packet.ts'
+import { errorPayload, type Packet, packet } from '../../../protocol/packets/packet.ts'
 import { addressesOf } from '../../../roles/transfer/gateway-addresses.ts'
 import type { ClientLink, DialEvents } from '../../../sdk/client/core-env.ts'
 import type { SimContext } from '../context.ts'
@@ -296,10 +296,7 @@ export class Gate implements ClientLinks {
   close(connId: number, code?: ErrorCode, text = ''): void {
     const connection = this.#connections.get(connId)
     if (connection === undefined || !connection.serverOpen) return
-    if (code !== undefined) {
-      const payload = { code: errorCodes[code].number, text, retryAfterMs: 0, hint: undefined }
-      this.send(connId, packet('ERROR', payload))
-    }
+    if (code !== undefined) this.send(connId, packet('ERROR', errorPayload(code, text)))
     this.process.after(0, () => this.#closeServer(connection))
     this.#toClient(connection, () => this.#closeClient(connection))
   }
