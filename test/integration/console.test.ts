@@ -13,6 +13,8 @@ let test: TestCluster
 let browser: Browser
 let page: Page
 const errors: string[] = []
+/** Slots move under traffic, with twelve processes on the machine. */
+const stepMs = 60_000
 
 beforeAll(async () => {
   // Load must not replace the leader between the page's report and its kill. A crash needs no
@@ -22,8 +24,7 @@ beforeAll(async () => {
   const [started, launched] = await Promise.all([startConsoleCluster(64, timing), launchBrowser()])
   ;[test, browser] = [started.test, launched]
   page = await browser.newPage({ reducedMotion: 'reduce' })
-  // Slots move under traffic, with twelve processes on the machine.
-  page.setDefaultTimeout(60_000)
+  page.setDefaultTimeout(stepMs)
   page.on('pageerror', error => errors.push(error.message))
   page.on('console', message => {
     if (/Content Security Policy|Trusted/.test(message.text())) errors.push(message.text())
@@ -41,6 +42,21 @@ const see = (text: string | RegExp) => page.getByText(text).first().waitFor()
 const seeSafe = () => page.getByText('No data is at risk', { exact: true }).waitFor()
 const open = (name: string) => page.getByRole('link', { name }).first().click()
 
+/**
+ * Waits until the action `title` is done. The time limit applies to each report of progress,
+ * because the whole duration depends on the machine. A failure shows the last report.
+ */
+async function seeDone(title: string): Promise<void> {
+  const report = () => page.locator('.task', { hasText: title }).last().textContent()
+  let shown = await report()
+  while (!shown?.startsWith(`${title}: `)) {
+    const before = shown
+    const next = async () => (shown = await report())
+    await expect.poll(next, { timeout: stepMs }).not.toBe(before)
+  }
+  expect(shown).toContain(`${title}: done`)
+}
+
 async function expectAccessible(): Promise<void> {
   const { violations } = (await page.evaluate('axe.run()')) as axe.AxeResults
   const found = violations.flatMap(({ id, nodes }) =>
@@ -49,7 +65,7 @@ async function expectAccessible(): Promise<void> {
   expect(found).toEqual([])
 }
 
-describe('the console in Chromium', () => {
+describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
   it('adds a set and kills a leader under traffic, and shows both', async () => {
     await seeSafe()
     await press(page, 'Start traffic')
@@ -58,7 +74,7 @@ describe('the console in Chromium', () => {
     await see(/Moves \d+ slots from s1 to s3/)
     await expectAccessible()
     await press(page, 'Confirm')
-    await see('Add set s3: done')
+    await seeDone('Add set s3')
     const { slots } = (await test.status()).sets.find(({ id }) => id === 's3')!
     expect(slots).toBeGreaterThan(10)
     await page.getByRole('region', { name: 'Set s3' }).getByText(`${slots} slots`).waitFor()
