@@ -101,7 +101,12 @@ export class HttpClient {
       signal!.addEventListener('abort', () => reject(new Error('aborted')))
       const sent = this.#connections.request(url, { method, headers, signal, lookup }, address)
       sent
-        .on('information', () => budget.take(0) || sent.destroy(fragmented()))
+        .on('information', () => {
+          if (budget.take(0)) return
+          // The answer may be in the same read, and would precede an error of `destroy`.
+          reject(fragmented())
+          sent.destroy()
+        })
         .on('response', resolve)
         .on('error', reject)
         // Status 101 closes the request without an answer and without an error.
