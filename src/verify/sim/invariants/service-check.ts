@@ -29,7 +29,9 @@ export function checkService(world: World): void {
   for (const { drive } of nodes) drive.mayStall = false
   const promptMs = usualMs + (swarm.diskSpikes > 0 ? swarm.diskSpikeMs : 0)
   const dead = nodes.filter(({ powered }) => !powered).length
-  const connectMs = dead > 0 ? withDeadMs + dead * perDeadMs : promptMs
+  // The addresses of a retired process refuse at once, but a device pauses after each of them.
+  const refusing = nodes.filter(({ retired }) => retired).length
+  const connectMs = dead > 0 ? withDeadMs + dead * perDeadMs : promptMs + refusing * usualMs
   if (swarm.rooms) checkRooms(world, promptMs)
   const connections = devices.map(device => gates.connectionOf(device)?.connId)
   for (const device of devices) device.sendSome(messagesEach)

@@ -259,7 +259,9 @@ export class SimDevice implements ClientEnd {
     this.#connSeq = Math.max(this.#connSeq, this.#core?.connSeq ?? 0)
     this.rooms.onState(state === 'connected', error)
     world.counted(`device_${state}`)
-    world.trace.tell(world.kernel.nowMs(), this.name, () => state)
+    world.trace.tell(world.kernel.nowMs(), this.name, () =>
+      error ? `${state} ${error.code}` : state
+    )
     if (state === 'connected') {
       accessWatch.connected(this.uid, this.name, this.#attemptMs)
       this.reader.connected(this.#link!)
