@@ -50,7 +50,6 @@ export const exemptSources: Readonly<Record<string, string>> = {
   'src/net/clients/http-server.ts': 'the users of `HttpServer` are in the table',
   'src/net/transports/web-socket-acceptor.ts': 'has no port; the gateway passes connections to it',
   'cmd/packaging/dev.ts': 'serves the sources to a developer, on loopback',
-  'src/operations/doctor/port-checks.ts': 'only tests whether a port is free',
   'src/operations/doctor/turn-probe.ts': 'a UDP client that ends within five seconds',
   'src/operations/launch/free-ports.ts': 'only tests whether a port is free',
   'src/operations/launch/used-ports.ts': 'only tests whether a port is free',
