@@ -73,7 +73,9 @@ export function eraseLine(): void {
 }
 
 function printChecks({ checks: all, verdict, notTested }: ChaosReport, isVerbose: boolean): void {
-  const checks = all.filter(({ ok }) => isVerbose || ok !== true)
+  const checks = all.filter(
+    ({ name, ok }) => isVerbose || ok !== true || name.startsWith('program')
+  )
   const hidden = all.length - checks.length
   if (hidden > 0)
     print(`${paint('ok     ', 'green')}  ${counted(hidden, 'check')} passed; --verbose lists them`)
@@ -87,7 +89,7 @@ function printChecks({ checks: all, verdict, notTested }: ChaosReport, isVerbose
           : verdict === 'inconclusive'
             ? paint('slow   ', 'yellow')
             : paint('FAILED ', 'red')
-    print(`${mark}  ${name.padEnd(wide)}  ${detail}`)
+    print(`${mark}  ${name.padEnd(wide)}  ${clean(detail)}`)
     for (const example of examples) print(`         ${paint(clean(example), 'dim')}`)
   }
   for (const text of notTested) print(`not tested: ${text}`)

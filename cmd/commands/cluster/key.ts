@@ -5,7 +5,7 @@ import {
   type ApiKey,
   apiScopes,
   rolesScope,
-  smsScope
+  usualScopes
 } from '../../../src/protocol/table/api-keys.ts'
 import { type ClusterOptions, durationMs, wholeNumber, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
@@ -41,10 +41,7 @@ export function configureKey(command: Command): void {
 
 function scopes(text: string, before: readonly string[] = []): string[] {
   const known = Object.keys(apiScopes)
-  const given =
-    text === 'all'
-      ? known.filter(one => one !== rolesScope && one !== smsScope)
-      : text.split(',').map(one => one.trim())
+  const given = text === 'all' ? usualScopes : text.split(',').map(one => one.trim())
   if (given.every(one => known.includes(one))) return [...before, ...given]
   throw new InvalidArgumentError(`The scopes are ${known.join(', ')}.`)
 }

@@ -48,6 +48,8 @@ interface SeedOptions extends JsonOptions {
 
 interface RunOptions extends SeedOptions, TargetOptions {
   readonly duration?: number
+  readonly with?: string
+  readonly keep?: true
   readonly verbose?: true
   readonly attach?: true
   readonly acceptOutages?: true
@@ -127,6 +129,14 @@ function configureRun(command: Command): void {
       '--report <dir>',
       'folder for report.html, report.json, junit.xml, history.jsonl and logs'
     )
+    .option(
+      '--with <command>',
+      'run your program in the drill, and check its results',
+      shellCommand
+    )
+    .addOption(
+      new Option('--keep', 'leave the temporary cluster running at the end').conflicts('attach')
+    )
     .option('--verbose', 'also print the checks that passed')
     .option('--attach', 'use the running cluster of --data or --connect; this disturbs its users')
     .option('--accept-outages', 'with --attach: consent to outages of the cluster')
@@ -138,6 +148,7 @@ function configureRun(command: Command): void {
     withRate(command),
     'ringset chaos run leader-kill',
     'ringset chaos run leader-kill --seed 7 --report ./report',
+    'ringset chaos run set-down --with "python3 client.py" --keep',
     'ringset chaos run leader-kill --attach --data .ringset --accept-outages',
     'ringset chaos run observe --attach --connect m1:7011'
   )
@@ -178,6 +189,11 @@ function configureSuite(command: Command): void {
 function seedOption(): Option {
   const about = 'seed for the choice of faults and conversations (default: random)'
   return new Option('--seed <n>', about).argParser(wholeNumber(0, seedMax))
+}
+
+function shellCommand(text: string): string {
+  if (text.trim() === '') throw new InvalidArgumentError('It must be a shell command.')
+  return text
 }
 
 function names(text: string): string[] {
@@ -225,6 +241,10 @@ async function runScenario(nameOrFile: string, options: RunOptions): Promise<voi
   if (report !== undefined) makeReportFolder(report)
   note(`${scenario.name}, seed ${seed}: ${scenario.proves}`)
   const { externalFaults } = scenario
+  let kept: string | undefined
+  const onKept = (directory: string): void => {
+    kept = directory
+  }
   const run = (signal: AbortSignal) =>
     runChaos({
       rate: options.rate,
@@ -234,14 +254,23 @@ async function runScenario(nameOrFile: string, options: RunOptions): Promise<voi
       onProgress: showProgress,
       roll: rollNodes,
       attach,
+      program: options.with,
+      onKept: options.keep && onKept,
       // Only the operator knows when external faults are over.
       ...(externalFaults ? { finish: signal, signal: new AbortController().signal } : { signal })
     })
-  const done = await stoppable(run, externalFaults ? 'checking the results' : undefined)
-  process.exitCode = verdictCodes[done.verdict]
-  if (json) printJson(contractOf(done))
-  else printReport(done, options.verbose === true)
-  if (report !== undefined) note(`report: ${report}/report.html`)
+  try {
+    const done = await stoppable(run, externalFaults ? 'checking the results' : undefined)
+    process.exitCode = verdictCodes[done.verdict]
+    if (json) printJson({ ...contractOf(done), kept })
+    else printReport(done, options.verbose === true)
+    if (report !== undefined) note(`report: ${report}/report.html`)
+  } finally {
+    if (kept !== undefined) {
+      note(`the cluster is kept: ringset status --data ${kept}`)
+      note(`to remove it: ringset down --data ${kept} && rm -r ${kept}`)
+    }
+  }
 }
 
 /** Undefined without --attach. Throws USAGE for options that would have no effect. */

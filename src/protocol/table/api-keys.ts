@@ -44,6 +44,11 @@ export const rolesScope: keyof typeof apiScopes = 'accounts:roles'
 
 export const smsScope: keyof typeof apiScopes = 'sms:send'
 
+/** The scopes of `--scope all`. */
+export const usualScopes = Object.keys(apiScopes).filter(
+  scope => scope !== rolesScope && scope !== smsScope
+)
+
 export const apiKeyLimits = { keys: 256, scopes: 64 } as const
 
 const word = text(64)

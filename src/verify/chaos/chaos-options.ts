@@ -13,6 +13,10 @@ export interface ChaosOptions {
    * Created if missing. Receives the files of the report, the history and the logs of the nodes.
    */
   readonly reportDirectory?: string | undefined
+  /** A shell command that runs during the drill, and whose results are part of the verdict. */
+  readonly program?: string | undefined
+  /** If given, the drill's own cluster is not removed. Called with its data folder. */
+  readonly onKept?: ((directory: string) => void) | undefined
   readonly onProgress: (progress: ChaosProgress) => void
   /** Performs a rolling restart, as `ringset roll` does. */
   readonly roll: RollWork
@@ -30,6 +34,7 @@ export interface ChaosProgress {
     | 'starting'
     | 'connecting'
     | 'calibrating'
+    | 'starting the program'
     | 'load'
     | 'healing'
     | 'settling'

@@ -32,8 +32,9 @@ import { RecentRate } from './observe/recent-rate.ts'
 import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
 import { sinkBacklog } from './observe/sink-backlog.ts'
 import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
+import { Program } from './program/program.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
-import type { RunFacts } from './report/report-checks.ts'
+import type { ReportCheck, RunFacts } from './report/report-checks.ts'
 import { clearReport, historyFile, writeReport } from './report/report-folder.ts'
 import { unfinished } from './unfinished.ts'
 
@@ -91,6 +92,8 @@ class ChaosRun {
   readonly #ackRate = new RecentRate()
   #workload: Workload | undefined
   #features: Features | undefined
+  #program: Program | undefined
+  #programChecks: ReportCheck[] | undefined
   #sinkBacklog: string[] | undefined
   #removed: Promise<string[] | undefined> | undefined
   #phase: ChaosProgress['phase'] = 'connecting'
@@ -131,10 +134,12 @@ class ChaosRun {
     const workload = await this.#connect()
     this.#throwIfStopped()
     await this.#begin(workload)
+    await this.#startProgram()
     const startMs = await this.#load(workload)
     this.#phase = 'healing'
     this.#progress()
-    await this.#unlessStopped(Promise.all([workload.end(), this.#features?.end()]))
+    const ends = [workload.end(), this.#features?.end(), this.#program?.finish(this.#patienceMs)]
+    await this.#unlessStopped(Promise.all(ends))
     this.#phase = 'settling'
     this.#progress()
     const missing = await workload.settle(this.#patienceMs, this.#options.signal)
@@ -143,6 +148,7 @@ class ChaosRun {
     const endMs = performance.now()
     await this.#watch.end()
     await this.#presence?.end()
+    this.#programChecks = await this.#program?.checks(this.#schedule.faults[0]?.atMs)
     await this.#checkService(workload)
     await this.#verifyFeatures(workload, missing.length === 0)
     if (missing.length === 0) missing.push(...(await this.#unread(workload)))
@@ -180,7 +186,8 @@ class ChaosRun {
       await Promise.all([
         this.#workload?.close(),
         this.#serviceCheck?.close(),
-        this.#features?.close()
+        this.#features?.close(),
+        this.#program?.close()
       ])
       if (!this.#arena.lasting) return undefined
       this.#phase = 'removing test users'
@@ -257,6 +264,17 @@ class ChaosRun {
     this.#progress()
     await this.#unlessStopped(calibrate(workload, { least, most }))
     this.#progress(`${workload.rate} messages per second; --rate sets another number`)
+  }
+
+  async #startProgram(): Promise<void> {
+    const { program: command, scenario, reportDirectory, signal } = this.#options
+    if (command === undefined) return
+    this.#phase = 'starting the program'
+    this.#progress()
+    const seconds = Math.ceil(quietSeconds + scenario.seconds)
+    this.#program = new Program({ command, arena: this.#arena, seconds, reportDirectory, signal })
+    await this.#program.start()
+    this.#throwIfStopped()
   }
 
   /** @param isSettled false: the cluster has had its time already. */
@@ -488,6 +506,7 @@ class ChaosRun {
         ...droppedEarly(outages, faults, this.#healedMs),
         ...cutWhileIdle(idle?.cuts ?? [], faults, gatewaysOf)
       ],
+      programChecks: this.#programChecks,
       ...judged,
       processors: this.#processors,
       sealedMs: logs && sealedTimes(logs)

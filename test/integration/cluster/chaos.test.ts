@@ -45,7 +45,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
   afterEach(() => rmSync(drill.folder, { recursive: true, force: true }))
 
   it('loads a cluster, injects faults, checks the result, and leaves only its report', async () => {
-    drill = new Drill(scenario)
+    drill = new Drill(scenario, '--with', `${process.execPath} docs/examples/drill-users.mjs`)
     await drill.said('  load\n')
     // The nodes have a lower priority, so that they do not delay the simulated users.
     const nodes = [...drill.processes().keys()].map(pid => getPriority(pid))
@@ -68,6 +68,8 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     )
     expect(details.get('features')).toContain('send to a group, edit, sign in, share a file')
     expect([...details.keys()]).toEqual(expect.arrayContaining(['groups', 'sink']))
+    expect(details.get('program')).toBe('the program exited with code 0')
+    expect(details.get('program-users')).toContain('stored once, and received once in order')
     expect(verdict.acked).toBeGreaterThan(200)
     expect(verdict.processors.busyShare).toBeGreaterThan(0)
     expect(verdict.recoveryMs.kill.firstAck.count).toBeGreaterThan(0)
@@ -77,6 +79,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
       'history.jsonl',
       'junit.xml',
       'logs',
+      'program.log',
       'report.html',
       'report.json'
     ])

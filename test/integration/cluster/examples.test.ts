@@ -37,8 +37,15 @@ describe('the examples', () => {
   })
   afterAll(() => cluster?.close())
 
-  it('are all tested here, except those that hooks.test.ts and bots.test.ts run', () => {
-    const names = ['echo-bot.ts', 'llm-bot.ts', 'load.ts', 'order-service.ts', 'word-filter.mjs']
+  it('are all tested here, except those that the tests of hooks, bots and drills run', () => {
+    const names = [
+      'drill-users.mjs',
+      'echo-bot.ts',
+      'llm-bot.ts',
+      'load.ts',
+      'order-service.ts',
+      'word-filter.mjs'
+    ]
     expect(readdirSync(folder).sort()).toEqual(names)
   })
 

@@ -40,6 +40,8 @@ export interface Arena {
   readonly changes: OpenChanges
   /** A connect token for a user. */
   token(uid: string): string | (() => Promise<string>)
+  /** Creates a key for the server API. Only a temporary cluster for a program has it. */
+  api?(): Promise<{ readonly url: string; readonly key: string }>
   /** The cluster is no longer needed. Resolves when no operation in progress can take long. */
   giveUp(): Promise<void>
 }

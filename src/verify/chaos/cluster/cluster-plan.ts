@@ -39,10 +39,12 @@ export function mayHaveGateway(target: Target, layout: Scenario['layout']): bool
  * The cluster of a drill, on free ports. Every set and the arbiter group are spread over the zones
  * a, b and c. One arbiter is also an entry point, where test users sign in.
  * @param tenantCount tenants with a slot each.
+ * @param hasApi another arbiter is also a server of the API.
  */
 export async function clusterPlan(
   { sets, layout }: Pick<Scenario, 'sets' | 'layout'>,
-  tenantCount = 0
+  tenantCount = 0,
+  hasApi = false
 ): Promise<ClusterConfigInput> {
   const config = await wholeClusterConfig(setIds(sets))
   const alone = ({ role }: RoleInput): boolean => standAlone[layout].includes(role)
@@ -52,6 +54,7 @@ export async function clusterPlan(
   const nodes = together.flatMap((node): NodeInput[] => {
     const rest = node.roles.filter(role => !alone(role))
     if (node.id === 'a1') rest.push(entryPoint)
+    if (node.id === 'a2' && hasApi) rest.push({ role: 'api', id: 'api1', httpPort: ports.pop()! })
     const own = node.roles.filter(alone).map(role => ({
       id: 'id' in role ? role.id : node.id,
       zone: node.zone,

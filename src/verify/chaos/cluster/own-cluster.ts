@@ -1,9 +1,14 @@
-import { rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { RingsetError } from '../../../base/errors.ts'
+import { hostPort } from '../../../base/host-port.ts'
 import { readSecrets } from '../../../config/secrets.ts'
 import { startCluster } from '../../../operations/launch/launch.ts'
 import { OpenChanges } from '../../../operations/launch/open-changes.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
+import { KeyOperator } from '../../../operations/operators/key-operator.ts'
+import { usualScopes } from '../../../protocol/table/api-keys.ts'
 import { createToken } from '../../../sdk/backend/create-token.ts'
 import { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { ChaosOptions } from '../chaos-options.ts'
@@ -14,7 +19,10 @@ import { drillFolder, sweepFolders } from './dead-drills.ts'
 import { LogKeeper } from './log-keeper.ts'
 import { detachDisks, NodeDisks } from './node-disks.ts'
 
-type OwnClusterOptions = Pick<ChaosOptions, 'scenario' | 'reportDirectory' | 'signal'>
+type OwnClusterOptions = Pick<
+  ChaosOptions,
+  'scenario' | 'reportDirectory' | 'signal' | 'program' | 'onKept'
+>
 
 const dayMs = 86_400_000
 /**
@@ -24,17 +32,19 @@ const dayMs = 86_400_000
 const nodeNiceness = 5
 
 /**
- * Starts a throw-away cluster for a scenario. In all cases its processes are ended and its folder
- * is deleted afterwards.
+ * Starts a throw-away cluster for a scenario. Its processes are ended and its folder is deleted
+ * afterwards, unless it has started and `onKept` is given.
  */
 export async function withOwnCluster<T>(
-  { scenario, reportDirectory, signal }: OwnClusterOptions,
+  { scenario, reportDirectory, signal, program, onKept }: OwnClusterOptions,
   work: (arena: Arena) => Promise<T>
 ): Promise<T> {
-  mustFit(scenario)
+  mustFit(scenario, onKept !== undefined)
   await sweepFolders()
-  const plan = await clusterPlan(scenario, scenario.workload.tenants)
-  const directory = drillFolder()
+  const plan = await clusterPlan(scenario, scenario.workload.tenants, program !== undefined)
+  // The next drill would remove a folder that is named after this process.
+  const directory = onKept ? mkdtempSync(join(tmpdir(), 'ringset-kept-')) : drillFolder()
+  let isKept = false
   let cluster: RunningCluster | undefined
   const receiver = scenario.workload.sink ? new EventReceiver() : undefined
   try {
@@ -54,26 +64,31 @@ export async function withOwnCluster<T>(
         cluster = started
       }
     })
+    isKept = onKept !== undefined
     return await work({ ...arenaOf(cluster, directory), disks, receiver })
   } finally {
     if (cluster !== undefined) {
       // Without a timeout, because paused processes cannot react to SIGTERM.
-      await cluster.stopAll({ timeoutMs: 0 })
+      if (!isKept) await cluster.stopAll({ timeoutMs: 0 })
       cluster.close()
       if (reportDirectory !== undefined) new LogKeeper(directory).keep(reportDirectory)
     }
     receiver?.close()
     await detachDisks(directory)
-    rmSync(directory, { recursive: true, force: true })
+    if (isKept) onKept?.(directory)
+    else rmSync(directory, { recursive: true, force: true })
   }
 }
 
 /** Throws DRILL_UNABLE for faults that exclude each other, and USAGE. */
-function mustFit({ name, faults, externalFaults }: Scenario): void {
+function mustFit({ name, faults, externalFaults }: Scenario, isKept: boolean): void {
   if (externalFaults) {
     throw new RingsetError('USAGE', `${name} observes a running cluster: add --attach`)
   }
   const actions = faults.map(fault => fault.do)
+  if (isKept && actions.includes('powerLoss')) {
+    throw new RingsetError('USAGE', `--keep is not possible: the disks of ${name} end with it`)
+  }
   const growing = actions.filter(action => action === 'addSet' || action === 'removeSet')
   if (!actions.includes('powerLoss') || growing.length === 0) return
   const text = `${name} cannot run: ${growing.join(', ')} would start nodes without the disks that powerLoss needs`
@@ -91,8 +106,23 @@ function arenaOf(cluster: RunningCluster, directory: string): Arena {
     lasting: false,
     changes: new OpenChanges(),
     token: uid => createToken(secret, uid, Date.now() + dayMs),
+    api: () => apiOf(cluster),
     giveUp: async () => {
       await cluster.stopAll({ timeoutMs: 0 })
     }
   }
+}
+
+async function apiOf({ config, control }: RunningCluster): Promise<{ url: string; key: string }> {
+  const [url] = config.nodes.flatMap(({ host, roles }) =>
+    roles.flatMap(role => (role.role === 'api' ? [`http://${hostPort(host, role.httpPort)}`] : []))
+  )
+  const rights = {
+    name: 'program',
+    scopes: usualScopes,
+    tenant: '',
+    expiresAtMs: 0,
+    callsPerSecond: 0
+  }
+  return { url: url!, key: (await new KeyOperator(control).create(rights)).secret }
 }

@@ -87,6 +87,8 @@ export interface RunFacts {
     | undefined
   /** Connections that took long at the start, or that ended without a fault. */
   readonly connections?: readonly string[]
+  /** Of the user's program. */
+  readonly programChecks?: readonly ReportCheck[] | undefined
   readonly judgement: Judgement
   /** Describes a value of the history that no check can read; then nothing of it was checked. */
   readonly invalid?: string

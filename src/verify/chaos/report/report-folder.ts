@@ -19,6 +19,11 @@ export function historyFile(directory: string): string {
   return join(directory, history)
 }
 
+/** Paths of the output and the history of the user's program. */
+export function programFiles(directory: string): { log: string; history: string } {
+  return { log: join(directory, 'program.log'), history: join(directory, `program-${history}`) }
+}
+
 export function writeReport(directory: string, report: ChaosReport): void {
   mkdirSync(directory, { recursive: true })
   writeFileSync(join(directory, facts), `${JSON.stringify(report, null, 2)}\n`)
@@ -33,7 +38,8 @@ export function writeReport(directory: string, report: ChaosReport): void {
 export function clearReport(directory: string): void {
   const files = [page, facts, history].map(name => join(directory, name))
   if (!files.some(existsSync)) return
-  for (const file of [...files, join(directory, junitFile)]) rmSync(file, { force: true })
+  const others = [join(directory, junitFile), ...Object.values(programFiles(directory))]
+  for (const file of [...files, ...others]) rmSync(file, { force: true })
   const logs = logFolder(directory)
   const names = existsSync(logs) ? readdirSync(logs).filter(name => name.endsWith('.log')) : []
   for (const name of names) rmSync(join(logs, name), { force: true })

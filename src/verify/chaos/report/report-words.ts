@@ -32,6 +32,9 @@ const others: Readonly<Record<string, string>> = {
   delivery: 'connected devices received messages late',
   service: 'functions of the messenger did not work',
   features: 'groups, edits, sign-ins or files did not work',
+  program: 'your program failed',
+  'program-users': 'your program mishandled messages',
+  'program-history': 'the history of your program is not correct',
   sink: 'events did not reach a sink',
   processes: 'servers stopped unexpectedly'
 }
@@ -134,6 +137,10 @@ export function adviceText(report: ChaosReport): string {
       : 'The undecided checks say what they lacked. Change the scenario or the machine, and run the drill again.'
   }
   if (verdict !== 'fail') return ''
+  const failed = report.checks.filter(({ ok, timeLimit }) => ok === false && !timeLimit)
+  if (failed.length > 0 && failed.every(({ name }) => name.startsWith('program'))) {
+    return "The drill's own users found no wrong result, so look for the cause in your program. With --report, its output is in program.log."
+  }
   const cause = report.conditions.saturated
     ? ' The machine was saturated. That may explain delays, but it is not the reason for this verdict.'
     : ''

@@ -174,7 +174,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
     ...readChecks(facts),
     ...featureChecks(facts),
     ...resourceChecks(facts),
-    ...timeLimits(facts, found)
+    ...timeLimits(facts, found),
+    ...(facts.programChecks ?? [])
   ]
   const all = [...judgeChecks(judgement), ...own]
   const decided = facts.hasReachedRetention ? all.map(afterExpiry) : all

@@ -1,0 +1,27 @@
+// The users of a drill, by its line protocol (docs/operate/your-program.md):
+//
+//   npx ringset chaos run leader-kill --with "node docs/examples/drill-users.mjs"
+import { createInterface } from 'node:readline'
+import { createClient } from 'ringset/client'
+
+const clients = new Map()
+for (const user of process.env.RINGSET_USERS.split(',')) {
+  const [uid, token] = user.split('=')
+  const client = createClient({ uid, token, entry: process.env.RINGSET_URL })
+  client.on('message', ({ text, msgid }) => console.log('received', text, msgid, uid))
+  await client.connect()
+  clients.set(uid, client)
+}
+console.log('ready send receive')
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [, id, from, to] = line.split(' ')
+  clients
+    .get(from)
+    .send({ to }, id, { key: id })
+    .then(
+      ({ msgid }) => console.log('sent', id, msgid),
+      ({ code }) => console.log('failed', id, code)
+    )
+}
+await Promise.all([...clients.values()].map(client => client.close()))

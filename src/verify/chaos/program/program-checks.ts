@@ -1,0 +1,64 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { counted } from '../../../base/counted.ts'
+import { judge } from '../../check/check.ts'
+import { parseHistory } from '../../check/history.ts'
+import { failureText } from '../failure-text.ts'
+import { examplesMax, type ReportCheck } from '../report/report-checks.ts'
+import type { ProgramExit } from './program-process.ts'
+
+interface Ending {
+  readonly exit: ProgramExit
+  /** False: the drill had to send a signal. */
+  readonly hasEnded: boolean
+  readonly lastErrors: readonly string[]
+  /** By `performance.now`; undefined: the drill had no fault. */
+  readonly firstFaultMs: number | undefined
+}
+
+export function exitCheck({ exit, hasEnded, lastErrors, firstFaultMs }: Ending): ReportCheck {
+  const name = 'program'
+  const { status, atMs } = exit
+  const how = typeof status === 'number' ? `exited with code ${status}` : `ended with ${status}`
+  const late = hasEnded ? '' : 'did not exit at the end of its input, and '
+  const detail = `the program ${late}${how}`
+  if (status !== 0)
+    return {
+      name,
+      ok: false,
+      detail,
+      examples:
+        lastErrors.length > 0 ? [`${detail}: ${lastErrors.at(-1)}`, ...lastErrors.slice(0, -1)] : []
+    }
+  if (firstFaultMs === undefined || atMs > firstFaultMs)
+    return { name, ok: true, detail, examples: [] }
+  return { name, ok: 'unknown', detail: `${detail} before the first fault`, examples: [] }
+}
+
+/** No check if the program has written no history. Checks for which it has no data are omitted. */
+export function historyChecks(file: string): ReportCheck[] {
+  if (!existsSync(file)) return []
+  const name = 'program-history'
+  try {
+    const { checks: all, lines } = judge(parseHistory([readFileSync(file)]))
+    const checks = all.filter(({ ok, judged }) => judged > 0 || ok === false)
+    const open = checks.filter(({ ok }) => ok !== true)
+    const isDecided = checks.length > 0 && open.length === 0
+    const names = (open.length > 0 ? open : checks).map(check => check.name).join(', ')
+    const result = open.length > 0 ? `do not pass ${names}` : `pass ${names || 'no check'}`
+    const examples = open.flatMap(check =>
+      (check.examples.length > 0 ? check.examples : [check.detail]).map(
+        text => `${check.name}: ${text}`
+      )
+    )
+    return [
+      {
+        name,
+        ok: open.some(({ ok }) => ok === false) ? false : isDecided || 'unknown',
+        detail: `${counted(lines, 'line')} ${result}`,
+        examples: examples.slice(0, examplesMax)
+      }
+    ]
+  } catch (error) {
+    return [{ name, ok: false, detail: 'the history is invalid', examples: [failureText(error)] }]
+  }
+}

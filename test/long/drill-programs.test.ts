@@ -1,0 +1,47 @@
+import { execFileSync } from 'node:child_process'
+import { rmSync } from 'node:fs'
+import { afterEach, describe, expect, it } from 'vitest'
+import type { ReportCheck } from '../../src/verify/chaos/report/report-checks.ts'
+import { Drill } from '../support/drill.ts'
+import { builtProgram } from '../support/test-cluster.ts'
+
+/** Sends through the server API, with a new key for each attempt. */
+const careless = `
+import { createInterface } from 'node:readline'
+console.log('ready send')
+for await (const line of createInterface({ input: process.stdin })) {
+  const [, id, from, to] = line.split(' ')
+  const answer = await fetch(process.env.RINGSET_API + '/v1/send-message', {
+    method: 'POST',
+    headers: { authorization: 'Bearer ' + process.env.RINGSET_API_KEY, 'idempotency-key': crypto.randomUUID() },
+    body: JSON.stringify({ from, to, text: id })
+  })
+  console.log(answer.ok ? 'sent' : 'failed', id, (await answer.json()).msgid)
+}`
+
+describe.skipIf(process.platform !== 'linux')("a drill with the user's program", () => {
+  let drill: Drill
+  afterEach(() => rmSync(drill.folder, { recursive: true, force: true }))
+
+  it('fails a client that retries with a new key, says why, and keeps the cluster', async () => {
+    const command = `${process.execPath} --input-type=module -e "${careless}"`
+    drill = new Drill('leader-kill', '--duration', '8', '--keep', '--with', command)
+    const exit = await drill.ended
+    const { kept, checks } = JSON.parse(drill.output) as { kept: string; checks: ReportCheck[] }
+    const ringset = (command: string) =>
+      execFileSync(process.execPath, [builtProgram, command, '--data', kept])
+    try {
+      expect(exit).toBe(1)
+      expect(checks.find(({ name }) => name === 'program')?.ok).toBe(true)
+      expect(checks.find(({ name }) => name === 'program-users')).toMatchObject({
+        ok: false,
+        examples: expect.arrayContaining([expect.stringContaining('used a new idempotency key')])
+      })
+      expect(drill.processes().size).toBe(9)
+      ringset('status')
+    } finally {
+      ringset('down')
+    }
+    expect(drill.processes()).toEqual(new Map())
+  })
+})
