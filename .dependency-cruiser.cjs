@@ -54,6 +54,15 @@ const layers = {
     'services/foundation/context',
     'services/foundation/records'
   ],
+  'services/foundation/devices': [
+    'base',
+    'protocol/table',
+    'protocol',
+    'net',
+    'roles/transfer',
+    'sdk/client',
+    'services/foundation/records'
+  ],
   'services/foundation/records': ['base', 'protocol', 'net'],
   'services/foundation/audit': ['base', 'protocol', 'services/foundation/records'],
   'services/entry': [
@@ -83,6 +92,7 @@ const layers = {
   ],
   'services/adapters/sms': ['base', 'protocol', 'net', 'config', 'services/foundation/records'],
   'services/api': [
+    'services/entry',
     'services/adapters/sms',
     'base',
     'protocol/table',
@@ -114,8 +124,8 @@ const layers = {
     'protocol/table',
     'protocol',
     'net',
-    'roles/transfer',
     'sdk/client',
+    'services/foundation/devices',
     'services/foundation/records'
   ],
   'services/relay': ['base', 'protocol', 'net', 'config'],

@@ -14,7 +14,9 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { required, scope, values } from '../../src/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { isStruct } from '../../src/net/rpc/plain.ts'
 import { hasEffects, pathOf } from '../../src/services/api/dispatcher.ts'
+import { eventsPath } from '../../src/services/api/http-transport.ts'
 import { statusCodes } from '../../src/services/api/problem.ts'
+import { ownFieldOf, principalsOf } from '../../src/services/api/user-rules.ts'
 
 const root = join(import.meta.dirname, '../..')
 
@@ -29,7 +31,7 @@ const scalars: Partial<Record<ScalarType, object>> = {
 
 const statusTexts: Readonly<Record<number, string>> = {
   400: 'The request is malformed',
-  401: 'The key is missing, unknown, revoked or expired',
+  401: 'The key or the token is missing, unknown, revoked or expired',
   403: 'The key or the user may not do this',
   404: 'Something that the request names does not exist',
   409: 'The present state does not allow it',
@@ -41,6 +43,9 @@ const statusTexts: Readonly<Record<number, string>> = {
 }
 
 const ref = (kind: string, name: string) => ({ $ref: `#/components/${kind}/${name}` })
+const problems = Object.fromEntries(
+  Object.keys(statusCodes).map(code => [code, ref('responses', `Problem${code}`)])
+)
 const json = (message: DescMessage) => ({
   'application/json': { schema: ref('schemas', message.name) }
 })
@@ -65,13 +70,18 @@ export function openApiText(): string {
   const comments: Comments = (...path) => found.get(path.join()) ?? ''
   const { methods } = file.services[0]!
   const inputs = reachable(methods.map(({ input }) => input))
+  const ownFields = new Map(
+    methods.flatMap(method => (ownFieldOf(method) ? [[method.input, ownFieldOf(method)]] : []))
+  )
   const paths = methods.map((method, i) => [
     pathOf(method),
     { post: operationOf(method, comments(6, 0, 2, i)) }
   ])
   const schemas = file.messages.map((message, i) => [
     message.name,
-    schemaOf(message, inputs.has(message), (...path) => comments(4, i, ...path))
+    schemaOf(message, inputs.has(message), ownFields.get(message), (...path) =>
+      comments(4, i, ...path)
+    )
   ])
   const description = {
     openapi: '3.1.0',
@@ -83,7 +93,7 @@ export function openApiText(): string {
     },
     servers: [{ url: '.', description: 'The folder from which this description is served.' }],
     security: [{ key: [] }],
-    paths: Object.fromEntries(paths),
+    paths: { ...Object.fromEntries(paths), [eventsPath]: { get: eventsOperation() } },
     components: { ...commonComponents(), schemas: Object.fromEntries(schemas) }
   }
   return `${JSON.stringify(description, undefined, 2)}\n`
@@ -97,26 +107,67 @@ function reachable(messages: readonly DescMessage[]): Set<DescMessage> {
 
 function operationOf(method: DescMethod, comment: string): object {
   const needed = getOption(method, scope)
-  const problems = Object.keys(statusCodes).map(code => [code, ref('responses', `Problem${code}`)])
+  const principals = principalsOf(method)
+  const field = ownFieldOf(method)
+  const notes = [
+    needed && `Needs the scope \`${needed}\`.`,
+    principals.length > 0 && `A ${principals.join(' or a ')} can call it.`,
+    field && `Only a key with the scope has to give \`${field}\`.`
+  ]
   return {
     operationId: method.localName,
     tags: [needed.split(':')[0] || 'keys'],
     summary: comment.split(/(?<=\.) /)[0],
-    description: needed === '' ? comment : `${comment}\n\nNeeds the scope \`${needed}\`.`,
-    security: [{ key: needed === '' ? [] : [needed] }],
+    description: `${comment}\n\n${notes.filter(Boolean).join(' ')}`.trim(),
+    security: [{ key: needed === '' ? [] : [needed] }, ...principals.map(name => ({ [name]: [] }))],
     ...(hasEffects(method) && { parameters: [ref('parameters', 'IdempotencyKey')] }),
     requestBody: { required: true, content: json(method.input) },
     responses: {
       200: { description: 'The call has succeeded.', content: json(method.output) },
-      ...Object.fromEntries(problems)
+      ...problems
+    }
+  }
+}
+
+function eventsOperation(): object {
+  const parameter = (name: string, place: string, description: string) => {
+    return { name, in: place, description, required: name === 'device', schema: { type: 'string' } }
+  }
+  return {
+    operationId: 'events',
+    tags: ['tokens'],
+    summary: 'The events of `Sync` as Server-Sent Events.',
+    description:
+      'Each has an `Event` as its data, and a position as its id. When the stream ends, connect ' +
+      'again with the last id. An event named `problem` has the error that ends a stream.',
+    security: [{ key: ['tokens'] }, { user: [] }, { bot: [] }],
+    parameters: [
+      parameter('device', 'query', 'As in `Sync`.'),
+      parameter('since', 'query', 'As in `Sync`.'),
+      parameter('uid', 'query', 'The user. Only a key with the scope has to give it.'),
+      parameter('Last-Event-ID', 'header', 'Replaces `since`.')
+    ],
+    responses: {
+      200: {
+        description: 'The stream has begun.',
+        content: { 'text/event-stream': { schema: ref('schemas', 'Event') } }
+      },
+      ...problems
     }
   }
 }
 
 /** Answers always have the fields that are not `optional`, and may get further ones later. */
-function schemaOf(message: DescMessage, isInput: boolean, comments: Comments): object {
+function schemaOf(
+  message: DescMessage,
+  isInput: boolean,
+  ownField: string | undefined,
+  comments: Comments
+): object {
   const isRequired = (field: DescField): boolean =>
-    isInput ? getOption(field, required) : !field.proto.proto3Optional
+    isInput
+      ? getOption(field, required) && field.localName !== ownField
+      : !field.proto.proto3Optional
   const names = message.fields.filter(isRequired).map(({ jsonName }) => jsonName)
   const properties = message.fields.map((field, i) => {
     const item = typeOf(field)
@@ -156,7 +207,9 @@ function commonComponents(): object {
   ])
   return {
     securitySchemes: {
-      key: { type: 'http', scheme: 'bearer', description: 'A key from `ringset key create`.' }
+      key: { type: 'http', scheme: 'bearer', description: 'A key from `ringset key create`.' },
+      user: { type: 'http', scheme: 'bearer', description: 'The connect token of a user.' },
+      bot: { type: 'http', scheme: 'bearer', description: 'A key from `ringset bot create`.' }
     },
     parameters: {
       IdempotencyKey: {

@@ -344,7 +344,7 @@ export class Node implements RunningNode {
       const routes = new RouteHandler(this.#parts)
       await this.#roles.listen(routes.records)
       const roles = this.#roles
-      this.#administration = new Administration(this.#parts, routes, () => roles.hookService())
+      this.#administration = new Administration(this.#parts, routes, roles)
       await this.#entryPoints.start(this.#parts, this.#roles, routes, this.#administration)
       this.#exports = new EventExports(this.#parts)
       await this.#exports.start(routes)

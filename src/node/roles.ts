@@ -1,3 +1,4 @@
+import type { Duplex } from 'node:stream'
 import { hostPort, isMqtt, schemeOf } from '../base/host-port.ts'
 import { logWith, type Metrics } from '../base/ports.ts'
 import { Prng } from '../base/prng.ts'
@@ -17,6 +18,7 @@ import type { RoleConfigOf } from '../config/schema/schema.ts'
 import type { ClientListener, ClientPort, Translate } from '../net/clients/client-listener.ts'
 import { verifyToken } from '../net/clients/token.ts'
 import type { RelayPort } from '../net/relay/relay-port.ts'
+import { StreamTransport } from '../net/transports/socket-transport.ts'
 import type { ClientEvents } from '../protocol/client-links.ts'
 import {
   arbiterEndpoint,
@@ -42,13 +44,13 @@ import type { RaftMessage } from '../raft/types.ts'
 import type { Arbiter } from '../roles/arbiter/arbiter.ts'
 import type { Logic } from '../roles/logic/logic.ts'
 import { defaultLogicLimits } from '../roles/logic/logic-options.ts'
-
 import type { Router } from '../roles/router/router.ts'
 import type { Transfer } from '../roles/transfer/transfer.ts'
-
 import { defaultTransferLimits, defaultTransferTimes } from '../roles/transfer/transfer-options.ts'
 import type { HookService } from '../services/adapters/hooks/hooks.ts'
+import type { MqttService } from '../services/adapters/mqtt/mqtt.ts'
 import { GatewayLoads } from '../services/entry/gateway-loads.ts'
+import { type ForwardedProtocol, Forwarder } from '../services/foundation/devices/forwarder.ts'
 import type { Records } from '../services/foundation/records/records.ts'
 import type { Database } from '../storage/database.ts'
 import { OutputGate } from './backup/output-gate.ts'
@@ -98,6 +100,7 @@ export interface NodeRoles {
   /** The load of the gateways. */
   readonly loads: GatewayLoads
   readonly directory: NodeDirectory
+  readonly forwarder: Forwarder
   /** The leaders that are known to the groups of this node. */
   hints(): LeaderHint[]
   /** The logics and entry points of a node share one service. */
@@ -140,6 +143,7 @@ class RoleBuilder implements NodeRoles {
   readonly logics: { config: RoleConfigOf<'logic'>; role: Logic; counts: RoleMetrics }[] = []
   readonly loads: GatewayLoads
   readonly directory: NodeDirectory
+  readonly forwarder: Forwarder
   readonly relayPorts = new Map<string, RelayPort>()
   readonly #archives: { close(): void }[] = []
   readonly #listeners: {
@@ -152,6 +156,7 @@ class RoleBuilder implements NodeRoles {
   readonly #database: Database
   readonly #processorWait: ProcessorWait
   #hookService: HookService | undefined
+  #mqtt: MqttService | undefined
 
   constructor(parts: NodeParts, database: Database) {
     this.#parts = parts
@@ -159,6 +164,13 @@ class RoleBuilder implements NodeRoles {
     this.#processorWait = new ProcessorWait({ nowMs: parts.clock.nowMs })
     this.loads = new GatewayLoads(this.#env(balancerEndpoint(parts.node.id)))
     this.directory = new NodeDirectory(this.#env(directoryEndpoint(parts.node.id)), parts)
+    this.forwarder = new Forwarder({
+      nodeId: parts.node.id,
+      credential: parts.secrets.credential,
+      table: () => parts.keeper.view(),
+      standbys: standbyGateways(parts.config),
+      adopt: (...connection) => this.#adopt(...connection)
+    })
   }
 
   hints(): LeaderHint[] {
@@ -197,6 +209,7 @@ class RoleBuilder implements NodeRoles {
   async listen(records: Records): Promise<void> {
     const hasMqtt = this.#listeners.some(({ ports }) => ports.some(port => isMqtt(port.scheme)))
     const translate = hasMqtt ? await this.#startMqtt(records) : undefined
+    this.#parts.network.onForwarded = socket => this.forwarder.accept(socket)
     for (const { gateway, listener, ports, events } of this.#listeners) {
       for (const port of ports) {
         await listener.listen(isMqtt(port.scheme) ? { ...port, translate } : port, events)
@@ -208,26 +221,23 @@ class RoleBuilder implements NodeRoles {
   }
 
   async #startMqtt(records: Records): Promise<Translate> {
-    const { node, bootId, clock, keeper, log, metrics, network, secrets } = this.#parts
+    const { bootId, clock, log, metrics } = this.#parts
     const { createMqttService } = await import('../services/adapters/mqtt/mqtt.ts')
-    const mqtt = createMqttService({
-      nodeId: node.id,
-      credential: secrets.credential,
-      bootId,
-      records,
-      clock,
-      log,
-      metrics,
-      table: () => keeper.view(),
-      standbys: standbyGateways(this.#parts.config),
-      adopt: (gatewayId, stream, translate) => {
-        const gateway = this.#listeners.find(listener => listener.gateway.id === gatewayId)
-        const port = gateway?.ports.find(({ scheme }) => isMqtt(scheme))
-        return port !== undefined && gateway!.listener.adopt(stream, port.scheme, translate)
-      }
-    })
-    network.onForwarded = mqtt.accept
-    return mqtt.translate
+    const { forwarder } = this
+    this.#mqtt = createMqttService({ bootId, records, clock, log, metrics, forwarder })
+    return this.#mqtt.translate
+  }
+
+  #adopt(gatewayId: string, stream: Duplex, protocol: ForwardedProtocol): boolean {
+    const { ports, listener } =
+      this.#listeners.find(({ gateway }) => gateway.id === gatewayId) ?? {}
+    const port = ports?.find(({ scheme }) => isMqtt(scheme) === (protocol === 'mqtt'))
+    if (protocol === 'client') {
+      const translate = () => new StreamTransport(stream)
+      return listener?.adopt(stream, port?.scheme ?? 'tcp', translate) === true
+    }
+    if (port === undefined || this.#mqtt === undefined) return false
+    return listener!.adopt(stream, port.scheme, this.#mqtt.translateForwarded)
   }
 
   async close(): Promise<void> {

@@ -252,7 +252,9 @@ it.for(
       overHttp(
         'api',
         '/v1',
-        ServerApi.methods.map(method => `POST ${pathOf(method).slice('/v1'.length)}`)
+        ServerApi.methods
+          .map(method => `POST ${pathOf(method).slice('/v1'.length)}`)
+          .concat('GET /events')
       ),
     'peer port': () => observed(certificates, credential => tryPeerPort(ports.peer, credential)),
     'control port': () =>

@@ -342,6 +342,7 @@ function apiPort(protocol: 'http' | 'grpc' | 'grpc with TLS'): Listener {
         log: silentLog,
         metrics: noMetrics,
         asBackend: () => undefined,
+        devices: { close: () => {} },
         table: () => ({ table })
       }
       const dispatcher = new Dispatcher(used as never, {

@@ -15,8 +15,8 @@ for await (const line of createInterface({ input: process.stdin })) {
     method: 'POST',
     headers: { authorization: 'Bearer ' + process.env.RINGSET_API_KEY, 'idempotency-key': crypto.randomUUID() },
     body: JSON.stringify({ from, to, text: id })
-  })
-  console.log(answer.ok ? 'sent' : 'failed', id, (await answer.json()).msgid)
+  }).catch(() => {})
+  console.log(answer?.ok ? 'sent' : 'failed', id, (await answer?.json())?.msgid)
 }`
 
 describe.skipIf(process.platform !== 'linux')("a drill with the user's program", () => {

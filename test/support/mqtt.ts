@@ -29,15 +29,11 @@ export function startMqttListener(
   log = silentLog
 ) {
   const { translate } = createMqttService({
-    nodeId: 'n1',
     bootId: 1,
     clock: realClock,
     log,
     metrics: noMetrics,
-    credential: undefined as never,
-    table: undefined as never,
-    adopt: () => false,
-    standbys: [],
+    forwarder: undefined,
     records: new MemoryRecords().records
   })
   return startListener({

@@ -30,6 +30,26 @@ const programs = {
     isForLongTests: true,
     macInstall: 'brew install --cask firefox'
   },
+  Go: {
+    executables: ['go'],
+    variable: 'RINGSET_GO',
+    condaPackage: 'go-nocgo',
+    isForLongTests: true,
+    macInstall: 'brew install go'
+  },
+  Java: {
+    executables: ['java'],
+    variable: 'RINGSET_JAVA',
+    aptPackage: 'default-jdk-headless',
+    isForLongTests: true
+  },
+  Gson: {
+    executables: ['gson.jar'],
+    folders: ['/usr/share/java'],
+    variable: 'RINGSET_GSON',
+    aptPackage: 'libgoogle-gson-java',
+    isForLongTests: true
+  },
   fish: {
     executables: ['fish'],
     variable: 'RINGSET_FISH',
@@ -281,7 +301,7 @@ function find(
 
 function isExecutable(path: string): boolean {
   try {
-    accessSync(path, path.endsWith('.so') ? constants.R_OK : constants.X_OK)
+    accessSync(path, /\.(so|jar)$/.test(path) ? constants.R_OK : constants.X_OK)
     return true
   } catch {
     return false

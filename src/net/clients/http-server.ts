@@ -34,6 +34,8 @@ const defaultTimeouts: HttpTimeouts = { requestMs: 10_000, idleMs: 30_000, respo
 const pipelinedMax = 16
 /** Number of connections from which one is selected to make room for a new one. */
 const evictionCandidates = 32
+/** Time for the next request of a held connection. One message can end thousands of waits. */
+const heldAfterMs = 5_000
 
 interface Connection {
   readonly origin: ClientOrigin
@@ -42,6 +44,8 @@ interface Connection {
   deadline: NodeJS.Timeout | undefined
   /** See `extend`. */
   isExtended: boolean
+  /** See `hold`. */
+  isHeld: boolean
 }
 
 /** A listener for `data` would start the flow before the handler reads. */
@@ -68,6 +72,8 @@ export class HttpServer {
   readonly #origins: ClientOrigins
   /** The one whose last request began longest ago is first. */
   readonly #connections = new Map<Socket, Connection>()
+  /** See `hold`. */
+  readonly #held = new Map<Socket, Connection>()
 
   constructor(options: HttpServerOptions, handler: RequestListener) {
     this.#options = options
@@ -92,7 +98,7 @@ export class HttpServer {
 
   /** Closes all connections, also those with a request in progress. */
   closeConnections(): void {
-    for (const socket of this.#connections.keys()) socket.destroy()
+    for (const socket of [...this.#connections.keys(), ...this.#held.keys()]) socket.destroy()
   }
 
   /**
@@ -104,6 +110,24 @@ export class HttpServer {
     if (connection === undefined) return
     connection.isExtended = true
     this.#closeAfter(socket, connection, this.#timeouts.responseMs)
+  }
+
+  /**
+   * The request in progress on this socket waits for up to this time before its response. Its
+   * connection is not among `limits.connections` while such requests follow each other, so it
+   * displaces no other one. The caller must limit these requests.
+   */
+  hold(socket: Socket, forMs: number): void {
+    const connection = this.#connectionOf(socket)
+    if (connection === undefined) return
+    this.#connections.delete(socket)
+    this.#held.set(socket, connection)
+    connection.isHeld = true
+    this.#closeAfter(socket, connection, forMs + this.#timeouts.responseMs)
+  }
+
+  #connectionOf(socket: Socket): Connection | undefined {
+    return this.#connections.get(socket) ?? this.#held.get(socket)
   }
 
   /** Whether a `clientError` is only the request timeout of Node, which `extend` has replaced. */
@@ -122,7 +146,13 @@ export class HttpServer {
     }
     if (this.#connections.size >= limits.connections) this.#evict()
     const socket = certificate?.secure(plain) ?? plain
-    const connection: Connection = { origin, waiting: 0, deadline: undefined, isExtended: false }
+    const connection: Connection = {
+      origin,
+      waiting: 0,
+      deadline: undefined,
+      isExtended: false,
+      isHeld: false
+    }
     this.#connections.set(socket, connection)
     this.#awaitRequest(socket, connection)
     socket.on('error', ignoreError).once('close', () => this.#forget(socket))
@@ -150,9 +180,10 @@ export class HttpServer {
   }
 
   #forget(socket: Socket): void {
-    const connection = this.#connections.get(socket)
+    const connection = this.#connectionOf(socket)
     if (connection === undefined) return
     this.#connections.delete(socket)
+    this.#held.delete(socket)
     clearTimeout(connection.deadline)
     this.#origins.leave(connection.origin)
   }
@@ -164,14 +195,13 @@ export class HttpServer {
   #oneAtATime(handler: RequestListener): RequestListener {
     return (request, response) => {
       const { socket } = request
-      const connection = this.#connections.get(socket)
+      const connection = this.#connectionOf(socket)
       if (connection === undefined) return
       const start = (): void => {
         connection.waiting--
         connection.isExtended = false
         if (socket.destroyed) return
-        this.#connections.delete(socket)
-        this.#connections.set(socket, connection)
+        if (this.#connections.delete(socket)) this.#connections.set(socket, connection)
         this.#closeAfter(socket, connection, this.#timeouts.responseMs)
         // Before the listener of Node, which starts the next request.
         response.prependOnceListener('finish', () => this.#awaitRequest(socket, connection))
@@ -186,6 +216,16 @@ export class HttpServer {
 
   /** Empty lines restart the idle timeout of Node, and do not start its request timeout. */
   #awaitRequest(socket: Socket, connection: Connection): void {
+    if (connection.isHeld) {
+      connection.isHeld = false
+      clearTimeout(connection.deadline)
+      connection.deadline = setTimeout(() => this.#awaitRequest(socket, connection), heldAfterMs)
+      return
+    }
+    if (this.#held.has(socket)) {
+      if (this.#connections.size >= this.#options.limits.connections) this.#refuse(socket)
+      else if (this.#held.delete(socket)) this.#connections.set(socket, connection)
+    }
     this.#closeAfter(socket, connection, this.#timeouts.idleMs + this.#timeouts.requestMs)
   }
 

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import type { Transport, TransportOwner } from './transport.ts'
 
@@ -63,6 +64,24 @@ export class SocketTransport implements Transport {
 
   reset(): void {
     resetSocket(this.#socket)
+  }
+}
+
+/** A stream that another part of the cluster has opened, possibly in memory. */
+export class StreamTransport extends SocketTransport {
+  constructor(stream: Duplex) {
+    super(stream as Socket)
+    // The forwarder has paused it, and a listener for `data` does not undo that.
+    stream.resume()
+  }
+
+  /** The reader of a stream in memory keeps the buffer, which the writer uses again. */
+  override write(bytes: Buffer): void {
+    super.write(Buffer.from(bytes))
+  }
+
+  override reset(): void {
+    this.destroy()
   }
 }
 

@@ -18,6 +18,9 @@ export interface ProxyOptions extends Setup {
 /** The highest value that nginx accepts. */
 const connectionsPerAddressMax = 65_535
 
+/** An upstream needs a server. */
+const noServer = '    server 127.0.0.1:7090 down;'
+
 /** On loopback, for the operator's web server. */
 const innerPort = 7070
 
@@ -66,11 +69,16 @@ function nginxFile(
   const url = new URL(entry.publicUrl!)
   const entries: string[] = []
   const apis: string[] = []
+  const syncs: string[] = []
   const gateways: string[] = []
   for (const { host, roles } of nodes) {
     for (const role of roles) {
       if (role.role === 'entry') entries.push(serverLines(host, role.httpPort))
-      if (role.role === 'api') apis.push(serverLines(host, role.httpPort))
+      if (role.role === 'api') {
+        apis.push(serverLines(host, role.httpPort))
+        // The set of one user that is down must not exclude a server for all.
+        syncs.push(`    server ${hostPort(host, role.httpPort)} max_fails=0;`)
+      }
       if (role.role !== 'transfer' || role.wsPort === undefined) continue
       const path = `${gatewayPath}${role.id}`
       if (!role.wsAddress?.endsWith(path)) {
@@ -94,8 +102,8 @@ function nginxFile(
     downloads: options.seaweedfs ? render('store/nginx-location.conf', { bucket }) : '',
     mqtt: nginxMqtt(nodes, url.hostname, common),
     entries: entries.join('\n'),
-    // An upstream needs a server.
-    apis: apis.join('\n') || '    server 127.0.0.1:7090 down;',
+    apis: apis.join('\n') || noServer,
+    syncs: syncs.join('\n') || noServer,
     gateways: gateways.join('\n'),
     listen: options.behind
       ? render('behind/listen.conf', { innerPort }).trimEnd()

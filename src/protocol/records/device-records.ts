@@ -19,7 +19,9 @@ const mqttSession = z.object({
   writer: z.number(),
   /** 0 while the cursors are incomplete. The record's own time is postponed by its task. */
   expiresAtMs: z.number(),
-  subscriptions: z.array(mqttSubscription)
+  subscriptions: z.array(mqttSubscription),
+  /** Signs the positions of an HTTP client. */
+  secret: z.string().optional()
 })
 
 export type SessionValue = z.infer<typeof mqttSession>
@@ -96,7 +98,7 @@ export const pushRecords = {
   })
 }
 
-/** The collections of persistent MQTT sessions. */
+/** The collections of stored sessions: of MQTT clients, and of the devices of `Sync`. */
 export const mqttRecords = {
   /** By device. */
   session: collection({

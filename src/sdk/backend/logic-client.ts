@@ -20,7 +20,7 @@ import { sessionOf } from '../client/client-arguments.ts'
 import type { ReadPage } from '../client/conversations/page-before.ts'
 import { exchangeRetention } from '../client/conversations/retention.ts'
 import { type ReadResults, searchMessages } from '../client/conversations/search.ts'
-import { type GroupCall, GroupHandle } from '../client/groups/group.ts'
+import { type GroupCall, GroupHandle, type GroupKind } from '../client/groups/group.ts'
 import type { Group } from '../client/groups/group-api.ts'
 import type {
   Patch,
@@ -178,11 +178,9 @@ export class BackendCalls {
    */
   group(name: string, options: GroupOptions = {}): Group {
     const { uid, key } = groupFields(options, 'group.options')
-    let changes = 0
+    const identify = changeIds(key)
     const call: GroupCall = async (kind, request) => {
-      const isKeyed = key !== undefined && kind === 'GROUP_CHANGE'
-      const id = isKeyed && { id: idOfKey(`${changes++}/${key}`) % 2 ** 48 }
-      const payload = { ...request, uid, ...id } as never
+      const payload = { ...request, uid, ...identify(kind) } as never
       if (kind === 'READ_BY') return (await this.#findReaders(payload)) as never
       return (await this.#call(name, kind, payload)).payload as never
     }
@@ -555,6 +553,15 @@ export class LogicClient extends BackendCalls {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
   }
+}
+
+/** Gives the changes of a group the same ids in each sequence of calls with this key. */
+export function changeIds(key: string | undefined): (kind: GroupKind) => { id?: number } {
+  let changes = 0
+  return kind =>
+    key === undefined || kind !== 'GROUP_CHANGE'
+      ? {}
+      : { id: idOfKey(`${changes++}/${key}`) % 2 ** 48 }
 }
 
 function orderByKeys<T>(

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import type { AddressInfo, Server } from 'node:net'
+import type { AddressInfo, Server, Socket } from 'node:net'
 import type { Clock, Metrics } from '../../base/ports.ts'
 import { listenFailure } from '../../net/address.ts'
 import type { Certificate } from '../../net/certificate.ts'
@@ -34,7 +34,8 @@ const closeGraceMs = 1_000
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const { host, httpPort, grpcPort, dispatcher, metrics } = options
   const accepting = { ...options, onRefused: () => metrics.count('api_connections_refused_total') }
-  const http = new HttpServer(accepting, httpTransport(dispatcher))
+  const hold = (socket: Socket, forMs: number): void => http.hold(socket, forMs)
+  const http = new HttpServer(accepting, httpTransport(dispatcher, hold))
   const grpc = grpcPort === undefined ? undefined : new GrpcTransport(accepting, dispatcher)
   const servers = [http.server, ...(grpc ? [grpc.server] : [])]
   const close = async (): Promise<void> => {
@@ -42,6 +43,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
       http.closeConnections()
       grpc?.closeConnections()
     }, closeGraceMs)
+    dispatcher.close()
     grpc?.drain()
     await Promise.all(servers.map(server => new Promise(resolve => server.close(resolve))))
     clearTimeout(timer)

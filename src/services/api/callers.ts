@@ -4,12 +4,15 @@ import type { Clock } from '../../base/ports.ts'
 import { RateLimit } from '../../base/rate-limit.ts'
 import { rateOf, TokenBucket } from '../../base/token-bucket.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
-import { hashOfApiKey } from '../../net/clients/token.ts'
+import { hashOfApiKey, verifyToken } from '../../net/clients/token.ts'
+import type { Current } from '../../net/reloaded.ts'
 import type { ApiOperator } from '../../net/rpc/api-calls.ts'
 import type { StoredBot } from '../../protocol/records/bot-records.ts'
 import { type ApiKey, rolesScope } from '../../protocol/table/api-keys.ts'
 import type { RoutingTable, Tenant } from '../../protocol/table/table.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
+import { refusalOf, type UserAccess } from '../entry/service/callers.ts'
+import { RecentAnswers } from '../entry/service/recent-answers.ts'
 import { Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 
@@ -26,6 +29,8 @@ export interface Caller extends Omit<ApiOperator, 'via'> {
   readonly tenant?: Tenant | undefined
   /** For the key of a bot: its uid. */
   readonly bot?: string
+  /** For the key of a bot and the token of a user: the only user as whom it acts. */
+  readonly actsAs?: string
   /** Whether it may use this uid, group or room. */
   owns(name: string): boolean
   hasScope(scope: string): boolean
@@ -98,14 +103,22 @@ export class KeyCaller implements Caller {
   }
 }
 
-/** It has no scopes: see bot-rules.ts. Like a user, it is confined only by isolated tenants. */
-class BotCaller extends KeyCaller {
-  readonly bot = this.name
+/** A user or a bot. It has no scopes (user-rules.ts), and only isolated tenants confine it. */
+export class UserCaller extends KeyCaller {
+  readonly actsAs = this.name
   readonly #context: ServiceContext
 
-  constructor(name: string, { keyHash: hash, createdAtMs }: StoredBot, context: ServiceContext) {
+  constructor(name: string, hash: string, context: ServiceContext) {
     const { callsPerSecond } = botLimits
-    const key = { name, hash, createdAtMs, callsPerSecond, scopes: [], tenant: '', expiresAtMs: 0 }
+    const key = {
+      name,
+      hash,
+      callsPerSecond,
+      scopes: [],
+      tenant: '',
+      createdAtMs: 0,
+      expiresAtMs: 0
+    }
     super(key, context.table().table!, context.config, context.clock)
     this.#context = context
   }
@@ -113,10 +126,62 @@ class BotCaller extends KeyCaller {
   override owns(name: string): boolean {
     const { config, directory } = this.#context
     return (
-      !config.cluster.isolateTenants || directory.prefixOf(name) === directory.prefixOf(this.bot)
+      !config.cluster.isolateTenants || directory.prefixOf(name) === directory.prefixOf(this.name)
     )
   }
+
+  /** A call also uses the part of a second that its data takes of the user's budgets. */
+  chargeBytes(sentBytes: number, readBytes: number): void {
+    const { sendBytesPerSecondPerUser, readBytesPerSecondPerUser } = this.#context.config.limits
+    const secondsOf = (bytes: number, perSecond: number) => perSecond && bytes / perSecond
+    const seconds =
+      secondsOf(sentBytes, sendBytesPerSecondPerUser) +
+      secondsOf(readBytes, readBytesPerSecondPerUser)
+    this.charge(Math.max(seconds * this.callsPerSecond - 1, 0))
+  }
 }
+
+class BotCaller extends UserCaller {
+  readonly bot = this.name
+}
+
+interface TokenPorts extends ServiceContext {
+  readonly tokenKeys: Current<readonly Buffer[]>
+}
+
+/** Checks connect tokens. A ban or a sign-out counts after 2 s, as at an entry point. */
+export class UserCallers {
+  readonly #ports: TokenPorts
+  readonly #access: RecentAnswers<UserAccess>
+  readonly #byUid = new LRUCache<string, UserCaller>({ max: 100_000 })
+
+  constructor(ports: TokenPorts) {
+    this.#ports = ports
+    this.#access = new RecentAnswers(ports.clock.nowMs)
+  }
+
+  /** Rejects with BAD_TOKEN, TOKEN_EXPIRED, TOKEN_REVOKED, BANNED, and the errors of the set. */
+  async authenticate(token: string): Promise<KeyCaller> {
+    const { tokenKeys, clock, table } = this.#ports
+    const claim = verifyToken(tokenKeys.value, token, clock.wallMs())
+    if (typeof claim === 'string') throw new RingsetError(claim)
+    if (table().table === undefined) throw new RingsetError('NO_TABLE')
+    const { uid, issuedAtMs } = claim
+    const refusal = refusalOf(await this.#access.get(uid, () => this.#lookUp(uid)), issuedAtMs)
+    if (refusal !== undefined) throw new RingsetError(refusal)
+    const caller = this.#byUid.get(uid) ?? new UserCaller(uid, '', this.#ports)
+    this.#byUid.set(uid, caller)
+    return caller
+  }
+
+  async #lookUp(uid: string): Promise<UserAccess> {
+    const { users } = await this.#ports.asBackend().request(uid, 'LOOKUP', { uids: [uid] })
+    const { bannedSinceMs, notBeforeMs, endedSignIns } = users[0]!
+    return { bannedSinceMs, notBeforeMs, endedSignIns }
+  }
+}
+
+export const isToken = (secret: string): boolean => /^rs\d+\./.test(secret)
 
 /** Finds the keys of bots in their records. A replaced key or a ban counts after a second. */
 export class BotCallers {
@@ -140,14 +205,14 @@ export class BotCallers {
     if (!this.#bots.has(hash)) this.#bots.set(hash, new Bots(this.#context).active(uid))
     const bot = await this.#bots.get(hash, { allowStale: true })
     if (bot?.keyHash !== hash) throw new RingsetError('API_KEY_INVALID')
-    const caller = this.#byHash.get(hash) ?? new BotCaller(uid, bot, this.#context)
+    const caller = this.#byHash.get(hash) ?? new BotCaller(uid, hash, this.#context)
     this.#byHash.set(hash, caller)
     return caller
   }
 }
 
 export const secretOf = (authorization: string | undefined): string | undefined =>
-  /^Bearer +(\S{1,200})$/i.exec(authorization ?? '')?.[1]
+  /^Bearer +(\S{1,1024})$/i.exec(authorization ?? '')?.[1]
 
 /** Finds keys in the routing table. A revoked key is refused as soon as the node has the table. */
 export class Callers {

@@ -19,21 +19,24 @@ import { decodePlain, encodePlain } from '../../net/rpc/plain.ts'
 import { probePrefix } from '../../protocol/records/directory-records.ts'
 import { botKeyPrefix } from '../features/bots/bots.ts'
 import type { AuditLog } from '../foundation/audit/audit-log.ts'
-import { actingAs, isBotMethod } from './bot-rules.ts'
 import {
   BotCallers,
   type Caller,
   Callers,
+  isToken,
   type KeyCaller,
   operatorCaller,
-  secretOf
+  secretOf,
+  UserCaller,
+  UserCallers
 } from './callers.ts'
-import type { ApiPorts, Call, Idempotency, Method } from './method.ts'
+import type { ApiPorts, Call, Idempotency, Method, Origin } from './method.ts'
 import { methods } from './methods/methods.ts'
 import { refuseMistakenUids } from './mistaken-uids.ts'
 import { problemOf } from './problem.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
-import { binaryOf, jsonOf, requestOfBinary, requestOfJson } from './wire.ts'
+import { checkAsUser, ownFieldOf, principalsOf } from './user-rules.ts'
+import { binaryOf, type Defaults, jsonOf, requestOfBinary, requestOfJson } from './wire.ts'
 
 export const requestBytes = 1024 * 1024
 
@@ -42,7 +45,8 @@ export interface Incoming {
   readonly method: DescMethod
   header(name: string): string | undefined
   /** Receives and decodes the request. It is called only for a caller who may use the method. */
-  read(schema: DescMessage): Promise<object>
+  read(schema: DescMessage, defaults?: Defaults): Promise<object>
+  readonly connection: Origin['connection']
 }
 
 interface Answered {
@@ -60,7 +64,7 @@ export interface PlannedCall {
 export type Outcome = Answered | { readonly problem: Plain<Problem> }
 
 export const hasEffects = ({ idempotency }: DescMethod): boolean =>
-  idempotency !== MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS
+  idempotency === MethodOptions_IdempotencyLevel.IDEMPOTENCY_UNKNOWN
 
 /** `SendMessage` has the path `/v1/send-message`. */
 export const pathOf = ({ localName }: DescMethod): string =>
@@ -74,8 +78,8 @@ export interface DispatcherOptions {
 }
 
 /**
- * Checks, executes and records the calls of API keys, of the command line and of the console. No
- * method can be reached otherwise (ADR 158).
+ * Checks, executes and records the calls of keys and tokens, of the command line and of the
+ * console. No method can be reached otherwise (ADR 158).
  */
 export class Dispatcher {
   readonly #ports: ApiPorts
@@ -83,6 +87,7 @@ export class Dispatcher {
   readonly #metrics: Metrics
   readonly #callers: Callers
   readonly #botCallers: BotCallers
+  readonly #userCallers: UserCallers
   readonly #options: DispatcherOptions
   /** Actor and title of the recent entries about test users. */
   readonly #probeEntries = new LRUCache<string, true>({ max: 100, ttl: 600_000 })
@@ -98,6 +103,7 @@ export class Dispatcher {
     this.#metrics = metrics
     this.#callers = new Callers(ports.table, ports.config, ports.clock)
     this.#botCallers = new BotCallers(ports)
+    this.#userCallers = new UserCallers(ports)
     this.#failures = new FailureLog(log, 'api_failed')
     this.#bugs = new FailureLog(log, 'api_failed', 'error')
   }
@@ -147,15 +153,21 @@ export class Dispatcher {
     return binaryOf(method.output, answer)
   }
 
-  /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED and NO_TABLE. */
+  /** Ends the calls that wait for events. */
+  close(): void {
+    this.#ports.devices.close()
+  }
+
+  /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED, NO_TABLE, and as `UserCallers` does. */
   async authenticate(authorization: string | undefined): Promise<KeyCaller> {
     const secret = secretOf(authorization)
     if (secret?.startsWith(botKeyPrefix)) return await this.#botCallers.authenticate(secret)
+    if (secret && isToken(secret)) return await this.#userCallers.authenticate(secret)
     await this.#options.confirmKeys()
     return this.#callers.authenticate(authorization)
   }
 
-  /** A call with an API key. Never rejects. */
+  /** A call with a key or a token. Never rejects. */
   async dispatch(incoming: Incoming): Promise<Outcome> {
     const startMs = this.#ports.clock.nowMs()
     const method = incoming.method.name
@@ -166,7 +178,9 @@ export class Dispatcher {
       key = caller.key.name
       caller.enter()
       const outcome = await this.#authorize(incoming, caller).finally(() => caller.leave())
-      this.#metrics.observe('api_call_ms', this.#ports.clock.nowMs() - startMs)
+      // That of `Sync` is the time until an event.
+      if (method !== 'Sync')
+        this.#metrics.observe('api_call_ms', this.#ports.clock.nowMs() - startMs)
       this.#log.debug('api_call', { method, key })
       return outcome
     } catch (error) {
@@ -183,30 +197,45 @@ export class Dispatcher {
   async #authorize(incoming: Incoming, caller: Caller): Promise<Outcome> {
     const { method: described } = incoming
     const needed = getOption(described, scope)
-    const { bot } = caller
-    if (bot !== undefined && !isBotMethod(described)) {
-      throw new RingsetError('SCOPE_MISSING', `a bot cannot call ${described.name}`)
+    const { actsAs } = caller
+    const principal = caller.bot === undefined ? 'user' : 'bot'
+    if (actsAs !== undefined && !principalsOf(described).includes(principal)) {
+      throw new RingsetError('SCOPE_MISSING', `a ${principal} cannot call ${described.name}`)
     }
-    if (bot === undefined && needed !== '' && !caller.hasScope(needed)) {
+    if (actsAs === undefined && needed !== '' && !caller.hasScope(needed)) {
       throw new RingsetError('SCOPE_MISSING', `${described.name} needs the scope ${needed}`)
     }
-    const given = await incoming.read(described.input)
-    const request = bot === undefined ? given : actingAs(bot, described, given)
+    const field = ownFieldOf(described)
+    const request = await incoming.read(described.input, actsAs && field ? { [field]: actsAs } : {})
+    const idempotencyKey = incoming.header(idempotencyHeader)
+    if (actsAs !== undefined) checkAsUser(actsAs, principal, described, request, idempotencyKey)
+    const authorization = incoming.header('authorization')
+    const verify = () => this.authenticate(authorization)
     // The key may have been revoked while a slow request arrived.
-    await this.authenticate(incoming.header('authorization'))
-    return await this.#execute(caller, described, request, incoming.header(idempotencyHeader))
+    await verify()
+    const origin = { secret: secretOf(authorization)!, connection: incoming.connection, verify }
+    if (!(caller instanceof UserCaller)) {
+      return await this.#execute(caller, described, request, idempotencyKey, origin)
+    }
+    // Before the work, so that a refused message counts too.
+    caller.chargeBytes(encodePlain(described.input, request).length, 0)
+    const answered = await this.#execute(caller, described, request, idempotencyKey, origin)
+    caller.chargeBytes(0, JSON.stringify(answered.answer).length)
+    return answered
   }
 
   async #execute(
     caller: Caller,
     described: DescMethod,
     given: object,
-    idempotencyKey: string | undefined
+    idempotencyKey: string | undefined,
+    origin?: Origin
   ): Promise<Answered> {
     const method = methods[described.localName as MethodName] as Method<object, object>
     const request = method.resolve?.(given) ?? given
     refuseOwn(caller, method, request)
-    caller.charge((method.cost?.(request) ?? 1) - 1)
+    const { actsAs } = caller
+    caller.charge(((actsAs && method.userCost) || (method.cost?.(request) ?? 1)) - 1)
     if (!method.names(request).every(name => caller.owns(name))) {
       const text =
         caller.tenant && `the key may use only names that begin with ${caller.tenant.prefix}`
@@ -214,8 +243,8 @@ export class Dispatcher {
     }
     const idempotency = idempotencyOf(described, request, idempotencyKey)
     const { asUser, asBackend } = this.#ports
-    const actor = caller.bot === undefined ? asBackend() : asUser(caller.bot)
-    const call: Call = { ...this.#ports, caller, actor, idempotency, isPartial: false }
+    const actor = actsAs === undefined ? asBackend() : asUser(actsAs)
+    const call: Call = { ...this.#ports, caller, actor, idempotency, origin, isPartial: false }
     const run = async (): Promise<JsonObject> => {
       const isExact = 'exact' in request && request.exact === true
       if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
@@ -231,7 +260,7 @@ export class Dispatcher {
   /** The test users of drills and of `roll` share an entry, or they would hide all others. */
   #auditTitle(method: Method<object, object>, request: object, caller: Caller): string | undefined {
     const { audit } = method
-    if (audit === undefined || caller.hasAuditEntry) return undefined
+    if (audit === undefined || caller.hasAuditEntry || caller.actsAs) return undefined
     if (!caller.isPerson) return audit.of === 'all' ? audit.title(request) : undefined
     const names = method.names(request)
     const isProbe = names.length > 0 && names.every(name => name?.startsWith(probePrefix))
@@ -246,7 +275,9 @@ export class Dispatcher {
   }
 
   async #once(call: Call, run: () => Promise<JsonObject>): Promise<Answered> {
-    if (call.idempotency === undefined) return { answer: await run() }
+    // The answers of users would displace those of back ends. The routers know their keys.
+    const isUser = call.caller.actsAs !== undefined && call.caller.bot === undefined
+    if (call.idempotency === undefined || isUser) return { answer: await run() }
     const { id, contentId } = call.idempotency
     const owner = call.caller.key?.hash ?? 'operators'
     const earlier = this.#answers.begin(owner, id, contentId, call.clock.nowMs())

@@ -143,9 +143,13 @@ export class GrpcTransport {
     const outcome = await this.#dispatcher.dispatch({
       method,
       header: name => stream.metadata.get(name)[0]?.toString(),
-      read: async schema => {
+      read: async (schema, defaults) => {
         this.#anonymous.delete(stream.getPeer())
-        return requestOfBinary(schema, await firstMessage(stream))
+        return requestOfBinary(schema, await firstMessage(stream), defaults)
+      },
+      connection: {
+        hold: () => {},
+        onClose: listener => void stream.once('cancelled', listener)
       }
     })
     if ('problem' in outcome) done(statusOf(outcome.problem))

@@ -1,22 +1,47 @@
 import { readFileSync } from 'node:fs'
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { RingsetError } from '../../base/errors.ts'
 import { packagePath } from '../../config/package-path.ts'
 import { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type Dispatcher, type Outcome, pathOf, requestBytes } from './dispatcher.ts'
 import { problemOf, retryAfterOf } from './problem.ts'
+import { EventStream } from './sync/event-stream.ts'
 import { requestOfJson } from './wire.ts'
 
 const methodsByPath = new Map(ServerApi.methods.map(method => [pathOf(method), method]))
 const descriptionPath = '/openapi.json'
+/** `Sync` as Server-Sent Events. */
+export const eventsPath = '/v1/events'
+
+/** See `HttpServer.hold`. */
+type Hold = (socket: Socket, forMs: number) => void
 
 /** Serves the methods as `POST /v1/NAME` with JSON, and their description without a key. */
-export function httpTransport(dispatcher: Dispatcher): RequestListener {
+export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListener {
   const description = readFileSync(packagePath('docs', 'openapi.json'))
   return async (request, response) => {
     const path = request.url?.split('?')[0] ?? ''
     const method = methodsByPath.get(path)
-    if (request.method === 'GET' && path === descriptionPath) {
+    const header = (name: string) => request.headers[name]?.toString()
+    const connection = {
+      hold: (forMs: number) => hold(request.socket, forMs),
+      onClose(listener: () => void): void {
+        if (request.socket.destroyed) listener()
+        else response.once('close', listener)
+      }
+    }
+    if (request.method === 'GET' && path === eventsPath) {
+      const stream = new EventStream(response)
+      const outcome = await dispatcher.dispatch({
+        method: ServerApi.method.sync,
+        header,
+        connection: { ...connection, stream },
+        read: async (schema, defaults) => requestOfJson(schema, queryOf(request), defaults)
+      })
+      if (response.headersSent) stream.end('problem' in outcome ? outcome.problem : undefined)
+      else respond(response, outcome)
+    } else if (request.method === 'GET' && path === descriptionPath) {
       response.writeHead(200, { 'content-type': 'application/json' }).end(description)
     } else if (method === undefined) {
       const text = `no method has this path; GET ${descriptionPath} lists all`
@@ -27,12 +52,19 @@ export function httpTransport(dispatcher: Dispatcher): RequestListener {
     } else {
       const outcome = await dispatcher.dispatch({
         method,
-        header: name => request.headers[name]?.toString(),
-        read: async schema => requestOfJson(schema, await readBody(request))
+        header,
+        connection,
+        read: async (schema, defaults) => requestOfJson(schema, await readBody(request), defaults)
       })
       respond(response, outcome)
     }
   }
+}
+
+/** As JSON. A client that connects again keeps its URL, so the header has the later position. */
+function queryOf({ url = '', headers }: IncomingMessage): Buffer {
+  const fields = Object.fromEntries(new URLSearchParams(url.slice(eventsPath.length)))
+  return Buffer.from(JSON.stringify({ ...fields, since: headers['last-event-id'] || fields.since }))
 }
 
 /** Any content type is accepted: a browser cannot send the key without a preflight request. */

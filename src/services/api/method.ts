@@ -8,6 +8,7 @@ import type { SmsGateway } from '../adapters/sms/sms-gateway.ts'
 import type { CallStore } from '../features/calls/call-store.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import type { Caller } from './callers.ts'
+import type { SyncConnection, SyncDevices } from './sync/sync.ts'
 
 export interface ApiFiles {
   /** A signed URL. Without `reader`, for any file of a message. Rejects with FILE_NOT_FOUND. */
@@ -31,17 +32,29 @@ export interface ApiPorts extends ServiceContext {
   files(): Promise<ApiFiles>
   readonly calls: CallStore
   readonly sms: SmsGateway
+  readonly devices: SyncDevices
 }
 
 /** One authorized call. */
 export interface Call extends ApiPorts {
   readonly caller: Caller
-  /** Makes the changes of the call: as the bot for a bot's key, otherwise as a back end. */
+  /** Makes the changes of the call: as `caller.actsAs` if it has one, otherwise as a back end. */
   readonly actor: Pick<BackendCalls, 'append' | 'edit' | 'recall' | 'react' | 'unreact' | 'group'>
   /** Defined if the call has an `Idempotency-Key`. */
   readonly idempotency: Idempotency | undefined
+  /** Undefined for an operator. */
+  readonly origin: Origin | undefined
   /** Set by a method whose answer must not be returned to a retry. */
   isPartial: boolean
+}
+
+/** What a call that waits needs to know of its request. */
+export interface Origin {
+  /** The key or the token. */
+  readonly secret: string
+  readonly connection: SyncConnection
+  /** Rejects if the secret is not valid any more. */
+  verify(): Promise<unknown>
 }
 
 /** Texts that are the same in each retry of a call, at any server. */
@@ -86,6 +99,8 @@ export interface Method<Request, Response> {
   targets?(request: Request): readonly string[]
   /** The number of calls that it counts as for the rate limit. Default: 1. */
   cost?(request: Request): number
+  /** The same for a user or a bot, if it differs. */
+  readonly userCost?: number
   run(request: Request, call: Call): Promise<Response>
 }
 

@@ -15,12 +15,20 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
     'BAD_PROFILE',
     'BAD_PACKET'
   ],
-  401: ['API_KEY_INVALID', 'API_KEY_EXPIRED'],
+  401: [
+    'API_KEY_INVALID',
+    'API_KEY_EXPIRED',
+    'BAD_TOKEN',
+    'TOKEN_EXPIRED',
+    'TOKEN_REVOKED',
+    'SIGNED_OUT'
+  ],
   403: [
     'SCOPE_MISSING',
     'OUTSIDE_TENANT',
     'TENANT_NOT_ISOLATED',
     'FORBIDDEN',
+    'BANNED',
     'NOT_MEMBER',
     'NOT_AUTHOR'
   ],
@@ -34,6 +42,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
   ],
   409: [
     'IDEMPOTENCY_KEY_IN_USE',
+    'SYNC_INTERRUPTED',
     'ACCOUNT_EXISTS',
     'GROUP_EXISTS',
     'GROUP_DISSOLVED',

@@ -16,25 +16,35 @@ import { required, values } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type Fields, isStruct } from '../../net/rpc/plain.ts'
 import { withBase64 } from '../../protocol/content/content-json.ts'
 
+/** Values for the texts that a request omits, by their names. */
+export type Defaults = Readonly<Record<string, string>>
+
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 const shownChars = 300
 
 /** Throws BAD_REQUEST. An empty body is an empty object. */
-export function requestOfJson(schema: DescMessage, body: Buffer): Fields {
-  return checked(schema, () => fromJson(schema, JSON.parse(utf8.decode(body) || '{}')))
+export function requestOfJson(schema: DescMessage, body: Buffer, defaults?: Defaults): Fields {
+  return checked(schema, defaults, () => fromJson(schema, JSON.parse(utf8.decode(body) || '{}')))
 }
 
 /** Throws BAD_REQUEST. */
-export function requestOfBinary(schema: DescMessage, body: Buffer): Fields {
-  return checked(schema, () => fromBinary(schema, body))
+export function requestOfBinary(schema: DescMessage, body: Buffer, defaults?: Defaults): Fields {
+  return checked(schema, defaults, () => fromBinary(schema, body))
 }
 
-function checked(schema: DescMessage, decode: () => Message): Fields {
+function checked(
+  schema: DescMessage,
+  defaults: Defaults | undefined,
+  decode: () => Message
+): Fields {
   let message: Message
   try {
     message = decode()
   } catch (error) {
     throw malformed((error as Error).message.replaceAll('ringset.api.v1.', '').slice(0, shownChars))
+  }
+  for (const [name, value] of Object.entries(defaults ?? {})) {
+    if (Reflect.get(message, name) === '') Reflect.set(message, name, value)
   }
   return plainMessage(schema, message, '')
 }

@@ -58,11 +58,13 @@ async function request(
   url: string,
   body?: object,
   token = '',
-  method = body ? 'POST' : 'GET'
+  method = body ? 'POST' : 'GET',
+  idempotencyKey = ''
 ): Promise<Json> {
   const headers = {
     authorization: `Bearer ${token}`,
     'x-ringset-console': '1',
+    ...(idempotencyKey && { 'idempotency-key': idempotencyKey }),
     ...(body && { 'content-type': 'application/json' })
   }
   const response = await fetch(url, { method, headers, body: body ? JSON.stringify(body) : null })
@@ -279,6 +281,26 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     await sender.send({ to: bob }, { text: 'egrets', files: [file] })
     expect(await (await new Files(receiver).download({ to: ann }, file)).text()).toBe('notes')
     expect((await sender.search('egrets')).messages).toHaveLength(1)
+  })
+
+  it('send and receive by HTTP, which a user of the other set cannot', async () => {
+    const call = (uid: string, name: string, body: object) =>
+      request(`${apiOrigin}/v1/${name}`, body, test.token(uid), 'POST', 'a')
+    const device = { device: 'laptop', waitSeconds: 0 }
+    const { next: since } = await call(bob, 'sync', device)
+    const { msgid } = await call(ann, 'send-message', { to: bob, text: 'storks' })
+    const { events } = await call(bob, 'sync', { ...device, since, waitSeconds: 50 })
+    expect(events).toMatchObject([{ msgid }])
+    expect(await call(bob, 'mark-read', { to: ann, msgid })).toMatchObject({ unread: 0 })
+    const headers = { authorization: `Bearer ${test.token(bob)}` }
+    const stream = await fetch(`${apiOrigin}/v1/events?device=phone`, { headers })
+    await stream.body!.cancel()
+    expect(stream.status).toBe(200)
+    const group = userOf('birds')
+    await call(ann, 'create-group', { group })
+    const root = await call(ann, 'send-message', { group, text: 'storks' })
+    await call(ann, 'follow-thread', { group, thread: root.msgid })
+    await expect(call(absent, 'sync', device)).rejects.toMatchObject(unavailable)
   })
 
   it('miss nothing in a tenant of that set', async () => {

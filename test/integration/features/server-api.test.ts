@@ -376,14 +376,14 @@ const withoutNames =
 /** A request within the tenant, except for the field `foreign`. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {
   const has = (name: string) => fields.some(({ jsonName }) => jsonName === name)
-  const places = has('to') ? ['to', 'group', 'session'] : []
-  const place = places.find(name => name === foreign) ?? 'to'
+  const places = has('session') && has('group') ? ['to', 'group', 'session'].filter(has) : []
+  const place = places.find(name => name === foreign) ?? places[0]
   const entries = fields.flatMap(field => {
     const name = field.jsonName
     const isName = nameFields.includes(name) && (!places.includes(name) || name === place)
     if (!isName && !getOption(field, required)) return []
     const text = name === 'session' ? 'p2p/acme-a/other' : name === foreign ? 'other' : 'acme-a'
-    const other = name === 'role' ? 'admin' : name === 'msgid' ? 1 : 'x'
+    const other = name === 'role' ? 'admin' : ['msgid', 'thread'].includes(name) ? 1 : 'x'
     const value = field.message ? requestOf(field.message, foreign) : isName ? text : other
     return [[name, field.fieldKind === 'list' ? [value] : value]]
   })

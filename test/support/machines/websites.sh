@@ -34,6 +34,10 @@ for turn in 'a 1 nginx /etc/nginx/conf.d/chat.conf' 'b 2 caddy /etc/caddy/Caddyf
   ringset send --as ann --to ann --file large
   ringset doctor | tee doctor.txt
   grep 'ok *public-address' doctor.txt
+  api() { curl --fail --silent --no-buffer -H "Authorization: Bearer $(ringset token "$1")" "https://chat.example.com/api/v1/$2" "${@:3}"; }
+  api bob sync -d '{"device": "d", "waitSeconds": 0}'
+  api cleo send-message -H 'Idempotency-Key: 1' -d '{"to": "bob", "text": "by HTTP"}'
+  grep -m 1 'by HTTP' <(api bob 'events?device=d' --max-time 20)
   curl --fail --silent "http://$host" | cmp - website.html
 
   ssh "$host" systemctl start ringset-backup

@@ -141,6 +141,12 @@ http {
     server {{ $.Release.Name }}-{{ . }}:7080;
     {{- end }}
   }
+  upstream sync {
+    hash $http_authorization consistent;
+    {{- range until (int .Values.replicas) }}
+    server {{ $.Release.Name }}-{{ . }}:7090 max_fails=0;
+    {{- end }}
+  }
   upstream api {
     {{- range until (int .Values.replicas) }}
     server {{ $.Release.Name }}-{{ . }}:7090;
@@ -181,6 +187,13 @@ http {
     location /api/ {
       proxy_pass https://api/;
       proxy_read_timeout 60s;
+    }
+    location ~ ^/api/v1/(sync|events)$ {
+      rewrite ^/api(.*) $1 break;
+      proxy_pass https://sync;
+      proxy_read_timeout 320s;
+      proxy_next_upstream error http_503 timeout non_idempotent;
+      proxy_next_upstream_tries 2;
     }
     location /gateway/ {
       proxy_read_timeout {{ add 60 (div (dig "presence" "heartbeatMaxMs" 300000 .Values.config) 500) }}s;

@@ -39,6 +39,13 @@ export const apiErrors = {
     'A call with this Idempotency-Key is still in progress.',
     'Repeat the call after a moment to get its answer.'
   ),
+  SYNC_INTERRUPTED: entry(
+    598,
+    'not-done',
+    true,
+    'Another call of this device, the limit of devices, or an operator has ended the wait.',
+    'Repeat the call. If it happens often, give each program its own device name.'
+  ),
   STREAM_ENDED: refusal(
     830,
     'The streamed message has ended.',

@@ -3,10 +3,9 @@ import type { IConnectPacket } from 'mqtt-packet'
 import { RingsetError } from '../../../base/errors.ts'
 import { isUid } from '../../../protocol/session.ts'
 import { claimedUid } from '../../../protocol/token-claim.ts'
+import { sessionSecondsMax } from '../../foundation/devices/stored-session.ts'
 import { violation } from './reasons.ts'
 
-/** A stored session ends after this time without a connection. */
-export const sessionSecondsMax = 30 * 86_400
 const tokenBytesMax = 1_024
 
 /** A checked CONNECT of MQTT 3.1.1 or 5. The gateway has yet to verify its token. */

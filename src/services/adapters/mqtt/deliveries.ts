@@ -5,8 +5,8 @@ import type { Clock, Metrics } from '../../../base/ports.ts'
 import type { Cursor, Message, Page } from '../../../protocol/packets/layouts.ts'
 import type { RoomMessage } from '../../../protocol/packets/room-kinds.ts'
 import { p2pSession } from '../../../protocol/session.ts'
-import { pageBytes } from '../../../roles/transfer/delivery/pushes.ts'
 import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
+import { WaitingMessages } from '../../foundation/devices/waiting-messages.ts'
 import type { ClientWire } from './client-wire.ts'
 import { type Publication, publicationOf, roomPublication } from './payloads.ts'
 import type { Match, Subscriptions } from './subscriptions.ts'
@@ -16,8 +16,6 @@ import { jsonPrefix } from './topics.ts'
 const inFlightMax = 64
 /** No further message is written while the client has not read this much. */
 const backlogBytesMax = 64 * 1024
-/** Limit of the pages that wait for a slow client. Further messages are read again later. */
-const waitingBytesMax = 256 * 1024
 /** A client that takes none of its messages for this time is disconnected. */
 const stalledMs = 60_000
 const packetIdMax = 65_535
@@ -40,9 +38,7 @@ export class Deliveries {
   readonly inbox = new Inbox((session, message) => this.#offer(session, message))
   readonly #parts: DeliveriesParts
   #isOpen = false
-  /** The next message of each conversation that waits for room. They take turns. */
-  readonly #waiting = new Map<string, Message>()
-  #waitingBytes = 0
+  readonly #waiting = new WaitingMessages()
   /** The packets of one message that are not written yet. */
   readonly #unsent: { readonly packet: IPublishPacket; readonly place: Cursor }[] = []
   /** By packet identifier. */
@@ -79,16 +75,8 @@ export class Deliveries {
     this.#isOpen = false
   }
 
-  /** The pages of a PUSH that the inbox may take. It fetches the others when it has room. */
   admit(pages: Page[]): Page[] {
-    if (this.#waiting.size === 0) this.#waitingBytes = 0
-    if (this.#waitingBytes < waitingBytesMax) {
-      for (const page of pages) this.#waitingBytes += pageBytes(page)
-      return pages
-    }
-    const heads = pages.map(({ session, latest }) => ({ session, msgid: latest }))
-    this.inbox.confirm([], heads)
-    return []
+    return this.#waiting.admit(pages, this.inbox)
   }
 
   /** False for an identifier that is not in use. */

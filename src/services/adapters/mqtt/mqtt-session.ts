@@ -7,12 +7,12 @@ import { AddressBook } from '../../../sdk/client/connection/address-book.ts'
 import type { DialEvents } from '../../../sdk/client/core-env.ts'
 import { freshStream } from '../../../sdk/client/sending/message-key.ts'
 import { defaultOutboxOptions, Outbox } from '../../../sdk/client/sending/outbox.ts'
+import type { SessionStore, StoredSession } from '../../foundation/devices/stored-session.ts'
 import type { ClientWire } from './client-wire.ts'
 import { type ConnectRequest, numberOf } from './connect-request.ts'
 import { Deliveries } from './deliveries.ts'
 import { Publishes } from './publishes.ts'
 import { reasonOf, reasons, violation } from './reasons.ts'
-import type { SessionStore, StoredSession } from './stored-session.ts'
 import { Subscriptions } from './subscriptions.ts'
 
 /** Acknowledged cursors are stored at this interval. After a crash their messages come again. */

@@ -10,7 +10,7 @@ import {
 } from '../../../protocol/packets/frame.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
-import type { Forwarder } from './forwarder.ts'
+import type { Forwarder } from '../../foundation/devices/forwarder.ts'
 import { MqttCodec } from './mqtt-codec.ts'
 import { MqttConnection, type MqttEnv, type MqttLink } from './mqtt-connection.ts'
 
@@ -135,7 +135,7 @@ export class MqttTransport implements Transport, MqttLink {
     const { forwarder, metrics } = this.#options
     const isWanted = () => !this.#isEnded && !this.#isClosing
     if (forwarder === undefined || !isWanted()) throw new RingsetError('MOVED')
-    const upstream = await forwarder.open(uid, isWanted)
+    const upstream = await forwarder.open(uid, 'mqtt', isWanted)
     if (!isWanted()) {
       upstream.destroy()
       return

@@ -10,8 +10,8 @@ import { silentLog } from '../../../base/ports.ts'
 import { createToken } from '../../../net/clients/token.ts'
 import { answer, type Packet } from '../../../protocol/packets/packet.ts'
 import { isUid, p2pSession } from '../../../protocol/session.ts'
+import { SessionStore } from '../../foundation/devices/stored-session.ts'
 import { MqttCodec } from './mqtt-codec.ts'
-import { SessionStore } from './stored-session.ts'
 import { escapeLevel, inboxTopic, TopicFilter, targetOf } from './topics.ts'
 
 describe('topics', () => {

@@ -1,25 +1,23 @@
-import type { Duplex } from 'node:stream'
 import type { Instruments } from '../../../base/ports.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { Translate } from '../../../net/clients/client-listener.ts'
 import { FailureLog } from '../../../net/failure-log.ts'
+import type { Forwarder } from '../../foundation/devices/forwarder.ts'
+import { SessionStore } from '../../foundation/devices/stored-session.ts'
 import type { Records } from '../../foundation/records/records.ts'
-import { Forwarder, type ForwarderOptions } from './forwarder.ts'
 import { MqttTransport } from './mqtt-transport.ts'
-import { SessionStore } from './stored-session.ts'
 
-export interface MqttOptions extends Omit<ForwarderOptions, 'adopt'>, Instruments {
+export interface MqttOptions extends Instruments {
   readonly bootId: number
   readonly records: Records
-  /** Passes a connection to a gateway of this node. False if it has no such MQTT port. */
-  adopt(gatewayId: string, stream: Duplex, translate: Translate): boolean
+  readonly forwarder: Forwarder | undefined
 }
 
 export interface MqttService {
   /** For the MQTT ports of the node. */
   readonly translate: Translate
-  /** Takes a connection that another node has forwarded. */
-  accept(socket: Duplex): void
+  /** For a forwarded connection. Gateways with different tables must not pass it back and forth. */
+  readonly translateForwarded: Translate
 }
 
 /** MQTT for the gateways of one node: see docs/build/mqtt.md. */
@@ -32,11 +30,5 @@ export function createMqttService(options: MqttOptions): MqttService {
     const shared = { ...env, forwarder }
     return (stream, charge) => new MqttTransport(stream, charge, shared)
   }
-  // Gateways with different tables must not pass a connection back and forth.
-  const forwarded = translator(undefined)
-  const forwarder = new Forwarder({
-    ...options,
-    adopt: (gatewayId, stream) => options.adopt(gatewayId, stream, forwarded)
-  })
-  return { translate: translator(forwarder), accept: socket => forwarder.accept(socket) }
+  return { translate: translator(options.forwarder), translateForwarded: translator(undefined) }
 }

@@ -34,8 +34,10 @@ function groupOf({ group }: OfGroup, { actor, idempotency }: Call, uid?: string)
 async function shownGroup(request: OfGroup, call: Call) {
   const group = groupOf(request, call)
   const info = await group.info()
-  // The code lets its holder change the members.
-  const invitation = call.caller.hasScope('groups:write') ? info.invitation : undefined
+  // The code lets its holder change the members. For a user, the router has decided.
+  const { caller } = call
+  const isUser = caller.actsAs !== undefined && caller.bot === undefined
+  const invitation = isUser || caller.hasScope('groups:write') ? info.invitation : undefined
   return { ...info, group: group.name, session: group.session, settings: info, invitation }
 }
 
@@ -152,7 +154,7 @@ export const groupMethods = {
     audit: { of: 'people', title: ({ group }) => `Create an invitation to group ${group}` },
     names: groupName,
     // Without the key: a retry has another random code, which must be stored.
-    run: ({ group, expiresAtMs }, { asBackend }) => asBackend().group(group).invite({ expiresAtMs })
+    run: ({ group, expiresAtMs }, { actor }) => actor.group(group).invite({ expiresAtMs })
   },
   revokeGroupInvitation: {
     audit: { of: 'people', title: ({ group }) => `Revoke the invitation to group ${group}` },

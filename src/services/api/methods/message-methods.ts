@@ -13,7 +13,6 @@ import {
   peerOf
 } from '../../../protocol/session.ts'
 import { emojiRule } from '../../../sdk/client/conversations/amendments.ts'
-import type { Message } from '../../../sdk/client/message-api.ts'
 import { ReceivedMessage } from '../../../sdk/client/receiving/received-message.ts'
 import {
   batchCost,
@@ -28,6 +27,7 @@ import {
 } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { problemOf } from '../problem.ts'
+import { shownMessage } from '../shown-message.ts'
 
 type SendRequest = Plain<api.SendMessageRequest>
 
@@ -37,34 +37,6 @@ const limitOf = (limit: number = pageItems.initial): number =>
 
 function bodyOf({ text, content, data }: Pick<SendRequest, 'text' | 'content' | 'data'>): Body {
   return oneOf<unknown>({ text, content, data }) as Body
-}
-
-/** A message as the API returns it. */
-export function shownMessage(message: Message): Plain<api.Message> {
-  const { session, msgid, from, atMs, type, editedAtMs, recalled, pinned, reactions } = message
-  const isOpaque = type === 'bytes' || type === 'other'
-  const { content } = message
-  return {
-    session,
-    msgid,
-    from,
-    atMs,
-    type,
-    editedAtMs,
-    recalled,
-    pinned,
-    reactions,
-    text: isOpaque || type === 'break' ? '' : message.text,
-    content:
-      type === 'structured'
-        ? { ...content, mentions: content.mentions ?? [], files: content.files ?? [] }
-        : undefined,
-    data: isOpaque ? Buffer.from(message.body) : undefined,
-    notice: message.isNotice,
-    thread: message.thread?.root,
-    broadcast: message.thread?.broadcast,
-    replies: message.replies && { count: message.replies.count, uids: message.replies.uids }
-  }
 }
 
 async function send(request: SendRequest, { actor }: Call, key: string | undefined) {
@@ -236,12 +208,39 @@ export const messageMethods = {
       }
     }
   },
+  markRead: {
+    audit: { of: 'people', title: ({ uid }) => `Mark messages as read for ${uid}` },
+    names: request => namesAt(request.uid, request),
+    async run(request, call) {
+      const { uid, msgid, thread: root } = request
+      checkUid(uid)
+      const session = sessionAt(uid, request)
+      const user = call.asUser(uid)
+      if (root === undefined) return await user.request(uid, 'READ', { session, msgid })
+      const mark = { session, root, readTo: msgid, version: 0, following: undefined }
+      return await user.request(uid, 'THREAD_MARK', mark)
+    }
+  },
+  followThread: {
+    audit: { of: 'people', title: ({ uid }) => `Change the threads that ${uid} follows` },
+    names: request => namesAt(request.uid, request),
+    async run(request, call) {
+      const { uid, thread: root, following = true } = request
+      checkUid(uid)
+      const user = call.asUser(uid)
+      const mark = { session: sessionAt(uid, request), root, readTo: 0, version: 0 }
+      const { version } = await user.request(uid, 'THREAD_MARK', { ...mark, following: undefined })
+      const state = await user.request(uid, 'THREAD_MARK', { ...mark, version, following })
+      if (state.version === version) throw new RingsetError('MESSAGE_NOT_FOUND')
+      return {}
+    }
+  },
   getFileAddress: {
     names: ({ session }) => namesOfSession(session),
     async run({ session, id }, { files, caller, clock }) {
       if (!isFileId(id)) throw new RingsetError('BAD_REQUEST', 'id must be 32 hex digits')
       const nowMs = Math.floor(clock.wallMs())
-      const { url, expiresInMs } = await (await files()).address(caller.bot, session, id)
+      const { url, expiresInMs } = await (await files()).address(caller.actsAs, session, id)
       return { url, expiresAtMs: nowMs + expiresInMs }
     }
   },
@@ -259,6 +258,7 @@ export const messageMethods = {
     }
   },
   searchMessages: {
+    userCost: 5,
     names: request =>
       (hasPlace(request) ? namesAt(request.uid, request) : [request.uid]).concat(
         request.from || []
@@ -292,13 +292,15 @@ export const messageMethods = {
       const { conversations, next } = await call.asBackend().request(uid, 'CONVERSATIONS', page)
       const visible = conversations.filter(({ state }) => ownsSession(call, state.session))
       return {
-        conversations: visible.map(({ state: { session, unread, readTo }, message, group }) => {
+        conversations: visible.map(({ state, message, group }) => {
+          const { session, unread, readTo, peerReadTo } = state
           const parts = parseSession(session)
           const latest = isContent(message) ? new ReceivedMessage(session, message) : undefined
           return {
             session,
             unread,
             readTo,
+            peerReadTo,
             title: group?.title,
             peer: peerOf(parts, uid),
             group: isGroup(session) ? parts.routingKey : undefined,

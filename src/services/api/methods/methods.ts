@@ -8,12 +8,14 @@ import { messageMethods } from './message-methods.ts'
 import { profileMethods } from './profile-methods.ts'
 import { roomMethods } from './room-methods.ts'
 import { smsMethods } from './sms-methods.ts'
+import { syncMethods } from './sync-methods.ts'
 import { userMethods } from './user-methods.ts'
 
 export const methods: Methods = {
   ...userMethods,
   ...accountMethods,
   ...messageMethods,
+  ...syncMethods,
   ...botMethods,
   ...importMethods,
   ...groupMethods,

@@ -12,6 +12,7 @@ import type {
   ReactionOptions,
   RecallOptions
 } from '../../../sdk/backend/append.ts'
+import { changeIds, type GroupOptions } from '../../../sdk/backend/logic-client.ts'
 import type { Sent } from '../../../sdk/client/api.ts'
 import { type GroupCall, GroupHandle } from '../../../sdk/client/groups/group.ts'
 import type { Group } from '../../../sdk/client/groups/group-api.ts'
@@ -56,8 +57,11 @@ export class UserCalls {
     return this.#amend('unreact', options)
   }
 
-  group(name: string): Group {
-    const call: GroupCall = (kind, request) => this.request(name, kind, request as never) as never
+  /** @param options `key` is that of `LogicClient.group`. */
+  group(name: string, { key }: Own<GroupOptions> = {}): Group {
+    const identify = changeIds(key)
+    const call: GroupCall = (kind, request) =>
+      this.request(name, kind, { ...request, ...identify(kind) } as never) as never
     return new GroupHandle(name, call)
   }
 

@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 const responsesPerLoss = 10
 
 /**
- * A TCP proxy on loopback that can lose responses. Entry points hide a failover from HTTP clients,
+ * A TCP proxy on loopback that can lose responses. The servers hide a failover from HTTP clients,
  * so without it a drill would rarely run the retries of such a client.
  */
 export class LossyProxy {

@@ -40,7 +40,7 @@ export class Program {
   readonly #files: ReturnType<typeof programFiles>
   #process: ProgramProcess | undefined
   #lines: UserLines | undefined
-  #proxy: LossyProxy | undefined
+  readonly #proxies: LossyProxy[] = []
   #timer: NodeJS.Timeout | undefined
   #isLoading = true
   #ended: Promise<boolean> | undefined
@@ -65,7 +65,7 @@ export class Program {
     const onLine = (line: string): void => {
       hasPrinted = true
       lines.take(line)
-      if (this.#proxy) this.#proxy.isLosing = lines.mode !== undefined
+      for (const proxy of this.#proxies) proxy.isLosing = lines.mode !== undefined
     }
     const child = new ProgramProcess({ command, env, logFile: this.#files.log, onLine })
     this.#process = child
@@ -97,7 +97,7 @@ export class Program {
 
   async close(): Promise<void> {
     await this.#end(0)
-    this.#proxy?.close()
+    for (const proxy of this.#proxies) proxy.close()
     rmSync(this.#folder, { recursive: true, force: true })
   }
 
@@ -118,10 +118,9 @@ export class Program {
       return `${uid}=${typeof token === 'string' ? token : await token()}`
     })
     const [entry] = await entryUrls(arena.cluster)
-    if (entry?.startsWith('http:')) this.#proxy = new LossyProxy(entry)
     const api = await arena.api?.()
     return {
-      RINGSET_URL: (await this.#proxy?.listen()) ?? entry,
+      RINGSET_URL: entry && (await this.#lossy(entry)),
       RINGSET_USERS: (await Promise.all(users)).join(','),
       RINGSET_GATEWAYS: [...gatewayAddresses(config).keys()].join(','),
       RINGSET_ROUTERS: routerAddresses(config).join(','),
@@ -131,8 +130,15 @@ export class Program {
       RINGSET_SECONDS: String(seconds),
       RINGSET_HISTORY: this.#files.history,
       RINGSET_DATA: undefined,
-      ...(api && { RINGSET_API: api.url, RINGSET_API_KEY: api.key })
+      ...(api && { RINGSET_API: await this.#lossy(api.url), RINGSET_API_KEY: api.key })
     }
+  }
+
+  async #lossy(url: string): Promise<string> {
+    if (!url.startsWith('http:')) return url
+    const proxy = new LossyProxy(url)
+    this.#proxies.push(proxy)
+    return await proxy.listen()
   }
 
   async #usersCheck(lines: UserLines): Promise<ReportCheck> {
@@ -144,7 +150,7 @@ export class Program {
       for (const [session, uid] of lines.sessions) {
         stored.set(session, await messagesOf(backend, uid, session))
       }
-      const lost = this.#proxy?.lost ?? 0
+      const lost = this.#proxies.reduce((sum, proxy) => sum + proxy.lost, 0)
       const note = lost > 0 ? `; the drill dropped ${counted(lost, 'HTTP response')}` : ''
       return lines.check(stored, note)
     } catch (error) {

@@ -1,4 +1,4 @@
-import { randomInt } from 'node:crypto'
+import { randomBytes, randomInt } from 'node:crypto'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Cursor } from '../../../protocol/packets/layouts.ts'
 import { type RecordChange, recordLimits } from '../../../protocol/packets/record-kinds.ts'
@@ -8,10 +8,14 @@ import {
   mqttRecords,
   type SessionValue
 } from '../../../protocol/records/device-records.ts'
-import type { Collection, Item } from '../../foundation/records/collection.ts'
-import type { Records } from '../../foundation/records/records.ts'
+import type { Collection, Item } from '../records/collection.ts'
+import type { Records } from '../records/records.ts'
 
-/** Limit of the stored sessions of one user. */
+/** Begins the ids of the devices of `Sync`. All others are MQTT clients. */
+export const httpPrefix = 'http:'
+/** A stored session ends after this time without a connection. */
+export const sessionSecondsMax = 30 * 86_400
+/** Limit of the stored sessions of one user, for each protocol. */
 const sessionsMax = 100
 /** Cursors share records of about this size. A change of one writes its record. */
 const chunkBytes = 1024
@@ -20,7 +24,7 @@ const renewMs = 600_000
 
 const randomId = (): number => randomInt(1, 2 ** 48)
 
-/** The persistent MQTT sessions of all users, by uid and device. */
+/** The stored sessions of all users, by uid and device. */
 export class SessionStore {
   readonly records: Records
   readonly sessions: Collection<SessionValue>
@@ -57,9 +61,16 @@ export class SessionStore {
     }
     if (found) await this.#discard(found)
     if (sessionSeconds === 0) return undefined
-    const { items } = await this.sessions.list(uid, { limit: sessionsMax })
-    if (items.length < sessionsMax) return new StoredSession(this, place, undefined)
-    throw new RingsetError('TOO_MANY_MQTT_SESSIONS')
+    const prefix = deviceId.startsWith(httpPrefix) ? httpPrefix : 'mqtt'
+    const { items } = await this.sessions.list(uid, { prefix, limit: sessionsMax })
+    if (items.length >= sessionsMax) {
+      if (prefix !== httpPrefix) throw new RingsetError('TOO_MANY_MQTT_SESSIONS')
+      // An HTTP client cannot delete its session, but it learns of the loss.
+      await this.#discard(
+        items.reduce((a, b) => (b.value.expiresAtMs < a.value.expiresAtMs ? b : a))
+      )
+    }
+    return new StoredSession(this, place, undefined)
   }
 
   /** The session expires first, so that a crash leaves no cursors and no half of a session. */
@@ -116,13 +127,23 @@ export class StoredSession {
     this.#deviceId = deviceId
     this.seconds = seconds
     this.isResumed = found !== undefined
-    const blank = { id: randomId(), expiresAtMs: 0, subscriptions: [] }
+    const secret = deviceId.startsWith(httpPrefix) ? randomBytes(16).toString('base64') : undefined
+    const blank = { id: randomId(), expiresAtMs: 0, subscriptions: [], secret }
     this.#value = { ...(found?.value ?? blank), writer: randomId() }
     this.#version = found?.version ?? 0
   }
 
   get subscriptions(): readonly MqttSubscription[] {
     return this.#value.subscriptions
+  }
+
+  /** Only for the devices of `Sync`. */
+  get secret(): string {
+    return this.#value.secret!
+  }
+
+  cursorOf(session: string): number {
+    return this.#chunkOf.get(session)?.cursors.get(session) ?? 0
   }
 
   get cursors(): Cursor[] {
@@ -156,7 +177,7 @@ export class StoredSession {
   /** The next save stores these cursors. */
   advance(cursors: readonly Cursor[]): void {
     for (const { session, msgid } of cursors) {
-      if (msgid <= (this.#chunkOf.get(session)?.cursors.get(session) ?? 0)) continue
+      if (msgid <= this.cursorOf(session)) continue
       const chunk = this.#chunkOf.get(session) ?? this.#place(session)
       chunk.cursors.set(session, msgid)
       this.#changed.add(chunk)
@@ -234,6 +255,7 @@ export class StoredSession {
   }
 }
 
-function cursorBytes(session: string): number {
+/** Upper bound of the size of a cursor as JSON. */
+export function cursorBytes(session: string): number {
   return Buffer.byteLength(JSON.stringify([session, Number.MAX_SAFE_INTEGER])) + 1
 }

@@ -18,6 +18,12 @@ const attemptsMax = 3
 /** Detects a machine that has failed without closing its connections. */
 const keepAliveMs = 30_000
 
+/** `client`: the frames of the client protocol. */
+export type ForwardedProtocol = 'mqtt' | 'client'
+
+/** Precedes the id of the gateway. That of MQTT is alone, as in version 1.1.0. */
+const clientPrefix = 'client\t'
+
 export interface ForwarderOptions {
   readonly nodeId: string
   readonly credential: Current<Credential>
@@ -25,12 +31,12 @@ export interface ForwarderOptions {
   /** Ids of the gateways that get clients only when the others have failed. */
   readonly standbys: readonly string[]
   /** Passes a connection to a gateway of this node. False if it has no such gateway. */
-  adopt(gatewayId: string, stream: Duplex): boolean
+  adopt(gatewayId: string, stream: Duplex, protocol: ForwardedProtocol): boolean
 }
 
 /**
- * Carries the bytes of an MQTT client to a gateway of its user's set, because MQTT clients follow
- * no redirects. Each client has its own connection to the peer port of that node (ADR 126).
+ * Connects a client that follows no redirects, by MQTT or HTTP, with a gateway of its user's set.
+ * Each client has its own connection to the peer port of that node (ADR 126).
  */
 export class Forwarder {
   readonly #options: ForwarderOptions
@@ -45,16 +51,16 @@ export class Forwarder {
    * Rejects with OVERLOADED and SET_UNAVAILABLE.
    * @param isWanted false when the client has left.
    */
-  async open(uid: string, isWanted: () => boolean): Promise<Duplex> {
+  async open(uid: string, protocol: ForwardedProtocol, isWanted: () => boolean): Promise<Duplex> {
     const { nodeId, adopt } = this.#options
-    for (const gateway of this.#gatewaysOf(uid).slice(0, attemptsMax)) {
+    for (const gateway of this.#gatewaysOf(uid, protocol).slice(0, attemptsMax)) {
       if (gateway.nodeId === nodeId) {
         const [own, other] = linkedPair()
-        if (adopt(gateway.id, other)) return own
+        if (adopt(gateway.id, other, protocol)) return own
         continue
       }
       await this.#takeTurn()
-      const socket = isWanted() ? await this.#dial(gateway) : undefined
+      const socket = isWanted() ? await this.#dial(gateway, protocol) : undefined
       this.#passTurn()
       if (socket !== undefined) return socket
     }
@@ -68,17 +74,23 @@ export class Forwarder {
       clearTimeout(timer)
       const end = first.indexOf('\n')
       socket.pause().unshift(first.subarray(end + 1))
-      if (end < 0 || !this.#options.adopt(first.toString('utf8', 0, end), socket)) socket.destroy()
+      const line = first.toString('utf8', 0, end)
+      const protocol = line.startsWith(clientPrefix) ? 'client' : 'mqtt'
+      const gatewayId = protocol === 'client' ? line.slice(clientPrefix.length) : line
+      if (end < 0 || !this.#options.adopt(gatewayId, socket, protocol)) socket.destroy()
     })
   }
 
   /** Those on this node first, the others in random order. */
-  #gatewaysOf(uid: string): TransferEntry[] {
+  #gatewaysOf(uid: string, protocol: ForwardedProtocol): TransferEntry[] {
     const { table, nodeId, standbys } = this.#options
     const view = table()
     const gateways = view.set(view.owner(view.slotOf(uid))?.setId ?? '')?.transfers ?? []
     return gateways
-      .filter(({ clientAddresses }) => clientAddresses.some(address => isMqtt(schemeOf(address))))
+      .filter(
+        ({ clientAddresses }) =>
+          protocol === 'client' || clientAddresses.some(address => isMqtt(schemeOf(address)))
+      )
       .map(gateway => {
         // The table may be old, and a draining gateway accepts clients if it is the last one.
         const rank =
@@ -93,7 +105,10 @@ export class Forwarder {
       .map(({ gateway }) => gateway)
   }
 
-  #dial({ id, nodeId, address }: TransferEntry): Promise<Duplex | undefined> {
+  #dial(
+    { id, nodeId, address }: TransferEntry,
+    protocol: ForwardedProtocol
+  ): Promise<Duplex | undefined> {
     return new Promise(resolve => {
       const socket = connect({
         ...parseAddress(address),
@@ -107,7 +122,8 @@ export class Forwarder {
       }
       socket.on('error', () => socket.destroy()).once('close', () => done())
       socket.once('secureConnect', () => {
-        socket.setNoDelay().setKeepAlive(true, keepAliveMs).write(`${id}\n`)
+        const line = protocol === 'client' ? clientPrefix + id : id
+        socket.setNoDelay().setKeepAlive(true, keepAliveMs).write(`${line}\n`)
         done(socket)
       })
     })

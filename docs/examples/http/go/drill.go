@@ -1,0 +1,39 @@
+// Makes client.go the users of a drill (docs/operate/your-program.md).
+package main
+
+import (
+	"bufio"
+	"fmt"
+	"log"
+	"os"
+	"strings"
+)
+
+func main() {
+	clients := map[string]Client{}
+	ready := make(chan bool)
+	for _, user := range strings.Split(os.Getenv("RINGSET_USERS"), ",") {
+		uid, token, _ := strings.Cut(user, "=")
+		client := Client{URL: os.Getenv("RINGSET_API"), Token: token, Device: "drill"}
+		clients[uid] = client
+		onEvent := func(event Event) {
+			if event.Type == "message" {
+				fmt.Println("received", event.Message.Text, event.Msgid, uid)
+			}
+		}
+		go func() { log.Fatal(client.Listen(onEvent, func() { ready <- true })) }()
+		<-ready
+	}
+	fmt.Println("ready send receive")
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		words := strings.Fields(lines.Text())
+		id, from, to := words[1], words[2], words[3]
+		go func() {
+			if msgid, err := clients[from].Send(to, id, id); err == nil {
+				fmt.Println("sent", id, msgid)
+			} else {
+				fmt.Println("failed", id, err)
+			}
+		}()
+	}
+}

@@ -1,0 +1,45 @@
+import type { ServerResponse } from 'node:http'
+import { EventSchema } from '../../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { jsonOf } from '../wire.ts'
+import type { SyncEvent } from './events.ts'
+
+/** The pause of a client before it connects again. */
+const retryMs = 500
+
+/** A response with Server-Sent Events. Its head is written with the first of them. */
+export class EventStream {
+  readonly #response: ServerResponse
+
+  constructor(response: ServerResponse) {
+    this.#response = response
+  }
+
+  /** Whether the client has yet to read earlier events. */
+  get isFull(): boolean {
+    return this.#response.writableNeedDrain
+  }
+
+  onDrain(listener: () => void): void {
+    this.#response.on('drain', listener)
+  }
+
+  /** Without an event, it only keeps proxies from closing the connection. */
+  write(position: string, event: SyncEvent | undefined): void {
+    const response = this.#response
+    if (!response.headersSent) {
+      response.writeHead(200, {
+        'content-type': 'text/event-stream',
+        'cache-control': 'no-store',
+        'x-content-type-options': 'nosniff',
+        'x-accel-buffering': 'no'
+      })
+      response.write(`retry: ${retryMs}\n`)
+    }
+    const data = event && `data: ${JSON.stringify(jsonOf(EventSchema, event))}\n`
+    response.write(`id: ${position}\n${data ?? ''}\n`)
+  }
+
+  end(problem: object | undefined): void {
+    this.#response.end(problem && `event: problem\ndata: ${JSON.stringify(problem)}\n\n`)
+  }
+}

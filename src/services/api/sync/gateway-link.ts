@@ -1,0 +1,44 @@
+import type { Duplex } from 'node:stream'
+import { ByteWriter } from '../../../base/bytes.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import {
+  decodeFrame,
+  encodeFrame,
+  FrameReader,
+  linkIndex
+} from '../../../protocol/packets/frame.ts'
+import { hardLimits } from '../../../protocol/packets/layouts.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import type { DialEvents } from '../../../sdk/client/core-env.ts'
+
+/**
+ * Speaks the client protocol over a stream to a gateway. That may be in this process, so no packet
+ * is handled during a call of the other side.
+ */
+export function linkGateway(stream: Duplex, events: DialEvents): void {
+  const frames = new FrameReader(hardLimits.frameBytes)
+  const read = (chunk: Buffer): void => {
+    try {
+      frames.push(chunk)
+      while (frames.next()) {
+        // The packet refers to its bytes, and the reader uses its buffer again.
+        const frame = Buffer.from(frames.buffer.subarray(frames.start, frames.end))
+        events.onPacket(decodeFrame(frame, 0, frame.length).packet)
+      }
+    } catch (error) {
+      stream.destroy(error as Error)
+    }
+  }
+  const send = (packet: Packet): boolean => {
+    const writer = new ByteWriter(256)
+    encodeFrame(writer, packet, linkIndex, linkIndex, 0, 0)
+    queueMicrotask(() => stream.writable && stream.write(writer.finish()))
+    return stream.writable
+  }
+  stream.on('data', (chunk: Buffer) => queueMicrotask(() => read(chunk)))
+  stream.once('close', () => {
+    const cause = stream.errored ?? undefined
+    queueMicrotask(() => events.onClose(new RingsetError('UNREACHABLE', undefined, {}, cause)))
+  })
+  events.onOpen({ send, close: () => stream.destroy() })
+}

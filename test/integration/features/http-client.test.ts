@@ -1,0 +1,368 @@
+import { randomUUID } from 'node:crypto'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { packagePath } from '../../../src/config/package-path.ts'
+import type { ApiCalls, ApiResponse } from '../../../src/net/rpc/api-calls.ts'
+import { freePorts } from '../../../src/operations/launch/free-ports.ts'
+import { p2pSession } from '../../../src/protocol/session.ts'
+import type { SyncEvent } from '../../../src/services/api/sync/events.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
+
+let cluster: TestCluster
+let api: ApiCalls
+/** The node of `near` has the gateway; `far` reaches it through the peer port. */
+let near: string
+let far: string
+
+beforeAll(async () => {
+  const ports = await freePorts(7)
+  const [nearPort, farPort] = ports.splice(0, 2) as [number, number]
+  const node = (id: string) => ({ id, peerPort: ports.pop()!, controlPort: ports.pop()! })
+  near = `http://127.0.0.1:${nearPort}`
+  far = `http://127.0.0.1:${farPort}`
+  cluster = await TestCluster.start({
+    cluster: {
+      name: 'http',
+      slotCount: 64,
+      tenants: [{ id: 'acme', prefix: 'acme-', slots: 4 }],
+      isolateTenants: true
+    },
+    hook: { module: packagePath('docs', 'examples', 'word-filter.mjs') },
+    limits: { newGroupsPerHour: 2 },
+    sets: [{ id: 's1' }],
+    nodes: [
+      {
+        ...node('n1'),
+        roles: [
+          { role: 'arbiter', replica: 1 },
+          { role: 'router', set: 's1', replica: 1 },
+          { role: 'logic', id: 'l1', set: 's1' },
+          { role: 'transfer', id: 't1', set: 's1', tcpPort: ports.pop()! },
+          { role: 'api', id: 'near', httpPort: nearPort }
+        ]
+      },
+      { ...node('n2'), roles: [{ role: 'api', id: 'far', httpPort: farPort }] }
+    ]
+  })
+  api = cluster.cluster.control.api
+})
+afterAll(() => cluster?.close())
+
+class HttpUser {
+  readonly secret: string
+
+  constructor(uid: string, secret = cluster.token(uid)) {
+    this.secret = secret
+  }
+
+  /** The answer, or the problem. */
+  async post(method: string, request: object, { url = near, key = `${randomUUID()}` } = {}) {
+    const headers = {
+      authorization: `Bearer ${this.secret}`,
+      ...(key && { 'idempotency-key': key })
+    }
+    const body = JSON.stringify(request)
+    const answer = await fetch(`${url}/v1/${method}`, { method: 'POST', headers, body })
+    // biome-ignore lint/suspicious/noExplicitAny: the tests compare it with what they expect.
+    return (await answer.json()) as any
+  }
+
+  /** Waits as long as the rate limit asks for. */
+  async call(method: string, request: object, options?: { url?: string; key?: string }) {
+    let answer = await this.post(method, request, options)
+    if (answer.code !== 'RATE_LIMITED') return answer
+    await expect
+      .poll(async () => {
+        answer = await this.post(method, request, options)
+        return answer.code
+      })
+      .not.toBe('RATE_LIMITED')
+    return answer
+  }
+
+  async sync(request: object = {}, url = near): Promise<ApiResponse<'sync'>> {
+    const answer = await this.call('sync', { device: 'd', ...request }, { url })
+    expect(answer).toHaveProperty('next')
+    return answer
+  }
+
+  async begin(url = near): Promise<string> {
+    const { events, next } = await this.sync({ waitSeconds: 0 }, url)
+    expect(events).toEqual([])
+    return next
+  }
+
+  async receive(from: string, count: number, request: object = {}, urls = [near]) {
+    const events: SyncEvent[] = []
+    let next = from
+    for (let i = 0; events.length < count; i++) {
+      const answer = await this.sync({ ...request, since: next }, urls[i % urls.length])
+      events.push(...answer.events)
+      next = answer.next
+    }
+    return { events, next }
+  }
+
+  /** The fields of each Server-Sent Event. */
+  async stream(lastId: string | undefined, url = near) {
+    const closing = new AbortController()
+    onTestFinished(() => closing.abort())
+    const headers = { authorization: `Bearer ${this.secret}`, 'last-event-id': lastId ?? '' }
+    const answer = await fetch(`${url}/v1/events?device=d`, { headers, signal: closing.signal })
+    expect(answer.headers.get('content-type')).toBe('text/event-stream')
+    return (async function* () {
+      let text = ''
+      for await (const piece of answer.body!.pipeThrough(new TextDecoderStream())) {
+        const blocks = (text + piece).split('\n\n')
+        text = blocks.pop()!
+        for (const block of blocks) {
+          const fields = block.split('\n').map(line => line.split(/: (.*)/, 2))
+          yield Object.fromEntries(fields) as { id: string; data?: string; event?: string }
+        }
+      }
+    })()
+  }
+}
+
+const textsOf = ({ events }: { events: readonly SyncEvent[] }) =>
+  events.map(({ message }) => message?.text)
+const onlineOf = async (uid: string) => (await api.getUsers({ uids: [uid] })).users[0]!.online
+
+describe('sync', () => {
+  it('repeats what is not confirmed, and only that, at any server', async () => {
+    const send = (text: string) => api.sendMessage({ from: 'shop', to: 'ann', text })
+    const ann = new HttpUser('ann')
+    await send('before')
+    const start = await ann.begin(far)
+    const waiting = ann.sync({ since: start }, far)
+    await send('a')
+    expect((await waiting).events).toMatchObject([
+      { type: 'message', msgid: 2, from: 'shop', peer: 'shop', message: { text: 'a' } }
+    ])
+    await send('b')
+    for (const url of [far, near, near])
+      expect(textsOf(await ann.receive(start, 2, {}, [url]))).toEqual(['a', 'b'])
+    const first = await ann.sync({ since: start, limit: 1 })
+    expect(textsOf(await ann.sync({ since: first.next }, far))).toEqual(['b'])
+    const second = await ann.sync()
+    expect(textsOf(second)).toEqual(['b'])
+    await ann.sync({ since: second.next, waitSeconds: 0 })
+    // The stored session has all that was confirmed.
+    await send('c')
+    await cluster.killAll()
+    await cluster.startAll()
+    const resumed = () => ann.post('sync', { device: 'd' }, { url: far })
+    await expect.poll(resumed, { timeout: 30_000 }).toMatchObject({ events: [{ msgid: 4 }] })
+  })
+
+  it('gives a backlog of many conversations once and in order, in short positions', async () => {
+    const uid = '"'.repeat(64)
+    const user = new HttpUser(uid)
+    const start = await user.begin()
+    const senders = Array.from({ length: 30 }, (_, i) => `${i}`.padEnd(64, '"'))
+    const texts = Array.from({ length: 10 }, (_, i) => `${i}`.padEnd(2_000))
+    for (const text of texts)
+      await api.sendMessages({
+        messages: senders.map(from => ({ from, to: uid, text, notice: false }))
+      })
+    const { events, next } = await user.receive(start, 300, {}, [near, near, near, far])
+    for (const sender of senders)
+      expect(textsOf({ events: events.filter(({ from }) => from === sender) })).toEqual(texts)
+    expect((await user.sync({ since: next, waitSeconds: 0 })).events).toEqual([])
+  })
+
+  it('shows a gap for deleted messages, but none for those before a membership', async () => {
+    const bob = new HttpUser('bob')
+    const start = await bob.begin(far)
+    await api.createGroup({ group: 'old', owner: 'shop' })
+    await api.sendMessage({ from: 'shop', group: 'old', text: 'secret' })
+    await api.addGroupMembers({ group: 'old', uids: ['bob'] })
+    const joined = await bob.receive(start, 1, {}, [far])
+    expect(joined.events).toMatchObject([{ type: 'group', action: 'add', uids: ['bob'] }])
+
+    for (const text of ['a', 'b']) await api.sendMessage({ from: 'shop', to: 'bob', text })
+    const client = cluster.client('bob')
+    await client.connect()
+    await client.clear({ to: 'shop' })
+    await api.sendMessage({ from: 'shop', to: 'bob', text: 'c' })
+    expect((await bob.receive(joined.next, 2)).events).toMatchObject([
+      { type: 'gap', session: p2pSession('bob', 'shop'), firstMsgid: 1, lastMsgid: 2 },
+      { type: 'message', msgid: 3 }
+    ])
+  })
+
+  it('takes no position of another device, and no forged one', async () => {
+    const cid = new HttpUser('cid')
+    const start = await cid.begin()
+    await api.sendMessage({ from: 'shop', to: 'cid', text: 'a' })
+    const forged = Buffer.from(JSON.stringify([1, [[p2pSession('cid', 'shop'), 1]]]))
+    const since = `${forged.toString('base64url')}.${start.split('.')[1]}`
+    const { events } = await cid.receive(since, 2)
+    expect(events.map(({ type }) => type)).toEqual(['reset', 'message'])
+    expect((await cid.sync({ device: 'e', since: start })).events).toMatchObject([
+      { type: 'reset' }
+    ])
+    for (const wrong of [{ since: 'x' }, { device: 'a b' }, { waitSeconds: 301 }, { limit: 0 }])
+      expect(await cid.call('sync', { device: 'd', ...wrong })).toMatchObject({ status: 400 })
+    expect(await cid.call('sync', { device: 'd', uid: 'ann' })).toMatchObject({ code: 'FORBIDDEN' })
+  })
+
+  it.for(['near', 'far'])('ends the wait of a device when it calls at the %s server', async id => {
+    const dan = new HttpUser(`dan-${id}`)
+    const stream = await dan.stream(undefined)
+    const { value } = await stream.next()
+    await dan.sync({ since: value!.id, waitSeconds: 0 }, id === 'near' ? near : far)
+    const { event, data } = (await stream.next()).value!
+    expect([event, JSON.parse(data!)]).toMatchObject([
+      'problem',
+      { code: 'SYNC_INTERRUPTED', retry: true }
+    ])
+  })
+
+  it('is a stream of Server-Sent Events that continues after any id', async () => {
+    const eve = new HttpUser('eve')
+    const stream = await eve.stream(undefined, far)
+    await stream.next()
+    expect(await onlineOf('eve')).toBe(true)
+    for (const text of ['a\nb', 'c']) await api.sendMessage({ from: 'shop', to: 'eve', text })
+    const { id, data } = (await stream.next()).value!
+    expect(JSON.parse(data!).message.text).toBe('a\nb')
+    await stream.next()
+    for await (const { data } of await eve.stream(id)) {
+      if (data === undefined) continue
+      expect(JSON.parse(data).message.text).toBe('c')
+      break
+    }
+  })
+
+  it.for([
+    ['banUser', 'BANNED'],
+    ['signOutUser', 'TOKEN_REVOKED']
+  ] as const)('ends with %s, like all other calls', async ([change, code]) => {
+    const user = new HttpUser(change)
+    const stream = await user.stream(undefined, far)
+    await stream.next()
+    await api[change]({ uid: change })
+    expect(JSON.parse((await stream.next()).value!.data!)).toMatchObject({ code })
+    await expect.poll(() => user.post('list-conversations', {})).toMatchObject({ code })
+  })
+
+  it('serves a bot, until its key is replaced', async () => {
+    const { uid, key } = await api.createBot({ uid: 'echo' })
+    const bot = new HttpUser(uid, key)
+    const stream = await bot.stream(undefined)
+    await stream.next()
+    await api.sendMessage({ from: 'ann', to: uid, text: 'ping' })
+    expect((await stream.next()).value!.data).toContain('ping')
+    await api.updateBot({ uid, newKey: true })
+    await expect.poll(() => bot.post('get-key', {})).toMatchObject({ status: 401 })
+    await api.sendMessage({ from: 'ann', to: uid, text: 'secret' })
+    expect((await stream.next()).value!.data).toContain('API_KEY_INVALID')
+  })
+})
+
+describe('a call with a token', () => {
+  it('sends once for each key, through the hook, and only as its user', async () => {
+    const fay = new HttpUser('fay')
+    const message = { to: 'gus', text: 'darn' }
+    const sent = await fay.call('send-message', message, { key: 'a' })
+    expect(await fay.call('send-message', message, { key: 'a', url: far })).toEqual(sent)
+    const { messages } = await fay.call('list-messages', { to: 'gus' })
+    expect(messages).toMatchObject([{ from: 'fay', text: '****' }])
+    const { session } = await fay.call('send-message', { to: 'gus', text: 'fine' }, { key: 'b' })
+    const codes = await Promise.all([
+      fay.call('send-message', message, { key: '' }),
+      fay.call('send-message', { ...message, text: 'other' }, { key: 'b' }),
+      fay.call('send-message', { ...message, from: 'shop' }),
+      fay.call('send-message', { ...message, notice: true }),
+      fay.call('send-message', { ...message, to: 'acme-a' }),
+      new HttpUser('gus').call('recall-message', { to: 'fay', msgid: 1 }),
+      new HttpUser('hal').call('list-messages', { session }),
+      new HttpUser('hal').call('send-message', { session, text: 'a' }),
+      new HttpUser('hal').call('mark-read', { session, msgid: 1 }),
+      new HttpUser('fay', cluster.token('fay', -1)).call('get-key', {}),
+      new HttpUser('fay', `${fay.secret}x`).call('get-key', {})
+    ])
+    expect(codes.map(({ code }) => code)).toEqual([
+      'BAD_REQUEST',
+      'IDEMPOTENCY_KEY_REUSED',
+      'FORBIDDEN',
+      'FORBIDDEN',
+      'OUTSIDE_TENANT',
+      'NOT_AUTHOR',
+      'FORBIDDEN',
+      'FORBIDDEN',
+      'FORBIDDEN',
+      'TOKEN_EXPIRED',
+      'BAD_TOKEN'
+    ])
+  })
+
+  it('has the rights of its user in a group, with threads, amendments and read state', async () => {
+    const ida = new HttpUser('ida')
+    const jon = new HttpUser('jon')
+    const start = await jon.begin()
+    const group = 'team'
+    const create = () => ida.call('create-group', { group, members: ['jon'] }, { key: 'a' })
+    const { msgid: created } = await create()
+    expect(await create()).toMatchObject({ msgid: created })
+    const { msgid } = await ida.call('send-message', { group, text: 'plan' })
+    await jon.call('follow-thread', { group, thread: msgid })
+    const reply = await ida.call('send-message', {
+      group,
+      content: { text: 'more', thread: msgid }
+    })
+    expect((await jon.call('list-threads', {})).threads).toMatchObject([{ root: msgid, unread: 1 }])
+    const marked = await jon.call('mark-read', { group, thread: msgid, msgid: reply.msgid })
+    expect(marked).toEqual({ readTo: reply.msgid, unread: 0 })
+    expect((await jon.call('list-conversations', {})).conversations).toMatchObject([{ unread: 1 }])
+    expect(await jon.call('mark-read', { group, msgid })).toEqual({ readTo: msgid, unread: 0 })
+    await ida.call('edit-message', { group, msgid, text: 'new plan' })
+    await jon.call('add-reaction', { group, msgid, emoji: '👍' })
+    await ida.call('recall-message', { group, msgid: reply.msgid })
+    expect((await jon.receive(start, 6)).events).toMatchObject([
+      { type: 'group', group, action: 'create', from: 'ida' },
+      { type: 'message', msgid },
+      { type: 'message', message: { thread: msgid } },
+      { type: 'edit', target: msgid, text: 'new plan' },
+      { type: 'react', target: msgid, from: 'jon', emoji: '👍' },
+      { type: 'recall', target: reply.msgid }
+    ])
+
+    const { code: invitation } = await ida.call('create-group-invitation', { group })
+    expect(await ida.call('get-group', { group })).toHaveProperty('invitation')
+    expect(await jon.call('get-group', { group })).not.toHaveProperty('invitation')
+    const kim = new HttpUser('kim')
+    const uids = ['ida']
+    const refused = /^(FORBIDDEN|NOT_MEMBER|NOT_ADMIN|NOT_OWNER|GROUP_NOT_FOUND)$/
+    for (const [method, request] of Object.entries({
+      'update-group': { settings: { title: 'mine' } },
+      'add-group-members': { uids: ['kim'] },
+      'remove-group-members': { uids },
+      'decline-group-requests': { uids },
+      'set-group-role': { uids: ['jon'], role: 'owner' },
+      'mute-group-members': { uids },
+      'unmute-group-members': { uids },
+      'create-group-invitation': {},
+      'revoke-group-invitation': {},
+      'dissolve-group': {}
+    })) {
+      for (const user of [jon, kim])
+        expect((await user.call(method, { group, ...request })).code, method).toMatch(refused)
+    }
+    for (const method of ['list-messages', 'list-group-members'])
+      expect((await kim.call(method, { group })).code, method).toMatch(refused)
+    expect(await kim.call('join-group', { group, invitation })).toEqual({ state: 'member' })
+    await ida.call('create-group', { group: 'second' })
+    expect(await ida.call('create-group', { group: 'third' })).toHaveProperty(
+      'code',
+      'TOO_MANY_NEW_GROUPS'
+    )
+  })
+
+  it('uses the budget of its user with its bytes, and not that of others', async () => {
+    const lou = new HttpUser('lou')
+    const send = () => lou.post('send-message', { to: 'max', text: 'a '.repeat(30_000) })
+    await expect.poll(send, { interval: 1 }).toMatchObject({ code: 'RATE_LIMITED' })
+    expect(await new HttpUser('max').post('get-key', {})).toMatchObject({ name: 'max' })
+  })
+})

@@ -1,0 +1,96 @@
+import { execFileSync, spawn } from 'node:child_process'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { packagePath } from '../../src/config/package-path.ts'
+import type { ReportCheck } from '../../src/verify/chaos/report/report-checks.ts'
+import { type ApiCluster, startApiCluster } from '../support/api-cluster.ts'
+import { Drill } from '../support/drill.ts'
+import { programPath } from '../support/programs.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'ringset-http-clients-'))
+const file = (name: string): string => join(folder, name)
+const java = (): string[] => [programPath('Java'), '-cp', `${programPath('Gson')}:${file('java')}`]
+
+/** The commands of each example: for a person, and for a drill. */
+const examples = {
+  Python: () => ({
+    chat: ['python3', file('python/client.py')],
+    drill: ['python3', file('python/drill.py')]
+  }),
+  Go: () => ({ chat: [file('go/chat')], drill: [file('go/drill')] }),
+  Java: () => ({ chat: [...java(), file('java/Client.java')], drill: [...java(), 'Drill'] })
+}
+const languages = Object.keys(examples) as (keyof typeof examples)[]
+
+beforeAll(() => {
+  cpSync(packagePath('docs', 'examples', 'http'), folder, { recursive: true })
+  for (const name of ['chat', 'drill']) {
+    const words = ['build', '-o', name, 'client.go', `${name}.go`]
+    execFileSync(programPath('Go'), words, { cwd: file('go') })
+  }
+  const compiler = ['-m', 'jdk.compiler/com.sun.tools.javac.Main', '-cp', programPath('Gson')]
+  execFileSync(programPath('Java'), [...compiler, 'Client.java', 'Drill.java'], {
+    cwd: file('java')
+  })
+}, 600_000)
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+describe('a person', () => {
+  let site: ApiCluster
+  beforeAll(async () => {
+    site = await startApiCluster()
+  })
+  afterAll(() => site?.test.close())
+
+  it.for(languages)('chats with the example in %s', async uid => {
+    const [program, ...words] = examples[uid]().chat
+    const child = spawn(program!, [...words, site.url, site.test.token(uid)])
+    onTestFinished(() => void child.kill())
+    let output = ''
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.on('data', data => {
+        output += data
+      })
+    }
+    child.stdin.write(`${'x'.repeat(65)} refused\nbob Hello there\n`)
+    await expect.poll(() => output, { timeout: 60_000 }).toContain(`${uid}: Hello there\n`)
+    await site.test.cluster.control.api.sendMessage({ from: 'bob', to: uid, text: 'Hi' })
+    await expect.poll(() => output).toContain('bob: Hi\n')
+    expect(output).toContain('BAD_UID')
+  })
+})
+
+async function usersCheck(name: string, command: readonly string[]) {
+  const drill = new Drill(name, '--with', command.join(' '))
+  onTestFinished(() => rmSync(drill.folder, { recursive: true, force: true }))
+  const exit = await drill.ended
+  const { checks } = JSON.parse(drill.output) as { checks: ReportCheck[] }
+  const failed = checks.filter(({ ok }) => ok === false).map(check => check.name)
+  return { exit, failed, ...checks.find(check => check.name === 'program-users') }
+}
+
+describe.skipIf(process.platform !== 'linux')('in a drill', { timeout: 600_000 }, () => {
+  const cases = ['leader-kill', 'set-down'].flatMap(name =>
+    languages.map(language => [language, name] as const)
+  )
+  it.for(cases)('the example in %s passes %s', async ([language, name]) => {
+    const result = await usersCheck(name, examples[language]().drill)
+    expect(result, JSON.stringify(result)).toMatchObject({ exit: 0, ok: true })
+    expect(result.detail).toMatch(/received once in order; the drill dropped/)
+  })
+
+  it('a variant that retries with a new key fails, and the report says why', async () => {
+    cpSync(file('python'), file('careless'), { recursive: true })
+    const attempt = '            wanted = 0\n'
+    const newKey = '            post.add_header("Idempotency-Key", str(uuid.uuid4()))\n'
+    const text = readFileSync(file('python/client.py'), 'utf8')
+    writeFileSync(file('careless/client.py'), text.replace(attempt, attempt + newKey))
+    expect(await usersCheck('leader-kill', ['python3', file('careless/drill.py')])).toMatchObject({
+      exit: 1,
+      failed: expect.arrayContaining(['program-users']),
+      examples: expect.arrayContaining([expect.stringContaining('used a new idempotency key')])
+    })
+  })
+})
