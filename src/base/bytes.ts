@@ -17,8 +17,13 @@ export function putU32(buffer: Uint8Array, at: number, value: number): void {
 
 export function putU48(buffer: Uint8Array, at: number, value: number): void {
   const high = Math.floor(value / 0x1_0000_0000)
-  putU16(buffer, at, high)
-  putU32(buffer, at + 2, value - high * 0x1_0000_0000)
+  const low = value | 0
+  buffer[at] = high >> 8
+  buffer[at + 1] = high
+  buffer[at + 2] = low >> 24
+  buffer[at + 3] = low >> 16
+  buffer[at + 4] = low >> 8
+  buffer[at + 5] = low
 }
 
 export function getU16(buffer: Uint8Array, at: number): number {
@@ -31,8 +36,13 @@ export function getU32(buffer: Uint8Array, at: number): number {
 }
 
 export function getU48(buffer: Uint8Array, at: number): number {
-  return getU16(buffer, at) * 0x1_0000_0000 + getU32(buffer, at + 2)
+  const high = (buffer[at]! << 16) | (buffer[at + 1]! << 8) | buffer[at + 2]!
+  const low = (buffer[at + 3]! << 16) | (buffer[at + 4]! << 8) | buffer[at + 5]!
+  return high * 0x100_0000 + low
 }
+
+/** Maximum length of a varint: 53 bits, 7 per byte. */
+export const varintBytesMax = 8
 
 /** Texts of up to this many characters are written by a loop; their length takes one byte. */
 const shortText = 48
@@ -42,73 +52,81 @@ const shortText = 48
  * call `reset()` after the bytes have been copied or sent.
  */
 export class ByteWriter {
-  #buffer: Buffer
-  #at = 0
+  /** The inner buffer; valid until the next write. Only the writer assigns it. */
+  target: Buffer
+  /** Number of written bytes. Only the writer assigns it. */
+  length = 0
 
   constructor(initialBytes = 256) {
-    this.#buffer = platformBytes.allocate(initialBytes)
-  }
-
-  get length(): number {
-    return this.#at
+    this.target = platformBytes.allocate(initialBytes)
   }
 
   reset(): void {
-    this.#at = 0
+    this.length = 0
   }
 
   /** Removes everything written after `length`. */
   truncate(length: number): void {
-    if (length < this.#at) this.#at = length
+    if (length < this.length) this.length = length
   }
 
-  #room(bytes: number): number {
-    const at = this.#at
-    const end = at + bytes
-    if (end > this.#buffer.length) {
-      const grown = platformBytes.allocate(Math.max(end, this.#buffer.length * 2))
-      grown.set(this.#buffer.subarray(0, at))
-      this.#buffer = grown
-    }
-    this.#at = end
+  #grow(bytes: number): void {
+    const grown = platformBytes.allocate(Math.max(this.length + bytes, this.target.length * 2))
+    grown.set(this.finish())
+    this.target = grown
+  }
+
+  /**
+   * Reserves `bytes` bytes and returns their offset in `target`; the caller must write all of them
+   * immediately.
+   */
+  claim(bytes: number): number {
+    const at = this.length
+    if (at + bytes > this.target.length) this.#grow(bytes)
+    this.length = at + bytes
     return at
   }
 
   u8(value: number): void {
-    const at = this.#room(1)
-    this.#buffer[at] = value
+    if (this.length >= this.target.length) this.#grow(1)
+    this.target[this.length++] = value
   }
 
   u16(value: number): void {
-    const at = this.#room(2)
-    putU16(this.#buffer, at, value)
+    const at = this.claim(2)
+    putU16(this.target, at, value)
   }
 
   u32(value: number): void {
-    const at = this.#room(4)
-    putU32(this.#buffer, at, value)
+    const at = this.claim(4)
+    putU32(this.target, at, value)
   }
 
   /** 48-bit unsigned integer. */
   u48(value: number): void {
-    const at = this.#room(6)
-    putU48(this.#buffer, at, value)
+    const at = this.claim(6)
+    putU48(this.target, at, value)
   }
 
   /** Unsigned LEB128 of a safe integer: 7 bits a byte, low bits first. */
   varint(value: number): void {
+    if (this.length + varintBytesMax > this.target.length) this.#grow(varintBytesMax)
+    const { target } = this
+    let at = this.length
     let rest = value
     while (rest >= 0x80) {
-      this.u8((rest % 0x80) | 0x80)
-      rest = Math.floor(rest / 0x80)
+      target[at++] = rest | 0x80
+      rest = rest > 0x3fff_ffff ? Math.floor(rest / 0x80) : rest >> 7
     }
-    this.u8(rest)
+    target[at] = rest
+    this.length = at + 1
   }
 
   /** Bytes without a length. */
   raw(bytes: Uint8Array): void {
-    const at = this.#room(bytes.length)
-    this.#buffer.set(bytes, at)
+    if (this.length + bytes.length > this.target.length) this.#grow(bytes.length)
+    this.target.set(bytes, this.length)
+    this.length += bytes.length
   }
 
   /** varint length, then the bytes. */
@@ -119,140 +137,120 @@ export class ByteWriter {
 
   /** Begins bytes whose varint length precedes them. Pass the result to `endSized`. */
   beginSized(): number {
-    return this.#room(1)
+    if (this.length >= this.target.length) this.#grow(1)
+    return this.length++
   }
 
   endSized(start: number): void {
-    const length = this.#at - start - 1
-    if (length < 0x80) {
-      this.#buffer[start] = length
-      return
-    }
+    const length = this.length - start - 1
     let extraBytes = 0
-    for (let rest = length >>> 7; rest > 0; rest >>>= 7) extraBytes++
-    const end = this.#room(extraBytes)
-    this.#buffer.copyWithin(start + 1 + extraBytes, start + 1, end)
-    this.#at = start
-    this.varint(length)
-    this.#at = end + extraBytes
+    for (let rest = length >> 7; rest > 0; rest >>= 7) extraBytes++
+    if (extraBytes > 0) {
+      const end = this.claim(extraBytes)
+      this.target.copyWithin(start + 1 + extraBytes, start + 1, end)
+    }
+    for (let i = 0; i < extraBytes; i++) this.target[start + i] = (length >> (7 * i)) | 0x80
+    this.target[start + extraBytes] = length >> (7 * extraBytes)
   }
 
   /** varint byte length, then UTF-8. */
   string(text: string): void {
-    if (text.length <= shortText && this.#ascii(text)) return
+    // For short texts a loop is faster than a call into native code.
+    if (text.length <= shortText) {
+      if (this.length + text.length >= this.target.length) this.#grow(text.length + 1)
+      const { target, length: start } = this
+      let i = 0
+      for (; i < text.length && text.charCodeAt(i) < 0x80; i++) {
+        target[start + 1 + i] = text.charCodeAt(i)
+      }
+      if (i === text.length) {
+        target[start] = i
+        this.length = start + 1 + i
+        return
+      }
+    }
     const length = platformBytes.encodedLength(text)
     this.varint(length)
-    const at = this.#room(length)
-    platformBytes.write(this.#buffer, text, at, length)
+    const at = this.claim(length)
+    platformBytes.write(this.target, text, at, length)
   }
 
-  /**
-   * For short texts a loop is faster than a call into native code. Writes nothing and returns false
-   * for a text that is not ASCII.
-   */
-  #ascii(text: string): boolean {
-    const length = text.length
-    const at = this.#room(length + 1)
-    const buffer = this.#buffer
-    buffer[at] = length
-    for (let i = 0; i < length; i++) {
-      const code = text.charCodeAt(i)
-      if (code > 0x7f) {
-        this.#at = at
-        return false
-      }
-      buffer[at + 1 + i] = code
-    }
-    return true
-  }
-
-  /**
-   * Reserves `bytes` bytes and returns their offset in `target`; the caller must write all of them
-   * immediately.
-   */
-  claim(bytes: number): number {
-    return this.#room(bytes)
-  }
-
-  /** The inner buffer; valid until the next write. */
-  get target(): Buffer {
-    return this.#buffer
-  }
-
-  /** Overwrites a u32 written earlier (length prefixes). */
-  patchU32(at: number, value: number): void {
-    putU32(this.#buffer, at, value)
+  /** One byte for each character, without a length. The codes must be below 256. */
+  latin1(text: string): void {
+    const at = this.claim(text.length)
+    const { target } = this
+    for (let i = 0; i < text.length; i++) target[at + i] = text.charCodeAt(i)
   }
 
   /** The written bytes, as a view: valid until the next write after `reset()`. */
   finish(): Buffer {
-    return this.#buffer.subarray(0, this.#at)
+    return platformBytes.slice(this.target, 0, this.length)
   }
 
   /** The written bytes, copied out. */
   copy(): Buffer {
-    const length = this.#at
-    const copy = platformBytes.allocate(length)
-    if (length > shortText) copy.set(this.finish())
-    else for (let i = 0; i < length; i++) copy[i] = this.#buffer[i]!
-    return copy
+    return platformBytes.copyOf(this.target, 0, this.length)
   }
 }
 
 /** Bounds-checked big-endian reader; anything short or out of range throws BAD_PACKET. */
 export class ByteReader {
+  /** Offset of the next byte. Only the reader assigns it. */
+  position: number
   readonly #buffer: Buffer
-  #at: number
   #end: number
+  readonly #copyBelowBytes: number
 
-  constructor(buffer: Buffer, start = 0, end = buffer.length) {
+  /** @param copyBelowBytes shorter byte fields are read as copies instead of views. */
+  constructor(buffer: Buffer, start = 0, end = buffer.length, copyBelowBytes = 0) {
     this.#buffer = buffer
-    this.#at = start
+    this.position = start
     this.#end = end
-  }
-
-  get position(): number {
-    return this.#at
+    this.#copyBelowBytes = copyBelowBytes
   }
 
   get remaining(): number {
-    return this.#end - this.#at
+    return this.#end - this.position
   }
 
-  #take(bytes: number): number {
-    const at = this.#at
-    if (bytes > this.#end - at) throw new RingsetError('BAD_PACKET', 'a field runs past the end')
-    this.#at = at + bytes
+  /** Skips bytes, and returns the offset of the first. */
+  skip(length: number): number {
+    const at = this.position
+    if (length > this.#end - at) throw pastEnd()
+    this.position = at + length
     return at
   }
 
   u8(): number {
-    return this.#buffer[this.#take(1)]!
+    if (this.position >= this.#end) throw pastEnd()
+    return this.#buffer[this.position++]!
   }
 
   u16(): number {
-    return getU16(this.#buffer, this.#take(2))
+    return getU16(this.#buffer, this.skip(2))
   }
 
   u32(): number {
-    return getU32(this.#buffer, this.#take(4))
+    return getU32(this.#buffer, this.skip(4))
   }
 
   u48(): number {
-    return getU48(this.#buffer, this.#take(6))
+    return getU48(this.#buffer, this.skip(6))
   }
 
   varint(): number {
-    let value = 0
-    let scale = 1
-    for (let i = 0; i < 8; i++) {
-      const byte = this.u8()
-      value += (byte & 0x7f) * scale
-      if (byte < 0x80) {
-        if (value > Number.MAX_SAFE_INTEGER) break
-        return value
-      }
-      scale *= 0x80
+    // Two halves of 28 bits: V8 allocates each larger intermediate result.
+    let low = 0
+    let high = 0
+    for (let shift = 0; shift < 7 * varintBytesMax; shift += 7) {
+      if (this.position >= this.#end) throw pastEnd()
+      const byte = this.#buffer[this.position++]!
+      if (shift < 28) low |= (byte & 0x7f) << shift
+      else high |= (byte & 0x7f) << (shift - 28)
+      if (byte >= 0x80) continue
+      if (high === 0) return low
+      if (high < 0x200_0000) return high * 0x1000_0000 + low
+      break
     }
     throw new RingsetError('BAD_PACKET', 'a number is over 53 bits')
   }
@@ -261,32 +259,36 @@ export class ByteReader {
   beginSized(): number {
     const outerEnd = this.#end
     const length = this.varint()
-    this.#at = this.#take(length)
-    this.#end = this.#at + length
+    if (length > outerEnd - this.position) throw pastEnd()
+    this.#end = this.position + length
     return outerEnd
   }
 
   /** Skips the bytes that were not read since `beginSized`. */
   endSized(outerEnd: number): void {
-    this.#at = this.#end
+    this.position = this.#end
     this.#end = outerEnd
   }
 
-  /** Skips bytes. */
-  skip(length: number): void {
-    this.#take(length)
+  /** Skips a varint length and that many bytes. */
+  skipSized(): void {
+    const length = this.varint()
+    if (length > this.#end - this.position) throw pastEnd()
+    this.position += length
   }
 
   /** A view of the next bytes; copy it before storing it. */
   raw(length: number): Buffer {
-    const at = this.#take(length)
-    return this.#buffer.subarray(at, at + length)
+    const at = this.skip(length)
+    return length < this.#copyBelowBytes
+      ? platformBytes.copyOf(this.#buffer, at, at + length)
+      : platformBytes.slice(this.#buffer, at, at + length)
   }
 
   /** A view of the bytes read since `position` was `start`; copy it before storing it. */
   since(start: number): Buffer {
-    const length = this.#at - start
-    this.#at = start
+    const length = this.position - start
+    this.position = start
     return this.raw(length)
   }
 
@@ -309,7 +311,9 @@ export class ByteReader {
     if (length > limitBytes) {
       throw new RingsetError('BAD_PACKET', 'a string is over its limit', { length, limitBytes })
     }
-    const at = this.#take(length)
+    const at = this.position
+    if (length > this.#end - at) throw pastEnd()
+    this.position = at + length
     const text = platformBytes.decode(this.#buffer, at, at + length)
     // The decoder replaces invalid bytes by this character, which may also be part of a valid text.
     if (text.includes('\ufffd') && !platformBytes.isUtf8(this.#buffer.subarray(at, at + length))) {
@@ -320,6 +324,10 @@ export class ByteReader {
 
   /** Throws if bytes are left over. */
   end(): void {
-    if (this.#at !== this.#end) throw new RingsetError('BAD_PACKET', 'bytes left over')
+    if (this.position !== this.#end) throw new RingsetError('BAD_PACKET', 'bytes left over')
   }
+}
+
+function pastEnd(): RingsetError {
+  return new RingsetError('BAD_PACKET', 'a field runs past the end')
 }

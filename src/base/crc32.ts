@@ -1,10 +1,10 @@
 import { platformBytes } from './platform-bytes.ts'
 
-const table = new Uint32Array(256)
+const table = new Int32Array(256)
 for (let i = 0; i < 256; i++) {
   let c = i
   for (let k = 0; k < 8; k++) c = c & 1 ? 0xedb88320 ^ (c >>> 1) : c >>> 1
-  table[i] = c >>> 0
+  table[i] = c
 }
 
 /** CRC-32 (IEEE 802.3), as in zlib; for short inputs such as uids and table hashes. */

@@ -50,11 +50,7 @@ export function lacksDescriptors(error: unknown): boolean {
 }
 
 /** Throws INTERNAL if an invariant is broken. Stays on in production: a crash beats wrong data. */
-export function assert(
-  condition: unknown,
-  text: string,
-  facts: ErrorFacts = {}
-): asserts condition {
+export function assert(condition: unknown, text: string, facts?: ErrorFacts): asserts condition {
   if (!condition) throw new RingsetError('INTERNAL', `invariant broken: ${text}`, facts)
 }
 

@@ -34,14 +34,17 @@ const noParts: readonly string[] = []
 
 export type ValueOf<F> = F extends Field<infer T> ? T : never
 
+const writeUint = (w: ByteWriter, value: number): void => w.varint(value)
+const readUint = (r: ByteReader): number => r.varint()
+
 /** Unsigned integer up to 2^53 − 1, as a varint. */
 export function uint(): Field<number> {
   return {
     minBytes: 1,
     type: 'uint',
     parts: noParts,
-    write: (w, v) => w.varint(v),
-    read: r => r.varint()
+    write: writeUint,
+    read: readUint
   }
 }
 
@@ -174,15 +177,17 @@ export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<
     parts: noParts,
     write: (w, values) => {
       w.varint(values.length)
-      for (const value of values) item.write(w, value)
+      for (let i = 0; i < values.length; i++) item.write(w, values[i]!)
     },
     read: r => {
       const count = r.varint()
       if (count > limit || count * item.minBytes > r.remaining) {
         throw new RingsetError('BAD_PACKET', 'a list is over its limit', { count, limit })
       }
-      const values: T[] = []
-      for (let i = 0; i < count; i++) values.push(item.read(r))
+      if (count === 0) return []
+      // Most lists have one item. An empty array would grow to 17 places for it.
+      const values = [item.read(r)]
+      for (let i = 1; i < count; i++) values.push(item.read(r))
       return values
     }
   }
@@ -248,14 +253,22 @@ export function struct<const S extends Record<string, Field<never> | Field<unkno
     minBytes += field.minBytes
     openEnded = isAdded
   }
+  // Most fields are numbers, which need no indirect call.
   const derived: Codec<StructOf<S>> = {
     write: (w, value) => {
       const source = value as Record<string, unknown>
-      for (let i = 0; i < fields.length; i++) fields[i]!.write(w, source[names[i]!])
+      for (let i = 0; i < fields.length; i++) {
+        const field = fields[i]!
+        if (field.write === writeUint) w.varint(source[names[i]!] as number)
+        else field.write(w, source[names[i]!])
+      }
     },
     read: r => {
       const value: Record<string, unknown> = {}
-      for (let i = 0; i < fields.length; i++) value[names[i]!] = fields[i]!.read(r)
+      for (let i = 0; i < fields.length; i++) {
+        const field = fields[i]!
+        value[names[i]!] = field.read === readUint ? r.varint() : field.read(r)
+      }
       return value as StructOf<S>
     }
   }

@@ -6,13 +6,11 @@ export function present(value: Live<number>): number {
 }
 
 /**
- * Like `{ ...defaults, ...given }`, but the result follows later changes of the values in `given`,
- * which cluster-wide settings cause.
+ * The values of `given`, and the defaults for the others. The result follows later changes of the
+ * values in `given`, which cluster-wide settings cause. It inherits them, so it cannot be spread.
  */
 export function withDefaults<T extends object>(defaults: T, given: Partial<T> = {}): T {
-  const options = { ...defaults }
-  for (const key of Object.keys(given) as (keyof T)[]) {
-    Object.defineProperty(options, key, { enumerable: true, get: () => given[key] })
-  }
+  const options = Object.create(given)
+  for (const [key, value] of Object.entries(defaults)) if (!(key in given)) options[key] = value
   return options
 }

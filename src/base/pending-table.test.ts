@@ -56,6 +56,26 @@ describe('PendingTable', () => {
     ])
   })
 
+  it('keeps more entries than its ring has places', () => {
+    const table = new PendingTable<Entry>(0, 100)
+    const entries = Array.from({ length: 3_000 }, (_, i) => entry(i + 1))
+    for (const added of entries) {
+      table.add(added)
+      table.wakeFirst(added, 0)
+    }
+    expect(table.values()).toEqual(entries)
+    expect([table.get(1), table.delete(entries[1]!), table.get(2)]).toEqual([
+      entries[0],
+      true,
+      undefined
+    ])
+    const woken = new Set<Entry>()
+    table.advance(90, due => woken.add(due))
+    expect(woken.size).toBe(0)
+    table.advance(100, due => woken.add(due))
+    expect([woken.size, table.size]).toEqual([2_999, 2_999])
+  })
+
   it('agrees with a naive one under any history', () => {
     const step = fc.record({
       op: fc.constantFrom('add' as const, 'wake' as const, 'delete' as const, 'pass' as const),

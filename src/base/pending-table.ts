@@ -1,10 +1,7 @@
 import { TimerWheel, type WheelEntry } from './timer-wheel.ts'
 
-/**
- * A map of up to this size is replaced by a copy in each tick. Otherwise it would keep answered
- * requests from the garbage collector (ADR 78).
- */
-const copiedMax = 1_024
+/** Number of consecutive sequences that are kept without a map. */
+const ringSize = 1_024
 
 export interface PendingEntry extends WheelEntry {
   readonly sequence: number
@@ -12,13 +9,18 @@ export interface PendingEntry extends WheelEntry {
 
 /**
  * Requests that wait for an answer, by sequence, each with a wake-up time. Optimised for the usual
- * case that an answer arrives before the first, common timeout: such an entry costs one map entry
- * and leaves nothing behind.
+ * case that an answer arrives before the first, common timeout: such an entry has a place in a ring
+ * and allocates nothing.
  */
 export class PendingTable<T extends PendingEntry> {
+  /** Number of entries. Only the table assigns it. */
+  size = 0
   readonly #firstMs: number
-  /** Entries with their first timeout; they were added, and time out, in this order. */
-  #young = new Map<number, T>()
+  /** Entries with their first timeout; they time out in the order of their sequences. */
+  readonly #young = new Array<T | undefined>(ringSize).fill(undefined)
+  /** The ring has only sequences from `#oldest` to `#newest`. */
+  #oldest = 0
+  #newest = 0
   readonly #old = new Map<number, T>()
   readonly #wheel: TimerWheel<T>
 
@@ -28,23 +30,31 @@ export class PendingTable<T extends PendingEntry> {
     this.#wheel = new TimerWheel<T>(nowMs)
   }
 
-  get size(): number {
-    return this.#young.size + this.#old.size
-  }
-
   get(sequence: number): T | undefined {
-    return this.#young.get(sequence) ?? this.#old.get(sequence)
+    const young = this.#young[sequence % ringSize]
+    return young?.sequence === sequence ? young : this.#old.get(sequence)
   }
 
   /** A copy, oldest first, so that entries may be added and removed during the iteration. */
   values(): T[] {
-    return [...this.#old.values(), ...this.#young.values()]
+    const values = [...this.#old.values()]
+    for (let sequence = this.#oldest; sequence <= this.#newest; sequence++) {
+      const entry = this.#young[sequence % ringSize]
+      if (entry !== undefined) values.push(entry)
+    }
+    return values
   }
 
-  /** Adds an entry; `wakeFirst` or `wake` follows in the same turn. */
+  /** Adds an entry with the next sequence; `wakeFirst` or `wake` follows in the same turn. */
   add(entry: T): void {
+    for (; this.#oldest <= entry.sequence - ringSize; this.#oldest++) {
+      const displaced = this.#young[this.#oldest % ringSize]
+      if (displaced !== undefined) this.wake(displaced, displaced.wakeAtMs)
+    }
     entry.wakeAtMs = Number.POSITIVE_INFINITY
-    this.#young.set(entry.sequence, entry)
+    this.#young[entry.sequence % ringSize] = entry
+    this.#newest = entry.sequence
+    this.size++
   }
 
   /** Wakes the entry after the common timeout. */
@@ -52,7 +62,7 @@ export class PendingTable<T extends PendingEntry> {
     const atMs = nowMs + this.#firstMs
     // A second first timeout would break the order that `advance` relies on.
     const first = entry.wakeAtMs === Number.POSITIVE_INFINITY
-    if (first && this.#young.has(entry.sequence)) entry.wakeAtMs = atMs
+    if (first && this.#young[entry.sequence % ringSize] === entry) entry.wakeAtMs = atMs
     else this.wake(entry, atMs)
   }
 
@@ -64,16 +74,23 @@ export class PendingTable<T extends PendingEntry> {
 
   /** False when there was no such entry. */
   delete(entry: T): boolean {
-    if (this.#young.delete(entry.sequence)) return true
-    this.#wheel.cancel(entry)
-    return this.#old.delete(entry.sequence)
+    const at = entry.sequence % ringSize
+    if (this.#young[at] === entry) this.#young[at] = undefined
+    else {
+      this.#wheel.cancel(entry)
+      if (!this.#old.delete(entry.sequence)) return false
+    }
+    this.size--
+    return true
   }
 
   /** Calls `due` for each entry whose time has come; it stays in the table until it is deleted. */
   advance(nowMs: number, due: (entry: T) => void): void {
-    if (this.#young.size <= copiedMax) this.#young = new Map(this.#young)
-    for (const entry of this.#young.values()) {
-      if (entry.wakeAtMs > nowMs) break
+    while (this.#oldest <= this.#newest) {
+      const entry = this.#young[this.#oldest % ringSize]
+      if (entry !== undefined && entry.wakeAtMs > nowMs) break
+      this.#oldest++
+      if (entry === undefined) continue
       this.#age(entry)
       due(entry)
     }
@@ -81,6 +98,9 @@ export class PendingTable<T extends PendingEntry> {
   }
 
   #age(entry: T): void {
-    if (this.#young.delete(entry.sequence)) this.#old.set(entry.sequence, entry)
+    const at = entry.sequence % ringSize
+    if (this.#young[at] !== entry) return
+    this.#young[at] = undefined
+    this.#old.set(entry.sequence, entry)
   }
 }

@@ -3,6 +3,10 @@ export interface PlatformBytes {
   /** New bytes with an arbitrary content. */
   allocate(size: number): Buffer
   copy(bytes: Uint8Array): Buffer
+  /** A copy of a part. The offsets must be inside `bytes`. */
+  copyOf(bytes: Buffer, start: number, end: number): Buffer
+  /** Like `subarray`, for offsets that are inside `bytes`. */
+  slice(bytes: Buffer, start: number, end: number): Buffer
   /** The same memory. */
   view(bytes: Uint8Array): Buffer
   encode(text: string): Buffer
@@ -18,28 +22,58 @@ export interface PlatformBytes {
 /** The used part of the module `buffer`, which is several times faster for short texts. */
 interface BufferModule {
   readonly Buffer: {
+    readonly [Symbol.species]: new (memory: ArrayBufferLike, at: number, size: number) => Buffer
     allocUnsafe(size: number): Buffer
+    allocUnsafeSlow(size: number): Buffer
     from(content: Uint8Array | string): Buffer
     from(memory: ArrayBufferLike, at: number, size: number): Buffer
     byteLength(text: string): number
     readonly prototype: {
       write(this: Buffer, text: string, at: number, length: number): number
-      toString(this: Buffer, encoding: 'utf8', start?: number, end?: number): string
+      toString(this: Buffer, encoding: undefined, start?: number, end?: number): string
     }
   }
   isUtf8(bytes: Uint8Array): boolean
 }
 
+/** Smaller buffers share slabs of twice this size, as those of `Buffer.allocUnsafe` do. */
+const sharedBelowBytes = 4_096
+/** Up to this size, a loop copies faster than a view of the source is made. */
+export const loopedBytes = 192
+
+/** Makes its buffers without the checks of arguments, which cost more than a short buffer. */
 function nodeBytes({ Buffer: native, isUtf8 }: BufferModule): PlatformBytes {
   const { write, toString: decode } = native.prototype
+  const View = native[Symbol.species]
+  let slab: ArrayBufferLike = new ArrayBuffer(0)
+  let usedBytes = 0
+  const allocate = (size: number): Buffer => {
+    if (!(size < sharedBelowBytes)) return native.allocUnsafe(size)
+    if (usedBytes + size > slab.byteLength) {
+      slab = native.allocUnsafeSlow(2 * sharedBelowBytes).buffer
+      usedBytes = 0
+    }
+    const bytes = new View(slab, usedBytes, size)
+    usedBytes += (size + 7) & ~7
+    return bytes
+  }
+  const slice = (bytes: Buffer, start: number, end: number): Buffer =>
+    new View(bytes.buffer, bytes.byteOffset + start, end - start)
   return {
-    allocate: size => native.allocUnsafe(size),
+    allocate,
+    slice,
     copy: bytes => native.from(bytes),
+    copyOf: (bytes, start, end) => {
+      const copy = allocate(end - start)
+      if (end - start > loopedBytes) copy.set(slice(bytes, start, end))
+      else for (let i = start; i < end; i++) copy[i - start] = bytes[i]!
+      return copy
+    },
     view: ({ buffer, byteOffset, byteLength }) => native.from(buffer, byteOffset, byteLength),
     encode: text => native.from(text),
     encodedLength: text => native.byteLength(text),
     write: (target, text, at, length) => void write.call(target, text, at, length),
-    decode: (bytes, start, end) => decode.call(bytes, 'utf8', start, end),
+    decode: (bytes, start, end) => decode.call(bytes, undefined, start, end),
     isUtf8
   }
 }
@@ -53,6 +87,8 @@ const strictDecoder = new TextDecoder('utf-8', { fatal: true })
 export const webBytes: PlatformBytes = {
   allocate: size => new Uint8Array(size) as Buffer,
   copy: bytes => new Uint8Array(bytes) as Buffer,
+  copyOf: (bytes, start, end) => new Uint8Array(bytes.subarray(start, end)) as Buffer,
+  slice: (bytes, start, end) => bytes.subarray(start, end),
   view: bytes => bytes as Buffer,
   encode: text => encoder.encode(text) as Buffer,
   encodedLength: text => encoder.encode(text).length,

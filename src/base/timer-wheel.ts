@@ -53,7 +53,8 @@ export class TimerWheel<T extends WheelEntry> {
       const bucket = this.#buckets[at]!
       if (bucket.length === 0) continue
       this.#buckets[at] = []
-      for (const entry of bucket) {
+      for (let j = 0; j < bucket.length; j++) {
+        const entry = bucket[j]!
         if (entry.wakeTick < 0 || entry.wakeTick % count !== at) continue
         entry.wakeTick = -1
         if (entry.wakeAtMs > nowMs) this.schedule(entry, entry.wakeAtMs)

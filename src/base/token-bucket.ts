@@ -1,6 +1,4 @@
-import { type Live, present } from './live-options.ts'
-
-/** How a token bucket fills. Infinite values mean that there is no limit. */
+/** How a token bucket fills. Infinite values mean that there is no limit. Its owner may change it. */
 export interface Rate {
   readonly perSecond: number
   readonly capacity: number
@@ -10,21 +8,14 @@ export interface Rate {
  * @param perSecond 0 = no limit.
  * @param burstMs the capacity is what is added in this time.
  */
-export function rateOf(perSecond: Live<number>, burstMs: number): Rate {
-  const limit = (): number => present(perSecond) || Number.POSITIVE_INFINITY
-  return {
-    get perSecond() {
-      return limit()
-    },
-    get capacity() {
-      return (limit() * burstMs) / 1_000
-    }
-  }
+export function rateOf(perSecond: number, burstMs: number): Rate {
+  const limit = perSecond || Number.POSITIVE_INFINITY
+  return { perSecond: limit, capacity: (limit * burstMs) / 1_000 }
 }
 
 /** After exactly `waitMs`, the sum of the tokens may be just below 1. */
 const roundingError = 1e-9
-const sweepMs = 1_000
+const sweepMs = 5_000
 
 /** A token bucket. A token stands for an event or a byte. All times are monotonic. */
 export class TokenBucket {
@@ -41,7 +32,10 @@ export class TokenBucket {
 
   /** Adds the tokens for the time since the last call. */
   refill(nowMs: number): void {
-    if (nowMs > this.atMs) this.add(((nowMs - this.atMs) * this.#rate.perSecond) / 1_000)
+    if (nowMs > this.atMs) {
+      const { perSecond, capacity } = this.#rate
+      this.tokens = Math.min(this.tokens + ((nowMs - this.atMs) * perSecond) / 1_000, capacity)
+    }
     this.atMs = nowMs
   }
 
@@ -104,13 +98,13 @@ export class TokenBuckets<B extends TokenBucket> {
     return bucket
   }
 
-  /** Removes full buckets once a second. @param isUnused whether a bucket has no other state. */
+  /** Removes full buckets every few seconds. @param isUnused whether a bucket has no other state. */
   sweep(nowMs: number, isUnused: (bucket: B) => boolean): void {
     if (nowMs - this.#sweptAtMs < sweepMs) return
     this.#sweptAtMs = nowMs
-    for (const [key, bucket] of this.#buckets) {
+    this.#buckets.forEach((bucket, key) => {
       bucket.refill(nowMs)
       if (bucket.tokens >= this.#rate.capacity && isUnused(bucket)) this.#buckets.delete(key)
-    }
+    })
   }
 }

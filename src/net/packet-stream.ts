@@ -1,4 +1,5 @@
 import { ByteWriter } from '../base/bytes.ts'
+import { Queue } from '../base/collections/queue.ts'
 import { RingsetError } from '../base/errors.ts'
 import { decodeFrame, encodeFrame, type Frame, FrameReader } from '../protocol/packets/frame.ts'
 import { isUrgent, mayWait, type Packet } from '../protocol/packets/packet.ts'
@@ -15,44 +16,36 @@ const keptWriters = 256
 /** Encoded frames of this size are written at once. A copy for each receiver would cost more. */
 const sharedBytes = 2 * 1024
 
-/**
- * Calls a function at the end of the current turn of the event loop. Returns a function that
- * cancels the call: one that has nothing left to do would cost another turn.
- */
-export type TurnEnd = (run: () => void) => () => void
+/** Calls a function at the end of the current turn of the event loop. */
+export type TurnEnd = (run: () => void) => void
 
 /**
  * Collects the streams with data to write, and writes each of them once per event-loop turn.
  * Writers are shared: an idle stream has none.
  */
 export class WriteTurn implements WriterPool {
-  #dirty: PacketStream[] = []
-  #other: PacketStream[] = []
-  /** Cancels the scheduled flush. */
-  #cancel: (() => void) | undefined
+  readonly #due = new Queue<PacketStream>()
+  #isScheduled = false
   readonly #schedule: TurnEnd
   readonly #spare: ByteWriter[] = []
-  readonly #run = () => this.flush()
+  readonly #run = (): void => {
+    this.#isScheduled = false
+    this.flush()
+  }
 
   constructor(schedule: TurnEnd) {
     this.#schedule = schedule
   }
 
   add(stream: PacketStream): void {
-    this.#dirty.push(stream)
-    this.#cancel ??= this.#schedule(this.#run)
+    this.#due.push(stream)
+    if (!this.#isScheduled) this.#schedule(this.#run)
+    this.#isScheduled = true
   }
 
   /** Writes the collected data now instead of at the end of the turn. */
   flush(): void {
-    const streams = this.#dirty
-    if (streams.length === 0) return
-    this.#cancel?.()
-    this.#cancel = undefined
-    this.#dirty = this.#other
-    this.#other = streams
-    for (let i = 0; i < streams.length; i++) streams[i]!.flush()
-    streams.length = 0
+    for (let left = this.#due.size; left > 0; left--) this.#due.shift()?.flush()
   }
 
   /** @param busy whether much data is expected, so that a large buffer is better. */
@@ -169,7 +162,8 @@ export class PacketStream implements TransportOwner {
   }
 
   #open(packet: Packet | undefined): ByteWriter {
-    const writer = this.#writerFor(packet)
+    const open = this.#writer
+    const writer = open !== undefined && open.length < pieceBytes ? open : this.#writerFor(packet)
     if (this.#isDue || writer !== this.#writer) return writer
     if (this.isFlushedRegularly && packet !== undefined && mayWait(packet)) return writer
     this.#isDue = true
@@ -178,9 +172,7 @@ export class PacketStream implements TransportOwner {
   }
 
   #writerFor(packet: Packet | undefined): ByteWriter {
-    const writer = this.#writer
-    if (writer !== undefined && writer.length < pieceBytes) return writer
-    if (writer !== undefined) this.flush()
+    if (this.#writer !== undefined) this.flush()
     if (this.#held !== undefined || this.transport.full) {
       this.#held ??= new HeldFrames()
       const urgent = packet !== undefined && isUrgent(packet)
@@ -282,8 +274,8 @@ export class PacketStream implements TransportOwner {
 
   #readOn(): void {
     while (this.#reading && !this.discarding) {
-      if (this.#more()) {
-        const frame = this.#decode()
+      const frame = this.#next()
+      if (frame !== 'none') {
         if (frame !== undefined) this.owner.onFrame(frame)
         continue
       }
@@ -293,23 +285,14 @@ export class PacketStream implements TransportOwner {
     }
   }
 
-  #more(): boolean {
-    try {
-      return this.#reader.next()
-    } catch (error) {
-      if (!(error instanceof RingsetError)) throw error
-      this.failed(error)
-      return false
-    }
-  }
-
-  #decode(): Frame | undefined {
+  /** Undefined for a frame that is refused. */
+  #next(): Frame | 'none' | undefined {
     const reader = this.#reader
     try {
-      return decodeFrame(reader.buffer, reader.start, reader.end)
+      return reader.next() ? decodeFrame(reader.buffer, reader.start, reader.end) : 'none'
     } catch (error) {
       if (!(error instanceof RingsetError)) throw error
-      if (error.code === 'BAD_FRAME') this.failed(error)
+      if (error.code === 'BAD_FRAME' || error.code === 'FRAME_TOO_LARGE') this.failed(error)
       else this.owner.onRefused(error)
       return undefined
     }

@@ -1,7 +1,4 @@
 import type { TurnEnd } from './packet-stream.ts'
 
-/** The end of a turn in Node. */
-export const turnEnd: TurnEnd = run => {
-  const immediate = setImmediate(run)
-  return () => clearImmediate(immediate)
-}
+/** The end of a turn in a process without roles. A node has its own: see `RoleRunner`. */
+export const turnEnd: TurnEnd = run => void setImmediate(run)

@@ -38,7 +38,7 @@ describe('live settings', () => {
       () => 0
     )
     publish({ 'entry.failuresPerMinutePerUser': 1, 'limits.bodyBytes': 100 })
-    expect(options).toEqual({ bytes: 100, other: 5 })
+    expect([options.bytes, options.other]).toEqual([100, 5])
     expect([rate.tryTake('ann'), rate.tryTake('ann')]).toEqual([0, 60_000])
     expect(file.limits.bodyBytes).toBe(65_536)
     publish({})

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { performance } from 'node:perf_hooks'
 import { RingsetError } from '../base/errors.ts'
 import type { Clock, Log, Metrics } from '../base/ports.ts'
 import { Prng } from '../base/prng.ts'
@@ -177,6 +178,7 @@ export class Node implements RunningNode {
       metrics: this.#metrics,
       clock,
       random: new Prng(bootId, 'network'),
+      turnEnd: this.#runner.turnEnd,
       faults: faults?.links,
       hints: () => this.#roles?.hints() ?? [],
       onDial: (address, failure) => this.#onDial(address, failure),
@@ -260,10 +262,6 @@ export class Node implements RunningNode {
         this.#network.tick()
         this.#roles?.tick()
         this.#guards?.tick()
-      },
-      flush: () => {
-        this.#network.flush()
-        this.#roles?.flush()
       }
     }
   }

@@ -33,7 +33,7 @@ function runnerOf(role: Role): RoleRunner {
     nowMs: () => performance.now(),
     log: silentLog,
     metrics: noMetrics,
-    links: { deliverLocal: () => false, tick: () => {}, flush: () => {} },
+    links: { deliverLocal: () => false, tick: () => {} },
     onLate: () => {},
     onFatal: error => {
       throw error

@@ -1,18 +1,18 @@
+import { Queue } from '../base/collections/queue.ts'
 import type { Log, Metrics } from '../base/ports.ts'
 import { pause } from '../base/wait.ts'
+import type { TurnEnd } from '../net/packet-stream.ts'
 import type { EndpointId } from '../protocol/endpoint.ts'
 import type { Packet } from '../protocol/packets/packet.ts'
 import type { Role } from '../protocol/role.ts'
 import { TickPlan } from '../protocol/tick-plan.ts'
 
-/** Transports the packets of the roles: collects them during a turn and sends them at its end. */
+/** Transports the packets of the roles. They use `RoleRunner.turnEnd` for their writes. */
 export interface TurnLinks {
   /** Delivers packets between roles of this process. Returns false when there were none. */
   deliverLocal(): boolean
   /** Checks timeouts. Called after each tick of the roles. */
   tick(): void
-  /** Sends all other packets. */
-  flush(): void
 }
 
 /**
@@ -25,7 +25,6 @@ const timerEarlyMs = 2
 
 interface RunnerOptions {
   readonly tickMs: number
-  /** The clock of the roles. */
   readonly nowMs: () => number
   readonly log: Log
   readonly metrics: Metrics
@@ -36,6 +35,12 @@ interface RunnerOptions {
   onFatal(error: unknown): void
 }
 
+interface Hosted {
+  readonly role: Role
+  /** It is flushed at the end of the turn. */
+  isDue: boolean
+}
+
 /**
  * Runs the roles of one process. A turn handles all events of the sockets and the disk from one
  * pass of the event loop, then calls `flush` once per active role. This creates batches under load
@@ -43,11 +48,14 @@ interface RunnerOptions {
  */
 export class RoleRunner {
   readonly #options: RunnerOptions
-  readonly #roles = new Map<EndpointId, Role>()
-  #dirty = new Set<Role>()
-  /** The scheduled end of the turn. */
-  #end: NodeJS.Immediate | undefined
-  #ending = false
+  readonly #roles: Role[] = []
+  readonly #hosted = new Map<EndpointId | Role, Hosted>()
+  readonly #due = new Queue<Hosted>()
+  readonly #atEnd = new Queue<() => void>()
+  /** The end of the turn is scheduled, or in progress. */
+  #ends = false
+  /** The time of the event or round in progress, after its first reading. */
+  #eventMs: number | 'unread' | undefined
   #timer: NodeJS.Timeout | undefined
   /** When the timer fires, which may be before the next tick is due. */
   #timerAtMs = Number.POSITIVE_INFINITY
@@ -60,34 +68,60 @@ export class RoleRunner {
   }
 
   add(endpoint: EndpointId, role: Role): void {
-    this.#roles.set(endpoint, role)
+    const hosted = { role, isDue: false }
+    this.#roles.push(role)
+    this.#hosted.set(endpoint, hosted).set(role, hosted)
   }
 
   start(): void {
-    for (const role of this.#roles.values()) this.run(role, () => role.start())
+    for (const role of this.#roles) this.run(role, () => role.start())
     this.#schedule()
   }
 
+  /** See `RoleEnv.nowMs`. */
+  readonly nowMs = (): number => {
+    if (this.#eventMs === 'unread') this.#eventMs = this.#options.nowMs()
+    return this.#eventMs ?? this.#options.nowMs()
+  }
+
+  /** Calls `run` after the roles have been flushed. All callers share one immediate. */
+  readonly turnEnd: TurnEnd = run => {
+    this.#atEnd.push(run)
+    if (!this.#ends) this.#scheduleEnd()
+  }
+
   /** Handles one event of a role, and flushes the role at the end of the turn. */
-  run(role: Role, event: () => void): void {
+  run(role: Role, event: () => void): void
+  run<A, B>(role: Role, event: (a: A, b: B) => void, a: A, b: B): void
+  run(role: Role, event: (a?: unknown, b?: unknown) => void, a?: unknown, b?: unknown): void {
     if (this.#stopped) return
+    const isOuter = this.#eventMs === undefined
+    if (isOuter) this.#eventMs = 'unread'
     try {
-      event()
+      event(a, b)
     } catch (error) {
       this.#fatal(error)
     }
+    if (isOuter) this.#eventMs = undefined
     this.wake(role)
   }
 
   /** Flushes the role at the end of the turn. */
   wake(role: Role): void {
     this.#plan.worked()
-    this.#touch(role)
+    const hosted = this.#hosted.get(role)
+    if (hosted?.isDue === false) this.#touch(hosted)
   }
 
-  #touch(role: Role): void {
-    this.#dirty.add(role)
-    if (!this.#ending) this.#end ??= setImmediate(this.#endTurn)
+  #touch(hosted: Hosted): void {
+    hosted.isDue = true
+    this.#due.push(hosted)
+    if (!this.#ends) this.#scheduleEnd()
+  }
+
+  #scheduleEnd(): void {
+    this.#ends = true
+    setImmediate(this.#endTurn)
   }
 
   /** See `RoleEnv.flushIn`. */
@@ -96,7 +130,7 @@ export class RoleRunner {
     const wake = (): void => {
       // Timers have whole milliseconds and may fire more than one millisecond early.
       const leftMs = dueMs - performance.now()
-      const role = this.#roles.get(endpoint)
+      const role = this.#hosted.get(endpoint)?.role
       if (leftMs > 0) setTimeout(wake, leftMs).unref()
       else if (role !== undefined) this.wake(role)
     }
@@ -104,24 +138,26 @@ export class RoleRunner {
   }
 
   packet(to: EndpointId, from: EndpointId, packet: Packet): void {
-    const role = this.#roles.get(to)
-    if (role === undefined || this.#stopped) return
+    const hosted = this.#hosted.get(to)
+    if (hosted === undefined || this.#stopped) return
+    const isOuter = this.#eventMs === undefined
+    if (isOuter) this.#eventMs = 'unread'
     try {
-      role.onPacket(from, packet)
+      hosted.role.onPacket(from, packet)
     } catch (error) {
       this.#fatal(error)
     }
+    if (isOuter) this.#eventMs = undefined
     this.#plan.received(packet.kind)
-    this.#touch(role)
+    if (!hosted.isDue) this.#touch(hosted)
   }
 
   peer(endpoint: EndpointId, up: boolean, refused: boolean): void {
-    for (const role of this.#roles.values())
-      this.run(role, () => role.onPeer(endpoint, up, refused))
+    for (const role of this.#roles) this.run(role, () => role.onPeer(endpoint, up, refused))
   }
 
   tableAdopted(): void {
-    for (const role of this.#roles.values()) this.run(role, () => role.onTable())
+    for (const role of this.#roles) this.run(role, () => role.onTable())
   }
 
   /** Asks all roles to leave. Resolves when all have left, or after `timeoutMs`. */
@@ -129,7 +165,7 @@ export class RoleRunner {
     const deadlineMs = performance.now() + timeoutMs
     for (;;) {
       let busy = false
-      for (const role of this.#roles.values()) {
+      for (const role of this.#roles) {
         this.run(role, () => {
           if (!role.stopping()) busy = true
         })
@@ -149,36 +185,30 @@ export class RoleRunner {
    * once.
    */
   readonly #endTurn = (): void => {
-    clearImmediate(this.#end)
-    this.#end = undefined
-    this.#ending = true
-    const { links, nowMs } = this.#options
-    const joined = this.#plan.joins(nowMs())
-    if (joined) {
+    const joined = this.#plan.pausing && this.#plan.joins(this.#options.nowMs())
+    if (joined && !this.#stopped) {
       this.#plan.ticked()
       this.#tickRoles()
     }
-    for (let round = 0; round < localRoundsMax; round++) {
-      this.#flushRoles()
-      if (this.#stopped || !links.deliverLocal()) break
+    for (let round = 0; !this.#stopped; round++) {
+      this.#eventMs = 'unread'
+      if (this.#due.size > 0) this.#flushRoles()
+      if (round === localRoundsMax || !this.#options.links.deliverLocal()) break
     }
-    this.#flushRoles()
-    if (this.#stopped) return
-    links.flush()
-    this.#ending = false
+    this.#eventMs = undefined
+    for (let left = this.#atEnd.size; left > 0; left--) this.#atEnd.shift()!()
+    this.#ends = false
     // Roles that have more work continue in the next turn.
-    if (this.#dirty.size > 0) this.#end = setImmediate(this.#endTurn)
-    if (joined || this.#plan.pausing) this.#schedule()
+    if (this.#atEnd.size > 0 || (this.#due.size > 0 && !this.#stopped)) this.#scheduleEnd()
+    if ((joined || this.#plan.pausing) && !this.#stopped) this.#schedule()
   }
 
   #flushRoles(): void {
-    if (this.#dirty.size === 0) return
-    const roles = [...this.#dirty]
-    this.#dirty = new Set()
-    for (const role of roles) {
-      if (this.#stopped) return
+    for (let left = this.#due.size; left > 0 && !this.#stopped; left--) {
+      const hosted = this.#due.shift()!
+      hosted.isDue = false
       try {
-        role.flush()
+        hosted.role.flush()
       } catch (error) {
         this.#fatal(error)
       }
@@ -188,7 +218,7 @@ export class RoleRunner {
   /** Sets the time of the next tick. */
   #schedule(): void {
     const { nowMs } = this.#options
-    const waitMs = this.#plan.schedule(nowMs(), this.#roles.values())
+    const waitMs = this.#plan.schedule(nowMs(), this.#roles)
     // A timer that is early sets itself again. Node would wake the process for a cancelled one too.
     if (waitMs === undefined || this.#timerAtMs <= this.#plan.dueMs) return
     clearTimeout(this.#timer)
@@ -219,20 +249,25 @@ export class RoleRunner {
 
   readonly #tick = (): void => {
     if (this.#stopped) return
+    const isScheduled = this.#ends
+    this.#ends = true
     this.#tickRoles()
-    this.#endTurn()
+    if (!isScheduled) this.#endTurn()
     this.#schedule()
   }
 
   #tickRoles(): void {
-    for (const role of this.#roles.values()) {
+    this.#eventMs = 'unread'
+    for (let i = 0; i < this.#roles.length; i++) {
+      const hosted = this.#hosted.get(this.#roles[i]!)!
       try {
-        role.tick()
+        hosted.role.tick()
       } catch (error) {
         this.#fatal(error)
       }
-      this.#dirty.add(role)
+      if (!hosted.isDue) this.#touch(hosted)
     }
+    this.#eventMs = undefined
     this.#options.links.tick()
   }
 

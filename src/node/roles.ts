@@ -61,6 +61,7 @@ import { shareMemory } from './memory.ts'
 import type { NodeParts } from './node-parts.ts'
 import { ProcessorWait } from './processor-wait.ts'
 import { RoleMetrics } from './role-metrics.ts'
+import type { RoleRunner } from './role-runner.ts'
 import { allowedPages } from './services/entry-points.ts'
 import { arbiterGroup, routerGroup } from './sole-groups.ts'
 
@@ -115,8 +116,6 @@ export interface NodeRoles {
   replicas(): ReplicaApi[]
   /** Checks the timeouts of the client connections. */
   tick(): void
-  /** Writes the queued packets to clients. */
-  flush(): void
   /** Opens the client ports. */
   listen(records: Records): Promise<void>
   close(): Promise<void>
@@ -161,7 +160,7 @@ class RoleBuilder implements NodeRoles {
   constructor(parts: NodeParts, database: Database) {
     this.#parts = parts
     this.#database = database
-    this.#processorWait = new ProcessorWait({ nowMs: parts.clock.nowMs })
+    this.#processorWait = new ProcessorWait({ nowMs: parts.runner.nowMs })
     this.loads = new GatewayLoads(this.#env(balancerEndpoint(parts.node.id)))
     this.directory = new NodeDirectory(this.#env(directoryEndpoint(parts.node.id)), parts)
     this.forwarder = new Forwarder({
@@ -200,10 +199,6 @@ class RoleBuilder implements NodeRoles {
 
   tick(): void {
     for (const { listener } of this.#listeners) listener.tick()
-  }
-
-  flush(): void {
-    for (const { listener } of this.#listeners) listener.flush()
   }
 
   async listen(records: Records): Promise<void> {
@@ -374,7 +369,8 @@ class RoleBuilder implements NodeRoles {
       clusterTag: () => keeper.view().clusterTag,
       log,
       metrics,
-      clock,
+      clock: { ...clock, nowMs: runner.nowMs },
+      turnEnd: runner.turnEnd,
       pages: settings.derive(() => allowedPages(this.#parts.config)),
       faults: faults?.links,
       limits: settings.derive(() => ({
@@ -419,17 +415,11 @@ class RoleBuilder implements NodeRoles {
         }))
       }
     )
-    const events: ClientEvents = {
-      onClientOpen: (connId, scheme) => runner.run(role, () => role.onClientOpen(connId, scheme)),
-      onClientPacket: (connId, packet) =>
-        runner.run(role, () => role.onClientPacket(connId, packet)),
-      onClientClosed: connId => runner.run(role, () => role.onClientClosed(connId))
-    }
     const { certificate, config: whole } = this.#parts
     const ports = clientPorts(whole, node.host, config).map(({ port, address }) => {
       return { host: listenHostOf(node), port, scheme: schemeOf(address), certificate }
     })
-    this.#listeners.push({ gateway: config, listener, ports, events })
+    this.#listeners.push({ gateway: config, listener, ports, events: clientEventsOf(role, runner) })
     this.transfers.push({ config, role, counts })
     this.#add(endpoint, role)
   }
@@ -514,10 +504,11 @@ class RoleBuilder implements NodeRoles {
       log,
       metrics,
       random: new Prng(bootId, self),
-      nowMs: clock.nowMs,
+      nowMs: runner.nowMs,
+      runningMs: clock.nowMs,
       wallMs: clock.wallMs,
-      send: (to, packet) => network.send(self, to, packet),
-      table: () => keeper.view(),
+      send: network.send.bind(network, self),
+      table: keeper.view.bind(keeper),
       flushIn: delayMs => runner.wakeIn(self, delayMs),
       processorWait: () => this.#processorWait.share()
     }
@@ -543,7 +534,8 @@ class RoleBuilder implements NodeRoles {
       tickMs: config.raft.tickMs,
       store,
       ...self.members,
-      clock,
+      clock: { ...clock, nowMs: runner.nowMs },
+      runningMs: clock.nowMs,
       random: new Prng(bootId, `raft ${self.endpoint}`),
       log: logWith(log, { group }),
       metrics,
@@ -553,5 +545,14 @@ class RoleBuilder implements NodeRoles {
       spareBytes: () => disk.spareBytes,
       wake: () => runner.wake(self.role())
     })
+  }
+}
+
+function clientEventsOf(role: Transfer, runner: RoleRunner): ClientEvents {
+  const onPacket = role.onClientPacket.bind(role)
+  return {
+    onClientOpen: (connId, scheme) => runner.run(role, () => role.onClientOpen(connId, scheme)),
+    onClientPacket: (connId, packet) => runner.run(role, onPacket, connId, packet),
+    onClientClosed: connId => runner.run(role, () => role.onClientClosed(connId))
   }
 }

@@ -67,7 +67,7 @@ const actors = {
 
 export type SenderKind = keyof typeof actors
 
-const senderKinds = Object.keys(actors) as SenderKind[]
+const actorByKind: ReadonlyMap<string, Actor> = new Map(Object.entries(actors))
 
 /** Whether an endpoint is of this kind. */
 export function isFrom(endpoint: EndpointId, kind: SenderKind): boolean {
@@ -76,8 +76,8 @@ export function isFrom(endpoint: EndpointId, kind: SenderKind): boolean {
 
 /** Undefined for an endpoint that has no rights at a router. */
 export function actorOf(endpoint: EndpointId): Actor | undefined {
-  for (const kind of senderKinds) if (isFrom(endpoint, kind)) return actors[kind]
-  return undefined
+  const slash = endpoint.indexOf('/')
+  return slash < 0 ? undefined : actorByKind.get(endpoint.slice(0, slash))
 }
 
 /** Whether an endpoint is exempt from the limits of users. */

@@ -1,3 +1,4 @@
+import type { ByteWriter } from '../base/bytes.ts'
 import { id48, optional, record, uint, uintTo, type ValueOf } from '../base/fields.ts'
 
 /** Number of message ids of a device in a session that are remembered without an order. */
@@ -6,8 +7,36 @@ export const defaultWindow = 64
 export const windowMax = 512
 
 const fields = { stream: id48(), position: uint(), after: uint(), window: uintTo(windowMax) }
-const order = record(fields, 'order')
-const connectedOrder = record({ ...fields, connSeq: uint() }, 'appendOrder')
+// Written out like the layouts in packets/message-codecs.ts.
+export const orderRecord = record(fields, 'order', {
+  write: writeOrder,
+  read: r => ({
+    stream: r.u48(),
+    position: r.varint(),
+    after: r.varint(),
+    window: fields.window.read(r)
+  })
+})
+export const appendOrderRecord = record({ ...fields, connSeq: uint() }, 'appendOrder', {
+  write(w, value) {
+    writeOrder(w, value)
+    w.varint(value.connSeq)
+  },
+  read: r => ({
+    stream: r.u48(),
+    position: r.varint(),
+    after: r.varint(),
+    window: fields.window.read(r),
+    connSeq: r.varint()
+  })
+})
+
+function writeOrder(w: ByteWriter, value: Record<keyof typeof fields, number>): void {
+  w.u48(value.stream)
+  w.varint(value.position)
+  w.varint(value.after)
+  w.varint(value.window)
+}
 
 /**
  * The place of a message among those of its sender to one session (ADR 70). A message is *open*
@@ -21,11 +50,11 @@ const connectedOrder = record({ ...fields, connSeq: uint() }, 'appendOrder')
  *
  * A retry has the same stream and position, and the present `after` and `window`.
  */
-export type MessageOrder = ValueOf<typeof order>
+export type MessageOrder = ValueOf<typeof orderRecord>
 
 /** `connSeq`: of the device's connection, added by the gateway; 0 for a back end. */
-export type AppendOrder = ValueOf<typeof connectedOrder>
+export type AppendOrder = ValueOf<typeof appendOrderRecord>
 
 /** A message without an order is stored when it arrives. */
-export const messageOrder = optional(order)
-export const appendOrder = optional(connectedOrder)
+export const messageOrder = optional(orderRecord)
+export const appendOrder = optional(appendOrderRecord)

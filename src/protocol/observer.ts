@@ -61,6 +61,7 @@ export class Observer implements Role {
   start(): void {}
 
   tick(): void {
+    if (this.#refusedMs.size + this.#questions.size + this.#probes.size === 0) return
     const nowMs = this.#env.nowMs()
     for (const [peer, atMs] of this.#refusedMs) {
       if (nowMs - atMs > refusalCountsMs) this.#refusedMs.delete(peer)

@@ -9,6 +9,10 @@ import type { TableView } from './table/table-view.ts'
  */
 export interface RoleEnv extends Clock {
   readonly self: EndpointId
+  /** The time at which the driver has begun the present event, or a few events together. */
+  nowMs(): number
+  /** The same clock, read anew. For work that ends after a time slice. */
+  runningMs(): number
   /** Random at each start of the process; all roles of one process share it. */
   readonly bootId: number
   readonly random: Random

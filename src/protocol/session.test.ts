@@ -1,6 +1,15 @@
+import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { thrownBy } from '../../test/support/codes.ts'
-import { checkUid, p2pSession, parseSession } from './session.ts'
+import {
+  checkUid,
+  groupSession,
+  p2pSession,
+  parseSession,
+  positionOf,
+  readSession,
+  routingKeyOf
+} from './session.ts'
 
 describe('a session id', () => {
   it('is accepted only in the form that p2pSession builds', () => {
@@ -30,4 +39,26 @@ describe('a uid', () => {
       expect(thrownBy(() => parseSession(`p2p/${uid}/${uid}`))).toBe('BAD_SESSION')
     }
   })
+})
+
+it('the short ways to read a session agree with the whole one', () => {
+  const uid = fc.string({
+    unit: fc.constantFrom('a', 'b', '/', '%', '2', 'F', 'é'),
+    minLength: 1,
+    maxLength: 4
+  })
+  fc.assert(
+    fc.property(uid, uid, uid, (a, b, other) => {
+      const session = p2pSession(a, b)
+      const parts = parseSession(session)
+      const members: readonly string[] = parts.type === 'p2p' ? parts.members : []
+      for (const user of [a, b, other, `${a}/${b}`]) {
+        expect(positionOf(session, user)).toBe(members.indexOf(user))
+      }
+      for (const id of [session, groupSession(a), `p2p/${a}/${b}`]) {
+        expect(routingKeyOf(id)).toBe(readSession(id)?.routingKey)
+      }
+      expect(positionOf(groupSession(a), a)).toBe(-1)
+    })
+  )
 })

@@ -82,6 +82,23 @@ export function readSession(session: string): SessionParts | undefined {
   return pairOf(session, session.slice(p2pPrefix.length, slash), session.slice(slash + 1))
 }
 
+/** The `routingKey` of `readSession`. */
+export function routingKeyOf(session: string): string | undefined {
+  if (!plainPair.test(session)) return readEscapedSession(session)?.routingKey
+  const slash = session.indexOf('/', p2pPrefix.length)
+  return homeOfPair(session, session.slice(p2pPrefix.length, slash), session.slice(slash + 1))
+}
+
+/** The position of a user among the two members of a valid session id; −1 for others. */
+export function positionOf(session: string, uid: string): number {
+  if (!session.startsWith(p2pPrefix)) return -1
+  const name = uid.includes('%') || uid.includes('/') ? escapeUid(uid) : uid
+  const slash = session.indexOf('/', p2pPrefix.length)
+  if (name.length === slash - p2pPrefix.length && session.startsWith(name, p2pPrefix.length))
+    return 0
+  return name.length === session.length - slash - 1 && session.endsWith(name) ? 1 : -1
+}
+
 /** The other member of a p2p session. Undefined if the user is not a member. */
 export function peerOf(parts: SessionParts, uid: string): string | undefined {
   if (parts.type !== 'p2p' || !parts.members.includes(uid)) return undefined
@@ -105,8 +122,13 @@ function readEscapedSession(session: string): SessionParts | undefined {
 }
 
 function pairOf(session: string, a: string, b: string): SessionParts | undefined {
+  const routingKey = homeOfPair(session, a, b)
+  return routingKey === undefined ? undefined : { type: 'p2p', routingKey, members: [a, b] }
+}
+
+function homeOfPair(session: string, a: string, b: string): string | undefined {
   if (a > b) return undefined
-  return { type: 'p2p', routingKey: crc32OfString(session) % 2 === 0 ? a : b, members: [a, b] }
+  return crc32OfString(session) % 2 === 0 ? a : b
 }
 
 /** Escapes `%` and `/`, so that the result can be a part of a path. */

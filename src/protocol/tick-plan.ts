@@ -27,6 +27,7 @@ const background: ReadonlySet<KindName> = new Set<KindName>([
  */
 export class TickPlan {
   readonly #tickMs: number
+  readonly #busyTicksMax: number
   #busyTicks = 0
   /** When the next tick is due. */
   dueMs = 0
@@ -35,16 +36,17 @@ export class TickPlan {
 
   constructor(tickMs: number) {
     this.#tickMs = tickMs
+    this.#busyTicksMax = Math.ceil(busyMs / tickMs)
     this.worked()
   }
 
   /** A role has work. */
   worked(): void {
-    this.#busyTicks = Math.ceil(busyMs / this.#tickMs)
+    this.#busyTicks = this.#busyTicksMax
   }
 
   received(kind: KindName): void {
-    if (!background.has(kind)) this.worked()
+    if (!background.has(kind)) this.#busyTicks = this.#busyTicksMax
   }
 
   /** The time of the next tick has come. */

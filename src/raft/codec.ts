@@ -1,11 +1,13 @@
 import { ByteReader, ByteWriter } from '../base/bytes.ts'
 import { bool, type Codec, type Field, list, oneOf, struct, uint } from '../base/fields.ts'
+import { platformBytes } from '../base/platform-bytes.ts'
 import { badRaftBytes, membershipField, replicaId } from './membership-codec.ts'
 import {
   type EntryKind,
   type LogEntry,
   type MessageOf,
   type RaftMessage,
+  type ReplicaId,
   standings,
   verdicts
 } from './types.ts'
@@ -132,14 +134,11 @@ export function decodeRaftMessage(input: Buffer): RaftMessage {
   const number = reader.u8()
   const type = types[number]
   if (type === undefined) throw badRaftBytes('an unknown Raft message', { number })
-  const head = {
-    type,
-    from: replicaId.read(reader),
-    to: replicaId.read(reader),
-    term: reader.varint()
-  }
-  if (type === 'append') return { ...head, type, ...readAppend(reader, input, head.term) }
-  return { ...head, ...bodies[type].read(reader) } as RaftMessage
+  const from = replicaId.read(reader)
+  const to = replicaId.read(reader)
+  const term = reader.varint()
+  if (type === 'append') return readAppend(reader, input, from, to, term)
+  return Object.assign(bodies[type].read(reader), { type, from, to, term }) as RaftMessage
 }
 
 /** Indexes follow from `prevIndex`, so they are not sent. */
@@ -159,12 +158,14 @@ function writeAppend(writer: ByteWriter, { prevIndex, prevTerm, commit, entries 
 function readAppend(
   head: ByteReader,
   input: Buffer,
+  from: ReplicaId,
+  to: ReplicaId,
   messageTerm: number
-): Pick<Append, 'prevIndex' | 'prevTerm' | 'commit' | 'entries'> {
+): Append {
   const prevIndex = head.varint()
   const prevTerm = head.varint()
   const commit = head.varint()
-  const reader = new ByteReader(Buffer.from(input.subarray(head.position)))
+  const reader = new ByteReader(platformBytes.copyOf(input, head.position, input.length))
   const count = reader.varint()
   // An entry takes at least three bytes. The check prevents a huge allocation for a false count.
   if (count > reader.remaining / 3) throw badRaftBytes('more entries than bytes', { count })
@@ -181,5 +182,5 @@ function readAppend(
     const data = reader.bytes(reader.remaining)
     entries.push({ index: prevIndex + i, term, kind: kind as EntryKind, data })
   }
-  return { prevIndex, prevTerm, commit, entries }
+  return { type: 'append', from, to, term: messageTerm, prevIndex, prevTerm, commit, entries }
 }

@@ -19,61 +19,33 @@ interface LogWrite {
 /**
  * The store's log plus the tail that has not been written to the store yet. Three indexes mark
  * progress: `stableIndex` (durable here), `commit`, and `handed` (given out to be applied); handed
- * ≤ min(commit, stableIndex).
+ * ≤ min(commit, stableIndex). Only the log assigns its fields.
  */
 export class RaftLog {
   readonly #reader: LogReader
   #unstable: LogEntry[] = []
   /** Lowest index whose stored entries are replaced by the next `take`; 0 = none. */
   #truncateFrom = 0
-  #lastIndex: number
-  #lastTerm: number
-  #stableIndex: number
-  #sequence = 0
+  lastIndex: number
+  lastTerm: number
+  stableIndex: number
+  sequence = 0
   /** Acknowledgements of earlier writes refer to entries that have been replaced since. */
   #trustedFrom = 0
-  #commit: number
-  #handed: number
-  #applied: number
+  commit: number
+  handed: number
+  applied: number
 
   constructor(reader: LogReader, commit: number, applied: number) {
     this.#reader = reader
-    this.#lastIndex = reader.lastIndex()
-    const lastTerm = this.#lastIndex === 0 ? 0 : reader.term(this.#lastIndex)
+    this.lastIndex = reader.lastIndex()
+    const lastTerm = this.lastIndex === 0 ? 0 : reader.term(this.lastIndex)
     assert(lastTerm !== undefined, 'the term of the last entry is known')
-    this.#lastTerm = lastTerm
-    this.#stableIndex = this.#lastIndex
-    this.#commit = commit
-    this.#handed = applied
-    this.#applied = applied
-  }
-
-  get lastIndex(): number {
-    return this.#lastIndex
-  }
-
-  get lastTerm(): number {
-    return this.#lastTerm
-  }
-
-  get stableIndex(): number {
-    return this.#stableIndex
-  }
-
-  get commit(): number {
-    return this.#commit
-  }
-
-  get handed(): number {
-    return this.#handed
-  }
-
-  get applied(): number {
-    return this.#applied
-  }
-
-  get sequence(): number {
-    return this.#sequence
+    this.lastTerm = lastTerm
+    this.stableIndex = this.lastIndex
+    this.commit = commit
+    this.handed = applied
+    this.applied = applied
   }
 
   firstIndex(): number {
@@ -82,22 +54,20 @@ export class RaftLog {
 
   /** 0 for index 0; undefined when compacted or beyond the end. */
   term(index: number): number | undefined {
-    if (index === this.#lastIndex) return this.#lastTerm
+    if (index === this.lastIndex) return this.lastTerm
     if (index === 0) return 0
-    if (index > this.#lastIndex) return undefined
+    if (index > this.lastIndex) return undefined
     const offset = index - this.#unstableFirst()
     return offset >= 0 ? this.#unstable[offset]!.term : this.#reader.term(index)
   }
 
   #unstableFirst(): number {
-    return this.#lastIndex - this.#unstable.length + 1
+    return this.lastIndex - this.#unstable.length + 1
   }
 
   /** Whether a log that ends in (index, term) is at least as new as this one (§3.6.1). */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
-    return (
-      lastTerm > this.#lastTerm || (lastTerm === this.#lastTerm && lastIndex >= this.#lastIndex)
-    )
+    return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex)
   }
 
   /**
@@ -107,7 +77,7 @@ export class RaftLog {
    */
   lastIndexAtTerm(index: number, term: number): number {
     let low = Math.max(this.firstIndex() - 1, 0)
-    let high = Math.min(index, this.#lastIndex)
+    let high = Math.min(index, this.lastIndex)
     if (high < low) return index
     while (low < high) {
       const middle = Math.ceil((low + high) / 2)
@@ -122,7 +92,7 @@ export class RaftLog {
    * store and the tail.
    */
   entries(from: number, maxBytes: number): readonly LogEntry[] {
-    if (from > this.#lastIndex) return []
+    if (from > this.lastIndex) return []
     const unstableFirst = this.#unstableFirst()
     if (from < unstableFirst) return this.#reader.entries(from, unstableFirst, maxBytes)
     const start = from - unstableFirst
@@ -140,11 +110,14 @@ export class RaftLog {
 
   /** Adds an entry of this leader; it follows the last one. */
   push(entry: LogEntry): void {
-    assert(entry.index === this.#lastIndex + 1, 'the log has no gap', { index: entry.index })
-    assert(entry.term >= this.#lastTerm, 'terms never decrease along the log', { term: entry.term })
-    this.#unstable.push(entry)
-    this.#lastIndex = entry.index
-    this.#lastTerm = entry.term
+    const { index, term } = entry
+    if (index !== this.lastIndex + 1 || term < this.lastTerm) {
+      assert(false, 'the log has no gap, and its terms never decrease', { index, term })
+    }
+    if (this.#unstable.length === 0) this.#unstable = [entry]
+    else this.#unstable.push(entry)
+    this.lastIndex = entry.index
+    this.lastTerm = entry.term
   }
 
   /**
@@ -155,7 +128,7 @@ export class RaftLog {
     let at = 0
     while (at < entries.length) {
       const entry = entries[at]!
-      if (entry.index > this.#lastIndex) break
+      if (entry.index > this.lastIndex) break
       if (this.term(entry.index) !== entry.term) {
         this.#truncate(entry.index)
         break
@@ -166,9 +139,9 @@ export class RaftLog {
   }
 
   #truncate(from: number): void {
-    assert(from > this.#commit, 'committed entries are never replaced', {
+    assert(from > this.commit, 'committed entries are never replaced', {
       index: from,
-      commit: this.#commit
+      commit: this.commit
     })
     const unstableFirst = this.#unstableFirst()
     const lastTerm = this.term(from - 1)
@@ -181,9 +154,9 @@ export class RaftLog {
       this.#unstable.length = 0
       this.#truncateFrom = this.#truncateFrom === 0 ? from : Math.min(this.#truncateFrom, from)
     }
-    this.#lastIndex = from - 1
-    this.#lastTerm = lastTerm
-    this.#stableIndex = Math.min(this.#stableIndex, from - 1)
+    this.lastIndex = from - 1
+    this.lastTerm = lastTerm
+    this.stableIndex = Math.min(this.stableIndex, from - 1)
   }
 
   hasWrite(): boolean {
@@ -202,8 +175,8 @@ export class RaftLog {
   take(): LogWrite {
     const truncateFrom = this.#truncateFrom
     let entries = noEntries
-    this.#sequence++
-    if (truncateFrom > 0) this.#trustedFrom = this.#sequence
+    this.sequence++
+    if (truncateFrom > 0) this.#trustedFrom = this.sequence
     this.#truncateFrom = 0
     if (this.#unstable.length > 0) {
       entries = this.#unstable
@@ -216,9 +189,9 @@ export class RaftLog {
   ack(term: number): AppendAck {
     return {
       term,
-      sequence: this.#sequence,
-      lastIndex: this.#lastIndex,
-      lastTerm: this.#lastTerm
+      sequence: this.sequence,
+      lastIndex: this.lastIndex,
+      lastTerm: this.lastTerm
     }
   }
 
@@ -228,58 +201,58 @@ export class RaftLog {
    * acknowledgement of the later write counts.
    */
   stableTo(ack: AppendAck): void {
-    assert(ack.sequence <= this.#sequence, 'an acknowledgement belongs to a known write')
+    assert(ack.sequence <= this.sequence, 'an acknowledgement belongs to a known write')
     if (ack.sequence < this.#trustedFrom) return
     const index =
       this.#truncateFrom > 0 ? Math.min(ack.lastIndex, this.#truncateFrom - 1) : ack.lastIndex
-    if (index <= this.#stableIndex) return
-    assert(index <= this.#lastIndex, 'the stable index is within the log', { index })
-    this.#stableIndex = index
+    if (index <= this.stableIndex) return
+    assert(index <= this.lastIndex, 'the stable index is within the log', { index })
+    this.stableIndex = index
   }
 
   commitTo(index: number): boolean {
-    if (index <= this.#commit) return false
-    assert(index <= this.#lastIndex, 'the commit index is within the log', {
+    if (index <= this.commit) return false
+    assert(index <= this.lastIndex, 'the commit index is within the log', {
       commit: index,
-      lastIndex: this.#lastIndex
+      lastIndex: this.lastIndex
     })
-    this.#commit = index
+    this.commit = index
     return true
   }
 
   hasCommitted(): boolean {
-    return Math.min(this.#commit, this.#stableIndex) > this.#handed
+    return Math.min(this.commit, this.stableIndex) > this.handed
   }
 
   /** The next committed and locally durable entries, in order, each exactly once. */
   takeCommitted(maxBytes: number): readonly LogEntry[] {
-    const to = Math.min(this.#commit, this.#stableIndex)
-    if (to <= this.#handed) return []
-    const entries = this.#reader.entries(this.#handed + 1, to + 1, maxBytes)
-    assert(entries.length > 0, 'committed entries are in the log', { index: this.#handed + 1 })
-    this.#handed += entries.length
+    const to = Math.min(this.commit, this.stableIndex)
+    if (to <= this.handed) return []
+    const entries = this.#reader.entries(this.handed + 1, to + 1, maxBytes)
+    assert(entries.length > 0, 'committed entries are in the log', { index: this.handed + 1 })
+    this.handed += entries.length
     return entries
   }
 
   appliedTo(index: number): void {
-    assert(index <= this.#handed, 'only entries that were handed out are applied', { index })
-    if (index > this.#applied) this.#applied = index
+    assert(index <= this.handed, 'only entries that were handed out are applied', { index })
+    if (index > this.applied) this.applied = index
   }
 
   /** After a snapshot replaced the whole log. */
   restore(index: number, term: number): void {
-    assert(index >= this.#commit, 'an installed snapshot is not older than the commit index', {
+    assert(index >= this.commit, 'an installed snapshot is not older than the commit index', {
       index,
-      commit: this.#commit
+      commit: this.commit
     })
     this.#unstable = []
     this.#truncateFrom = 0
-    this.#trustedFrom = this.#sequence + 1
-    this.#lastIndex = index
-    this.#lastTerm = term
-    this.#stableIndex = index
-    this.#commit = index
-    this.#handed = index
-    this.#applied = index
+    this.#trustedFrom = this.sequence + 1
+    this.lastIndex = index
+    this.lastTerm = term
+    this.stableIndex = index
+    this.commit = index
+    this.handed = index
+    this.applied = index
   }
 }

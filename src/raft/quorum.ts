@@ -24,7 +24,8 @@ export function jointValue<T>(
   outgoing: readonly T[],
   read: (member: T) => number
 ): number {
-  return Math.min(majorityValue(voters, read), majorityValue(outgoing, read))
+  const value = majorityValue(voters, read)
+  return outgoing.length === 0 ? value : Math.min(value, majorityValue(outgoing, read))
 }
 
 type VoteResult = 'won' | 'lost' | 'pending'

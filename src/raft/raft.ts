@@ -57,7 +57,7 @@ const heartbeatsMissed = 2
  * host may skip the ticks before, and process them afterwards.
  */
 function ticksToNext(state: RaftState): number {
-  const { config, membership, progress } = state
+  const { config, membership, others } = state
   const changing = membership.outgoing.length > 0 || state.handOverTo !== 0
   if (state.quarantine !== undefined || changing) return 1
   const silentTicks = heartbeatsMissed * config.heartbeatTicks
@@ -65,9 +65,7 @@ function ticksToNext(state: RaftState): number {
     return state.leader === 0 ? 1 : Math.min(silentTicks, state.timeoutTicks) - state.elapsed
   }
   if (state.role !== 'leader') return 1
-  for (const member of progress.values()) {
-    if (member.id !== state.id && member.silentTicks > silentTicks) return 1
-  }
+  for (const member of others) if (member.silentTicks > silentTicks) return 1
   return config.heartbeatTicks
 }
 
@@ -103,10 +101,13 @@ export class Raft implements RaftCore {
       // A spare follower may have become the faster one.
       sendToAll(state)
     }
-    for (const member of state.progress.values()) {
-      if (member.id !== state.id) member.countSilentTick(state.checkQuorumTicks)
+    const { checkQuorumTicks } = state
+    let isAnySilent = false
+    for (const member of state.others) {
+      member.countSilentTick(checkQuorumTicks)
+      isAnySilent ||= member.silentTicks >= checkQuorumTicks
     }
-    if (config.checkQuorum && !quorumHeard(state)) {
+    if (config.checkQuorum && isAnySilent && !quorumHeard(state)) {
       stepDown(state)
       return
     }

@@ -40,6 +40,8 @@ export class ReadyBuilder {
 
   hasReady(): boolean {
     const state = this.#state
+    const handed = this.#handedHardState
+    const reported = this.#reported
     return (
       state.outbox.length > 0 ||
       state.pumpDue ||
@@ -50,9 +52,12 @@ export class ReadyBuilder {
       state.confirmed.length > 0 ||
       state.dropped.length > 0 ||
       state.snapshotsWanted.length > 0 ||
-      this.#identityChanged() ||
-      this.#readsDue(state) ||
-      this.#changed()
+      handed.term !== state.term ||
+      handed.vote !== state.vote ||
+      reported.role !== state.role ||
+      reported.leader !== state.leader ||
+      reported.term !== state.term ||
+      this.#readsDue(state)
     )
   }
 
@@ -80,11 +85,9 @@ export class ReadyBuilder {
     }
     if (state.pumpDue) pump(state)
     flushAnswer(state)
-    const reads = this.#takeReads(state)
+    const reads = state.confirmed.length === 0 ? nothing : this.#takeReads(state)
     let now = take(state.outbox)
     let afterAppend = take(state.gated)
-    state.outbox = []
-    state.gated = []
     const identityChanged = this.#identityChanged()
     if (identityChanged || this.#identitySequence > this.#acknowledged) {
       if (now.length > 0) afterAppend = now.concat(afterAppend)
@@ -101,8 +104,6 @@ export class ReadyBuilder {
       droppedReads: take(state.dropped),
       snapshotsWanted: take(state.snapshotsWanted)
     }
-    state.dropped = []
-    state.snapshotsWanted = []
     if (state.log.hasWrite() || identityChanged || afterAppend.length > 0) {
       ready.append = this.#takeAppend(state, identityChanged)
     }
@@ -115,7 +116,6 @@ export class ReadyBuilder {
   }
 
   #takeReads(state: RaftState): Ready['reads'] {
-    if (state.confirmed.length === 0) return nothing
     const own = state.confirmed.filter(read => read.from === 0)
     for (const read of state.confirmed) {
       if (read.from === 0) continue
@@ -162,6 +162,8 @@ export class ReadyBuilder {
   }
 }
 
+/** Empties the list. It keeps its memory for the next turn. */
 function take<T>(list: T[]): readonly T[] {
-  return list.length === 0 ? nothing : list
+  if (list.length === 0) return nothing
+  return list.length === 1 ? [list.pop()!] : list.splice(0)
 }

@@ -25,9 +25,7 @@ export function appendOwn(state: RaftState, kind: EntryKind, data: Buffer): numb
  */
 export function pump(state: RaftState): void {
   state.pumpDue = false
-  for (const member of state.progress.values()) {
-    if (member.id !== state.id) pumpTo(state, member)
-  }
+  for (let i = 0; i < state.others.length; i++) pumpTo(state, state.others[i]!)
 }
 
 function pumpTo(state: RaftState, member: Progress): void {
@@ -122,8 +120,7 @@ export function broadcastHeartbeat(state: RaftState): void {
   const { log } = state
   const round = state.reads.round
   state.heartbeatElapsed = 0
-  for (const member of state.progress.values()) {
-    if (member.id === state.id) continue
+  for (const member of state.others) {
     // Never beyond the verified index: the rest of its log may come from another leader.
     const commit = Math.min(member.match, log.commit)
     member.sentCommit = Math.max(member.sentCommit, commit)
@@ -149,7 +146,8 @@ export function advanceCommit(state: RaftState): void {
   if (index < state.termStart || index > state.log.lastIndex) return
   if (!state.log.commitTo(index)) return
   state.pumpDue = true
-  for (const member of state.progress.values()) {
+  for (let i = 0; i < state.others.length; i++) {
+    const member = state.others[i]!
     member.spare = state.config.thrifty === true && member.match < index
     if (member.healToken !== 0 && member.healIndex <= index) answerAmnesiac(state, member)
   }
@@ -264,10 +262,10 @@ export function handleAppendAnswer(state: RaftState, answer: MessageOf<'appendAn
     member.rejectedAt(answer.index, hint)
     return
   }
-  assert(answer.index <= state.log.lastIndex, 'followers acknowledge only entries that were sent', {
-    from: answer.from,
-    index: answer.index
-  })
+  if (answer.index > state.log.lastIndex) {
+    const { from, index } = answer
+    assert(false, 'followers acknowledge only entries that were sent', { from, index })
+  }
   const moved = member.accepted(answer.index)
   if (!moved && !(member.match === answer.index && member.state === 'probe')) return
   if (member.state === 'replicate') {

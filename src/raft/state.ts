@@ -72,13 +72,16 @@ export class RaftState {
 
   role: Role = 'follower'
   leader: ReplicaId = 0
-  #term: number
-  #vote: ReplicaId
+  /** Only `enterTerm` and `voteFor` assign these two. */
+  term: number
+  vote: ReplicaId
   quarantine: Quarantine | undefined
 
   membership: Membership
   /** One per member of either half and per learner; meaningful while leading. */
   progress = new Map<ReplicaId, Progress>()
+  /** The same without this replica. */
+  others: Progress[] = []
   voters: Progress[] = []
   outgoing: Progress[] = []
 
@@ -151,8 +154,8 @@ export class RaftState {
     this.id = config.id
     this.config = config
     this.random = random
-    this.#term = initial.hardState.term
-    this.#vote = initial.hardState.vote
+    this.term = initial.hardState.term
+    this.vote = initial.hardState.vote
     this.membership = initial.membership
     const known = Math.max(initial.hardState.commit, initial.applied)
     const lastIndex = reader.lastIndex()
@@ -160,9 +163,9 @@ export class RaftState {
     const commit = initial.quarantined ? Math.min(known, lastIndex) : known
     assert(commit <= lastIndex, 'the log reaches its commit index', { commit, lastIndex })
     this.log = new RaftLog(reader, commit, initial.applied)
-    assert(this.log.lastTerm <= this.#term, 'the log has no later term than the replica', {
+    assert(this.log.lastTerm <= this.term, 'the log has no later term than the replica', {
       lastTerm: this.log.lastTerm,
-      term: this.#term
+      term: this.term
     })
     if (initial.quarantined) this.beginQuarantine(initial.amnesiac === true)
     this.useMembership(initial.membership)
@@ -173,29 +176,21 @@ export class RaftState {
     this.quarantine = { token: 0, ticks: 0, target: 0, amnesiac }
   }
 
-  get term(): number {
-    return this.#term
-  }
-
-  get vote(): ReplicaId {
-    return this.#vote
-  }
-
   enterTerm(term: number): void {
-    assert(term > this.#term, 'terms only increase', { term, from: this.#term })
-    this.#term = term
-    this.#vote = 0
+    assert(term > this.term, 'terms only increase', { term, from: this.term })
+    this.term = term
+    this.vote = 0
     this.verifiedIndex = 0
     this.gatedAnswer = undefined
   }
 
   voteFor(candidate: ReplicaId): void {
-    assert(this.#vote === 0 || this.#vote === candidate, 'a replica votes once in a term', {
-      term: this.#term,
-      vote: this.#vote,
+    assert(this.vote === 0 || this.vote === candidate, 'a replica votes once in a term', {
+      term: this.term,
+      vote: this.vote,
       candidate
     })
-    this.#vote = candidate
+    this.vote = candidate
   }
 
   send(message: RaftMessage): void {
@@ -255,7 +250,7 @@ export class RaftState {
   becomeFollower(term: number, leader: ReplicaId): void {
     const lost = this.role === 'candidate' || this.role === 'preCandidate'
     const led = this.role === 'leader'
-    if (term !== this.#term) {
+    if (term !== this.term) {
       this.enterTerm(term)
       this.answerTo = 0
     }
@@ -298,6 +293,7 @@ export class RaftState {
     this.outgoing = membership.outgoing.map(memberOf)
     membership.learners.forEach(memberOf)
     this.progress = progress
+    this.others = [...progress.values()].filter(({ id }) => id !== this.id)
   }
 
   #newProgress(id: ReplicaId): Progress {

@@ -42,6 +42,10 @@ export class FakeRoleEnv implements RoleEnv {
     return this.now
   }
 
+  runningMs(): number {
+    return this.nowMs()
+  }
+
   wallMs(): number {
     return 1_700_000_000_000 + this.now + this.aheadMs
   }

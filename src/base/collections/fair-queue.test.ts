@@ -28,13 +28,9 @@ describe('a fair queue', () => {
 
   it('forgets removed items', () => {
     const queue = new FairQueue<string>(10)
-    for (const item of ['a', 'b', 'c']) queue.add('one', item, 5)
-    queue.add('two', 'd', 5)
-    expect([queue.remove('one', 'b'), queue.remove('one', 'b'), queue.remove('two', 'd')]).toEqual([
-      true,
-      false,
-      true
-    ])
+    const [, b] = ['a', 'b', 'c'].map(item => queue.add('one', item, 5))
+    const d = queue.add('two', 'd', 5)
+    expect([queue.remove(b!), queue.remove(b!), queue.remove(d)]).toEqual([true, false, true])
     expect([queue.size, queue.cost]).toEqual([2, 10])
     expect(drain(queue)).toEqual(['a', 'c'])
   })

@@ -1,36 +1,48 @@
-import { getOrInsert } from './lookup.ts'
+import { SmallMap } from './small-map.ts'
 
-interface Flow<T> {
-  /** The cost of each item, in order. */
-  readonly waiting: Map<T, number>
-  cost: number
+/** The place of an item in a `FairQueue`. */
+export interface Queued<T> {
+  readonly item: T
+  readonly cost: number
+  /** Undefined after the item has left. */
+  flow: Flow<T> | undefined
+  previous: Queued<T> | undefined
+  next: Queued<T> | undefined
+}
+
+/** The items of one key. The flows with items form a ring, in the order of their turns. */
+class Flow<T> {
+  readonly key: string
+  first: Queued<T> | undefined
+  last: Queued<T> | undefined
+  previous: Flow<T> = this
+  next: Flow<T> = this
+  cost = 0
   deficit: number
+
+  constructor(key: string, deficit: number) {
+    this.key = key
+    this.deficit = deficit
+  }
 }
 
 /**
  * Deficit round robin (Shreedhar, Varghese 1996): each key with waiting items gets the same share
- * of cost, regardless of how much it has waiting. Items of one key keep their order. An item can be
- * in the queue only once.
+ * of cost, regardless of how much it has waiting. Items of one key keep their order.
  */
 export class FairQueue<T> {
+  /** Number of items. Only the queue assigns it. */
+  size = 0
+  /** Cost of all items. Only the queue assigns it. */
+  cost = 0
   readonly #quantum: number
-  /** In the order of their turns. */
-  #flows = new Map<string, Flow<T>>()
-  #size = 0
-  #cost = 0
+  readonly #flows = new SmallMap<string, Flow<T>>()
+  /** The flow whose turn it is. */
+  #current: Flow<T> | undefined
 
   /** @param quantum cost that a key may take per turn; an item above it waits for several turns. */
   constructor(quantum: number) {
     this.#quantum = quantum
-  }
-
-  get size(): number {
-    return this.#size
-  }
-
-  /** Cost of all items. */
-  get cost(): number {
-    return this.#cost
   }
 
   costOf(key: string): number {
@@ -39,56 +51,73 @@ export class FairQueue<T> {
 
   /** The oldest item of a key. */
   first(key: string): T | undefined {
-    return this.#flows.get(key)?.waiting.keys().next().value
+    return this.#flows.get(key)?.first?.item
   }
 
-  add(key: string, item: T, cost: number): void {
-    const flow = getOrInsert(this.#flows, key, () => ({
-      waiting: new Map(),
-      cost: 0,
-      deficit: this.#quantum
-    }))
-    flow.waiting.set(item, cost)
+  add(key: string, item: T, cost: number): Queued<T> {
+    const flow = this.#flows.get(key) ?? this.#addFlow(key)
+    const queued: Queued<T> = { item, cost, flow, previous: flow.last, next: undefined }
+    if (flow.last === undefined) flow.first = queued
+    else flow.last.next = queued
+    flow.last = queued
     flow.cost += cost
-    this.#cost += cost
-    this.#size++
+    this.cost += cost
+    this.size++
+    return queued
   }
 
-  /** False when the item is not in the queue. */
-  remove(key: string, item: T): boolean {
-    const flow = this.#flows.get(key)
-    const cost = flow?.waiting.get(item)
-    if (flow === undefined || cost === undefined) return false
-    flow.waiting.delete(item)
+  /** False when the item has left the queue before. */
+  remove(queued: Queued<T>): boolean {
+    const { flow, previous, next, cost } = queued
+    if (flow === undefined) return false
+    if (previous === undefined) flow.first = next
+    else previous.next = next
+    if (next === undefined) flow.last = previous
+    else next.previous = previous
+    // An item in the old generation would keep all later ones from the garbage collector (ADR 78).
+    queued.flow = queued.previous = queued.next = undefined
     flow.cost -= cost
-    this.#cost -= cost
-    this.#size--
-    if (flow.waiting.size === 0) this.#flows.delete(key)
-    // A map that is used for long keeps deleted items from the garbage collector (ADR 78).
-    if (this.#size === 0) this.#flows = new Map()
+    this.cost -= cost
+    this.size--
+    if (flow.first === undefined) this.#removeFlow(flow)
     return true
   }
 
   /** Removes the next item. */
   take(): T | undefined {
     const item = this.peek()
-    if (item === undefined) return undefined
-    const [key, flow] = this.#flows.entries().next().value!
-    flow.deficit -= flow.waiting.get(item)!
-    this.remove(key, item)
+    const flow = this.#current
+    if (flow === undefined) return undefined
+    flow.deficit -= flow.first!.cost
+    this.remove(flow.first!)
     return item
   }
 
-  /** The next item. Its flow is the first one afterwards. */
+  /** The next item. */
   peek(): T | undefined {
-    for (const [key, flow] of this.#flows) {
-      const [item, cost] = flow.waiting.entries().next().value!
-      if (flow.deficit >= cost) return item
-      flow.deficit += this.#quantum
-      // Moves the flow to the end: the iteration reaches it again after all others.
-      this.#flows.delete(key)
-      this.#flows.set(key, flow)
-    }
-    return undefined
+    let flow = this.#current
+    if (flow === undefined) return undefined
+    for (; flow.deficit < flow.first!.cost; flow = flow.next) flow.deficit += this.#quantum
+    this.#current = flow
+    return flow.first!.item
+  }
+
+  /** A new flow has the last turn. */
+  #addFlow(key: string): Flow<T> {
+    const flow = new Flow<T>(key, this.#quantum)
+    this.#flows.set(key, flow)
+    this.#current ??= flow
+    flow.next = this.#current
+    flow.previous = this.#current.previous
+    flow.previous.next = flow.next.previous = flow
+    return flow
+  }
+
+  #removeFlow(flow: Flow<T>): void {
+    this.#flows.delete(flow.key)
+    if (this.#current === flow) this.#current = flow.next === flow ? undefined : flow.next
+    flow.previous.next = flow.next
+    flow.next.previous = flow.previous
+    flow.previous = flow.next = flow
   }
 }

@@ -30,12 +30,12 @@ export class ClientBacklogs {
     return this.#limits.totalBacklogBytes / 2 / this.#limits.connections
   }
 
-  /** `little`: only answers may be sent. `none`: the connection must be closed. */
-  roomFor(link: ClientLink, nowMs: number): 'enough' | 'little' | 'none' {
-    const { softBacklogBytes, hardBacklogBytes } = this.#limits
-    const { backlogBytes } = link.stream
-    if (backlogBytes <= softBacklogBytes) return 'enough'
-    if (backlogBytes > hardBacklogBytes) return 'none'
+  /**
+   * For a backlog above the soft limit. `little`: only answers may be sent. `none`: the connection
+   * must be closed.
+   */
+  roomFor(link: ClientLink, nowMs: number): 'little' | 'none' {
+    if (link.stream.backlogBytes > this.#limits.hardBacklogBytes) return 'none'
     if (!this.#slow.has(link)) this.#slow.set(link, nowMs)
     return 'little'
   }

@@ -20,7 +20,7 @@ import type { Certificate } from '../certificate.ts'
 import { FailureLog } from '../failure-log.ts'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
 import { packetMetrics } from '../packet-metrics.ts'
-import { WriteTurn } from '../packet-stream.ts'
+import { type TurnEnd, WriteTurn } from '../packet-stream.ts'
 import { Periodic } from '../periodic.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
 import type { Transport } from '../transports/transport.ts'
@@ -40,6 +40,8 @@ export interface ClientListenerOptions extends Instruments {
   /** Tag of the cluster id; 0 while it is not known. */
   clusterTag(): number
   readonly pages?: AllowedPages | undefined
+  /** Default: an immediate of its own. */
+  readonly turnEnd?: TurnEnd
   /** Injects faults into connections. */
   readonly faults?: LinkFaults | undefined
 }
@@ -72,7 +74,7 @@ const violations = new Set<ErrorCode>(['BAD_PACKET', 'UNKNOWN_KIND', 'UNEXPECTED
 
 /** The client connections of one gateway. */
 export class ClientListener implements ClientLinks, ClientLinkHost {
-  readonly turn = new WriteTurn(turnEnd)
+  readonly turn: WriteTurn
   readonly #options: ClientListenerOptions
   readonly #limits: ClientLimits
   readonly #servers: Server[] = []
@@ -94,8 +96,10 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   #scarceAtMs = Number.NEGATIVE_INFINITY
   readonly #sweeper: Periodic
   #stopped: Promise<void> | undefined
-  /** The last sent packet and, from its second receiver, its encoded bytes. */
+  /** The last sent packet and, from its third receiver, its encoded bytes. */
   #repeated: Packet | undefined
+  #receivers = 0
+  readonly #stamp = { clusterTag: 0, epoch: 0 }
   #repeatedFrame: Buffer | undefined
   /** Other packets are sent between the slices of a round, whose packet is still encoded once. */
   readonly #pushFrames = new WeakMap<Packet, Buffer>()
@@ -110,7 +114,9 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       log: options.log,
       metrics: options.metrics
     })
-    this.#pacer = new ClientPacer(options.clock, () => this.#limits.userBytesPerSecond)
+    const schedule = options.turnEnd ?? turnEnd
+    this.turn = new WriteTurn(schedule)
+    this.#pacer = new ClientPacer(options.clock, schedule, this.#limits.userBytesPerSecond)
     this.#addresses = new ClientAddresses(this.#limits, options.log, options.metrics)
     this.#limitedAddresses = new FailureLog(options.log, 'client_address_limited')
     this.#origins = new ClientOrigins(this.#limits, options.clock)
@@ -152,7 +158,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     const { backlogBytes } = link.stream
     if (sent.priority === priorities.low && backlogBytes > softBacklogBytes / 4) return false
     const { clock, metrics } = this.#options
-    const room = this.#backlogs.roomFor(link, clock.nowMs())
+    const room =
+      backlogBytes <= softBacklogBytes ? 'enough' : this.#backlogs.roomFor(link, clock.nowMs())
     if (room === 'none') {
       this.#close(link, 'SLOW_CONSUMER')
       return false
@@ -182,13 +189,15 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     const clusterTag = this.#options.clusterTag()
     if (sent !== this.#repeated) {
       this.#repeated = sent
+      this.#receivers = 1
       this.#repeatedFrame = isPush(sent) ? this.#pushFrames.get(sent) : undefined
-    } else if (this.#repeatedFrame === undefined) {
+    } else if (this.#repeatedFrame === undefined && ++this.#receivers > 2) {
       this.#repeatedFrame = encoded(sent, clusterTag)
       if (isPush(sent)) this.#pushFrames.set(sent, this.#repeatedFrame)
     }
     if (this.#repeatedFrame === undefined) {
-      return link.stream.send(sent, linkIndex, linkIndex, { clusterTag, epoch: 0 }, frameBytes)
+      this.#stamp.clusterTag = clusterTag
+      return link.stream.send(sent, linkIndex, linkIndex, this.#stamp, frameBytes)
     }
     const fits = this.#repeatedFrame.length <= frameBytes
     return fits && link.stream.sendEncoded(this.#repeatedFrame)
@@ -198,6 +207,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     const link = this.#links.get(connId)
     if (link === undefined || link.state === 'closing') return
     link.uid = account
+    link.pacedTurn = -1
     this.#pacer.charge(link, 'CONNECT', 0)
     if (link.state !== 'greeting') return
     link.state = 'authenticated'
@@ -459,7 +469,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       link.stream.destroy()
     }
     this.#backlogs.sweep(this.#links, nowMs)
-    this.#pacer.sweep(nowMs)
+    this.#pacer.sweep(nowMs, this.#limits.userBytesPerSecond)
     this.#options.metrics.gauge('client_connections', this.#links.size)
   }
 }

@@ -1,8 +1,7 @@
-import type { Live } from '../../base/live-options.ts'
 import type { Clock } from '../../base/ports.ts'
-import { rateOf, TokenBucket, TokenBuckets } from '../../base/token-bucket.ts'
+import { type Rate, rateOf, TokenBucket, TokenBuckets } from '../../base/token-bucket.ts'
 import type { KindName } from '../../protocol/packets/kinds.ts'
-import type { PacketStream } from '../packet-stream.ts'
+import type { PacketStream, TurnEnd } from '../packet-stream.ts'
 
 /** Cost of a frame in addition to its size. */
 const frameCostBytes = 128
@@ -33,10 +32,13 @@ export interface PacedLink {
   /** Undefined before CONNECT. */
   uid: string | undefined
   paused: boolean
+  /** The pace of the user, and the turn in which it was looked up. */
+  pace: Pace | undefined
+  pacedTurn: number
   readonly stream: PacketStream
 }
 
-class Pace extends TokenBucket {
+export class Pace extends TokenBucket {
   turn = 0
   turnBytes = 0
   /** Connections that are not read. */
@@ -51,6 +53,8 @@ class Pace extends TokenBucket {
  */
 export class ClientPacer {
   readonly #clock: Clock
+  readonly #schedule: TurnEnd
+  readonly #rate: Rate
   readonly #paces: TokenBuckets<Pace>
   readonly #paused = new Set<Pace>()
   #turn = 0
@@ -58,9 +62,11 @@ export class ClientPacer {
   #timer: NodeJS.Timeout | undefined
 
   /** @param bytesPerSecond of one user; 0 = only the limit per turn. */
-  constructor(clock: Clock, bytesPerSecond: Live<number>) {
+  constructor(clock: Clock, schedule: TurnEnd, bytesPerSecond: number) {
     this.#clock = clock
-    this.#paces = new TokenBuckets(rateOf(bytesPerSecond, burstMs), Pace)
+    this.#schedule = schedule
+    this.#rate = rateOf(bytesPerSecond, burstMs)
+    this.#paces = new TokenBuckets(this.#rate, Pace)
   }
 
   /**
@@ -69,13 +75,17 @@ export class ClientPacer {
    */
   charge(link: PacedLink, kind: KindName | 'piece' | undefined, sizeBytes: number): void {
     if (link.uid === undefined) return
-    const pace = this.#paceOf(link.uid)
+    if (link.pacedTurn !== this.#turn) {
+      link.pace = this.#paceOf(link.uid)
+      link.pacedTurn = this.#turn
+    }
+    const pace = link.pace!
     const costBytes = sizeBytes + ((kind && costsBytes[kind]) ?? frameCostBytes)
     pace.tokens -= costBytes
     pace.turnBytes += costBytes
     if (!this.#scheduled) {
       this.#scheduled = true
-      setImmediate(this.#nextTurn)
+      this.#schedule(this.#nextTurn)
     }
     if (link.paused || this.#mayRead(pace)) return
     link.paused = true
@@ -84,7 +94,9 @@ export class ClientPacer {
     this.#paused.add(pace)
   }
 
-  sweep(nowMs: number): void {
+  /** @param bytesPerSecond the present limit. */
+  sweep(nowMs: number, bytesPerSecond: number): void {
+    Object.assign(this.#rate, rateOf(bytesPerSecond, burstMs))
     this.#paces.sweep(nowMs, ({ paused }) => paused.length === 0)
   }
 
@@ -109,6 +121,7 @@ export class ClientPacer {
   readonly #nextTurn = (): void => {
     this.#scheduled = false
     this.#turn++
+    if (this.#paused.size === 0) return
     for (const pace of this.#paused) this.#resume(pace)
     if (this.#paused.size === 0 || this.#scheduled || this.#timer !== undefined) return
     this.#timer = setTimeout(() => {

@@ -1,34 +1,44 @@
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
+import type { TurnEnd } from '../packet-stream.ts'
 
+type Places = (EndpointId | Packet)[]
 type Deliver = (to: EndpointId, from: EndpointId, packet: Packet) => void
 
 /**
- * Packets between endpoints of one process. They are delivered without encoding, in order, in a
- * later phase of the event loop.
+ * Packets between endpoints of one process. They are delivered without encoding, in order, at the
+ * end of the turn.
  */
 export class LocalQueue {
   readonly #limitPackets: number
   readonly #deliver: Deliver
-  #to: EndpointId[] = []
-  #from: EndpointId[] = []
-  #packets: Packet[] = []
+  readonly #schedule: TurnEnd
+  /** Receiver, sender and packet of each of the first `#count` packets. The arrays are reused. */
+  #places: Places = []
+  #sparePlaces: Places = []
+  #count = 0
   #stopped = false
-  #immediate: NodeJS.Immediate | undefined
-  readonly #run = () => this.drain()
+  #isScheduled = false
+  readonly #run = (): void => {
+    this.#isScheduled = false
+    this.drain()
+  }
 
-  constructor(limitPackets: number, deliver: Deliver) {
+  constructor(limitPackets: number, schedule: TurnEnd, deliver: Deliver) {
     this.#limitPackets = limitPackets
+    this.#schedule = schedule
     this.#deliver = deliver
   }
 
   /** Returns false when the queue is full. */
   add(to: EndpointId, from: EndpointId, packet: Packet): boolean {
-    if (this.#stopped || this.#packets.length >= this.#limitPackets) return false
-    this.#immediate ??= setImmediate(this.#run)
-    this.#to.push(to)
-    this.#from.push(from)
-    this.#packets.push(packet)
+    if (this.#stopped || this.#count >= this.#limitPackets) return false
+    if (!this.#isScheduled) this.#schedule(this.#run)
+    this.#isScheduled = true
+    const at = 3 * this.#count++
+    this.#places[at] = to
+    this.#places[at + 1] = from
+    this.#places[at + 2] = packet
     return true
   }
 
@@ -42,18 +52,16 @@ export class LocalQueue {
    * be called during a delivery.
    */
   drain(): boolean {
-    if (this.#immediate !== undefined) clearImmediate(this.#immediate)
-    this.#immediate = undefined
-    if (this.#packets.length === 0) return false
-    const to = this.#to
-    const from = this.#from
-    const packets = this.#packets
-    this.#to = []
-    this.#from = []
-    this.#packets = []
-    for (let i = 0; i < packets.length && !this.#stopped; i++) {
-      this.#deliver(to[i]!, from[i]!, packets[i]!)
+    const places = this.#places
+    const end = 3 * this.#count
+    this.#places = this.#sparePlaces
+    this.#sparePlaces = places
+    this.#count = 0
+    for (let at = 0; at < end && !this.#stopped; at += 3) {
+      const packet = places[at + 2] as Packet
+      places[at + 2] = ''
+      this.#deliver(places[at] as EndpointId, places[at + 1] as EndpointId, packet)
     }
-    return true
+    return end > 0
   }
 }

@@ -16,7 +16,7 @@ import { type HostPort, parseDialed } from '../address.ts'
 import { type DialFailure, dialFailure } from '../dial-failure.ts'
 import { FailureLog } from '../failure-log.ts'
 import type { LinkFaults } from '../faults/link-faults.ts'
-import { WriteTurn } from '../packet-stream.ts'
+import { type TurnEnd, WriteTurn } from '../packet-stream.ts'
 import { Periodic } from '../periodic.ts'
 import type { Current } from '../reloaded.ts'
 import { type Credential, issuerOf } from '../tls/credential.ts'
@@ -43,6 +43,8 @@ export interface PeerNetworkOptions extends Instruments {
   readonly limits?: Partial<PeerLimits> | undefined
   readonly keeper: TableKeeper
   readonly random: Random
+  /** Default: an immediate of its own. */
+  readonly turnEnd?: TurnEnd
   /** Injects faults into links. */
   readonly faults?: LinkFaults | undefined
   /** Leaders to report to a connecting process. At most 1,000 are sent. */
@@ -82,7 +84,7 @@ export class PeerNetwork implements LinkHost {
   readonly #options: PeerNetworkOptions
   readonly #log: Log
   readonly #failures: FailureLog
-  readonly #turn = new WriteTurn(turnEnd)
+  readonly #turn: WriteTurn
   readonly #endpoints: EndpointTable
   readonly #localIds: EndpointId[] = []
   readonly #local: LocalQueue
@@ -110,7 +112,9 @@ export class PeerNetwork implements LinkHost {
     this.#log = options.log
     this.#failures = new FailureLog(options.log, 'link_failed')
     this.#endpoints = new EndpointTable((id, up, refused) => options.onPeer(id, up, refused))
-    this.#local = new LocalQueue(this.limits.localPackets, options.onPacket.bind(options))
+    const schedule = options.turnEnd ?? turnEnd
+    this.#turn = new WriteTurn(schedule)
+    this.#local = new LocalQueue(this.limits.localPackets, schedule, options.onPacket.bind(options))
     this.#dialers = new DialerBook(options.random, (to, dialer) => this.#dial(to, dialer))
     options.credential.onChange(() => this.#closeDistrusted())
     this.#receiver = new PeerReceiver({
@@ -179,8 +183,9 @@ export class PeerNetwork implements LinkHost {
   send(from: EndpointId, to: EndpointId, sent: Packet): boolean {
     const target = this.#endpoints.get(to)
     if (target === undefined || this.#closing !== undefined) return false
-    const fromIndex = this.#endpoints.get(from)?.localIndex ?? -1
-    assert(fromIndex >= 0, 'the sender of a packet is an endpoint of this process', { from })
+    const fromIndex = this.#localIds.indexOf(from)
+    if (fromIndex < 0)
+      assert(false, 'the sender of a packet is an endpoint of this process', { from })
     if (target.localIndex >= 0) {
       const { clusterTag, epoch } = this.keeper.view()
       sent.clusterTag = clusterTag
@@ -456,7 +461,9 @@ export class PeerNetwork implements LinkHost {
     const graceMs = lateMs > sweepMs ? lateMs : 0
     for (const link of this.#links.keys()) link.sweep(nowMs, graceMs)
     if (this.#closing !== undefined) return
-    for (const process of this.#processes.values()) process.announce()
+    for (const process of this.#processes.values()) {
+      if (process.sending.announced < this.#localIds.length) process.announce()
+    }
     this.#endpoints.sweep(nowMs, this.limits.lostMs)
   }
 }

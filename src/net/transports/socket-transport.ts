@@ -8,6 +8,8 @@ export class SocketTransport implements Transport {
   owner!: TransportOwner
   readonly #socket: Socket
   readonly #slackBytes: number
+  /** False while the operating system has accepted all writes, as it mostly does at once. */
+  #mayHavePending = true
 
   /** @param slackBytes the socket is not `full` with this many unwritten bytes. */
   constructor(socket: Socket, slackBytes = 0) {
@@ -35,11 +37,16 @@ export class SocketTransport implements Transport {
   }
 
   get pendingBytes(): number {
-    return this.#socket.writableLength
+    if (!this.#mayHavePending) return 0
+    const { writableLength } = this.#socket
+    this.#mayHavePending = writableLength > 0
+    return writableLength
   }
 
   get full(): boolean {
-    return this.#socket.writableLength > this.#slackBytes && this.#socket.writableNeedDrain
+    return (
+      this.#mayHavePending && this.pendingBytes > this.#slackBytes && this.#socket.writableNeedDrain
+    )
   }
 
   get bytesRead(): number {
@@ -51,6 +58,7 @@ export class SocketTransport implements Transport {
   }
 
   write(bytes: Buffer): void {
+    this.#mayHavePending = true
     this.#socket.write(bytes)
   }
 

@@ -81,7 +81,7 @@ export function encodeFrame(
   }
   ;(kind.payload as Field<unknown>).write(writer, packet.payload)
   const size = writer.length - start
-  writer.patchU32(start, size - lengthBytes)
+  putU32(writer.target, start, size - lengthBytes)
   return size
 }
 
@@ -123,7 +123,9 @@ export function decodeFrame(buffer: Buffer, start: number, end: number): Frame {
   }
   try {
     // Bytes after the last field are fields of a later version.
-    header.payload = kind.payload.read(new OwningReader(buffer, at, end))
+    header.payload = kind.payload.read(
+      new ByteReader(buffer, at, end, buffer.buffer.byteLength >>> 2)
+    )
   } catch (error) {
     if (!(error instanceof RingsetError)) throw error
     throw refused(error.code, header, to, from, error.message, { ...error.facts, kind: kind.name })
@@ -179,21 +181,6 @@ function refused(
   })
 }
 
-/** Returns copies of slices that would keep a much larger buffer alive. */
-class OwningReader extends ByteReader {
-  readonly #ownBelowBytes: number
-
-  constructor(buffer: Buffer, start: number, end: number) {
-    super(buffer, start, end)
-    this.#ownBelowBytes = buffer.buffer.byteLength >>> 2
-  }
-
-  override raw(length: number): Buffer {
-    const view = super.raw(length)
-    return length < this.#ownBelowBytes ? platformBytes.copy(view) : view
-  }
-}
-
 const noBytes = platformBytes.allocate(0)
 
 /**
@@ -235,12 +222,12 @@ export class FrameReader {
 
   /** Throws FRAME_TOO_LARGE or BAD_FRAME from the length field alone. */
   next(): boolean {
-    const done = this.#heldBytes === 0 ? this.#inChunk() : this.#acrossChunks()
-    if (!done) {
-      this.buffer = noBytes
-      this.push(noBytes)
-    }
-    return done
+    const isConsumed = this.#at === this.#chunk.length
+    if (!isConsumed && (this.#heldBytes === 0 ? this.#inChunk() : this.#acrossChunks())) return true
+    this.buffer = noBytes
+    this.#chunk = noBytes
+    this.#at = 0
+    return false
   }
 
   #inChunk(): boolean {

@@ -17,7 +17,7 @@ import {
 import { deviceClasses } from '../device-class.ts'
 import { conversationSettings } from './conversation-layouts.ts'
 import { groupLimits, groupSummary, msgidRange } from './group-layouts.ts'
-import { messageCodec, pageCodec, storedMessageCodec } from './message-codecs.ts'
+import { cursorCodec, messageCodec, pageCodec, storedMessageCodec } from './message-codecs.ts'
 import { headerField } from './message-header.ts'
 
 /** Hard limits of packet fields; configured limits may only be smaller. */
@@ -94,7 +94,7 @@ export const route = record(
 export type Route = ValueOf<typeof route>
 
 /** "I hold this session without a gap up to msgid." */
-export const cursor = record({ session, msgid: uint() }, 'cursor')
+export const cursor = record({ session, msgid: uint() }, 'cursor', cursorCodec(hardLimits))
 export type Cursor = ValueOf<typeof cursor>
 
 /**

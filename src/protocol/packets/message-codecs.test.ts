@@ -2,8 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { ByteReader, ByteWriter } from '../../base/bytes.ts'
 import type { Codec, Field } from '../../base/fields.ts'
 import { Prng } from '../../base/prng.ts'
+import { appendOrderRecord, orderRecord } from '../message-order.ts'
 import { kinds } from './kinds.ts'
-import { message, page, storedMessage } from './layouts.ts'
+import { cursor, message, page, storedMessage } from './layouts.ts'
 import * as handwritten from './message-codecs.ts'
 
 /** Values of a layout. It reads them from a source that answers each read with random data. */
@@ -38,7 +39,10 @@ const payloads = Object.entries(kinds).map(([name, { payload }]) => [name, paylo
 const all: Record<string, Field<unknown>> = {
   ...Object.fromEntries(payloads),
   message,
-  page: page.body
+  page: page.body,
+  cursor: cursor.body,
+  order: orderRecord.body,
+  appendOrder: appendOrderRecord.body
 }
 const layouts = Object.entries(all).filter(([, layout]) => layout.derived !== undefined)
 
@@ -61,6 +65,7 @@ describe('handwritten codecs', () => {
 
   it('are all tested here', () => {
     const tested = new Set([...layouts.map(([, { read }]) => read), storedMessage.read])
-    expect(tested.size).toBe(Object.keys(handwritten).length)
+    // Two are in message-order.ts.
+    expect(tested.size).toBe(Object.keys(handwritten).length + 2)
   })
 })

@@ -58,16 +58,24 @@ export const storedMessageCodec: Codec<Buffer> = {
   read(r) {
     const start = r.position
     r.varint()
-    r.skip(r.varint())
-    r.skip(r.varint())
+    r.skipSized()
+    r.skipSized()
     r.varint()
     r.skip(1)
     r.varint()
-    r.skip(r.varint())
-    r.skip(r.varint())
+    r.skipSized()
+    r.skipSized()
     return r.since(start)
   }
 }
+
+export const cursorCodec = (limits: Limits): Codec<{ session: string; msgid: number }> => ({
+  write(w, cursor) {
+    w.string(cursor.session)
+    w.varint(cursor.msgid)
+  },
+  read: r => ({ session: r.string(limits.sessionBytes), msgid: r.varint() })
+})
 
 interface PageFields<T> {
   session: string

@@ -91,14 +91,21 @@ export function answer<K extends KindName>(
   payload: PayloadOf<K>,
   term = 0
 ): Packet<K> {
-  return packet(kind, payload, {
-    priority: request.priority,
-    bootId: request.bootId,
-    sequence: request.sequence,
-    slot: request.slot,
-    slotEpoch: request.slotEpoch,
-    term
-  })
+  const { priority, bootId, sequence, slot, slotEpoch } = request
+  return {
+    hop: 0,
+    priority,
+    bootId,
+    sequence,
+    deadlineMs: 0,
+    clusterTag: 0,
+    epoch: 0,
+    slot,
+    slotEpoch,
+    term,
+    kind,
+    payload
+  } as unknown as Packet<K>
 }
 
 /**

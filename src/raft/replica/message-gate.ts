@@ -21,6 +21,10 @@ export class MessageGate {
     this.#send = send
   }
 
+  sendAll(messages: readonly RaftMessage[]): void {
+    for (let i = 0; i < messages.length; i++) this.send(messages[i]!)
+  }
+
   send(message: RaftMessage): void {
     if (message.type === 'append') {
       if (message.entries.length === 0) {
@@ -41,6 +45,7 @@ export class MessageGate {
   }
 
   tick(): void {
+    if (this.#empty.size === 0) return
     for (const message of this.#empty.values()) this.#pass(message)
     this.#empty.clear()
   }

@@ -5,6 +5,8 @@ type ReadCallback = (confirmed: boolean) => void
  * until the rows have caught up.
  */
 export class ReadQueue {
+  /** Reads wait for `ask`. */
+  isDue = false
   #gathered: ReadCallback[] = []
   readonly #asked = new Map<number, ReadCallback[]>()
   #waiting: { index: number; callbacks: ReadCallback[] }[] = []
@@ -12,11 +14,13 @@ export class ReadQueue {
 
   add(done: ReadCallback): void {
     this.#gathered.push(done)
+    this.isDue = true
   }
 
   /** Starts one round for all waiting reads. @param ask returns false when the core refuses. */
   ask(ask: (token: number) => boolean): void {
-    if (this.#gathered.length === 0) return
+    if (!this.isDue) return
+    this.isDue = false
     const callbacks = this.#gathered
     this.#gathered = []
     this.#lastToken += 1

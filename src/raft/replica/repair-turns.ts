@@ -14,11 +14,13 @@ const turnElections = 120
  * healed. A new leader waits for one turn, because the previous one may have given permission.
  */
 
+const isDamaged = (member: Progress): boolean => member.damaged
+
 /** Counts one tick while leading. */
 export function tickRepairs(state: RaftState): void {
   state.repairTurn.ticks++
-  if (state.repairTurn.ticks < turnTicks(state)) return
-  const due = [...state.progress.values()].filter(it => it.damaged && isSpare(state, it))
+  if (state.repairTurn.ticks < turnTicks(state) || !state.others.some(isDamaged)) return
+  const due = state.others.filter(member => member.damaged && isSpare(state, member))
   // Random, so that two nodes with two groups in common cannot block each other permanently.
   if (due.length > 0)
     state.repairTurn = { replica: due[state.random.below(due.length)]!.id, ticks: 0 }

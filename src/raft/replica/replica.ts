@@ -1,3 +1,5 @@
+import { Queue } from '../../base/collections/queue.ts'
+import { SmallMap } from '../../base/collections/small-map.ts'
 import { assert } from '../../base/errors.ts'
 import type { Clock, Log, Metrics, Random } from '../../base/ports.ts'
 import { RoundTrip } from '../../base/retry/round-trip.ts'
@@ -38,6 +40,8 @@ export interface ReplicaOptions {
   /** See `VouchingPorts`. Default: none. */
   readonly joiners?: readonly ReplicaId[]
   readonly clock: Clock
+  /** Like `clock.nowMs`, but it also advances during a call. Default: that function. */
+  runningMs?(): number
   readonly random: Random
   readonly log: Log
   readonly metrics: Metrics
@@ -60,6 +64,7 @@ export interface ReplicaOptions {
 }
 
 interface PendingProposal {
+  readonly index: number
   readonly term: number
   readonly atMs: number
   readonly done: (outcome: ProposeOutcome) => void
@@ -71,12 +76,11 @@ const overdueMaxMs = 50
 
 /** Proposals of this replica that are not applied yet, by index. */
 class PendingProposals {
-  #proposals = new Map<number, PendingProposal>()
-
+  readonly #proposals = new SmallMap<number, PendingProposal>()
   readonly #commitTime = new RoundTrip()
 
-  add(index: number, proposal: PendingProposal): void {
-    this.#proposals.set(index, proposal)
+  add(proposal: PendingProposal): void {
+    this.#proposals.set(proposal.index, proposal)
   }
 
   /** Whether this proposal has taken much longer than the earlier ones. */
@@ -91,7 +95,6 @@ class PendingProposals {
     if (proposal === undefined) return
     this.#proposals.delete(index)
     this.#commitTime.sample(clock.nowMs() - proposal.atMs)
-    if (this.#proposals.size === 0) this.#proposals = new Map()
     proposal.done(proposal.term === term ? { results } : 'lost')
   }
 
@@ -100,9 +103,9 @@ class PendingProposals {
    * @param but keep those of this term, in which the replica leads.
    */
   lose(but: number | undefined): void {
-    for (const [index, proposal] of [...this.#proposals]) {
+    for (const proposal of this.#proposals.values()) {
       if (proposal.term === but) continue
-      this.#proposals.delete(index)
+      this.#proposals.delete(proposal.index)
       proposal.done('lost')
     }
   }
@@ -110,6 +113,8 @@ class PendingProposals {
 
 /** Time slice for applying entries in one flush, so that packets and heartbeats are not delayed. */
 const applySliceMs = 4
+
+const noResults: readonly unknown[] = []
 
 export function createReplica(options: ReplicaOptions): ReplicaApi {
   return new Replica(options)
@@ -142,7 +147,7 @@ class Replica implements ReplicaApi {
 
   #abandoned = false
   #refounding = false
-  #applyQueue: LogEntry[] = []
+  #applyQueue = new Queue<LogEntry>()
   readonly #rows: HeldRows
   #membership: Membership | undefined
 
@@ -193,7 +198,7 @@ class Replica implements ReplicaApi {
       onInstalled: meta => {
         this.#applied = meta.index
         this.#rows.reset(meta.index)
-        this.#applyQueue = []
+        this.#applyQueue = new Queue()
         this.#machine.reset()
         this.#raft.restored(meta)
         this.#vouching.reached(this.#term, meta.term, meta.index)
@@ -284,7 +289,7 @@ class Replica implements ReplicaApi {
   propose(data: Buffer, done: (outcome: ProposeOutcome) => void): Refusal | undefined {
     const at = this.#raft.propose([data])
     if (typeof at === 'string') return at
-    this.#proposals.add(at.index, { term: at.term, atMs: this.#options.clock.nowMs(), done })
+    this.#proposals.add({ index: at.index, term: at.term, atMs: this.#options.clock.nowMs(), done })
     return undefined
   }
 
@@ -344,7 +349,7 @@ class Replica implements ReplicaApi {
     const healed = { healed: true, standing: this.#vouching.healed() }
     this.#refounding = true
     this.#quarantined = false
-    this.#applyQueue = []
+    this.#applyQueue = new Queue()
     this.#changed({ role: 'follower', leader: 0, term })
     this.#trimmer.grown(entries)
     this.#store.write({ hardState, ...dropped, entries, ...healed, sync: true }, () => {
@@ -432,16 +437,16 @@ class Replica implements ReplicaApi {
   flush(): void {
     if (this.#replacesLog) return
     if (this.#abandoned) this.#raft.abandon()
-    this.#reads.ask(token => this.#raft.readIndex(token) === undefined)
+    if (this.#reads.isDue) this.#reads.ask(token => this.#raft.readIndex(token) === undefined)
     this.#drain()
-    const isWaiting = this.#applyQueue.length === 0
+    const isWaiting = this.#applyQueue.size === 0 && this.#role === 'leader'
     if (isWaiting && this.#proposals.isOverdue(this.#applied + 1, this.#options.clock)) {
       this.#raft.sendToAll()
       this.#drain()
     }
-    this.#applySlice()
+    if (this.#applyQueue.size > 0) this.#applySlice()
     this.#writeRows()
-    if (this.#applyQueue.length > 0) this.#options.wake()
+    if (this.#applyQueue.size > 0) this.#options.wake()
   }
 
   #drain(): void {
@@ -458,26 +463,20 @@ class Replica implements ReplicaApi {
       this.#trimmer.grown(append.entries)
       if (this.#role === 'follower') this.#readAheadFor(append.entries)
       this.#appending++
-      this.#store.write(
-        {
-          ...(append.hardState && { hardState: append.hardState }),
-          ...(append.truncateFrom !== undefined && { truncateFrom: append.truncateFrom }),
-          entries: append.entries,
-          sync: append.mustSync
-        },
-        () => {
-          this.#appending--
-          const { term, lastTerm, lastIndex } = append.ack
-          this.#vouching.reached(term, lastTerm, lastIndex)
-          raft.appended(append.ack)
-          for (const message of afterAppend) this.#gate.send(message)
-          this.#options.wake()
-        }
-      )
+      const { hardState, truncateFrom, entries, mustSync: sync } = append
+      this.#store.write({ hardState, truncateFrom, entries, sync }, () => {
+        this.#appending--
+        const { term, lastTerm, lastIndex } = append.ack
+        this.#vouching.reached(term, lastTerm, lastIndex)
+        raft.appended(append.ack)
+        this.#gate.sendAll(afterAppend)
+        this.#options.wake()
+      })
     }
-    for (const message of ready.now) this.#gate.send(message)
+    if (ready.now.length > 0) this.#gate.sendAll(ready.now)
     if (ready.change !== undefined) this.#changed(ready.change)
-    for (const entry of ready.committed) this.#applyQueue.push(entry)
+    for (let i = 0; i < ready.committed.length; i++) this.#applyQueue.push(ready.committed[i]!)
+    if (ready.reads.length + ready.droppedReads.length + ready.snapshotsWanted.length === 0) return
     for (const { token, index } of ready.reads) this.#reads.confirm(token, index, this.#applied)
     for (const token of ready.droppedReads) this.#reads.drop(token)
     for (const peer of ready.snapshotsWanted) this.#sender.start(peer)
@@ -513,26 +512,24 @@ class Replica implements ReplicaApi {
 
   #applySlice(): void {
     const queue = this.#applyQueue
-    if (queue.length === 0) return
-    const { clock } = this.#options
-    const untilMs = clock.nowMs() + applySliceMs
-    let count = 0
+    const untilMs = queue.size > 1 ? this.#runningMs() + applySliceMs : 0
     this.#isApplying = true
-    while (count < queue.length && (count === 0 || clock.nowMs() < untilMs)) {
-      this.#apply(queue[count++]!)
-    }
+    do this.#apply(queue.shift()!)
+    while (queue.size > 0 && this.#runningMs() < untilMs)
     this.#isApplying = false
-    this.#applyQueue = count === queue.length ? [] : queue.slice(count)
     this.#raft.applied(this.#applied)
     this.#reads.release(this.#applied)
   }
 
+  #runningMs(): number {
+    return this.#options.runningMs?.() ?? this.#options.clock.nowMs()
+  }
+
   #apply(entry: LogEntry): void {
-    assert(entry.index === this.#applied + 1, 'entries are applied in order', {
-      index: entry.index,
-      applied: this.#applied
-    })
-    let results: readonly unknown[] = []
+    if (entry.index !== this.#applied + 1) {
+      assert(false, 'entries are applied in order', { index: entry.index, applied: this.#applied })
+    }
+    let results = noResults
     if (entry.kind === entryKinds.normal) {
       results = this.#machine.apply(entry.index, entry.data, this.#rows)
     } else if (entry.kind === entryKinds.config) {

@@ -123,9 +123,9 @@ export interface RemainsEnd {
 }
 
 export interface GroupWrite {
-  readonly hardState?: HardState
+  readonly hardState?: HardState | undefined
   /** Drop all entries from this index on before `entries` are added. */
-  readonly truncateFrom?: number
+  readonly truncateFrom?: number | undefined
   /** Contiguous, and following the last remaining entry. */
   readonly entries?: readonly LogEntry[]
   /**

@@ -9,7 +9,7 @@ import { type PayloadOf, type RequestWith, requestsWith } from '../../protocol/p
 import { plainHeader } from '../../protocol/packets/message-header.ts'
 import { answer, errorPayload, type Packet } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
-import { parseSession, type SessionParts } from '../../protocol/session.ts'
+import { isGroup, parseSession, positionOf, routingKeyOf } from '../../protocol/session.ts'
 import { findReaders } from '../route/group-readers.ts'
 import { HistoryReads } from '../route/history-reads.ts'
 import { forwardedRefusal } from '../route/message-refusal.ts'
@@ -64,7 +64,7 @@ export class Logic implements Role {
   tick(): void {
     this.#route.tick()
     this.#announcer.tick()
-    this.#env.metrics.gauge('logic_route_pending', this.#route.counters.pending)
+    this.#env.metrics.gauge('logic_route_pending', this.#route.pending)
   }
 
   onPacket(from: EndpointId, received: Packet): void {
@@ -91,7 +91,7 @@ export class Logic implements Role {
       this.#stopByMs = now + this.#options.stopMs
       this.#announcer.announceNow()
     }
-    const isIdle = this.#route.counters.pending === 0 && this.#hooked?.isIdle !== false
+    const isIdle = this.#route.pending === 0 && this.#hooked?.isIdle !== false
     return isIdle || now >= this.#stopByMs
   }
 
@@ -159,14 +159,15 @@ export class Logic implements Role {
   #append(from: EndpointId, request: Packet<'APPEND'>): void {
     const { payload } = request
     const routingKey = this.#checkedMessage(from, payload)
-    const options = this.#answering<'APPEND'>(from, request)
-    const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
-    if (this.#hooked === undefined) this.#store(routingKey, payload, deadlineAtMs, options.onDone)
-    else {
-      this.#hooked.append(this.#compound(options), payload, (message, onDone) =>
-        this.#store(routingKey, message, deadlineAtMs, onDone)
-      )
+    const deadlineAtMs = this.#env.nowMs() + this.#budgetMs(request)
+    if (this.#hooked === undefined) {
+      this.#store(routingKey, payload, deadlineAtMs, result => this.#answer(from, request, result))
+      return
     }
+    const compound = this.#compound(this.#answering<'APPEND'>(from, request))
+    this.#hooked.append(compound, payload, (message, onDone) =>
+      this.#store(routingKey, message, deadlineAtMs, onDone)
+    )
   }
 
   #store(
@@ -202,20 +203,19 @@ export class Logic implements Role {
 
   #checkedMessage(from: EndpointId, message: PayloadOf<'APPEND'>): string {
     const { session, uid, body } = message
-    const parts = parseSession(session)
-    checkMember(parts, uid)
+    const routingKey = checkedKeyOf(session, uid)
     if (body.length > this.#options.bodyLimitBytes) throw new RingsetError('BODY_TOO_LARGE')
     checkMessage(message)
     const { notice, rewritten, previewOf, onBehalfOf } = message.header ?? plainHeader
     if (notice || rewritten) throw new RingsetError('UNSUPPORTED_MESSAGE')
     // A device could change a text without the mark of an edit, or use the quota of another user.
     if ((previewOf ?? onBehalfOf) && !isFrom(from, 'control')) throw new RingsetError('FORBIDDEN')
-    return parts.routingKey
+    return routingKey
   }
 
   #readHistory(from: EndpointId, request: Packet<'HISTORY_READ'>): void {
     const { uid, session, limit } = request.payload
-    checkMember(parseSession(session), uid)
+    checkedKeyOf(session, uid)
     const range = { ...request.payload, limit: Math.min(limit, this.#options.historyMessages) }
     this.#history.read(range, this.#answering(from, request))
   }
@@ -246,14 +246,13 @@ export class Logic implements Role {
   #answering<K extends ForwardedKind>(from: EndpointId, request: Packet): RequestOptions<K> {
     return {
       deadlineMs: this.#budgetMs(request),
-      onDone: result => {
-        if (result instanceof RingsetError) this.#fail(from, request, result)
-        else {
-          const { kind, payload, term } = result as Packet
-          this.#env.send(from, answer(request, kind, payload, term))
-        }
-      }
+      onDone: result => this.#answer(from, request, result as Packet | RingsetError)
     }
+  }
+
+  #answer(from: EndpointId, request: Packet, result: Packet | RingsetError): void {
+    if (result instanceof RingsetError) this.#fail(from, request, result)
+    else this.#env.send(from, answer(request, result.kind, result.payload, result.term))
   }
 
   /**
@@ -289,7 +288,10 @@ export class Logic implements Role {
   }
 }
 
-/** Only the routers know the members of a group. */
-function checkMember(parts: SessionParts, uid: string): void {
-  if (parts.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
+/** The routing key of a session of the user. Only the routers know the members of a group. */
+function checkedKeyOf(session: string, uid: string): string {
+  const routingKey = routingKeyOf(session)
+  if (routingKey === undefined) throw new RingsetError('BAD_SESSION')
+  if (positionOf(session, uid) < 0 && !isGroup(session)) throw new RingsetError('FORBIDDEN')
+  return routingKey
 }

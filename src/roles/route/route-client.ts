@@ -6,7 +6,7 @@ import type { EndpointId } from '../../protocol/endpoint.ts'
 import { isFrom } from '../../protocol/endpoint.ts'
 import { answerTo, type PayloadOf, type RequestKind } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
-import { noSlot, type Packet } from '../../protocol/packets/packet.ts'
+import type { Packet } from '../../protocol/packets/packet.ts'
 import { carriesMessage, isRetriedInTransit, refusal } from './message-refusal.ts'
 import {
   defaultRouteOptions,
@@ -77,12 +77,17 @@ export class RouteClient {
     })
   }
 
+  /** Number of requests without a result. */
+  get pending(): number {
+    return this.#pending.size - this.#outages.probes.size
+  }
+
   get counters(): RouteCounters {
     return {
       requests: this.#requests,
       sends: this.#sends,
       extraHops: this.#extraHops,
-      pending: this.#pending.size - this.#outages.probes.size
+      pending: this.pending
     }
   }
 
@@ -97,10 +102,10 @@ export class RouteClient {
     options: RequestOptions<K>
   ): void {
     this.#requests++
-    const place = { slot: noSlot, setId: undefined, ...target }
     const nowMs = this.#env.nowMs()
     const { maxPending, maxPendingPerSet } = this.#options
-    const setId = place.setId ?? this.#env.table().owner(place.slot)?.setId ?? ''
+    const setId =
+      'setId' in target ? target.setId : (this.#env.table().owner(target.slot)?.setId ?? '')
     const quota = this.#quotas.of(setId, nowMs)
     if (this.#pending.size >= maxPending || quota.pending >= maxPendingPerSet) {
       options.onDone(new RingsetError('OVERLOADED', undefined, { retryAfterMs: 100 }))
@@ -108,7 +113,7 @@ export class RouteClient {
     }
     const pending = new Pending(
       ++this.#sequence,
-      place,
+      target,
       quota,
       kind,
       payload,
@@ -119,7 +124,7 @@ export class RouteClient {
     this.#pending.add(pending)
     quota.pending++
     quota.budget.sent()
-    this.#attempt(pending)
+    this.#attempt(pending, nowMs)
   }
 
   /** Handles an answer (or a WELCOME with leader hints). False when it is not for this client. */
@@ -189,8 +194,9 @@ export class RouteClient {
   }
 
   tick(): void {
-    this.#pending.advance(this.#env.nowMs(), this.#due)
     this.#outages.update()
+    if (this.#pending.size === 0) return
+    this.#pending.advance(this.#env.nowMs(), this.#due)
     for (const flow of this.#flows.all()) this.#pump(flow)
   }
 
@@ -246,12 +252,12 @@ export class RouteClient {
   }
 
   /** Sends a request, or adds it to the queue of its set. */
-  #attempt(pending: Pending): void {
-    if (this.#env.nowMs() >= pending.deadlineAtMs) {
+  #attempt(pending: Pending, nowMs = this.#env.nowMs()): void {
+    if (nowMs >= pending.deadlineAtMs) {
       this.#expire(pending)
       return
     }
-    this.#settle(pending)
+    if (pending.phase !== 'waiting') this.#settle(pending)
     const view = this.#env.table()
     const setId = pending.setId ?? view.owner(pending.slot)?.setId
     pending.sentEpoch = view.epoch
@@ -262,8 +268,7 @@ export class RouteClient {
     const flow = this.#flows.of(setId)
     if (pending.flow !== flow) pending.flow?.drop(pending)
     pending.flow = flow
-    const routers = view.set(setId)?.routers ?? []
-    if (routers.length === 0) this.#backOff(pending, 'SET_UNAVAILABLE', 0)
+    if (!view.set(setId)?.routers.length) this.#backOff(pending, 'SET_UNAVAILABLE', 0)
     else if (this.#isRefused(pending)) {
       // Not within this call: a caller that repeats the request would block the process.
       pending.code = 'SET_UNAVAILABLE'
@@ -330,10 +335,10 @@ export class RouteClient {
         return
       }
     }
-    const turn = this.#flows.turn(flow, avoid)
-    if (!turn.some(replicaId => this.#post(pending, flow, replicaId))) {
-      this.#backOff(pending, 'UNREACHABLE', 0)
+    for (const replicaId of this.#flows.turn(flow, avoid)) {
+      if (this.#post(pending, flow, replicaId)) return
     }
+    this.#backOff(pending, 'UNREACHABLE', 0)
   }
 
   #post(pending: Pending, flow: SetFlow, replicaId: number): boolean {
@@ -350,10 +355,9 @@ export class RouteClient {
     flow.inFlight++
     pending.sent(to, replicaId, now, flow.term)
     const { firstAttemptMs, maxAttemptMs } = this.#options
-    const timeoutMs = backoffMs(pending.failures, firstAttemptMs, maxAttemptMs)
     const young = pending.failures === 0 && pending.deadlineAtMs - now > firstAttemptMs
     if (young) this.#pending.wakeFirst(pending, now)
-    else this.#wake(pending, now + timeoutMs)
+    else this.#wake(pending, now + backoffMs(pending.failures, firstAttemptMs, maxAttemptMs))
     return true
   }
 

@@ -1,12 +1,11 @@
-import { FairQueue } from '../../base/collections/fair-queue.ts'
-import { getOrInsert } from '../../base/collections/lookup.ts'
+import { FairQueue, type Queued } from '../../base/collections/fair-queue.ts'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import type { PendingEntry } from '../../base/pending-table.ts'
 import { RoundTrip } from '../../base/retry/round-trip.ts'
 import { type EndpointId, routerEndpoint } from '../../protocol/endpoint.ts'
 import type { PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
-import { type Packet, packet } from '../../protocol/packets/packet.ts'
+import { noSlot, type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import type { RouteOptions, RouteResult } from './route-types.ts'
 import type { SetQuota } from './set-quotas.ts'
@@ -31,6 +30,8 @@ export class Pending implements PendingEntry {
   flow: SetFlow | undefined
   /** `queued`: waits for the window. `sent`: an answer may arrive. `waiting`: in a backoff. */
   phase: 'queued' | 'sent' | 'waiting' = 'waiting'
+  /** Its place among the requests that wait for their first send. */
+  queued: Queued<Pending> | undefined
   sends = 0
   /** Number of attempts without an answer; determines timeouts and backoff. */
   failures = 0
@@ -50,7 +51,7 @@ export class Pending implements PendingEntry {
 
   constructor(
     sequence: number,
-    target: { slot: number; setId: string | undefined },
+    target: { readonly slot?: number; readonly setId?: string },
     quota: SetQuota,
     kind: RequestKind,
     payload: Packet['payload'],
@@ -59,7 +60,7 @@ export class Pending implements PendingEntry {
     onDone: (result: RouteResult<RequestKind>) => void
   ) {
     this.sequence = sequence
-    this.slot = target.slot
+    this.slot = target.slot ?? noSlot
     this.setId = target.setId
     this.quota = quota
     this.kind = kind
@@ -70,11 +71,15 @@ export class Pending implements PendingEntry {
   }
   /** The packet of one attempt; all attempts carry the same ids. */
   packet(bootId: number, nowMs: number, slotEpoch: number, term: number): Packet {
-    const { kind, priority, sequence, slot } = this
-    const leftMs = Math.floor(this.deadlineAtMs - nowMs)
-    const deadlineMs = Math.min(Math.max(leftMs, 1), 0xffff)
-    const header = { priority, bootId, sequence, deadlineMs, slot, slotEpoch, term }
-    return packet(kind, this.payload as PayloadOf<RequestKind>, header)
+    const sent = packet(this.kind, this.payload as PayloadOf<RequestKind>)
+    sent.priority = this.priority
+    sent.bootId = bootId
+    sent.sequence = this.sequence
+    sent.deadlineMs = Math.min(Math.max(Math.floor(this.deadlineAtMs - nowMs), 1), 0xffff)
+    sent.slot = this.slot
+    sent.slotEpoch = slotEpoch
+    sent.term = term
+    return sent
   }
 
   sent(to: EndpointId, replicaId: number, nowMs: number, term: number): void {
@@ -110,7 +115,13 @@ export class SetFlows {
   }
 
   of(setId: string): SetFlow {
-    return getOrInsert(this.#bySet, setId, () => new SetFlow(setId, this.#options))
+    return this.#bySet.get(setId) ?? this.#add(setId)
+  }
+
+  #add(setId: string): SetFlow {
+    const flow = new SetFlow(setId, this.#options)
+    this.#bySet.set(setId, flow)
+    return flow
   }
 
   leaderOf(setId: string): number {
@@ -134,7 +145,7 @@ export class SetFlows {
 
   /** False when the link to the replica was lost; true also when there never was one. */
   isUp(flow: SetFlow, replicaId: number): boolean {
-    return !this.#down.has(flow.endpoint(replicaId))
+    return this.#down.size === 0 || !this.#down.has(flow.endpoint(replicaId))
   }
 
   voters(setId: string): number[] {
@@ -256,18 +267,18 @@ export class SetFlow {
 
   queue(pending: Pending): void {
     if (pending.sends > 0) this.#again.add(pending)
-    else this.#fresh.add(userOf(pending), pending, 1)
+    else pending.queued = this.#fresh.add(userOf(pending), pending, 1)
   }
 
-  /** The request is complete, or now belongs to another set. */
+  /** The request, which is not queued, is complete or now belongs to another set. */
   drop(pending: Pending): void {
     this.#probes.delete(pending)
-    this.unqueue(pending)
   }
 
   unqueue(pending: Pending): void {
     this.#again.delete(pending)
-    this.#fresh.remove(userOf(pending), pending)
+    if (pending.queued !== undefined) this.#fresh.remove(pending.queued)
+    pending.queued = undefined
   }
 
   /** Removes the next request that may be sent from the queue. `probes` as in `admits`. */

@@ -57,6 +57,7 @@ export class SetOutages {
       const stateOf = (id: string) => this.#suspects.get(id) ?? { isDown: false, probeAtMs: 0 }
       this.#suspects = new Map(table?.sets.filter(lacksMajority).map(({ id }) => [id, stateOf(id)]))
     }
+    if (this.#suspects.size === 0) return
     for (const [setId, suspect] of this.#suspects) {
       if (this.#env.nowMs() >= suspect.probeAtMs) this.#probe(setId, suspect)
     }

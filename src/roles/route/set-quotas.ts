@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../base/collections/lookup.ts'
 import { TokenBucket } from '../../base/token-bucket.ts'
 
 /**
@@ -53,9 +52,10 @@ export class SetQuotas {
 
   /** @param setId empty for requests whose set is not known yet. */
   of(setId: string, nowMs: number): SetQuota {
-    return getOrInsert(this.#quotas, setId, () => {
-      const budget = new RetryBudget(this.#options, nowMs)
-      return { pending: 0, heldBytes: 0, budget }
-    })
+    const known = this.#quotas.get(setId)
+    if (known !== undefined) return known
+    const quota = { pending: 0, heldBytes: 0, budget: new RetryBudget(this.#options, nowMs) }
+    this.#quotas.set(setId, quota)
+    return quota
   }
 }

@@ -209,6 +209,7 @@ function busy() {
   }
   /** The answers of one more turn. */
   const turn = (): Packet[] => {
+    env.nowMs()
     router.flush()
     return env.take().map(sent => sent.packet)
   }

@@ -143,7 +143,7 @@ export class Router implements Role {
         this.#leader.leases.evictions.ended(routes, reason, this.#isLeader())
       },
       unregistered: route => this.#leader.leases.evictions.unregistered(route),
-      connectionsChanged: (slot, uid) => this.#leader.delivery.groups.connectionsChanged(slot, uid),
+      connectionsChanged: (slot, uid) => this.#leader.delivery.connectionsChanged(slot, uid),
       indexed: (slot, uid) => {
         if (this.#ledTerm !== 0) this.#leader.orderBuilder.examine({ slot, uid })
       },
@@ -175,7 +175,9 @@ export class Router implements Role {
     if (quiet) this.#listing.noticeRemoval()
     else this.#replica.tick()
     this.#followLeadership()
-    if (this.#ledTerm !== 0) for (const tick of this.#steps.tick) tick()
+    const nowMs = this.#env.nowMs()
+    this.#elections.tick(nowMs)
+    if (this.#ledTerm !== 0) this.#steps.ticks.tick(nowMs)
     if (!quiet) this.#announcer.tick()
   }
 
@@ -210,26 +212,31 @@ export class Router implements Role {
   onTable(): void {
     this.#hints.prune(this.#env.table())
     for (const part of this.#leaderParts) part.onTable?.()
+    this.#steps.ticks.wake()
   }
 
   flush(): void {
+    const { resume, flush } = this.#steps
     this.#submit()
-    let hasCommands = this.#handleWaiting()
-    if (this.#ledTerm !== 0) {
-      for (const resume of this.#steps.resume) if (resume()) hasCommands = true
+    let hasCommands = this.#elections.hasWork && this.#handleWaiting()
+    for (let i = 0; i < resume.length && this.#ledTerm !== 0; i++) {
+      if (resume[i]!.hasWork && resume[i]!.resume()) hasCommands = true
     }
     if (hasCommands) this.#submit()
-    for (const flush of this.#steps.flush) flush(this.#ledTerm !== 0)
+    for (let i = 0; i < flush.length; i++)
+      if (flush[i]!.hasWork) flush[i]!.flush(this.#ledTerm !== 0)
     // Reads between entries add rows to the caches too.
     this.#machine.catalog.trim()
   }
 
   #submit(): void {
+    const { submit } = this.#steps
+    const { requests } = this.#leader
     do {
-      for (const submit of this.#steps.submit) submit()
+      for (let i = 0; i < submit.length; i++) if (submit[i]!.hasWork) submit[i]!.submit()
       this.#replica.flush()
       this.#followLeadership()
-    } while (this.#leader.requests.maySubmit)
+    } while (requests.hasWork && requests.maySubmit)
   }
 
   #handleWaiting(): boolean {
@@ -313,6 +320,9 @@ export class Router implements Role {
       case 'RAFT':
         this.#onRaft(from, received)
         break
+      case 'APPEND':
+        requests.take(from, received)
+        break
       case 'CHANNEL':
         this.#leader.receiver.onChannel(from, received)
         break
@@ -391,6 +401,7 @@ export class Router implements Role {
     const leading = ledTerm !== 0
     this.#env.log.info('router_leadership', { leading, term: replica.term() })
     for (const part of this.#leaderParts) part.onLeadership(leading)
+    this.#steps.ticks.wake()
   }
 
   /** True also before it serves, while entries of earlier terms are being applied. */

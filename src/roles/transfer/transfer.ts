@@ -1,3 +1,4 @@
+import { restMs, TickList } from '../../base/collections/tick-list.ts'
 import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { type ClientScheme, isMqtt } from '../../base/host-port.ts'
@@ -81,6 +82,7 @@ export class Transfer implements TransferRole {
   readonly departure: Departure
   readonly traces: Traces
   readonly #cutOff: CutOff
+  readonly #ticks: TickList
 
   constructor(
     env: RoleEnv,
@@ -135,6 +137,8 @@ export class Transfer implements TransferRole {
       announce: () => this.#announcer.announceNow()
     })
     this.#cutOff = new CutOff(env, this.departure, { setId, nodeId, renewMs: times.renewMs })
+    const maintenance = { tick: () => this.#maintain() }
+    this.#ticks = new TickList([...this.#requests.ticking(), this.#rooms, maintenance])
   }
 
   /** Identifies this run of the gateway in routes and leases. */
@@ -154,19 +158,24 @@ export class Transfer implements TransferRole {
   start(): void {}
 
   tick(): void {
+    const nowMs = this.#env.nowMs()
     this.#route.tick()
     this.#caller.tick()
-    this.#requests.tick()
-    this.#rooms.tick()
     this.#closer.tick()
+    this.#ticks.tick(nowMs)
     this.#announcer.tick()
     this.#instance.tick(this.#connections.size)
-    this.#cutOff.tick(this.#instance.silentMs)
     this.departure.tick()
+    this.#wheel.advance(nowMs, this.#due)
+  }
+
+  /** Work that needs no exact time. */
+  #maintain(): number {
+    this.#cutOff.tick(this.#instance.silentMs)
     this.traces.tick()
-    this.#wheel.advance(this.#env.nowMs(), this.#due)
     this.#env.metrics.gauge('transfer_connections', this.#connections.size)
     this.#env.metrics.gauge('transfer_logic_pending', this.#caller.pending)
+    return restMs
   }
 
   onPacket(from: EndpointId, received: Packet): void {
@@ -185,6 +194,7 @@ export class Transfer implements TransferRole {
   }
 
   onTable(): void {
+    this.#ticks.wake()
     this.#route.onTable()
     this.#caller.onTable()
     this.#rooms.onTable()
@@ -392,21 +402,29 @@ export class Transfer implements TransferRole {
     else this.#requests.notices.forward(order.payload, this.#connections)
   }
 
-  #deliver(delivery: PayloadOf<'DELIVER'>): void {
+  #deliver({ items }: PayloadOf<'DELIVER'>): void {
     const dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
-    for (const { connIds, page } of delivery.items) {
-      const receivers: Connection[] = []
-      for (const connId of connIds) {
-        const connection = this.#connections.get(connId)
-        if (connection?.phase === 'open') receivers.push(connection)
-        else if (!connection) this.#closer.closeAgain(connId)
-      }
-      if (isGroup(page.session) && this.#rounds.add(page, receivers)) continue
-      for (const connection of receivers) {
-        this.#requests.push(connection, page)
+    for (let i = 0; i < items.length; i++) {
+      const { connIds, page } = items[i]!
+      if (isGroup(page.session) && this.#rounds.add(page, this.#receivers(connIds))) continue
+      for (let j = 0; j < connIds.length; j++) {
+        const connection = this.#connections.get(connIds[j]!)
+        if (connection === undefined) this.#closer.closeAgain(connIds[j]!)
+        if (connection?.phase !== 'open') continue
+        this.#requests.push(connection, page, dueAtMs)
         this.#watch(connection, dueAtMs)
       }
     }
+  }
+
+  #receivers(connIds: readonly number[]): Connection[] {
+    const receivers: Connection[] = []
+    for (const connId of connIds) {
+      const connection = this.#connections.get(connId)
+      if (connection?.phase === 'open') receivers.push(connection)
+      else if (!connection) this.#closer.closeAgain(connId)
+    }
+    return receivers
   }
 
   #evict({ connId, reason, by }: PayloadOf<'EVICT'>): void {

@@ -2,7 +2,7 @@ import { LRUCache } from 'lru-cache'
 import { RingsetError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { RateLimit } from '../../base/rate-limit.ts'
-import { rateOf, TokenBucket } from '../../base/token-bucket.ts'
+import { type Rate, rateOf, TokenBucket } from '../../base/token-bucket.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { hashOfApiKey, verifyToken } from '../../net/clients/token.ts'
 import type { Current } from '../../net/reloaded.ts'
@@ -51,6 +51,7 @@ export class KeyCaller implements Caller {
   readonly tenant: Tenant | undefined
   readonly #config: ClusterConfig
   readonly #clock: Clock
+  readonly #rate: Rate
   readonly #bucket: TokenBucket
   #calls = 0
 
@@ -60,10 +61,8 @@ export class KeyCaller implements Caller {
     this.tenant = table.tenants.find(({ id }) => id === key.tenant)
     this.#config = config
     this.#clock = clock
-    this.#bucket = new TokenBucket(
-      rateOf(() => this.callsPerSecond, burstMs),
-      clock.nowMs()
-    )
+    this.#rate = rateOf(this.callsPerSecond, burstMs)
+    this.#bucket = new TokenBucket(this.#rate, clock.nowMs())
   }
 
   get callsPerSecond(): number {
@@ -86,6 +85,7 @@ export class KeyCaller implements Caller {
     if (this.#calls >= callsPerKey) {
       throw new RingsetError('RATE_LIMITED', `the key has ${callsPerKey} calls in progress`)
     }
+    Object.assign(this.#rate, rateOf(this.callsPerSecond, burstMs))
     if (this.#bucket.take(this.#clock.nowMs()) === 0) {
       const text = `the key may make ${this.callsPerSecond} calls per second`
       throw new RingsetError('RATE_LIMITED', text, { retryAfterMs: this.#bucket.waitMs })

@@ -1,3 +1,4 @@
+import { restMs } from '../../../base/collections/tick-list.ts'
 import type { SlotRun } from '../../../protocol/table/table.ts'
 import { type CommandOf, writeCommand } from '../state/commands.ts'
 import type { RouterParts } from './admission.ts'
@@ -30,7 +31,12 @@ export class InitialOwnership {
   }
 
   /** Call it only on the leader. */
-  tick(): void {
+  tick(): number {
+    this.#proposeIfDue()
+    return this.#due ? 0 : restMs
+  }
+
+  #proposeIfDue(): void {
     if (!this.#due || this.#proposing) return
     const runs = this.#untaken()
     if (runs.length === 0) {

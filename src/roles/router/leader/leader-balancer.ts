@@ -1,3 +1,4 @@
+import { restMs } from '../../../base/collections/tick-list.ts'
 import type { RouterEntry, RoutingTable } from '../../../protocol/table/table.ts'
 import { canTakeOver } from '../../../raft/operator-rules.ts'
 import type { RouterParts } from './admission.ts'
@@ -41,7 +42,12 @@ export class LeaderBalancer {
     this.#target = undefined
   }
 
-  tick(): void {
+  tick(): number {
+    this.#checkIfDue()
+    return restMs
+  }
+
+  #checkIfDue(): void {
     const { env, replica, setId } = this.#parts
     const options = this.#options
     const nowMs = env.nowMs()

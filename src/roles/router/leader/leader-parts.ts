@@ -1,3 +1,4 @@
+import { TickList } from '../../../base/collections/tick-list.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { RouterLimits } from '../limits.ts'
 import { SlotMover } from '../moves/slot-mover.ts'
@@ -48,12 +49,14 @@ import { StartTimes } from './sync/start-times.ts'
  * of the router calls `submit`, flushes the replica, and then calls `resume` and `flush`.
  */
 export interface LeaderPart {
+  /** A part with one of these three methods sets it. They are called only while it is true. */
+  readonly hasWork?: boolean
   /** A term of leadership has begun or ended: drops the state of the previous one. */
   onLeadership(leading: boolean): void
   /** The process has adopted a newer routing table. */
   onTable?(): void
-  /** Called on the leader at every tick, for timeouts and background work. */
-  tick?(): void
+  /** Called on the leader, for timeouts and background work. See `Ticking`. */
+  tick?(nowMs: number): number
   /** Gives the commands and reads of this turn to the replica. May be called several times. */
   submit?(): void
   /**
@@ -154,13 +157,15 @@ export function createLeaderParts(ports: LeaderPorts) {
   } satisfies Record<string, LeaderPart>
 }
 
-/** The methods that run in each turn or tick, of the parts that have them. */
+/** For each step of a turn or tick, the parts that have it. */
 export function turnStepsOf(parts: readonly LeaderPart[]) {
+  const having = <K extends keyof LeaderPart>(step: K) =>
+    parts.filter((part): part is LeaderPart & Required<Pick<LeaderPart, K>> => step in part)
   return {
-    tick: parts.flatMap(part => part.tick?.bind(part) ?? []),
-    submit: parts.flatMap(part => part.submit?.bind(part) ?? []),
-    resume: parts.flatMap(part => part.resume?.bind(part) ?? []),
-    flush: parts.flatMap(part => part.flush?.bind(part) ?? [])
+    ticks: new TickList(having('tick')),
+    submit: having('submit'),
+    resume: having('resume'),
+    flush: having('flush')
   }
 }
 

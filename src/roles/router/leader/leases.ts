@@ -98,14 +98,15 @@ export class Leases {
     this.#ports.replies.ok(from, request, 'RENEW_OK', { leaseMs: this.#leaseMs })
   }
 
-  tick(): void {
-    const nowMs = this.#ports.parts.env.nowMs()
+  tick(nowMs: number): number {
     const stalledMs = nowMs - this.#lastTickMs
     this.#lastTickMs = nowMs
-    for (const [id, lease] of this.#leases) {
+    this.#leases.forEach((lease, id) => {
       if (stalledMs > stallMs) lease.untilMs += stalledMs
       if (lease.untilMs <= nowMs && !lease.expiring) this.#expire(id, lease)
-    }
+    })
+    // A stall is noticed by the time between two ticks.
+    return 0
   }
 
   #expire(id: string, lease: Lease): void {

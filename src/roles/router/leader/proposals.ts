@@ -1,4 +1,5 @@
 import { ByteWriter } from '../../../base/bytes.ts'
+import { Queue } from '../../../base/collections/queue.ts'
 import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
@@ -25,11 +26,13 @@ type Done = (result: unknown) => void
 interface OpenEntry {
   /** 0: the entry was begun before a table was known, and cannot hold commands for a slot. */
   readonly slotCount: number
-  readonly callers: EndpointId[]
-  readonly requests: (Packet | undefined)[]
-  readonly dones: (Done | undefined)[]
-  bytes: number
+  /** Undefined before the first command: an empty array would grow to 17 places for it. */
+  commands: Waiting[] | undefined
+  /** Defined when the entry is closed. */
+  data: Buffer | undefined
 }
+
+type Waiting = { readonly caller: EndpointId; readonly request: Packet } | Done
 
 interface ProposalsOptions {
   readonly env: RoleEnv
@@ -47,14 +50,17 @@ interface ProposalsOptions {
  * which closes it.
  */
 export class Proposals {
+  hasWork = false
   readonly #options: ProposalsOptions
   readonly #writer = new ByteWriter(64 * 1024)
   #open: OpenEntry | undefined
-  #full: { data: Buffer; entry: OpenEntry }[] = []
+  /** Closed entries that are not proposed yet, and their size. */
+  readonly #full = new Queue<OpenEntry>()
+  #fullBytes = 0
   /** Position of the command that is being written. */
   #commandAt = 0
-  /** Report the refusal of commands above the cluster's feature level, at the next `submit`. */
-  #disabled: (() => void)[] = []
+  /** Commands above the feature level of the cluster. The next `submit` refuses them. */
+  readonly #disabled: Waiting[] = []
   #pendingCommands = 0
   #pendingBytes = 0
   #lastBatch = 0
@@ -82,9 +88,8 @@ export class Proposals {
   /** Whether the next write of the log can start soon and has room for more commands. */
   hasRoom(): boolean {
     if (this.#options.replica.appending()) return false
-    let bytes = this.#open === undefined ? 0 : this.#writer.length
-    for (const { data } of this.#full) bytes += data.length
-    return bytes < this.#options.limits.entryBytes
+    const openBytes = this.#open === undefined ? 0 : this.#writer.length
+    return openBytes + this.#fullBytes < this.#options.limits.entryBytes
   }
 
   /**
@@ -103,7 +108,8 @@ export class Proposals {
     const slotCount = env.table().table?.slotCount ?? 0
     if (open === undefined) {
       beginEntry(this.#writer, slotCount, this.#options.tenantsToTell())
-      this.#open = { slotCount, callers: [], requests: [], dones: [], bytes: 0 }
+      this.#open = { slotCount, commands: undefined, data: undefined }
+      this.hasWork = true
     } else if (open.slotCount !== slotCount || this.#isFull(open)) {
       this.#close(open)
       return this.open()
@@ -114,7 +120,7 @@ export class Proposals {
 
   /** The last written command answers `request`. */
   request(caller: EndpointId, request: Packet): void {
-    this.#add(caller, request, undefined)
+    this.#add({ caller, request })
   }
 
   /**
@@ -122,7 +128,7 @@ export class Proposals {
    * exactly once.
    */
   own(done: Done): void {
-    this.#add('', undefined, done)
+    this.#add(done)
   }
 
   /**
@@ -130,27 +136,33 @@ export class Proposals {
    * follows the speed of the disk.
    */
   submit(): void {
-    this.#refuseDisabled()
+    if (this.#disabled.length > 0) this.#refuseDisabled()
     const { env, replica } = this.#options
-    if (this.#full.length === 0 && (replica.appending() || this.#gathers())) return
+    if (this.#full.size === 0 && (replica.appending() || this.#gathers())) return
     if (this.#open !== undefined) this.#close(this.#open)
-    if (this.#full.length === 0) return
-    const full = this.#full
-    this.#full = []
-    this.#proposedAtMs = env.nowMs()
+    this.hasWork = this.#disabled.length > 0
+    if (this.#full.size > 0) this.#proposedAtMs = env.nowMs()
     let refusal: Refusal | undefined
-    for (const { data, entry } of full) {
+    for (let left = this.#full.size; left > 0 && this.#full.size > 0; left--) {
+      const entry = this.#takeFull()
       // Later commands may depend on the refused ones: each command of a turn is logged only
       // together with all earlier ones.
-      if (refusal !== undefined) {
-        this.#fail(entry, refusalCode(refusal))
-        continue
-      }
-      this.#lastBatch = entry.callers.length
-      env.metrics.observe('router_entry_commands', entry.callers.length)
-      refusal = replica.propose(data, outcome => this.#outcome(entry, outcome))
+      refusal ??= this.#propose(entry)
       if (refusal !== undefined) this.#fail(entry, refusalCode(refusal))
     }
+  }
+
+  #takeFull(): OpenEntry {
+    const entry = this.#full.shift()!
+    this.#fullBytes -= entry.data!.length
+    return entry
+  }
+
+  #propose(entry: OpenEntry): Refusal | undefined {
+    const { env, replica } = this.#options
+    this.#lastBatch = entry.commands?.length ?? 0
+    env.metrics.observe('router_entry_commands', this.#lastBatch)
+    return replica.propose(entry.data!, outcome => this.#settleAll(entry, outcome))
   }
 
   /**
@@ -160,14 +172,12 @@ export class Proposals {
   onLeadership(): void {
     this.#refuseDisabled()
     if (this.#open !== undefined) this.#close(this.#open)
-    const unlogged = this.#full
-    this.#full = []
-    for (const { entry } of unlogged) this.#fail(entry, 'NO_LEADER')
+    for (let left = this.#full.size; left > 0; left--) this.#fail(this.#takeFull(), 'NO_LEADER')
   }
 
   #isFull(open: OpenEntry): boolean {
     const { entryCommands, entryBytes } = this.#options.limits
-    return open.callers.length >= entryCommands || this.#writer.length >= entryBytes
+    return (open.commands?.length ?? 0) >= entryCommands || this.#writer.length >= entryBytes
   }
 
   /**
@@ -181,7 +191,7 @@ export class Proposals {
     if (this.#open === undefined || this.#isFull(this.#open)) return false
     const { env, limits, replica } = this.#options
     const nowMs = env.nowMs()
-    if (this.#open.callers.length >= this.#recentPeak(nowMs)) return false
+    if ((this.#open.commands?.length ?? 0) >= this.#recentPeak(nowMs)) return false
     const scarcity = Math.min(1, env.processorWait() / scarceShare)
     const waitMs = this.#proposedAtMs + limits.gatherMs * scarcity ** 2 - nowMs
     if (waitMs < shortestWaitMs || replica.status().membership.voters.length === 1) return false
@@ -203,63 +213,58 @@ export class Proposals {
     return Math.max(this.#peak, this.#earlierPeak)
   }
 
-  #add(caller: EndpointId, request: Packet | undefined, done: Done | undefined): void {
+  #add(waiting: Waiting): void {
     const open = this.#open!
-    const { level = oldestLevel } = handlerOf(this.#writer.target[this.#commandAt]!)
-    if (!hasLevel(this.#options.env.table().table, level)) {
-      // A replica of an older version would stop at this command.
-      this.#writer.truncate(this.#commandAt)
-      if (open.callers.length === 0) this.#open = undefined
-      const result = commandError('FEATURE_DISABLED')
-      this.#disabled.push(() =>
-        request ? this.#options.settle(caller, request, result) : done!(result)
-      )
+    const { level } = handlerOf(this.#writer.target[this.#commandAt]!)
+    if (!hasLevel(this.#options.env.table().table, level ?? oldestLevel)) {
+      this.#disable(open, waiting)
       return
     }
-    open.callers.push(caller)
-    open.requests.push(request)
-    open.dones.push(done)
+    if (open.commands === undefined) open.commands = [waiting]
+    else open.commands.push(waiting)
     this.#pendingCommands++
   }
 
+  /** A replica of an older version would stop at this command. */
+  #disable(open: OpenEntry, waiting: Waiting): void {
+    this.#writer.truncate(this.#commandAt)
+    if (open.commands === undefined) this.#open = undefined
+    this.#disabled.push(waiting)
+    this.hasWork = true
+  }
+
   #refuseDisabled(): void {
-    if (this.#disabled.length === 0) return
-    for (const refuse of this.#disabled.splice(0)) refuse()
+    for (const waiting of this.#disabled.splice(0)) {
+      this.#settle(waiting, commandError('FEATURE_DISABLED'))
+    }
   }
 
   #close(open: OpenEntry): void {
     this.#open = undefined
-    const data = finishEntry(this.#writer, open.callers.length, this.#options.env.wallMs())
-    open.bytes = data.length
-    this.#pendingBytes += data.length
-    this.#full.push({ data, entry: open })
+    open.data = finishEntry(this.#writer, open.commands?.length ?? 0, this.#options.env.wallMs())
+    this.#pendingBytes += open.data.length
+    this.#fullBytes += open.data.length
+    this.#full.push(open)
   }
 
-  #outcome(entry: OpenEntry, outcome: ProposeOutcome): void {
+  #fail(entry: OpenEntry, code: ErrorCode): void {
+    this.#settleAll(entry, { results: entry.commands?.map(() => commandError(code)) ?? [] })
+  }
+
+  #settleAll(entry: OpenEntry, outcome: ProposeOutcome): void {
     if (outcome === 'lost') {
       this.#fail(entry, 'PROPOSAL_DROPPED')
       return
     }
-    this.#release(entry)
-    const { results } = outcome
-    for (let i = 0; i < results.length; i++) this.#settle(entry, i, results[i])
+    const { commands = [], data } = entry
+    this.#pendingCommands -= commands.length
+    this.#pendingBytes -= data!.length
+    for (let i = 0; i < commands.length; i++) this.#settle(commands[i]!, outcome.results[i])
   }
 
-  #fail(entry: OpenEntry, code: ErrorCode): void {
-    this.#release(entry)
-    const result = commandError(code)
-    for (let i = 0; i < entry.callers.length; i++) this.#settle(entry, i, result)
-  }
-
-  #settle(entry: OpenEntry, i: number, result: unknown): void {
-    const request = entry.requests[i]
-    if (request !== undefined) this.#options.settle(entry.callers[i]!, request, result)
-    else entry.dones[i]!(result)
-  }
-
-  #release(entry: OpenEntry): void {
-    this.#pendingCommands -= entry.callers.length
-    this.#pendingBytes -= entry.bytes
+  #settle(waiting: Waiting, result: unknown): void {
+    if (typeof waiting === 'function') waiting(result)
+    else this.#options.settle(waiting.caller, waiting.request, result)
   }
 }
 

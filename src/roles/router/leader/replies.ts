@@ -2,7 +2,7 @@ import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-code
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { KindName, PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../../protocol/packets/layouts.ts'
-import type { Packet, PacketHeader } from '../../../protocol/packets/packet.ts'
+import { answer, type Packet, type PacketHeader } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 
 /** Delay that the error suggests before a retry, in ms; errors that are not listed suggest none. */
@@ -33,22 +33,7 @@ export class Replies {
     payload: PayloadOf<K>
   ): void {
     if (request.sequence === 0) return
-    // One object literal, because this runs once per message.
-    const reply = {
-      hop: 0,
-      priority: request.priority,
-      bootId: request.bootId,
-      sequence: request.sequence,
-      deadlineMs: 0,
-      clusterTag: 0,
-      epoch: 0,
-      slot: request.slot,
-      slotEpoch: request.slotEpoch,
-      term: this.#term(),
-      kind,
-      payload
-    }
-    this.#env.send(to, reply as unknown as Packet)
+    this.#env.send(to, answer(request, kind, payload, this.#term()) as Packet)
   }
 
   error(

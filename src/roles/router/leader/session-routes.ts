@@ -1,6 +1,7 @@
-import { parseSession, readSession } from '../../../protocol/session.ts'
+import { isGroup, parseSession, readSession } from '../../../protocol/session.ts'
 import type { AppendRouting } from '../state/commands/append.ts'
 import { introductionOf } from '../state/groups/group-copies.ts'
+import type { SessionRow } from '../state/sessions/sessions.ts'
 import type { RouterParts } from './admission.ts'
 
 /**
@@ -8,13 +9,20 @@ import type { RouterParts } from './admission.ts'
  * and no target sets: see `GroupRequests`.
  */
 export interface SessionRoute extends AppendRouting {
+  /** Of the table. */
+  readonly epoch: number
   /** Home slot. */
   readonly slot: number
   readonly members: readonly string[]
   readonly memberSlots: readonly number[]
 }
 
-/** Routes session ids by the current table. */
+const noSets: readonly string[] = []
+
+/**
+ * Routes session ids by the current table. A message needs the route of its session at admission,
+ * for its delivery and for its receipts, so the cached row of a session of two users keeps it.
+ */
 export class SessionRoutes {
   readonly #parts: RouterParts
 
@@ -22,10 +30,11 @@ export class SessionRoutes {
     this.#parts = parts
   }
 
-  /** Throws BAD_SESSION, or NO_TABLE while no table is known. */
-  route(session: string): SessionRoute {
+  /** Throws BAD_SESSION, or NO_TABLE while no table is known. @param row spares a look-up. */
+  route(session: string, row?: SessionRow): SessionRoute {
+    const known = this.#ofPair(session, row)
+    if (known !== undefined) return known
     const parts = parseSession(session)
-    if (parts.type === 'p2p') return this.#routeOf(parts.routingKey, parts.members)
     const { machine, rows } = this.#parts
     const route = this.#routeOf(parts.routingKey, [])
     const localMembers = Number(machine.copies.isNeeded(rows, { slot: route.slot, session }))
@@ -46,23 +55,36 @@ export class SessionRoutes {
   /**
    * Undefined when the id is malformed or the user is not one of its two members. Throws NO_TABLE.
    */
-  ofMember(session: string, uid: string): SessionRoute | undefined {
-    const parts = readSession(session)
-    if (parts?.type !== 'p2p' || !parts.members.includes(uid)) return undefined
-    return this.#routeOf(parts.routingKey, parts.members)
+  ofMember(session: string, uid: string, row?: SessionRow): SessionRoute | undefined {
+    const route = this.#ofPair(session, row)
+    return route?.members.includes(uid) ? route : undefined
+  }
+
+  /** Undefined for a group, and for a malformed id. */
+  #ofPair(session: string, given: SessionRow | undefined): SessionRoute | undefined {
+    const { env, machine } = this.#parts
+    const row = given ?? machine.sessions.ifCached(session)
+    const kept = row?.route as SessionRoute | undefined
+    if (kept !== undefined && kept.epoch === env.table().epoch) return kept
+    const parts = isGroup(session) ? undefined : readSession(session)
+    if (parts?.type !== 'p2p') return undefined
+    const route = this.#routeOf(parts.routingKey, parts.members)
+    if (row !== undefined) row.route = route
+    return route
   }
 
   #routeOf(routingKey: string, members: readonly string[]): SessionRoute {
     const table = this.#parts.env.table()
-    const memberSlots = members.map(uid => table.slotOf(uid))
-    const targetSets: string[] = []
+    const memberSlots = new Array<number>(members.length)
+    let targetSets = noSets
     let localMembers = 0
-    for (const [i, slot] of memberSlots.entries()) {
-      const setId = table.owner(slot)?.setId
+    for (let i = 0; i < members.length; i++) {
+      memberSlots[i] = table.slotOf(members[i]!)
+      const setId = table.owner(memberSlots[i]!)?.setId
       if (setId === this.#parts.setId) localMembers |= 1 << i
-      else if (setId !== undefined && !targetSets.includes(setId)) targetSets.push(setId)
+      else if (setId !== undefined && setId !== targetSets[0]) targetSets = targetSets.concat(setId)
     }
-    const slot = table.slotOf(routingKey)
-    return { slot, members, memberSlots, localMembers, targetSets }
+    const slot = memberSlots[members.indexOf(routingKey)] ?? table.slotOf(routingKey)
+    return { epoch: table.epoch, slot, members, memberSlots, localMembers, targetSets }
   }
 }

@@ -1,3 +1,4 @@
+import { restMs } from '../../../base/collections/tick-list.ts'
 import { type ErrorCode, errorCodeOf } from '../../../base/error-codes/error-codes.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
@@ -133,12 +134,12 @@ export class SetCalls {
     this.#pending.clear()
   }
 
-  tick(): void {
-    const nowMs = this.#env.nowMs()
+  tick(nowMs: number): number {
     for (const call of this.#pending.values()) {
-      if (call.untilMs > nowMs) return
+      if (call.untilMs > nowMs) return Math.min(call.untilMs - nowMs, restMs)
       this.#fail(call)
     }
+    return restMs
   }
 
   #refused(call: PendingCall, error: PayloadOf<'ERROR'>): 'failed' | 'redirected' {

@@ -1,3 +1,4 @@
+import { restMs } from '../../../base/collections/tick-list.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
@@ -51,7 +52,7 @@ export class SlotMover {
   /** Slot with complete data → when its old set confirmed the seal. */
   readonly #waitingSinceMs = new Map<number, number>()
   /** A state has changed: the next step starts in this turn, because users of a slot wait. */
-  #due = false
+  hasWork = false
   /** Slots that are sealed, or will be, for their move to this set. */
   readonly #sealing = new Set<number>()
 
@@ -64,7 +65,7 @@ export class SlotMover {
         return this.#sealing.has(slot)
       },
       turn: () => {
-        this.#due = true
+        this.hasWork = true
       }
     }
     this.source = new SlotSource(ports)
@@ -88,18 +89,24 @@ export class SlotMover {
   }
 
   onTable(): void {
-    this.#due = true
+    this.hasWork = true
   }
 
   /** Takes the steps that have become possible in this turn. True when there may be proposals. */
   resume(): boolean {
-    if (!this.#due) return false
     this.tick()
     return true
   }
 
-  tick(): void {
-    this.#due = false
+  tick(): number {
+    const { env, machine, rows } = this.#ports.parts
+    this.#takeSteps()
+    const isMoving = env.table().table?.moves.length !== 0
+    return isMoving || machine.ownership.unsettled(rows).length > 0 ? 0 : restMs
+  }
+
+  #takeSteps(): void {
+    this.hasWork = false
     const { env, machine, rows } = this.#ports.parts
     const view = env.table()
     if (view.table === undefined) return
@@ -120,7 +127,7 @@ export class SlotMover {
 
   /** An answer of the arbiters. */
   onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): void {
-    if (this.#reports.onAnswer(answer) === true) this.#due = true
+    if (this.#reports.onAnswer(answer) === true) this.hasWork = true
   }
 
   #newDetector(): EmptySetDetector {
@@ -253,7 +260,7 @@ export class SlotMover {
     if (this.#stepping.has(slot)) return
     const proposed = proposeStep(this.#ports, { step, slot, move, epoch }, () => {
       this.#stepping.delete(slot)
-      this.#due = true
+      this.hasWork = true
     })
     if (proposed) this.#stepping.add(slot)
   }

@@ -1,4 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes.ts'
+import { SmallMap } from '../../../base/collections/small-map.ts'
 import { struct, uint } from '../../../base/fields.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { escapeUid } from '../../../protocol/session.ts'
@@ -30,6 +31,8 @@ interface CountRow extends Row {
 
 interface BlockRow extends Row {
   changes: SessionChange[]
+  /** The sum of the lengths of their ids. */
+  textBytes: number
 }
 
 /**
@@ -41,7 +44,7 @@ export class ChangeLog implements RowCache {
   readonly #count: GroupTable<CountRow>
   readonly #blocks: GroupTable<BlockRow>
   /** The changes of the entry that is being applied, by session. */
-  #adding = new Map<string, SessionChange>()
+  readonly #adding = new SmallMap<string, SessionChange>()
 
   constructor(catalog: RowCatalog) {
     // Before the tables, so that they are flushed after `flush` has changed them.
@@ -55,8 +58,8 @@ export class ChangeLog implements RowCache {
     this.#blocks = new GroupTable<BlockRow>(catalog, {
       name: 'change-block',
       version: 1,
-      extraBytes: row => row.changes.reduce((sum, change) => sum + 90 + change.session.length, 0),
-      blank: key => ({ key, dirty: false, changes: [] }),
+      extraBytes: row => 90 * row.changes.length + row.textBytes,
+      blank: key => ({ key, dirty: false, changes: [], textBytes: 0 }),
       read: readBlock,
       write: writeBlock
     })
@@ -87,22 +90,25 @@ export class ChangeLog implements RowCache {
     if (this.#adding.size === 0) return
     const counted = this.#count.ofGroup(rows)
     let block: BlockRow | undefined
-    for (const change of this.#adding.values()) {
+    const changes = this.#adding.values()
+    for (let i = 0; i < changes.length; i++) {
+      const change = changes[i]!
       const isFirst = counted.count % changesPerBlock === 0
       if (block === undefined || isFirst) {
         block = this.#blocks.ofGroup(rows, blockId(counted.count))
         this.#blocks.touch(block)
       }
-      if (isFirst) block.changes = []
+      if (isFirst) Object.assign(block, { changes: [], textBytes: 0 })
+      block.textBytes += change.session.length
       block.changes.push(change)
       counted.count++
     }
     this.#count.touch(counted)
-    this.#adding = new Map()
+    this.#adding.clear()
   }
 
   reset(): void {
-    this.#adding = new Map()
+    this.#adding.clear()
   }
 }
 
@@ -110,18 +116,20 @@ function blockId(change: number): string {
   return `${Math.floor((change % changesKept) / changesPerBlock)}`
 }
 
-function readBlock({ changes }: BlockRow, reader: ByteReader): void {
+function readBlock(row: BlockRow, reader: ByteReader): void {
   let index = 0
   while (reader.remaining > 0) {
     index += reader.varint()
     const session = reader.string(2 * hardLimits.sessionBytes)
-    changes.push({ index, session, members: reader.u8() })
+    row.textBytes += session.length
+    row.changes.push({ index, session, members: reader.u8() })
   }
 }
 
 function writeBlock({ changes }: BlockRow, writer: ByteWriter): void {
   let previous = 0
-  for (const { index, session, members } of changes) {
+  for (let i = 0; i < changes.length; i++) {
+    const { index, session, members } = changes[i]!
     writer.varint(index - previous)
     writer.string(session)
     writer.u8(members)

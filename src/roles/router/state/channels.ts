@@ -1,5 +1,5 @@
 import { ByteReader } from '../../../base/bytes.ts'
-import { getOrInsert } from '../../../base/collections/lookup.ts'
+import { SmallMap } from '../../../base/collections/small-map.ts'
 import { assert } from '../../../base/errors.ts'
 import { list, struct, u16, uint } from '../../../base/fields.ts'
 import { name, session } from '../../../protocol/packets/layouts.ts'
@@ -54,7 +54,7 @@ export class Channels implements RowCache {
   readonly #inboxes: GroupTable<InboxRow>
   readonly #targets: GroupTable<NamesRow>
   /** Items that the current entry adds, per target set. */
-  #adding = new Map<string, OutboxItem[]>()
+  readonly #adding = new SmallMap<string, { targetSet: string; items: OutboxItem[] }>()
 
   constructor(catalog: RowCatalog) {
     catalog.addGroupRows(blockRows, this)
@@ -97,7 +97,9 @@ export class Channels implements RowCache {
   /** Appends to the outbox; returns the item's position. */
   push(rows: RowReader, targetSet: string, item: OutboxItem): number {
     const outbox = this.outbox(rows, targetSet)
-    getOrInsert(this.#adding, targetSet, () => []).push(item)
+    const adding = this.#adding.get(targetSet)
+    if (adding === undefined) this.#adding.set(targetSet, { targetSet, items: [item] })
+    else adding.items.push(item)
     if (outbox.last === 0) {
       const names = this.#targets.ofGroup(rows)
       names.names.push(targetSet)
@@ -121,7 +123,7 @@ export class Channels implements RowCache {
   acknowledge(rows: Rows, targetSet: string, position: number): void {
     const outbox = this.outbox(rows, targetSet)
     // Items that the current entry adds are not in a row yet, and cannot have been sent.
-    const upTo = Math.min(position, outbox.last - (this.#adding.get(targetSet)?.length ?? 0))
+    const upTo = Math.min(position, outbox.last - (this.#adding.get(targetSet)?.items.length ?? 0))
     if (upTo <= outbox.acked) return
     while (outbox.firstBlock <= upTo) {
       const bytes = rows.get(blockKey(targetSet, outbox.firstBlock))
@@ -149,15 +151,15 @@ export class Channels implements RowCache {
 
   flush(rows: Rows): void {
     if (this.#adding.size === 0) return
-    for (const [targetSet, items] of this.#adding) {
+    for (const { targetSet, items } of this.#adding.values()) {
       const first = this.outbox(rows, targetSet).last - items.length + 1
       rows.put(blockKey(targetSet, first), encodeRow(blockRows, items))
     }
-    this.#adding = new Map()
+    this.#adding.clear()
   }
 
   reset(): void {
-    this.#adding = new Map()
+    this.#adding.clear()
   }
 }
 

@@ -1,4 +1,4 @@
-import type { ByteReader, ByteWriter } from '../../../base/bytes.ts'
+import { type ByteReader, type ByteWriter, putU16, putU48 } from '../../../base/bytes.ts'
 import { assert, RingsetError } from '../../../base/errors.ts'
 import type { SlotRange } from '../../../protocol/table/table.ts'
 import { amendArchived, append } from './commands/append.ts'
@@ -129,15 +129,15 @@ export function beginEntry(
 /** The finished entry, in a newly allocated buffer. */
 export function finishEntry(writer: ByteWriter, count: number, wallMs: number): Buffer {
   const data = writer.copy()
-  data.writeUIntBE(wallMs, wallMsAt, 6)
-  data.writeUInt16BE(count, countAt)
+  putU48(data, wallMsAt, wallMs)
+  putU16(data, countAt, count)
   return data
 }
 
 export function readEntryHeader(reader: ByteReader): EntryHeader {
   const version = reader.u8()
   const hasTenants = version === tenantsVersion
-  assert(version === entryVersion || hasTenants, 'the entry is of a known version', { version })
+  if (version !== entryVersion) assert(hasTenants, 'the entry is of a known version', { version })
   const wallMs = reader.u48()
   const slotCount = reader.u32()
   const count = reader.u16()

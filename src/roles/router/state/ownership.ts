@@ -65,6 +65,8 @@ export class Ownership implements RowCache {
   readonly #dirtyPages = new Set<number>()
   /** Slots in each state. */
   readonly #counts = slotStates.map(() => 0)
+  /** Slots that have the epoch of a move. */
+  #moving = 0
   /** The changes that this process has applied. */
   changes = 0
   /** Called for each change, in the order of the log. */
@@ -76,7 +78,7 @@ export class Ownership implements RowCache {
 
   /** 0 before the group has its first slots. */
   slotCount(rows: RowReader): number {
-    this.#load(rows)
+    if (!this.#loaded) this.#load(rows)
     return this.#states.length
   }
 
@@ -99,7 +101,7 @@ export class Ownership implements RowCache {
   }
 
   state(rows: RowReader, slot: number): SlotState {
-    this.#load(rows)
+    if (!this.#loaded) this.#load(rows)
     return slotStates[this.#states[slot] ?? 0]!
   }
 
@@ -108,7 +110,7 @@ export class Ownership implements RowCache {
    * epoch of its move.
    */
   slotEpoch(rows: RowReader, slot: number): number {
-    this.#load(rows)
+    if (!this.#loaded) this.#load(rows)
     return this.#epochs[slot] ?? 0
   }
 
@@ -117,7 +119,7 @@ export class Ownership implements RowCache {
    * that move and is not settled yet.
    */
   move(rows: RowReader, slot: number): number {
-    this.#load(rows)
+    if (!this.#loaded) this.#load(rows)
     return this.#moves[slot] ?? 0
   }
 
@@ -128,7 +130,7 @@ export class Ownership implements RowCache {
   }
 
   raiseRouteEpoch(rows: RowReader, epoch: number): void {
-    this.#load(rows)
+    if (!this.#loaded) this.#load(rows)
     if (epoch <= this.#routeEpoch) return
     this.#routeEpoch = epoch
     this.#metaDirty = true
@@ -225,12 +227,12 @@ export class Ownership implements RowCache {
 
   /** How many slots are in `state`. */
   count(rows: RowReader, state: SlotState): number {
-    this.#load(rows)
+    if (!this.#loaded) this.#load(rows)
     return this.#counts[stateNumbers[state]]!
   }
 
   slotsIn(rows: RowReader, state: SlotState): number[] {
-    this.#load(rows)
+    if (!this.#loaded) this.#load(rows)
     return [...this.#states.keys()].filter(slot => this.#states[slot] === stateNumbers[state])
   }
 
@@ -239,10 +241,9 @@ export class Ownership implements RowCache {
    * and are not forgotten.
    */
   unsettled(rows: RowReader): number[] {
-    this.#load(rows)
-    const quiet = this.#counts[stateNumbers.none]! + this.#counts[stateNumbers.owned]!
+    if (!this.#loaded) this.#load(rows)
     const found: number[] = []
-    if (quiet === this.#states.length && !this.#moves.some(move => move !== 0)) return found
+    if (this.#moving + this.#counts[stateNumbers.gone]! === 0) return found
     for (let slot = 0; slot < this.#states.length; slot++) {
       if (this.#moves[slot] !== 0 || this.#states[slot] === stateNumbers.gone) found.push(slot)
     }
@@ -276,6 +277,7 @@ export class Ownership implements RowCache {
     this.#states[slot] = stateNumbers[state]
     this.#counts[stateNumbers[state]]!++
     this.#epochs[slot] = slotEpoch
+    this.#moving += Number(move !== 0) - Number(this.#moves[slot] !== 0)
     this.#moves[slot] = move
     this.#dirtyPages.add(Math.floor(slot / slotsPerRow))
     this.changes++
@@ -284,7 +286,7 @@ export class Ownership implements RowCache {
   }
 
   #begin(rows: RowReader, slotCount: number): void {
-    this.#load(rows)
+    if (!this.#loaded) this.#load(rows)
     if (this.#states.length === 0) this.#size(slotCount)
     assert(this.#states.length === slotCount, 'the slot count never changes')
   }
@@ -293,12 +295,12 @@ export class Ownership implements RowCache {
     this.#states = new Uint8Array(slotCount)
     this.#epochs = new Float64Array(slotCount)
     this.#moves = new Float64Array(slotCount)
+    this.#moving = 0
     this.#counts.fill(0)
     this.#counts[stateNumbers.none] = slotCount
   }
 
   #load(rows: RowReader): void {
-    if (this.#loaded) return
     this.#loaded = true
     const meta = rows.get(metaKey)
     const reader = meta === undefined ? undefined : new ByteReader(rowContent(format, meta))
@@ -325,6 +327,7 @@ export class Ownership implements RowCache {
       this.#states.fill(state, slot, end)
       this.#epochs.fill(slotEpoch, slot, end)
       this.#moves.fill(move, slot, end)
+      if (move !== 0) this.#moving += end - slot
       slot = end
     }
   }

@@ -11,9 +11,9 @@ export class RouterMachine extends RouterState implements StateMachine {
     const reader = new ByteReader(data)
     const { wallMs, slotCount, count, tenants } = readEntryHeader(reader)
     const entry = { data, rows, wallMs, space: this.ownership.space(rows, slotCount, tenants) }
-    const results: unknown[] = []
+    const results = new Array<unknown>(count)
     for (let i = 0; i < count; i++) {
-      results.push(handlerOf(reader.u8()).execute(this, reader, entry))
+      results[i] = handlerOf(reader.u8()).execute(this, reader, entry)
     }
     reader.end()
     this.orders.update(entry)

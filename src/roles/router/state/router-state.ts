@@ -1,4 +1,4 @@
-import type { Route } from '../../../protocol/packets/layouts.ts'
+import type { Message, Route } from '../../../protocol/packets/layouts.ts'
 import type { SlotSpace } from '../../../protocol/table/slot-of.ts'
 import { slotOfKey } from '../../../protocol/table/slot-of.ts'
 import type { Rows } from '../../../raft/replica/state-machine.ts'
@@ -41,7 +41,7 @@ export interface MachineListener extends RecordListener {
   /**
    * A message was added to a timeline, or is the first for a member here. Never change `message`.
    */
-  appended(row: SessionRow, msgid: number, message: Buffer): void
+  appended(row: SessionRow, msgid: number, message: Message): void
   /** Positions in a session have changed. @param members bit i = member i sees the change. */
   changed(row: SessionRow, members: number, isReceipt: boolean): void
   queued(targetSet: string, position: number, session: string, message: Buffer): void
@@ -174,14 +174,14 @@ export class RouterState {
   }
 
   /** A message was added to a timeline, or is the first for a member here. */
-  appended(row: SessionRow, msgid: number, message: Buffer): void {
+  appended(row: SessionRow, msgid: number, message: Message): void {
     this.changes.add(this.index, row.session, bothMembers)
     this.orders.note(row)
     this.listener.appended(row, msgid, message)
   }
 
-  /** Counts a message that was added to the timeline. @param message in its stored form. */
-  count(row: SessionRow, message: Buffer): void {
+  /** Counts a message that was added to the timeline. */
+  count(row: SessionRow, message: Message): void {
     const informed = countMessage(row, message) & row.localMembers
     if (informed !== 0) this.changed(row, informed)
   }
@@ -194,7 +194,8 @@ export class RouterState {
     message: Buffer,
     targetSets: readonly string[]
   ): void {
-    for (const targetSet of targetSets) {
+    for (let i = 0; i < targetSets.length; i++) {
+      const targetSet = targetSets[i]!
       const position = this.channels.push(rows, targetSet, { slot, session, msgid })
       this.listener.queued(targetSet, position, session, message)
     }

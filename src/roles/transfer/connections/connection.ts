@@ -1,3 +1,4 @@
+import type { SmallMap } from '../../../base/collections/small-map.ts'
 import type { ClientScheme } from '../../../base/host-port.ts'
 import type { WheelEntry } from '../../../base/timer-wheel.ts'
 import type { Page, Route } from '../../../protocol/packets/layouts.ts'
@@ -40,6 +41,7 @@ export interface KeptPush {
 
 /** Messages of one session that were pushed and not acknowledged: `from` … `upTo`. */
 export interface Unacked {
+  readonly session: string
   from: number
   upTo: number
   /** The user has sent all of them. */
@@ -73,7 +75,7 @@ export class Connection implements WheelEntry {
   /** Number of unanswered requests. */
   inFlight = 0
   /** Unanswered messages, by sequence. */
-  sends: Map<number, Packet<'SEND'>> | undefined
+  sends: SmallMap<number, Packet<'SEND'>> | undefined
   pinging = false
   /** Defined while a periodic heartbeat is unanswered. */
   recentPushes: RecentPushes | undefined
@@ -89,8 +91,9 @@ export class Connection implements WheelEntry {
   /** When the last new token arrived. */
   tokenAtMs = Number.NEGATIVE_INFINITY
   /** Pages to push at the end of the turn. */
-  readonly turnPages: Page[] = []
-  unacked: Map<string, Unacked> | undefined
+  turnPages: Page[] | undefined
+  /** One entry for each session. They are few. */
+  unacked: Unacked[] | undefined
   /** Undefined unless the client has sent WATCH. */
   watch: Watch | undefined
   /** Undefined unless the client has sent ROOM_JOIN. */
@@ -115,32 +118,55 @@ export class Connection implements WheelEntry {
     const from = messages[0]?.msgid
     const upTo = messages.at(-1)?.msgid
     if (from === undefined || upTo === undefined) return undefined
-    this.unacked ??= new Map()
-    const isOwn = messages.every(message => message.from === this.uid)
-    const known = this.unacked.get(session)
+    this.unacked ??= []
+    let isOwn = true
+    for (let i = 0; i < messages.length; i++) isOwn &&= messages[i]!.from === this.uid
+    const known = this.unackedOf(session)
     if (known) {
       known.upTo = Math.max(known.upTo, upTo)
       known.from = Math.min(known.from, from)
       known.isOwn &&= isOwn
       return known
     }
-    if (this.unacked.size >= limit) return undefined
-    const added = { from, upTo, isOwn, repeats: 0, dueAtMs, isRepeating: false, newest: undefined }
-    this.unacked.set(session, added)
+    if (this.unacked.length >= limit) return undefined
+    const added = {
+      session,
+      from,
+      upTo,
+      isOwn,
+      repeats: 0,
+      dueAtMs,
+      isRepeating: false,
+      newest: undefined
+    }
+    this.unacked.push(added)
     return added
   }
 
   /** @returns false if the user has sent all of these messages. */
   acked(session: string, msgid: number, dueAtMs: number): boolean {
-    const known = this.unacked?.get(session)
+    const known = this.unackedOf(session)
     if (!known || msgid < known.from) return true
-    if (msgid >= known.upTo) this.unacked!.delete(session)
+    if (msgid >= known.upTo) this.forget(known)
     else {
       known.from = msgid + 1
       known.repeats = 0
       known.dueAtMs = dueAtMs
     }
-    if (this.unacked!.size === 0) this.unacked = undefined
     return !known.isOwn
+  }
+
+  unackedOf(session: string): Unacked | undefined {
+    for (let i = (this.unacked?.length ?? 0) - 1; i >= 0; i--) {
+      if (this.unacked![i]!.session === session) return this.unacked![i]
+    }
+    return undefined
+  }
+
+  /** Removes an entry of `unacked`. The array keeps its memory. */
+  forget(entry: Unacked): void {
+    const entries = this.unacked!
+    for (let i = entries.indexOf(entry) + 1; i < entries.length; i++) entries[i - 1] = entries[i]!
+    entries.pop()
   }
 }

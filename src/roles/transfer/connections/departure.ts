@@ -163,7 +163,8 @@ export class Departure {
   }
 
   tick(): void {
-    for (const [scheme, drain] of this.#drains ?? []) this.#send(scheme, drain)
+    if (this.#drains === undefined) return
+    for (const [scheme, drain] of this.#drains) this.#send(scheme, drain)
   }
 
   #send(scheme: ClientScheme, drain: Drain): void {

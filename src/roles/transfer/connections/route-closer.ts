@@ -80,6 +80,7 @@ export class RouteCloser {
   }
 
   tick(): void {
+    if (this.#doubtful.size + this.#waiting.size === 0) return
     for (const connection of this.#doubtful) {
       if (this.#nowMs() < this.#copies.get(connection)!) break
       this.#doubtful.delete(connection)

@@ -83,7 +83,7 @@ export class Traces {
   }
 
   received(connection: Connection, packet: Packet): void {
-    const trace = this.#running(connection)
+    const trace = this.#traces.size === 0 ? undefined : this.#running(connection)
     if (trace === undefined) return
     if (trace.requests.size >= eventsMax) trace.requests.clear()
     trace.requests.set(`${connection.connId}/${packet.sequence}`, this.#clock.nowMs())

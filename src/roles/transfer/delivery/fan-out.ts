@@ -55,7 +55,7 @@ export class FanOut {
 
   flush(): void {
     if (this.#ready.size + this.#collecting.size === 0) return
-    const nowMs = this.#env.nowMs()
+    const nowMs = this.#env.runningMs()
     for (const [source, untilMs] of this.#collecting) {
       if (untilMs > nowMs) break
       this.#collecting.delete(source)
@@ -70,7 +70,7 @@ export class FanOut {
     for (const source of this.#ready) {
       this.#ready.delete(source)
       if (this.#serve(source, nowMs)) this.#ready.add(source)
-      const endMs = this.#env.nowMs()
+      const endMs = this.#env.runningMs()
       if (this.#budget.tokens >= 1 && endMs < nowMs + turnMs) continue
       this.#pausesUntilMs = endMs + Math.max(pauseMs, this.#budget.waitMs - (endMs - nowMs))
       return
@@ -78,7 +78,7 @@ export class FanOut {
   }
 
   #scheduleFlush(): void {
-    const nowMs = this.#env.nowMs()
+    const nowMs = this.#env.runningMs()
     const [collectsUntilMs] = this.#collecting.values()
     const dueAtMs = this.#ready.size > 0 ? this.#pausesUntilMs : collectsUntilMs
     if (dueAtMs === undefined || (nowMs < this.#wakesAtMs && this.#wakesAtMs <= dueAtMs)) return

@@ -81,7 +81,7 @@ export class GroupRepeats implements FanOutSource {
       this.#due.delete(unacked)
       unacked.isRepeating = false
       const push = firstKept?.push
-      const isLacking = push && connection.unacked?.get(push.payload.pages[0]!.session) === unacked
+      const isLacking = push && connection.unackedOf(push.payload.pages[0]!.session) === unacked
       if (isLacking && connection.phase === 'open') this.#pushes.send(connection, push)
       return true
     })

@@ -49,8 +49,11 @@ export class PushRepeats {
   }
 
   /** Waits for the acknowledgement of a page. Returns the time of the first check. */
-  watch(connection: Connection, page: Page): number {
-    const dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
+  watch(
+    connection: Connection,
+    page: Page,
+    dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
+  ): number {
     const unacked = connection.pushed(page, dueAtMs, this.#options.limits.watchedSessions)
     if (unacked && isGroup(page.session) && unacked.upTo === page.messages.at(-1)!.msgid) {
       unacked.newest = this.#groups.keep(page)
@@ -62,11 +65,14 @@ export class PushRepeats {
   check(connection: Connection): number {
     const now = this.#env.nowMs()
     let nextAtMs = Number.POSITIVE_INFINITY
+    if (connection.unacked?.length === 0) connection.unacked = undefined
+    if (connection.sends?.size === 0) connection.sends = undefined
     if (!connection.unacked) return nextAtMs
-    for (const [session, unacked] of connection.unacked) {
+    for (const unacked of connection.unacked.slice()) {
+      const { session } = unacked
       if (unacked.dueAtMs <= now && !unacked.isRepeating) {
         if (unacked.repeats >= repeatAfterMs.length) {
-          connection.unacked.delete(session)
+          connection.forget(unacked)
           if (!unacked.isOwn) this.#receipts.addMissing(connection, session, unacked.from)
           continue
         }
@@ -92,7 +98,7 @@ export class PushRepeats {
     this.#caller.request('HISTORY_READ', range, this.#options.times.requestDeadlineMs, result => {
       unacked.isRepeating = false
       if (connection.phase !== 'open' || result instanceof RingsetError) return
-      if (connection.unacked?.get(session) === unacked) this.#pushes.add(connection, result.payload)
+      if (connection.unackedOf(session) === unacked) this.#pushes.add(connection, result.payload)
     })
   }
 }

@@ -1,3 +1,4 @@
+import { Queue } from '../../../base/collections/queue.ts'
 import type { Metrics } from '../../../base/ports.ts'
 import type { ClientLinks } from '../../../protocol/client-links.ts'
 import type { Page } from '../../../protocol/packets/layouts.ts'
@@ -16,8 +17,10 @@ export class Pushes {
   readonly #links: ClientLinks
   readonly #metrics: Metrics
   readonly #maxBytes: number
-  #dirty: Connection[] = []
-  #shared = new Map<Page, Packet<'PUSH'>[]>()
+  readonly #due = new Queue<Connection>()
+  /** The last page that was sent alone, and its packets. Its receivers are adjacent. */
+  #page: Page | undefined
+  #pushes: Packet<'PUSH'>[] = []
 
   constructor(links: ClientLinks, metrics: Metrics, maxBytes: number) {
     this.#links = links
@@ -26,8 +29,11 @@ export class Pushes {
   }
 
   add(connection: Connection, page: Page): void {
-    if (connection.turnPages.length === 0) this.#dirty.push(connection)
-    connection.turnPages.push(page)
+    if (connection.turnPages !== undefined) connection.turnPages.push(page)
+    else {
+      connection.turnPages = [page]
+      this.#due.push(connection)
+    }
   }
 
   /**
@@ -36,30 +42,32 @@ export class Pushes {
    */
   flushOne(connection: Connection): boolean {
     const pages = connection.turnPages
-    if (pages.length === 0) return true
-    const page = pages[0]!
-    const pushes = (pages.length === 1 && this.#shared.get(page)) || this.pack(pages)
-    if (pages.length === 1) this.#shared.set(page, pushes)
+    if (pages === undefined) return true
+    connection.turnPages = undefined
+    const isAlone = pages.length === 1
+    const pushes = isAlone && pages[0] === this.#page ? this.#pushes : this.pack(pages)
+    if (isAlone) {
+      this.#page = pages[0]
+      this.#pushes = pushes
+    }
     let whole = true
-    for (const push of pushes) whole = this.send(connection, push) && whole
-    pages.length = 0
+    for (let i = 0; i < pushes.length; i++) whole = this.send(connection, pushes[i]!) && whole
     return whole
   }
 
   /** Sends all pages at the end of the turn. */
   flush(): void {
-    if (this.#dirty.length === 0) return
-    const dirty = this.#dirty
-    this.#dirty = []
-    for (const connection of dirty) {
+    while (this.#due.size > 0) {
+      const connection = this.#due.shift()!
       if (connection.phase === 'open') this.flushOne(connection)
-      else connection.turnPages.length = 0
+      else connection.turnPages = undefined
     }
-    this.#shared = new Map()
   }
 
   /** The pages in their order, in packets of bounded size. */
-  pack(pages: readonly Page[]): Packet<'PUSH'>[] {
+  pack(pages: Page[]): Packet<'PUSH'>[] {
+    if (pages.length === 1 && pageBytes(pages[0]!) <= this.#maxBytes)
+      return [packet('PUSH', { pages })]
     const pushes: Packet<'PUSH'>[] = []
     let roomBytes = -1
     for (const page of pages) {
@@ -81,9 +89,10 @@ export class Pushes {
     const sent = this.#links.send(connection.connId, push)
     if (sent) {
       let messages = 0
-      for (const page of push.payload.pages) {
-        messages += page.messages.length
-        connection.recentPushes?.add(page)
+      const { pages } = push.payload
+      for (let i = 0; i < pages.length; i++) {
+        messages += pages[i]!.messages.length
+        connection.recentPushes?.add(pages[i]!)
       }
       this.#metrics.count('transfer_pushed_messages_total', messages)
     }
@@ -96,9 +105,10 @@ export function pushSizeBytes({ payload }: Packet<'PUSH'>): number {
   return payload.pages.reduce((sum, page) => sum + pageBytes(page), 0)
 }
 
-export function pageBytes(page: Page): number {
-  let bytes = page.session.length + 24
-  for (const message of page.messages) bytes += messageBytes(message) + messageOverheadBytes
+export function pageBytes({ session, messages }: Page): number {
+  let bytes = session.length + 24
+  for (let i = 0; i < messages.length; i++)
+    bytes += messageBytes(messages[i]!) + messageOverheadBytes
   return bytes
 }
 

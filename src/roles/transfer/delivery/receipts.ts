@@ -84,7 +84,8 @@ export class Receipts {
     this.#missing.push({ uid, deviceId: route.deviceId, session, msgid })
   }
 
-  tick(queueDelayMs: number): void {
+  /** Returns the time until the next receipts are due. */
+  tick(queueDelayMs: number): number {
     const nowMs = this.#env.nowMs()
     const share = toleratedDelayMs / Math.max(queueDelayMs, toleratedDelayMs)
     const room =
@@ -92,7 +93,13 @@ export class Receipts {
     this.#tickedAtMs = nowMs
     if (nowMs - this.#periodAtMs >= keptMs) this.#beginPeriod()
     this.#send(nowMs, room)
-    if (this.#missing.length === 0 || this.#leader === 0) return
+    if (this.#missing.length > 0 && this.#leader !== 0) this.#sendMissing()
+    const [next] = this.#waiting
+    const isBehind = this.#missing.length > 0 || (next !== undefined && next.dueAtMs <= nowMs)
+    return isBehind ? 0 : gridMs - (nowMs % gridMs)
+  }
+
+  #sendMissing(): void {
     const items = this.#missing.splice(0, notificationLimits.items)
     const report = packet('UNACKNOWLEDGED', { items }, { priority: priorities.low })
     this.#env.send(routerEndpoint(this.#setId, this.#leader), report)

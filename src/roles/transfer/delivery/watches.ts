@@ -46,7 +46,6 @@ export class Watches {
   readonly #subscribing = new Map<Connection, Set<Subscribing>>()
   /** Users who may have become contacts by a message that expired before it was pushed. */
   readonly #rechecks = new Map<Connection, Set<string>>()
-  #nextMs = 0
 
   constructor(env: RoleEnv, links: ClientLinks, caller: LogicCaller) {
     this.#env = env
@@ -100,8 +99,12 @@ export class Watches {
   }
 
   /** A content message shows that its sender has written to the user. */
-  received(connection: Connection, { session, first, messages }: Page): void {
-    if (isGroup(session)) return
+  received(connection: Connection, page: Page): void {
+    if (connection.watch === undefined && !this.#subscribing.has(connection)) return
+    if (!isGroup(page.session)) this.#updateContacts(connection, page)
+  }
+
+  #updateContacts(connection: Connection, { session, first, messages }: Page): void {
     if (first > 1 || messages.some(({ header }) => header?.kind === messageKinds.hidden)) {
       const peers = namesOfSession(session).filter(uid => uid !== connection.uid)
       this.#queueRecheck(connection, peers)
@@ -116,10 +119,7 @@ export class Watches {
     }
   }
 
-  tick(): void {
-    const nowMs = this.#env.nowMs()
-    if (nowMs < this.#nextMs) return
-    this.#nextMs = nowMs + turnMs
+  tick(nowMs: number): number {
     const due: Watched[] = []
     for (const user of this.#users.values()) {
       if (nowMs - user.askedMs < intervalMs || due.length >= askedPerTurn) break
@@ -134,6 +134,7 @@ export class Watches {
       else this.#recheck(connection, this.#unconfirmed(connection, [...uids]))
     }
     this.#sendLists()
+    return turnMs
   }
 
   /** Those of the users that the connection subscribes to, and that are not known as contacts. */

@@ -1,3 +1,6 @@
+import { SmallMap } from '../../../base/collections/small-map.ts'
+import { Tally } from '../../../base/collections/tally.ts'
+import { restMs, type Ticking } from '../../../base/collections/tick-list.ts'
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { ClientLinks } from '../../../protocol/client-links.ts'
@@ -86,7 +89,7 @@ export class ClientRequests {
   readonly #caller: LogicCaller
   readonly #options: TransferOptions
   /** Size of the unanswered messages of each user, including the cost of each message. */
-  #heldBytes = new Map<string, number>()
+  readonly #heldBytes = new Tally()
   readonly #reads: UserBudgets<Read>
   readonly #signals: Signals
   readonly #receipts: Receipts
@@ -120,14 +123,19 @@ export class ClientRequests {
     })
   }
 
-  /** Starts requests that waited for their user's budget. */
-  tick(): void {
-    this.#reads.tick(this.#env.nowMs())
-    if (this.#env.nowMs() >= this.#heartbeatsDueAtMs) this.#startHeartbeats()
-    this.repeats.tick()
-    this.#signals.tick()
-    this.watches.tick()
-    this.#receipts.tick(this.#caller.queueDelayMs)
+  /** The parts with timeouts or background work. */
+  ticking(): Ticking[] {
+    const heartbeats = (nowMs: number): number => {
+      if (nowMs >= this.#heartbeatsDueAtMs) this.#startHeartbeats()
+      return Math.min(this.#heartbeatsDueAtMs - nowMs, heartbeatDelayMs)
+    }
+    const expiries = (): number => {
+      this.repeats.tick()
+      this.#signals.tick()
+      return restMs
+    }
+    const receipts = (): number => this.#receipts.tick(this.#caller.queueDelayMs)
+    return [this.#reads, { tick: heartbeats }, { tick: expiries }, this.watches, { tick: receipts }]
   }
 
   /** Handles a packet of an open connection. */
@@ -136,14 +144,9 @@ export class ClientRequests {
       case 'SEND':
         this.#send(connection, received)
         break
-      case 'PUSH_ACK': {
-        const dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
-        for (const { session, msgid } of received.payload.cursors) {
-          const isReceipt = connection.acked(session, msgid, dueAtMs)
-          if (isReceipt && !isGroup(session)) this.#receipts.add(connection.uid, session, msgid)
-        }
+      case 'PUSH_ACK':
+        this.#acked(connection, received.payload)
         break
-      }
       case 'PING':
         this.#ping(connection, received)
         break
@@ -161,6 +164,15 @@ export class ClientRequests {
     }
   }
 
+  #acked(connection: Connection, { cursors }: PayloadOf<'PUSH_ACK'>): void {
+    const dueAtMs = connection.heardAtMs + repeatAfterMs[0]
+    for (let i = 0; i < cursors.length; i++) {
+      const { session, msgid } = cursors[i]!
+      const isReceipt = connection.acked(session, msgid, dueAtMs)
+      if (isReceipt && !isGroup(session)) this.#receipts.add(connection.uid, session, msgid)
+    }
+  }
+
   #send(connection: Connection, request: Packet<'SEND'>): void {
     const { limits } = this.#options
     const { uid } = connection
@@ -170,7 +182,8 @@ export class ClientRequests {
       return
     }
     // The answer to the message in progress also answers its retry.
-    if (isRetryOf(connection.sends?.get(request.sequence), request)) return
+    const first = connection.sends?.get(request.sequence)
+    if (first !== undefined && isRetryOf(first, request)) return
     const retryAfterMs = this.#caller.retryAfterMs(connection, request.payload.session)
     if (retryAfterMs > 0) {
       this.#env.metrics.count('transfer_shed_messages_total')
@@ -178,47 +191,54 @@ export class ClientRequests {
       return
     }
     const costBytes = messageBytes(request.payload) + messageCostBytes
-    const heldBytes = (this.#heldBytes.get(uid) ?? 0) + costBytes
-    if (heldBytes > limits.heldBytesPerUser) {
+    if (this.#heldBytes.get(uid) + costBytes > limits.heldBytesPerUser) {
       this.refuse(connection, request, 'OVERLOADED', 200)
       return
     }
     if (!this.#admit(connection, request)) return
-    this.#heldBytes.set(uid, heldBytes)
+    this.#heldBytes.add(uid, costBytes)
     this.#submit(connection, request, costBytes)
   }
 
   #submit(connection: Connection, request: Packet<'SEND'>, costBytes: number): void {
-    const { connId, uid } = connection
+    const { uid, heardAtMs } = connection
     const { deviceId, connSeq } = connection.route!
-    const { clientMsgId, session, type, header, body } = request.payload
-    // Routers take connSeq 0 for a back end.
-    const order = request.payload.order && { ...request.payload.order, connSeq: connSeq || 1 }
-    const submit = { session, uid, deviceId, clientMsgId, type, header, body, order }
-    connection.sends ??= new Map()
-    const { sends } = connection
-    sends.set(request.sequence, request)
-    const startMs = this.#env.nowMs()
-    const done = (result: LogicResult<'APPEND'>): void => {
-      this.#env.metrics.observe('transfer_ack_ms', this.#env.nowMs() - startMs)
-      if (sends.get(request.sequence) === request) sends.delete(request.sequence)
-      if (connection.sends?.size === 0) connection.sends = undefined
-      connection.inFlight--
-      this.#release(uid, costBytes)
-      if (connection.phase !== 'open') return
-      if (result instanceof RingsetError) {
-        const isOverload = result.code === 'OVERLOADED'
-        const error = isOverload ? new RingsetError(this.#overloadCode(), '', result.facts) : result
-        this.#fail(connection, request, error)
-        return
-      }
-      const { msgid, duplicate, atMs, rewritten } = result.payload
-      const ack = { clientMsgId, session, msgid, duplicate, atMs, rewritten }
-      this.#env.metrics.count('transfer_acks_total')
-      this.#links.send(connId, answer(request, 'ACK', ack))
+    const { clientMsgId, session, type, header, body, order: own } = request.payload
+    const order = own && {
+      stream: own.stream,
+      position: own.position,
+      after: own.after,
+      window: own.window,
+      // Routers take connSeq 0 for a back end.
+      connSeq: connSeq || 1
     }
+    const submit = { session, uid, deviceId, clientMsgId, type, header, body, order }
+    connection.sends ??= new SmallMap()
+    connection.sends.set(request.sequence, request)
     this.#env.metrics.count('transfer_sends_total')
-    this.#caller.request('APPEND', submit, this.#options.times.submitDeadlineMs, done)
+    this.#caller.request('APPEND', submit, this.#options.times.submitDeadlineMs, result => {
+      this.#env.metrics.observe('transfer_ack_ms', this.#env.nowMs() - heardAtMs)
+      this.#heldBytes.add(connection.uid, -costBytes)
+      this.#submitted(connection, request, result)
+    })
+  }
+
+  #submitted(connection: Connection, request: Packet<'SEND'>, result: LogicResult<'APPEND'>): void {
+    const { sends } = connection
+    if (sends?.get(request.sequence) === request) sends.delete(request.sequence)
+    connection.inFlight--
+    if (connection.phase !== 'open') return
+    if (result instanceof RingsetError) {
+      const isOverload = result.code === 'OVERLOADED'
+      const error = isOverload ? new RingsetError(this.#overloadCode(), '', result.facts) : result
+      this.#fail(connection, request, error)
+      return
+    }
+    const { clientMsgId, session } = request.payload
+    const { msgid, duplicate, atMs, rewritten } = result.payload
+    const ack = { clientMsgId, session, msgid, duplicate, atMs, rewritten }
+    this.#env.metrics.count('transfer_acks_total')
+    this.#links.send(connection.connId, answer(request, 'ACK', ack))
   }
 
   /**
@@ -226,13 +246,6 @@ export class ClientRequests {
    */
   #overloadCode(): ErrorCode {
     return this.#env.table().table?.sets.length === 1 ? 'OVERLOADED' : 'SET_OVERLOADED'
-  }
-
-  #release(uid: string, costBytes: number): void {
-    const heldBytes = this.#heldBytes.get(uid)! - costBytes
-    if (heldBytes > 0) this.#heldBytes.set(uid, heldBytes)
-    else if (this.#heldBytes.size === 1) this.#heldBytes = new Map()
-    else this.#heldBytes.delete(uid)
   }
 
   #ping(connection: Connection, request: Packet<'PING'>): void {
@@ -396,10 +409,10 @@ export class ClientRequests {
   }
 
   /** Pushes a page at the end of the turn, and waits for its acknowledgement. */
-  push(connection: Connection, page: Page): void {
+  push(connection: Connection, page: Page, dueAtMs?: number): void {
     this.pushes.add(connection, page)
     this.watches.received(connection, page)
-    this.repeats.watch(connection, page)
+    this.repeats.watch(connection, page, dueAtMs)
   }
 
   /** Sends ERROR with the request's sequence. */
@@ -432,11 +445,8 @@ export class ClientRequests {
 }
 
 /** A retry with another predecessor is a new request: it may succeed where the first one fails. */
-function isRetryOf(
-  first: Packet<'SEND'> | undefined,
-  { bootId, payload }: Packet<'SEND'>
-): boolean {
-  if (first?.bootId !== bootId) return false
+function isRetryOf(first: Packet<'SEND'>, { bootId, payload }: Packet<'SEND'>): boolean {
+  if (first.bootId !== bootId) return false
   const { clientMsgId, session, type, header, body, order } = first.payload
   return (
     clientMsgId === payload.clientMsgId &&

@@ -1,4 +1,4 @@
-import { getOrInsert } from '../../../base/collections/lookup.ts'
+import { restMs } from '../../../base/collections/tick-list.ts'
 import { type ErrorCode, errorCodeOf, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { type PendingEntry, PendingTable } from '../../../base/pending-table.ts'
@@ -8,7 +8,7 @@ import { answerTo, type PayloadOf, type RequestWith } from '../../../protocol/pa
 import { messageBytes } from '../../../protocol/packets/message-header.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
-import { parseSession } from '../../../protocol/session.ts'
+import { routingKeyOf } from '../../../protocol/session.ts'
 import {
   carriesMessage,
   isOutage,
@@ -62,7 +62,9 @@ class Call implements PendingEntry {
   readonly sequence: number
   readonly set: SetCalls
   readonly kind: LogicRequest
-  readonly payload: Packet['payload']
+  readonly payload: PayloadOf<LogicRequest>
+  /** Of its message, if it has one. */
+  sizeBytes = 0
   readonly deadlineAtMs: number
   readonly onDone: (result: LogicResult<LogicRequest>) => void
   /** Empty during a backoff. */
@@ -81,7 +83,7 @@ class Call implements PendingEntry {
     sequence: number,
     set: SetCalls,
     kind: LogicRequest,
-    payload: Packet['payload'],
+    payload: PayloadOf<LogicRequest>,
     deadlineAtMs: number,
     onDone: (result: LogicResult<LogicRequest>) => void
   ) {
@@ -112,6 +114,10 @@ export class LogicCaller {
   /** Size of unanswered messages. */
   #heldBytes = 0
   #sequence = 0
+  #reportAtMs = 0
+  /** The session of the last message, and its set. A message is admitted before it is sent. */
+  #session = ''
+  #sessionSet = ''
 
   constructor(env: CallerEnv, options: LogicCallerOptions) {
     this.#env = env
@@ -141,7 +147,7 @@ export class LogicCaller {
     const nowMs = this.#env.nowMs()
     const set = this.#callsTo(this.#homeSet(kind, payload), nowMs)
     const { quota, load, deferred } = set
-    const bytes = requestBytes(kind, payload)
+    const bytes = kind === 'APPEND' ? messageBytes(payload as PayloadOf<'APPEND'>) : 0
     if (!this.#hasRoom(quota, bytes)) {
       // After OVERLOADED a client also pauses its messages to other sets (I-5).
       if (load.isSilent) onDone(new RingsetError('SET_UNAVAILABLE'))
@@ -160,7 +166,9 @@ export class LogicCaller {
     if (set === this.#sets.get(this.#options.setId)) call.lateAtMs = nowMs + servedWithinMs
     this.#calls.add(call)
     quota.pending++
-    this.#hold(quota, bytes)
+    call.sizeBytes = bytes
+    this.#heldBytes += bytes
+    quota.heldBytes += bytes
     const isDeferrable = kind !== 'APPEND' && kind !== 'SYNC'
     if (isDeferrable && (deferred.size > 0 || !load.admitsDeferrable)) {
       deferred.add(call)
@@ -169,22 +177,22 @@ export class LogicCaller {
   }
 
   #callsTo(setId: string, nowMs: number): SetCalls {
-    return getOrInsert(this.#sets, setId, () => ({
-      quota: this.#quotas.of(setId, nowMs),
-      load: new SetLoad(nowMs),
-      deferred: new Set()
-    }))
+    const known = this.#sets.get(setId)
+    if (known !== undefined) return known
+    const quota = this.#quotas.of(setId, nowMs)
+    const set = { quota, load: new SetLoad(nowMs), deferred: new Set<Call>() }
+    this.#sets.set(setId, set)
+    return set
   }
 
   #start(call: Call): void {
     call.set.quota.budget.sent()
-    call.set.load.entered(uidOf(call))
+    call.set.load.entered(call.payload.uid)
     call.isFirst = true
     this.#attempt(call)
   }
 
   #startDeferred({ deferred, load }: SetCalls): void {
-    if (deferred.size === 0) return
     for (const call of deferred) {
       if (!load.admitsDeferrable) return
       deferred.delete(call)
@@ -194,7 +202,7 @@ export class LogicCaller {
 
   /** The present attempt has ended. */
   #settle(call: Call): void {
-    if (call.isFirst) call.set.load.left(uidOf(call))
+    if (call.isFirst) call.set.load.left(call.payload.uid)
     call.isFirst = false
     call.sentTo = ''
   }
@@ -214,11 +222,6 @@ export class LogicCaller {
       this.#heldBytes + bytes <= maxHeldBytes &&
       quota.heldBytes + bytes <= maxHeldBytes / 4
     )
-  }
-
-  #hold(quota: SetQuota, bytes: number): void {
-    this.#heldBytes += bytes
-    quota.heldBytes += bytes
   }
 
   /** Stops the retries of a user's messages. */
@@ -242,7 +245,7 @@ export class LogicCaller {
       if (call.isFirst) load.roundTrip.sample(this.#env.nowMs() - call.sentAtMs)
       this.#finish(call, received as LogicResult<LogicRequest>)
     } else return false
-    this.#startDeferred(call.set)
+    if (call.set.deferred.size > 0) this.#startDeferred(call.set)
     return true
   }
 
@@ -260,6 +263,7 @@ export class LogicCaller {
   }
 
   onTable(): void {
+    this.#session = this.#sessionSet = ''
     this.#picker.onTable()
   }
 
@@ -269,10 +273,12 @@ export class LogicCaller {
     let delayMs = 0
     for (const set of this.#sets.values()) {
       set.load.tick(nowMs)
-      this.#startDeferred(set)
+      if (set.deferred.size > 0) this.#startDeferred(set)
       delayMs = Math.max(delayMs, set.load.delayMs)
     }
     this.queueDelayMs = delayMs
+    if (nowMs < this.#reportAtMs) return
+    this.#reportAtMs = nowMs + restMs
     this.#meter.tick(nowMs)
     this.#env.metrics.gauge('transfer_queue_delay_ms', Math.round(delayMs))
   }
@@ -304,19 +310,18 @@ export class LogicCaller {
       this.#finish(call, new RingsetError(call.maybeDone ? 'TIMEOUT' : call.code))
       return
     }
-    const uid = uidOf(call)
+    const uid = call.payload.uid
     const to = this.#picker.pick(uid, call.avoid)
     const { attemptMs } = this.#options
     const leastMs = backoffMs(call.failures, attemptMs, 4 * attemptMs)
     const measuredMs = call.set.load.roundTrip.timeoutMs(leastMs, 4 * attemptMs)
     const timeoutMs = Math.min(measuredMs, call.deadlineAtMs - now)
-    const sent = packet(call.kind, call.payload as PayloadOf<LogicRequest>, {
-      bootId: this.#env.bootId,
-      sequence: call.sequence,
-      // The logic uses the timeout of this attempt, so that attempts at two logics overlap only
-      // briefly.
-      deadlineMs: Math.max(Math.floor(timeoutMs), 1)
-    })
+    const sent = packet(call.kind, call.payload)
+    sent.bootId = this.#env.bootId
+    sent.sequence = call.sequence
+    // The logic uses the timeout of this attempt, so that attempts at two logics overlap only
+    // briefly.
+    sent.deadlineMs = Math.max(Math.floor(timeoutMs), 1)
     if (to === undefined || !this.#env.send(to, sent)) {
       if (to !== undefined) this.#picker.failed(to)
       call.avoid = to ?? ''
@@ -377,7 +382,8 @@ export class LogicCaller {
     const { quota, deferred } = call.set
     deferred.delete(call)
     quota.pending--
-    this.#hold(quota, -requestBytes(call.kind, call.payload))
+    this.#heldBytes -= call.sizeBytes
+    quota.heldBytes -= call.sizeBytes
     call.onDone(result)
   }
 
@@ -386,31 +392,24 @@ export class LogicCaller {
    * delayed.
    */
   #homeSet(kind: LogicRequest, payload: PayloadOf<LogicRequest>): string {
+    if (kind === 'APPEND' || kind.startsWith('GROUP_')) {
+      return this.#setOfSession((payload as PayloadOf<'APPEND'>).session)
+    }
     const view = this.#env.table()
     if (kind === 'ROOM_PUBLISH') {
       return view.owner(view.slotOf((payload as PayloadOf<'ROOM_PUBLISH'>).room))?.setId ?? ''
     }
     if (kind === 'ONLINE') return view.owner(view.slotOf(payload.uid))?.setId ?? ''
-    if (kind !== 'APPEND' && !kind.startsWith('GROUP_')) return this.#options.setId
-    return this.#setOfSession((payload as PayloadOf<'APPEND'>).session)
+    return this.#options.setId
   }
 
+  /** Empty for a malformed session, which the logic refuses. */
   #setOfSession(session: string): string {
+    if (session === this.#session) return this.#sessionSet
     const view = this.#env.table()
-    try {
-      return view.owner(view.slotOf(parseSession(session).routingKey))?.setId ?? ''
-    } catch (error) {
-      // Logic refuses a malformed session.
-      if (error instanceof RingsetError) return ''
-      throw error
-    }
+    const key = view.epoch === 0 ? undefined : routingKeyOf(session)
+    this.#session = session
+    this.#sessionSet = (key && view.owner(view.slotOf(key))?.setId) ?? ''
+    return this.#sessionSet
   }
-}
-
-function uidOf({ payload }: Call): string {
-  return (payload as PayloadOf<LogicRequest>).uid
-}
-
-function requestBytes(kind: LogicRequest, payload: Packet['payload']): number {
-  return kind === 'APPEND' ? messageBytes(payload as PayloadOf<'APPEND'>) : 0
 }

@@ -76,7 +76,8 @@ export class LogicPicker {
   }
 
   answered(endpoint: EndpointId): void {
-    for (const candidate of this.#candidates) {
+    for (let i = 0; i < this.#candidates.length; i++) {
+      const candidate = this.#candidates[i]!
       if (candidate.endpoint === endpoint) candidate.suspectUntilMs = 0
     }
   }
@@ -91,6 +92,7 @@ export class LogicPicker {
 
   /** @param avoid chosen only if there is no other. */
   pick(uid: string, avoid: EndpointId): EndpointId | undefined {
+    if (this.#candidates.length === 1) return this.#candidates[0]!.endpoint
     const now = this.#env.nowMs()
     const rules = this.#rules
     const match = rules.of(uid)

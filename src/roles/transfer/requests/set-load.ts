@@ -1,3 +1,4 @@
+import { Tally } from '../../../base/collections/tally.ts'
 import { RoundTrip } from '../../../base/retry/round-trip.ts'
 import { emptyHash, extendHash, hashValue } from '../../../base/text-hash.ts'
 
@@ -48,7 +49,7 @@ export interface Sender {
 export class SetLoad {
   readonly roundTrip = new RoundTrip()
   /** Requests in their first attempt, by user. */
-  readonly #requests = new Map<string, number>()
+  readonly #requests = new Tally()
   /** Their sum, with at most `countedPerUser` of each user. */
   #queued = 0
   /** Answers per millisecond while the queue is not short. */
@@ -90,8 +91,9 @@ export class SetLoad {
     const { pause } = sender
     if (pause?.load === this && nowMs < pause.untilMs) return Math.ceil(pause.untilMs - nowMs)
     if (pause?.load === this) sender.pause = undefined
+    if (this.#queued < shortQueue) return 0
     // In a fair queue, a user with twice as many requests waits twice as long.
-    const weight = Math.max(1, (this.#requests.get(sender.uid) ?? 0) / countedPerUser)
+    const weight = Math.max(1, this.#requests.get(sender.uid) / countedPerUser)
     const leastRank =
       (weight * this.delayMs - lowestRankDelayMs) / (highestRankDelayMs - lowestRankDelayMs)
     if (leastRank <= 0 || leastRank <= rankOf(sender.uid, nowMs)) return 0
@@ -107,17 +109,13 @@ export class SetLoad {
 
   /** The first attempt of a request begins. */
   entered(uid: string): void {
-    const requests = this.#requests.get(uid) ?? 0
-    this.#requests.set(uid, requests + 1)
-    if (requests < countedPerUser && ++this.#queued >= shortQueue) this.#wasLong = true
+    if (this.#requests.add(uid, 1) <= countedPerUser && ++this.#queued >= shortQueue)
+      this.#wasLong = true
   }
 
   /** The first attempt of a request has ended. */
   left(uid: string): void {
-    const requests = this.#requests.get(uid)! - 1
-    if (requests > 0) this.#requests.set(uid, requests)
-    else this.#requests.delete(uid)
-    if (requests < countedPerUser) this.#queued--
+    if (this.#requests.add(uid, -1) < countedPerUser) this.#queued--
   }
 
   /** The set has answered any attempt. */

@@ -1,4 +1,5 @@
-import { rateOf, TokenBucket, TokenBuckets } from '../../../base/token-bucket.ts'
+import { restMs } from '../../../base/collections/tick-list.ts'
+import { type Rate, rateOf, TokenBucket, TokenBuckets } from '../../../base/token-bucket.ts'
 import type { Page } from '../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../protocol/packets/message-header.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
@@ -97,16 +98,17 @@ class Budget<T> extends TokenBucket {
  */
 export class UserBudgets<T> {
   readonly #options: BudgetOptions<T>
+  readonly #rate: Rate
   readonly #budgets: TokenBuckets<Budget<T>>
   /** Users with waiting work. */
   readonly #delayed = new Set<Budget<T>>()
 
+  #sweepAtMs = 0
+
   constructor(options: BudgetOptions<T>) {
     this.#options = options
-    this.#budgets = new TokenBuckets(
-      rateOf(() => options.bytesPerSecond, burstMs),
-      Budget<T>
-    )
+    this.#rate = rateOf(options.bytesPerSecond, burstMs)
+    this.#budgets = new TokenBuckets(this.#rate, Budget<T>)
   }
 
   /** Expected cost of a piece of work whose cost is known only afterwards. */
@@ -162,12 +164,20 @@ export class UserBudgets<T> {
     return waiting.map(({ work }) => work)
   }
 
-  tick(nowMs: number): void {
-    for (const budget of this.#delayed) {
-      budget.refill(nowMs)
-      this.#startDue(budget)
+  /** Starts work that waited for the budget of its user. */
+  tick(nowMs: number): number {
+    if (this.#delayed.size > 0) {
+      for (const budget of this.#delayed) {
+        budget.refill(nowMs)
+        this.#startDue(budget)
+      }
     }
-    this.#budgets.sweep(nowMs, ({ active, waiting }) => active === 0 && waiting.length === 0)
+    if (nowMs >= this.#sweepAtMs) {
+      this.#sweepAtMs = nowMs + restMs
+      Object.assign(this.#rate, rateOf(this.#options.bytesPerSecond, burstMs))
+      this.#budgets.sweep(nowMs, ({ active, waiting }) => active === 0 && waiting.length === 0)
+    }
+    return 0
   }
 
   #startDue(budget: Budget<T>): void {

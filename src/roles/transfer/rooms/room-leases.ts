@@ -98,6 +98,7 @@ export class RoomLeases {
   }
 
   flush(): void {
+    if (this.#homes.size === 0) return
     for (const home of this.#homes.values()) {
       for (const entry of home.due) {
         if (home.requests >= requestsAtOnce) break

@@ -1,3 +1,4 @@
+import { restMs } from '../../../base/collections/tick-list.ts'
 import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { rateOf, TokenBucket, TokenBuckets } from '../../../base/token-bucket.ts'
@@ -89,13 +90,16 @@ export class Rooms {
     this.#leases.onTable()
   }
 
-  tick(): void {
-    const nowMs = this.#env.nowMs()
+  tick(nowMs: number): number {
     this.#leases.tick()
     this.#joinRates.sweep(nowMs, () => true)
     this.#sendRates.sweep(nowMs, () => true)
     this.#env.metrics.gauge('room_listeners', this.#listeners)
-    if (nowMs < this.#recountAtMs) return
+    if (nowMs >= this.#recountAtMs) this.#recount(nowMs)
+    return this.#listeners > 0 ? 0 : restMs
+  }
+
+  #recount(nowMs: number): void {
     this.#recountAtMs = nowMs + recountMs
     for (const room of this.#recounted) {
       const isReported = room.size === room.reported || this.#leases.get(room.name) !== room

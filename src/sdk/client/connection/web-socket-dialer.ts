@@ -14,10 +14,7 @@ export const webSocketAddresses: Pick<Platform, 'addressForm' | 'checkAddress'> 
 
 /** `Network.dial` for these platforms. */
 export function webSocketDialer(create: CreateWebSocket): Network['dial'] {
-  const turn = new WriteTurn(run => {
-    queueMicrotask(run)
-    return () => {}
-  })
+  const turn = new WriteTurn(run => queueMicrotask(run))
   return (routes, events) => {
     connectFirst({ turn, open: address => openWebSocket(create, address) }, routes, events)
   }

@@ -295,6 +295,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
       metrics: this.world.metrics,
       random: new Prng(bootId, self),
       nowMs,
+      runningMs: nowMs,
       wallMs,
       send: (to, sent) => this.#send(self, to, sent),
       table: () => this.keeper.view(),

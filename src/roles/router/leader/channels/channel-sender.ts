@@ -1,4 +1,4 @@
-import { getOrInsert } from '../../../../base/collections/lookup.ts'
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { priorities } from '../../../../protocol/packets/packet.ts'
@@ -25,6 +25,7 @@ interface TargetSet {
 
 /** The leader's senders of the channels to all other sets. */
 export class ChannelSender {
+  hasWork = false
   readonly #ports: SharedPorts
   readonly #targets = new Map<string, TargetSet>()
 
@@ -34,6 +35,7 @@ export class ChannelSender {
 
   onLeadership(leading: boolean): void {
     this.#targets.clear()
+    this.hasWork = false
     if (!leading) return
     const { machine, rows } = this.#ports.parts
     for (const targetSet of machine.channels.targetSets(rows)) this.#target(targetSet)
@@ -48,9 +50,9 @@ export class ChannelSender {
     for (const { channel } of this.#targets.values()) this.#pump(channel)
   }
 
-  tick(): void {
-    const nowMs = this.#ports.parts.env.nowMs()
+  tick(nowMs: number): number {
     for (const target of this.#targets.values()) this.#trim(target, nowMs)
+    return restMs - (nowMs % restMs)
   }
 
   /** Unacknowledged items per target set. */
@@ -64,10 +66,13 @@ export class ChannelSender {
   }
 
   #target(targetSet: string): TargetSet {
-    return getOrInsert(this.#targets, targetSet, () => {
-      const channel = new OutgoingChannel(this.#ports.parts, this.#ports.limits, targetSet)
-      return { channel, trimmedAtMs: this.#ports.parts.env.nowMs(), trimming: false }
-    })
+    const known = this.#targets.get(targetSet)
+    if (known !== undefined) return known
+    const channel = new OutgoingChannel(this.#ports.parts, this.#ports.limits, targetSet)
+    const target = { channel, trimmedAtMs: this.#ports.parts.env.nowMs(), trimming: false }
+    this.#targets.set(targetSet, target)
+    this.hasWork = true
+    return target
   }
 
   #pump(channel: OutgoingChannel): void {

@@ -97,7 +97,7 @@ class Stage {
   /** The requests of the next tick. */
   tick(passMs = 20): { to: EndpointId; packet: Packet<'HISTORY_READ'> }[] {
     this.env.now += passMs
-    this.parts.calls.tick()
+    this.parts.calls.tick(this.env.now)
     this.puller.tick()
     return this.env.take() as { to: EndpointId; packet: Packet<'HISTORY_READ'> }[]
   }

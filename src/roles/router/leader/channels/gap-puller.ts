@@ -86,7 +86,13 @@ export class GapPuller {
     }
   }
 
-  tick(): void {
+  /** Gaps arise in the state machine, and users wait for their messages: it needs each tick. */
+  tick(): number {
+    if (this.#gaps().size + this.#queue.size + this.#pulls.size > 0) this.#beginPulls()
+    return 0
+  }
+
+  #beginPulls(): void {
     const { env, replica } = this.#parts
     if (!replica.leading()) return
     const nowMs = env.nowMs()

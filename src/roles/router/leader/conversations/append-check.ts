@@ -34,11 +34,15 @@ export function blocksAtHome(
   const peer = members[1 - position]!
   const own = machine.settings.blocks(rows, user, peer)
   const other = machine.settings.isBlocked(rows, user, session, peer)
+  if (!own && !other) return noBlocks
   return user.uid === uid ? [own, other] : [other, own]
 }
 
 export function hasDeactivated({ machine, rows }: RouterParts, uids: readonly string[]): boolean {
-  return uids.some(uid => machine.records.deactivated.includes(rows, uid))
+  for (let i = 0; i < uids.length; i++) {
+    if (machine.records.deactivated.includes(rows, uids[i]!)) return true
+  }
+  return false
 }
 
 /** What the command `append` would decide now about a message of a user, apart from its order. */

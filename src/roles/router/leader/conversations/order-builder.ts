@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
@@ -32,7 +33,12 @@ export class OrderBuilder {
     return false
   }
 
-  tick(): void {
+  tick(): number {
+    this.#buildNext()
+    return this.#wanted.size > 0 ? 0 : restMs
+  }
+
+  #buildNext(): void {
     const [next] = this.#wanted
     if (next === undefined || this.#isProposing) return
     const { machine, rows } = this.#ports.parts

@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { defaultConversationSettings } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { parseSession, peerOf } from '../../../../protocol/session.ts'
@@ -41,7 +42,12 @@ export class RestrictionSender {
     this.#term = newTerm()
   }
 
-  tick(): void {
+  tick(): number {
+    this.#readPage()
+    return this.#term.open + this.#term.pages.length > 0 ? 0 : restMs
+  }
+
+  #readPage(): void {
     const { env, replica } = this.#parts
     const term = this.#term
     if (term.open > 0 || env.table().table === undefined) return

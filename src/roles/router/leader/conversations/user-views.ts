@@ -1,7 +1,13 @@
 import { decodeMessage, isRecalled } from '../../../../protocol/content/stored-message.ts'
 import type { Privacy } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { ReadState } from '../../../../protocol/packets/layouts.ts'
-import { isGroup, parseSession, peerOf, readSession } from '../../../../protocol/session.ts'
+import {
+  isGroup,
+  parseSession,
+  peerOf,
+  positionOf,
+  routingKeyOf
+} from '../../../../protocol/session.ts'
 import { viewerBit } from '../../state/conversations/amendments.ts'
 import { MessageView } from '../../state/conversations/message-view.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
@@ -10,7 +16,6 @@ import type { Participant } from '../../state/participants/participant.ts'
 import { readStateOf } from '../../state/participants/participant.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import { ordinalAt } from '../../state/sessions/ordinals.ts'
-import { positionOf } from '../../state/sessions/session-state.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import { FollowedThreads } from '../../state/threads/followed-threads.ts'
@@ -58,9 +63,12 @@ export function listedParticipant(
   session: string
 ): Participant | undefined {
   const { env, machine, rows } = parts
-  const id = readSession(session)
-  if (id === undefined) return undefined
-  const row = machine.sessions.peek(rows, env.table().slotOf(id.routingKey), session)
+  let row = machine.sessions.ifCached(session)
+  if (row === undefined) {
+    const routingKey = routingKeyOf(session)
+    if (routingKey === undefined) return undefined
+    row = machine.sessions.peek(rows, env.table().slotOf(routingKey), session)
+  }
   const participant = participantOf(parts, row, uid)
   return participant?.isListed ? participant : undefined
 }

@@ -1,9 +1,9 @@
-import { getOrInsert } from '../../../../base/collections/lookup.ts'
-import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
+import { SmallMap } from '../../../../base/collections/small-map.ts'
 import { transferEndpoint } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message, Page } from '../../../../protocol/packets/layouts.ts'
 import { hardLimits, type Route } from '../../../../protocol/packets/layouts.ts'
+import { messageBytes } from '../../../../protocol/packets/message-header.ts'
 import { packet } from '../../../../protocol/packets/packet.ts'
 import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
@@ -11,12 +11,12 @@ import type { RouterLimits } from '../../limits.ts'
 import { unlessWithheld } from '../../state/conversations/message-view.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import type { SessionRef } from '../../state/sessions/timelines.ts'
-import { getMessage } from '../../state/sessions/timelines.ts'
+import { readMessage } from '../../state/sessions/timelines.ts'
 import { instanceId } from '../../state/users/transfers.ts'
 import type { RouterParts } from '../admission.ts'
 import { GroupDelivery } from '../groups/group-delivery.ts'
 import type { SessionRoutes } from '../session-routes.ts'
-import { MessagePages } from '../sync/message-pages.ts'
+import { MessagePages, messageOverheadBytes } from '../sync/message-pages.ts'
 import { UnsentChanges } from './unsent-changes.ts'
 
 /** Limits of one DELIVER, approximately. */
@@ -28,16 +28,15 @@ interface MessageRef extends SessionRef {
   readonly msgid: number
 }
 
-/** The messages of one session in this turn. `msgid`: of the last one. */
-interface Arrivals extends MessageRef {
-  msgid: number
-  readonly messages: Buffer[]
+/** The messages of one session in this turn. */
+interface Arrivals extends SessionRef {
+  readonly messages: Message[]
 }
 
 interface Outgoing {
   readonly transferId: string
   readonly transferBootId: number
-  items: PayloadOf<'DELIVER'>['items'][number][]
+  items: PayloadOf<'DELIVER'>['items'] | undefined
   bytes: number
 }
 
@@ -46,13 +45,14 @@ interface Outgoing {
  * Nothing is kept for retries: the next heartbeat of the device repairs a lost DELIVER.
  */
 export class Delivery {
+  hasWork = false
   readonly groups: GroupDelivery
   readonly #parts: RouterParts
   readonly #routes: SessionRoutes
-  #arrivals = new Map<string, Arrivals>()
+  readonly #arrivals = new SmallMap<string, Arrivals>()
   readonly #unsent: UnsentChanges<MessageRef>
   /** By gateway instance. */
-  readonly #outgoing = new Map<string, Outgoing>()
+  readonly #outgoing = new SmallMap<string, Outgoing>()
 
   constructor(parts: RouterParts, routes: SessionRoutes, limits: RouterLimits) {
     this.#parts = parts
@@ -70,145 +70,141 @@ export class Delivery {
   }
 
   /** A message was added to a timeline. @param leads whether this replica delivers it. */
-  appended(row: SessionRow, msgid: number, message: Buffer, leads: boolean): void {
-    const { slot, session } = row
-    if (leads) this.#add({ slot, session, msgid }, message)
-    else this.#unsent.keep({ slot, session, msgid })
+  appended(row: SessionRow, msgid: number, message: Message, leads: boolean): void {
+    if (leads) this.#add(row, msgid, message)
+    else this.#unsent.keep({ slot: row.slot, session: row.session, msgid })
+  }
+
+  /** A user has a new connection, or has lost one. */
+  connectionsChanged(slot: number, uid: string): void {
+    this.groups.connectionsChanged(slot, uid)
+    this.hasWork = true
   }
 
   onLeadership(leading: boolean): void {
     this.#unsent.onLeadership(leading)
     this.groups.onLeadership(leading)
+    this.hasWork = true
   }
 
   flush(leading: boolean): void {
-    const due = this.#unsent.takeDue()
-    if (due.length > 0) this.#prepend(due)
-    if (this.#arrivals.size > 0) {
-      const arrivals = this.#arrivals
-      this.#arrivals = new Map()
-      for (const arrival of arrivals.values()) this.#route(arrival)
-    }
-    if (leading) this.groups.flush()
-    if (this.#outgoing.size === 0) return
-    for (const outgoing of this.#outgoing.values()) this.#send(outgoing)
+    if (this.#unsent.isWaiting) this.#prepend(this.#unsent.takeDue())
+    const arrivals = this.#arrivals.values()
+    this.#arrivals.clear()
+    for (let i = 0; i < arrivals.length; i++) this.#route(arrivals[i]!)
+    if (leading && this.groups.isWaiting) this.groups.flush()
+    const outgoing = this.#outgoing.values()
     this.#outgoing.clear()
+    for (let i = 0; i < outgoing.length; i++) this.#send(outgoing[i]!)
+    this.hasWork = this.#unsent.isWaiting || this.groups.isWaiting
   }
 
   /** Older messages are sent before those of this turn. */
   #prepend(older: readonly MessageRef[]): void {
-    const newer = this.#arrivals
-    this.#arrivals = new Map()
+    if (older.length === 0) return
+    const newer = this.#arrivals.values()
+    this.#arrivals.clear()
     for (const ref of older) {
-      const message = getMessage(this.#parts.rows, ref.slot, ref.session, ref.msgid)
-      if (message !== undefined) this.#add(ref, message)
+      const message = readMessage(this.#parts.rows, ref, ref.msgid)
+      if (message !== undefined) this.#add(ref, ref.msgid, message)
     }
-    for (const arrivals of newer.values()) {
-      for (const message of arrivals.messages) this.#add(arrivals, message)
+    for (const arrivals of newer) {
+      for (const message of arrivals.messages) this.#add(arrivals, message.msgid, message)
     }
   }
 
-  #add({ slot, session, msgid }: MessageRef, message: Buffer): void {
+  #add({ slot, session }: SessionRef, msgid: number, message: Message): void {
+    this.hasWork = true
     if (isGroup(session)) {
       this.groups.add({ slot, session }, msgid)
       return
     }
     const known = this.#arrivals.get(session)
-    if (known === undefined) {
-      this.#arrivals.set(session, { slot, session, msgid, messages: [message] })
-      return
-    }
-    known.msgid = msgid
-    known.messages.push(message)
+    if (known === undefined) this.#arrivals.set(session, { slot, session, messages: [message] })
+    else known.messages.push(message)
   }
 
-  #route({ slot, session, msgid, messages }: Arrivals): void {
+  /** Sends the messages as pages of bounded size without a gap. */
+  #route({ slot, session, messages }: Arrivals): void {
     const { machine, rows } = this.#parts
     const row = machine.sessions.get(rows, slot, session)
-    const { members, memberSlots } = this.#routes.route(session)
-    const ref = { slot, session, msgid }
-    let pages: { page: Page; bytes: number }[] | undefined
+    const { first, latest } = row
+    let start = 0
+    let bytes = 0
+    for (let end = 1; end <= messages.length; end++) {
+      const last = messages[end - 1]!
+      const next = messages[end]
+      bytes += messageBytes(last) + messageOverheadBytes
+      if (next?.msgid === last.msgid + 1 && bytes + messageBytes(next) <= deliverBytes) continue
+      const run = end - start === messages.length ? messages : messages.slice(start, end)
+      this.#routePage(row, { session, first, latest, messages: run }, bytes)
+      start = end
+      bytes = 0
+    }
+  }
+
+  #routePage(row: SessionRow, page: Page, bytes: number): void {
+    const { slot, session, localMembers } = row
+    const { members, memberSlots } = this.#routes.route(session, row)
+    const ref = { slot, session, msgid: page.messages.at(-1)!.msgid }
+    const isShared = !page.messages.some(differsByReader)
     for (let i = 0; i < members.length; i++) {
-      if ((row.localMembers & (1 << i)) === 0) continue
-      if (i > 0 && members.indexOf(members[i]!) < i) continue
-      for (const route of this.#unsent.routes(memberSlots[i]!, members[i]!, ref)) {
-        pages ??= pagesOf(row, messages)
-        for (const { page, bytes } of pages) this.#addPage(route, pageFor(members[i]!, page), bytes)
-      }
+      const uid = members[i]!
+      if ((localMembers & (1 << i)) === 0 || (i > 0 && uid === members[0])) continue
+      const routes = this.#unsent.routes(memberSlots[i]!, uid, ref)
+      const shown = isShared ? page : pageFor(uid, page)
+      for (let j = 0; j < routes.length; j++) this.#addPage(routes[j]!, shown, bytes)
     }
   }
 
   #outgoingTo({ transferId, transferBootId }: Route): Outgoing {
     const id = instanceId(transferId, transferBootId)
-    return getOrInsert(this.#outgoing, id, () => ({
-      transferId,
-      transferBootId,
-      items: [],
-      bytes: 0
-    }))
+    const known = this.#outgoing.get(id)
+    if (known !== undefined) return known
+    const outgoing = { transferId, transferBootId, items: undefined, bytes: 0 }
+    this.#outgoing.set(id, outgoing)
+    return outgoing
   }
 
   #addPage(route: Route, page: Page, bytes: number): void {
-    const { connId } = route
-    const one = this.#outgoingTo(route)
-    for (let i = one.items.length - 1; i >= 0; i--) {
-      const item = one.items[i]!
-      if (item.page.session !== page.session) break
-      if (item.page === page) {
-        item.connIds.push(connId)
-        return
-      }
-    }
-    this.#addItem(one, [connId], page, bytes)
+    const outgoing = this.#outgoingTo(route)
+    const last = outgoing.items?.at(-1)
+    if (last?.page !== page) this.#addItem(outgoing, [route.connId], page, bytes)
+    // `push` would make room for 17 more.
+    else last.connIds = last.connIds.concat(route.connId)
   }
 
   #addItem(outgoing: Outgoing, connIds: number[], page: Page, bytes: number): void {
-    if (outgoing.items.length >= deliverItems || outgoing.bytes + bytes > deliverBytes)
+    const { items } = outgoing
+    if (items && (items.length >= deliverItems || outgoing.bytes + bytes > deliverBytes)) {
       this.#send(outgoing)
-    outgoing.items.push({ connIds, page })
+    }
+    if (outgoing.items === undefined) outgoing.items = [{ connIds, page }]
+    else outgoing.items.push({ connIds, page })
     outgoing.bytes += bytes
   }
 
   #send(outgoing: Outgoing): void {
-    if (outgoing.items.length === 0) return
-    const { env } = this.#parts
     const { transferBootId, items } = outgoing
+    if (items === undefined) return
+    const { env } = this.#parts
     const sent = env.send(
       transferEndpoint(outgoing.transferId),
       packet('DELIVER', { transferBootId, items })
     )
     env.metrics.count(sent ? 'router_deliveries_total' : 'router_deliveries_dropped_total')
-    outgoing.items = []
+    outgoing.items = undefined
     outgoing.bytes = 0
   }
 }
 
 /** Both members get the same page, unless one of them has blocked the other. */
-function pageFor(uid: string, page: Page): Page {
-  if (!page.messages.some(message => message.header?.withheld || hasDisappeared(message)))
-    return page
-  return { ...page, messages: page.messages.map(message => unlessWithheld(message, uid)) }
+function differsByReader(message: Message): boolean {
+  return (
+    message.header !== undefined && (message.header.withheld === true || hasDisappeared(message))
+  )
 }
 
-/** The messages as pages of bounded size without a gap. */
-function pagesOf(of: SessionRow, rows: readonly Buffer[]): { page: Page; bytes: number }[] {
-  const pages: { page: Page; bytes: number }[] = []
-  let run: Message[] = []
-  let bytes = 0
-  const close = (): void => {
-    const { session, first, latest } = of
-    pages.push({ page: { session, first, latest, messages: run }, bytes })
-    run = []
-    bytes = 0
-  }
-  for (const row of rows) {
-    const message = decodeMessage(row)
-    const last = run.at(-1)
-    const full = bytes + row.length > deliverBytes
-    if (last !== undefined && (full || message.msgid !== last.msgid + 1)) close()
-    run.push(message)
-    bytes += row.length
-  }
-  close()
-  return pages
+function pageFor(uid: string, page: Page): Page {
+  return { ...page, messages: page.messages.map(message => unlessWithheld(message, uid)) }
 }

@@ -5,11 +5,10 @@ import { groupLimits } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { ReadState, Signal } from '../../../../protocol/packets/layouts.ts'
 import { packet, priorities } from '../../../../protocol/packets/packet.ts'
-import { isGroup, parseSession, peerOf } from '../../../../protocol/session.ts'
+import { isGroup, parseSession, peerOf, positionOf } from '../../../../protocol/session.ts'
 import { memberRefusal } from '../../state/groups/group-rules.ts'
 import { isPresent } from '../../state/groups/member.ts'
 import { isContact } from '../../state/sessions/read-cursors.ts'
-import { positionOf } from '../../state/sessions/session-state.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { instanceId } from '../../state/users/transfers.ts'
 import type { RouterParts } from '../admission.ts'
@@ -50,6 +49,7 @@ const isOrigin = (from: EndpointId, { piece }: PayloadOf<'SIGNAL'>): boolean =>
  * gets missed changes with the response to its next PING.
  */
 export class Notices {
+  hasWork = false
   readonly #parts: RouterParts
   readonly #routes: SessionRoutes
   readonly #deliveredTo: (viewer: string, session: string) => number
@@ -90,11 +90,13 @@ export class Notices {
 
   onLeadership(leading: boolean): void {
     this.#unsent.onLeadership(leading)
+    this.hasWork = true
   }
 
   /** Informs the devices of the other members. Works at leaders and followers. */
   signal(from: EndpointId, payload: PayloadOf<'SIGNAL'>): void {
     const { uid: sender, session, name, piece } = payload
+    this.hasWork = true
     if (isGroup(session)) {
       this.#signalGroup(from, payload)
       return
@@ -164,6 +166,7 @@ export class Notices {
       }
     } else for (const change of this.#changes.values()) this.#unsent.keep(change)
     if (this.#changes.size > 0) this.#changes = new Map()
+    this.hasWork = this.#unsent.isWaiting
     const ofReads = this.#hasOnlyReceipts && !hasSignals ? priorities.unhurried : priorities.normal
     this.#hasOnlyReceipts = true
     if (this.#outgoing.size === 0) return
@@ -180,6 +183,7 @@ export class Notices {
   }
 
   #add(change: Change, isReceipt = false): void {
+    this.hasWork = true
     this.#hasOnlyReceipts &&= isReceipt
     const key = keyOf(change)
     const earlier = this.#changes.get(key)
@@ -205,8 +209,9 @@ export class Notices {
     const { slot, session, members: informed } = change
     const { machine, rows } = this.#parts
     const row = machine.sessions.get(rows, slot, session)
-    const { members, memberSlots } = this.#routes.route(session)
-    for (const [i, uid] of members.entries()) {
+    const { members, memberSlots } = this.#routes.route(session, row)
+    for (let i = 0; i < members.length; i++) {
+      const uid = members[i]!
       if ((informed & (1 << i)) === 0 || members.indexOf(uid) < i || !isContact(row, i)) continue
       for (const route of this.#unsent.routes(memberSlots[i]!, uid, change)) {
         if (route.sinceMs < (change.sinceMs ?? 0)) continue
@@ -224,7 +229,8 @@ export class Notices {
     if (participant === undefined) return undefined
     const state = shownState(this.#parts, uid, participant)
     const deliveredTo = participant.peer ? this.#deliveredTo(uid, session) : 0
-    return { ...state, peerDeliveredTo: Math.max(state.peerDeliveredTo, deliveredTo) }
+    state.peerDeliveredTo = Math.max(state.peerDeliveredTo, deliveredTo)
+    return state
   }
 
   #item(transferId: string, transferBootId: number, uid: string): Item {

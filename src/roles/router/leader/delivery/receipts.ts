@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import { type EndpointId, isFrom, routerEndpoint } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
@@ -35,9 +36,9 @@ const gridMs = 500
 const connectMarginMs = 10_000
 /**
  * Heartbeats may repeat hundreds of receipts at once, each for another connection. Beyond this
- * number in a tick, the viewer gets a receipt when it is stored.
+ * number in `restMs`, the viewer gets a receipt when it is stored.
  */
-const repeatedNoticesPerTick = 16
+const repeatedNoticesMax = 80
 /** Further receipts are dropped. The heartbeats of the devices repeat them. */
 const receiptsMax = 65_536
 /** Limit of one packet to another set. */
@@ -49,6 +50,7 @@ const itemsMax = 1_000
  * a session after some time, so one entry covers many messages.
  */
 export class Receipts {
+  hasWork = false
   readonly #ports: SharedPorts
   readonly #notices: Notices
   /** Viewer → session → receipt. */
@@ -86,7 +88,7 @@ export class Receipts {
   /** A cursor of a heartbeat. */
   addFromHeartbeat(item: Item, route: SessionRoute, row: SessionRow): void {
     if (!this.#raise(item, route, row, false)) return
-    if (this.#repeatedNotices++ < repeatedNoticesPerTick) this.#announce(item, route, row, false)
+    if (this.#repeatedNotices++ < repeatedNoticesMax) this.#announce(item, route, row, false)
   }
 
   /** @param checked by the set of the user. The copy here may have fewer messages. */
@@ -162,22 +164,24 @@ export class Receipts {
     return receipts.length > 0
   }
 
-  tick(): void {
-    const nowMs = this.#ports.parts.env.nowMs()
+  tick(nowMs: number): number {
     this.#repeatedNotices = 0
     let room = storesPerTick
     for (const receipt of this.#queue) {
-      if (receipt.dueAtMs > nowMs || room-- === 0) return
+      if (receipt.dueAtMs > nowMs) break
+      if (room-- === 0) return 0
       if (receipt.waits) {
         receipt.waits = false
         this.#delay(receipt)
       } else this.#store(receipt, () => {})
     }
+    return restMs - (nowMs % restMs)
   }
 
   /** Sends receipts to other sets. A lost packet is replaced when the receipt is stored. */
   flush(leading: boolean): void {
-    if (!leading || this.#outgoing.size === 0) return
+    this.hasWork = false
+    if (!leading) return
     const { env, hints } = this.#ports.parts
     for (const [setId, items] of this.#outgoing) {
       const to = hints.endpoint(env.table(), setId)
@@ -215,6 +219,7 @@ export class Receipts {
   #send({ memberSlots }: SessionRoute, member: number, item: Item): void {
     const setId = this.#ports.parts.env.table().owner(memberSlots[1 - member]!)?.setId
     if (setId === undefined) return
+    this.hasWork = true
     const items = this.#outgoing.get(setId)
     if (items === undefined) this.#outgoing.set(setId, [item])
     else if (items.push(item) >= itemsMax) this.flush(true)

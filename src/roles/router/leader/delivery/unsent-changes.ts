@@ -76,6 +76,11 @@ export class UnsentChanges<T extends Subject> {
     if (this.#due.length > 0) env.flushIn(0)
   }
 
+  /** Whether `takeDue` may return changes, now or later. */
+  get isWaiting(): boolean {
+    return this.#withheld.size + this.#due.length > 0
+  }
+
   /** The changes to send in this turn, oldest first. */
   takeDue(): readonly T[] {
     const { env, machine, rows } = this.#parts

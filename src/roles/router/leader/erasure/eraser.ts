@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { p2pSession, parseSession, peerOf } from '../../../../protocol/session.ts'
 import { isProduction } from '../../../../protocol/table/lineage.ts'
@@ -66,7 +67,12 @@ export class Eraser {
     this.#ownershipKey = ''
   }
 
-  tick(): void {
+  tick(): number {
+    this.#work()
+    return this.#runs.size + this.#unexamined.size > 0 ? 0 : restMs
+  }
+
+  #work(): void {
     const { env } = this.#parts
     this.#findSlots()
     this.#startRuns()

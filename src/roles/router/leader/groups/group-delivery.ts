@@ -106,6 +106,11 @@ export class GroupDelivery {
   }
 
   /** Called on the leader at the end of each turn. */
+  /** Whether `flush` has something to do, now or later. */
+  get isWaiting(): boolean {
+    return this.#changedUsers.size + this.#backlogs.size > 0
+  }
+
   flush(): void {
     const { env, machine, rows } = this.#parts
     for (const [uid, slot] of this.#changedUsers) {

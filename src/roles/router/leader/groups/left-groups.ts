@@ -1,4 +1,5 @@
 import { getOrInsert } from '../../../../base/collections/lookup.ts'
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { SharedPorts } from '../shared-ports.ts'
@@ -33,7 +34,12 @@ export class LeftGroups {
     this.#count++
   }
 
-  tick(): void {
+  tick(): number {
+    this.#markNoted()
+    return restMs
+  }
+
+  #markNoted(): void {
     if (this.#count === 0) return
     const { env, machine, rows } = this.#ports.parts
     for (const [uid, left] of this.#noted) {

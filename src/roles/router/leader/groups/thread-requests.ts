@@ -39,7 +39,8 @@ const listedMentionsMax = 1_000
 
 /** Throws BAD_PACKET for a reply or a mention of all that cannot be stored. */
 export function checkGroupFields(sent: PayloadOf<'APPEND'>): void {
-  const { thread, mentionsAll } = sent.header ?? {}
+  if (sent.header === undefined) return
+  const { thread, mentionsAll } = sent.header
   if (!thread && !mentionsAll) return
   if (!isGroup(sent.session))
     throw new RingsetError('BAD_PACKET', 'only groups have threads and @all')

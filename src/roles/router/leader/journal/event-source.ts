@@ -197,11 +197,11 @@ export class EventSource {
     }
     // Each slot waits at the end for its next turn, so that a busy one cannot delay the others.
     for (const { slot } of progress) if (due.delete(slot)) due.add(slot)
-    const untilMs = parts.env.nowMs() + scanMs
+    const untilMs = parts.env.runningMs() + scanMs
     const scanNext = (): void => {
       const at = scans.shift()
       const hasRoom = !page.isFull && progress.length < eventLimits.pageEvents
-      if (at === undefined || !hasRoom || parts.env.nowMs() > untilMs) {
+      if (at === undefined || !hasRoom || parts.env.runningMs() > untilMs) {
         replies.ok(from, request, 'EVENTS_PULL_OK', {
           events: page.events,
           progress,

@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import type { EventOptions } from '../../router-options.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
@@ -51,7 +52,12 @@ export class JournalUpkeep {
     if (this.#ports.parts.replica.leading()) this.#configure()
   }
 
-  tick(): void {
+  tick(): number {
+    this.#work()
+    return this.#isSweeping || this.#unswept.size > 0 ? 0 : restMs
+  }
+
+  #work(): void {
     const { env, machine, rows } = this.#ports.parts
     if (machine.journal.settings.ofGroup(rows).enabled) this.#sweep()
     if (env.nowMs() < this.#trimAtMs) return

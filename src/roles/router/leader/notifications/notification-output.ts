@@ -62,6 +62,10 @@ export class NotificationOutput {
     this.#remove(sequence)
   }
 
+  get isIdle(): boolean {
+    return this.#unanswered.size === 0
+  }
+
   tick(): void {
     if (this.#forJournal.length > 0) this.#log(this.#forJournal.splice(0))
     if (this.#forSenders.length > 0) this.#send(this.#forSenders.splice(0), 0)

@@ -1,17 +1,17 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import { TimerWheel, type WheelEntry } from '../../../../base/timer-wheel.ts'
 import { callStepOf } from '../../../../protocol/calls/call-messages.ts'
-import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { isFrom } from '../../../../protocol/endpoint.ts'
+import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
 import type { NotificationRef } from '../../../../protocol/push/notification-kinds.ts'
 import type { Subscription } from '../../../../protocol/records/device-records.ts'
-import { isGroup, parseSession, readSession } from '../../../../protocol/session.ts'
+import { isGroup, readSession } from '../../../../protocol/session.ts'
 import type { RecordOwner } from '../../state/records/records.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import { kindOf } from '../../state/sessions/timelines.ts'
 import type { NotificationOptions } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
 import type { SharedPorts } from '../shared-ports.ts'
@@ -99,21 +99,31 @@ export class Notifier {
   }
 
   /** The leader has added a message to a timeline. */
-  appended(row: SessionRow, msgid: number, message: Buffer): void {
+  appended(row: SessionRow, msgid: number, message: Message): void {
     const options = this.#options
     if (options?.enabled !== true) return
+    const uids = isGroup(row.session) ? undefined : this.#subscribersOfTwo(row)
+    if (uids === undefined ? this.groups.hasNoSubscriber(row.session) : uids.length === 0) return
+    this.#watchMessage(row, msgid, message, uids ?? [], options)
+  }
+
+  /** @param uids the subscribers among two members. */
+  #watchMessage(
+    row: SessionRow,
+    msgid: number,
+    decoded: Message,
+    uids: string[],
+    options: NotificationOptions
+  ): void {
     const { session } = row
     const isOfGroup = isGroup(session)
-    const uids = isOfGroup ? [] : this.#subscribersOfTwo(row)
-    if (isOfGroup ? this.groups.hasNoSubscriber(session) : uids.length === 0) return
-    const kind = kindOf(message)
+    const kind = decoded.header?.kind ?? messageKinds.content
     const withdraws =
       kind === messageKinds.recall ||
       kind === messageKinds.expiry ||
       kind === messageKinds.disappearance
     if (kind !== messageKinds.content && !withdraws) return
     const from = withdraws ? noMessage : msgid
-    const decoded = decodeMessage(message)
     const { from: sender, header } = decoded
     if (!isOfGroup && callStepOf(decoded) !== undefined) {
       // A call begins and stops to ring without the delay and the pause.
@@ -150,8 +160,8 @@ export class Notifier {
     return true
   }
 
-  tick(): void {
-    if (this.#options?.enabled !== true) return
+  tick(): number {
+    if (this.#options?.enabled !== true) return restMs
     this.#recent.tick()
     if (this.#due.size < watchesMax / 2) this.groups.tick()
     this.#wheel?.advance(this.#ports.parts.env.nowMs(), watch => this.#due.add(watch))
@@ -166,12 +176,18 @@ export class Notifier {
     }
     if (this.#idle.size === this.#watches.size) this.#wheel = undefined
     this.output.tick()
+    const isIdle = this.#wheel === undefined && this.groups.isIdle && this.output.isIdle
+    return isIdle && this.#recent.isDone ? restMs : 0
   }
 
-  #subscribersOfTwo({ session, localMembers }: SessionRow): string[] {
-    const parts = parseSession(session)
-    if (parts.type !== 'p2p') return []
-    return parts.members.filter((uid, i) => (localMembers >> i) & 1 && this.#subscribers.has(uid))
+  #subscribersOfTwo(row: SessionRow): string[] {
+    const { localMembers } = row
+    const { members } = this.#ports.routes.route(row.session, row)
+    const uids: string[] = []
+    for (let i = 0; i < members.length; i++) {
+      if ((localMembers >> i) & 1 && this.#subscribers.has(members[i]!)) uids.push(members[i]!)
+    }
+    return uids
   }
 
   #unacknowledged({ uid, deviceId, session, msgid }: NotificationRef): void {

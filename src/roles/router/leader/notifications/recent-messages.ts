@@ -1,7 +1,7 @@
-import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
+import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { changesPerBlock, ownPrefix } from '../../state/change-log.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import { getMessage } from '../../state/sessions/timelines.ts'
+import { readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
 
@@ -13,7 +13,7 @@ const takeOverMessages = 16
 /** The search ends after this many sessions in a row without a recent message. */
 const oldSessionsMax = 64
 
-type Report = (row: SessionRow, msgid: number, message: Buffer) => void
+type Report = (row: SessionRow, msgid: number, message: Message) => void
 
 /**
  * Finds the messages whose notifications the previous leader may not have sent. It reads the change
@@ -43,6 +43,10 @@ export class RecentMessages {
     this.#sinceMs = env.wallMs() - takeOverMs
   }
 
+  get isDone(): boolean {
+    return this.#next <= this.#end
+  }
+
   tick(): void {
     const { env, machine, rows } = this.#parts
     if (this.#next <= this.#end || env.table().table === undefined) return
@@ -65,8 +69,8 @@ export class RecentMessages {
     const { slot, session, latest } = row
     let msgid = latest
     for (; msgid > Math.max(latest - takeOverMessages, 0); msgid--) {
-      const message = getMessage(this.#parts.rows, slot, session, msgid)
-      if (message === undefined || decodeMessage(message).atMs < this.#sinceMs) break
+      const message = readMessage(this.#parts.rows, { slot, session }, msgid)
+      if (message === undefined || message.atMs < this.#sinceMs) break
       this.#report(row, msgid, message)
     }
     return msgid < latest

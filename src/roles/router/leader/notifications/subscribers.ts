@@ -63,9 +63,11 @@ export class Subscribers {
     if (ownership.changes !== this.#ownershipChanges) this.clear()
     const known = this.#young.get(uid)
     if (known !== undefined) return known
-    const read = () =>
-      readRecord(this.#parts, userOf(this.#parts, uid), pushRecords.list) !== undefined
-    return this.#set(uid, this.#old.get(uid) ?? read())
+    return this.#set(uid, this.#old.get(uid) ?? this.#read(uid))
+  }
+
+  #read(uid: string): boolean {
+    return readRecord(this.#parts, userOf(this.#parts, uid), pushRecords.list) !== undefined
   }
 
   /** A record was written or deleted. True if it is the list of a user's subscriptions. */
@@ -162,6 +164,10 @@ export class GroupRounds {
 
   subscriptionsChanged(slot: number, uid: string): void {
     if (this.#audiences.size > 0) this.#changed.set(uid, slot)
+  }
+
+  get isIdle(): boolean {
+    return this.#active.size === 0
   }
 
   tick(): void {

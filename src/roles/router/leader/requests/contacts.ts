@@ -1,6 +1,5 @@
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
-import { p2pSession } from '../../../../protocol/session.ts'
-import { positionOf } from '../../state/sessions/session-state.ts'
+import { p2pSession, positionOf } from '../../../../protocol/session.ts'
 import type { RouterParts } from '../admission.ts'
 import { isBlocked } from '../conversations/user-views.ts'
 import type { SessionRoutes } from '../session-routes.ts'

@@ -22,14 +22,13 @@ interface Waiting {
   readonly untilMs: number
 }
 
-const none: readonly Waiting[] = []
-
 /**
  * Requests that arrive during an election wait for its result. If they were refused, the sender
  * would retry several times while the election needs the processor, and would notice the new leader
  * late.
  */
 export class ElectionQueue {
+  hasWork = false
   readonly #env: RoleEnv
   readonly #admission: Admission
   readonly #waiting: Waiting[] = []
@@ -50,24 +49,25 @@ export class ElectionQueue {
     if (this.#bytes + bytes > bytesMax) return false
     this.#bytes += bytes
     this.#waiting.push({ from, request, bytes, untilMs: nowMs + waitMs })
+    this.hasWork = true
     return true
   }
 
-  /**
-   * Requests whose wait is over, in order of arrival: all of them once a leader is known. Call it
-   * in each turn.
-   */
+  tick(nowMs: number): void {
+    if (this.#admission.leadership() !== 'NO_LEADER') this.#ledMs = nowMs
+  }
+
+  /** Requests whose wait is over, in order of arrival: all of them once a leader is known. */
   take(): readonly Waiting[] {
     const leaderKnown = this.#admission.leadership() !== 'NO_LEADER'
     const nowMs = this.#env.nowMs()
-    if (leaderKnown) this.#ledMs = nowMs
     const waiting = this.#waiting
-    if (waiting.length === 0) return none
     const due = leaderKnown
       ? waiting.length
       : waiting.filter(waiting => waiting.untilMs <= nowMs).length
     const over = waiting.splice(0, due)
     for (const { bytes } of over) this.#bytes -= bytes
+    this.hasWork = waiting.length > 0
     return over
   }
 }

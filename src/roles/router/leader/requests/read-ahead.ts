@@ -5,6 +5,7 @@ import type { RouterParts } from '../admission.ts'
  * loop does not wait for the disk. One read is in progress, and the next one collects keys.
  */
 export class ReadAhead {
+  hasWork = false
   readonly #parts: RouterParts
   #keys: string[] = []
   #started = 0
@@ -18,7 +19,9 @@ export class ReadAhead {
   add(slot: number, session: string): number {
     const before = this.#keys.length
     this.#parts.machine.sessions.addUncached(slot, session, this.#keys)
-    return this.#keys.length === before ? 0 : this.#started + 1
+    if (this.#keys.length === before) return 0
+    this.hasWork = true
+    return this.#started + 1
   }
 
   hasFinished(read: number): boolean {
@@ -26,7 +29,9 @@ export class ReadAhead {
   }
 
   submit(): void {
-    if (this.#keys.length === 0 || this.#finished < this.#started) return
+    if (this.#finished < this.#started) return
+    this.hasWork = false
+    if (this.#keys.length === 0) return
     const keys = this.#keys
     this.#keys = []
     this.#started++

@@ -116,6 +116,7 @@ const sliceMs = 2
  * continues, because the slot may have left in the meantime.
  */
 export class Reads {
+  hasWork = false
   readonly #parts: RouterParts
   readonly #admission: Admission
   readonly #routes: SessionRoutes
@@ -201,6 +202,7 @@ export class Reads {
     }
     this.#pending++
     this.#batch.push({ from, request })
+    this.hasWork = true
   }
 
   /**
@@ -266,9 +268,10 @@ export class Reads {
 
   /** Answers confirmed reads for one time slice; the rest follows later. */
   flush(): void {
+    this.hasWork = this.#batch.length + this.#due.size > 0
     if (this.#due.size === 0) return
     const { env } = this.#parts
-    const startMs = env.nowMs()
+    const startMs = env.runningMs()
     let nowMs = startMs
     const untilMs = startMs + sliceMs - Math.max(this.#busyUntilMs - startMs, 0)
     while (nowMs < untilMs) {
@@ -278,7 +281,7 @@ export class Reads {
         this.#pending--
         if (isLong(read.request)) this.#longReads.delete(attemptKey(read))
       } else if (read.isWaiting !== true) this.#addDue(read)
-      nowMs = env.nowMs()
+      nowMs = env.runningMs()
     }
     this.#busyUntilMs = Math.max(this.#busyUntilMs, startMs) + 2 * (nowMs - startMs)
     if (this.#due.size > 0 && nowMs >= this.#wakesAtMs) {
@@ -290,6 +293,7 @@ export class Reads {
   #addDue(read: DueRead): void {
     const { payload } = read.request
     this.#due.add('uid' in payload ? payload.uid : read.from, read, 1)
+    this.hasWork = true
   }
 
   /**
@@ -329,7 +333,7 @@ export class Reads {
       }
       this.#replies.ok(read.from, request, answerTo[request.kind], value)
       return true
-    } while (this.#parts.env.nowMs() < untilMs)
+    } while (this.#parts.env.runningMs() < untilMs)
     return false
   }
 

@@ -20,14 +20,13 @@ import {
 } from '../../../../protocol/packets/message-header.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import type { RetentionPolicy } from '../../../../protocol/packets/retention-kinds.ts'
-import { checkUid, isGroup, p2pSession } from '../../../../protocol/session.ts'
+import { checkUid, isGroup, p2pSession, positionOf } from '../../../../protocol/session.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
-import { type AppendRouting, writeAppend } from '../../state/commands/append.ts'
+import { type AppendResult, type AppendRouting, writeAppend } from '../../state/commands/append.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
-import { positionOf } from '../../state/sessions/session-state.ts'
 import type { Registration } from '../../state/users/presence.ts'
 import { blocksAtHome, hasDeactivated } from '../conversations/append-check.ts'
 import { withMarkedRecall } from '../conversations/marked-recall.ts'
@@ -79,6 +78,7 @@ const waitMaxMs = 500
 interface Pending {
   readonly from: EndpointId
   readonly request: Packet<'APPEND'>
+  readonly route: SessionRoute
   readonly atMs: number
   /** See `ReadAhead.add`. */
   readonly read: number
@@ -89,6 +89,7 @@ interface Pending {
  * `settle`. Throws RingsetError for malformed input.
  */
 export class Requests {
+  hasWork = false
   readonly #with: RequestHandlers
   /** By sender. */
   readonly #appends = new FairQueue<Pending>(quantumBytes)
@@ -194,7 +195,8 @@ export class Requests {
       return
     }
     const read = this.#with.readAhead.add(route.slot, payload.session)
-    this.#appends.add(uid, { from, request, atMs, read }, costBytes)
+    this.#appends.add(uid, { from, request, route, atMs, read }, costBytes)
+    this.hasWork = true
   }
 
   /** Like `#routeOf`. In a group, a back end needs no user for a notice, an edit or a recall. */
@@ -225,13 +227,13 @@ export class Requests {
 
   /** Fills the next log entry with waiting messages, in fair shares of their senders. */
   submit(): void {
-    if (this.#appends.size === 0) return
     const nowMs = this.#with.parts.env.nowMs()
-    while (this.maySubmit) {
-      const { from, request, atMs } = this.#appends.take()!
+    while (this.#appends.size > 0 && this.maySubmit) {
+      const { from, request, route, atMs } = this.#appends.take()!
       const { deadlineMs } = request
-      if (deadlineMs === 0 || nowMs - atMs < deadlineMs) this.#append(from, request)
+      if (deadlineMs === 0 || nowMs - atMs < deadlineMs) this.#append(from, request, route)
     }
+    this.hasWork = this.#appends.size > 0
   }
 
   /** The waiting messages are not in the log: their senders may safely retry elsewhere. */
@@ -245,8 +247,14 @@ export class Requests {
     }
   }
 
-  #append(from: EndpointId, request: Packet<'APPEND'>, archived?: ArchivedTarget): void {
-    const route = this.#with.routes.route(request.payload.session)
+  #append(
+    from: EndpointId,
+    request: Packet<'APPEND'>,
+    known?: SessionRoute,
+    archived?: ArchivedTarget
+  ): void {
+    const isCurrent = known?.epoch === this.#with.parts.env.table().epoch
+    const route = isCurrent ? known : this.#with.routes.route(request.payload.session)
     // Leadership or the slot may have changed in the meantime.
     if (!this.#admitted(from, request, route.slot)) return
     const payload = withMarkedRecall(this.#with.parts, route.slot, request.payload)
@@ -264,7 +272,7 @@ export class Requests {
       const targetSets = this.#with.groups.targetSets({ ...route, session }, request.slotEpoch)
       routing = { localMembers: 0, targetSets }
     }
-    const [blocksPeer, withheld] = blocksAtHome(this.#with.parts, route, payload)
+    const { 0: blocksPeer, 1: withheld } = blocksAtHome(this.#with.parts, route, payload)
     const isFree = isExempt || payload.header?.kind === messageKinds.recall
     const isOverQuota =
       !isFree &&
@@ -282,9 +290,13 @@ export class Requests {
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header
     const message = withheld ? { ...payload, header } : withIndexedMentions(payload)
     if (archived !== undefined) this.#fetched.add(request)
-    this.#with.proposer.propose(from, request, writer =>
-      writeAppend(writer, route.slot, request.slotEpoch, routing, message, rights)
-    )
+    const writer = this.#with.proposals.open()
+    if (writer === undefined) {
+      this.#with.proposer.refuse(from, request, 'OVERLOADED')
+      return
+    }
+    writeAppend(writer, route.slot, request.slotEpoch, routing, message, rights)
+    this.#with.proposals.request(from, request)
   }
 
   /**
@@ -296,7 +308,7 @@ export class Requests {
     if (!this.#targets.isNeededFor(request.payload)) return false
     this.#targets.fetch(request.payload, found => {
       if (typeof found === 'string') this.#refuse(from, request, request.slot, found)
-      else this.#append(from, request, found)
+      else this.#append(from, request, undefined, found)
       this.#with.parts.env.flushIn(0)
     })
     return true
@@ -517,7 +529,8 @@ export class Requests {
       this.#refuse(caller, request, request.slot, result.error)
       return
     }
-    if (request.kind === 'REGISTER') this.#registered(caller, request, result as Registration)
+    if (request.kind === 'APPEND') replies.ok(caller, request, 'APPEND_OK', result as AppendResult)
+    else if (request.kind === 'REGISTER') this.#registered(caller, request, result as Registration)
     else if (request.kind === 'READ') this.#settleRead(caller, request, result as ReadState)
     else if (request.kind === 'RETENTION') {
       const answer = retentionOf(this.#with.parts, this.#with.limits, request.payload)
@@ -581,7 +594,9 @@ export class Requests {
 }
 
 function checkDeviceId(deviceId: string): void {
-  if (deviceId === '' || Buffer.byteLength(deviceId, 'utf8') > hardLimits.deviceIdBytes) {
+  // A code unit takes three bytes at most.
+  const mayBeLong = 3 * deviceId.length > hardLimits.deviceIdBytes
+  if (deviceId === '' || (mayBeLong && Buffer.byteLength(deviceId) > hardLimits.deviceIdBytes)) {
     throw new RingsetError('BAD_PACKET', 'a deviceId is empty or over 64 bytes')
   }
 }

@@ -45,6 +45,7 @@ const waitingMax = 10_000
  * number could follow the higher ones of its successor.
  */
 export class SequenceAllocator {
+  hasWork = false
   readonly #ports: SharedPorts
   readonly #allocations = new Map<string, Allocation>()
   /** Requests that the ranges in memory can serve, once leadership is confirmed. */
@@ -72,12 +73,14 @@ export class SequenceAllocator {
       return
     }
     this.#waiting++
+    this.hasWork = true
     if (this.#suffices(allocation, count)) this.#unconfirmed.push({ from, request })
     else this.#await(allocation, { from, request })
   }
 
   /** Requests of one turn share one ReadIndex round. */
   submit(): void {
+    this.hasWork = false
     if (this.#unconfirmed.length === 0) return
     const batch = this.#unconfirmed
     this.#unconfirmed = []

@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { isProduction } from '../../../../protocol/table/lineage.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
@@ -53,7 +54,12 @@ export class ArchiveWatch {
     this.#isOwner = isOwner
   }
 
-  tick(): void {
+  tick(): number {
+    this.#inspectIfDue()
+    return restMs
+  }
+
+  #inspectIfDue(): void {
     const { env, archive, machine, rows } = this.#parts
     const term = this.#term
     if (archive === undefined || env.nowMs() < term.checkAtMs) return

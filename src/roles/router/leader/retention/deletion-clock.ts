@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { type EndpointId, routerEndpoint } from '../../../../protocol/endpoint.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import type { RouterLimits } from '../../limits.ts'
@@ -58,7 +59,12 @@ export class DeletionClock {
   }
 
   /** Keeps a recent time in the log, for a leader that starts with a wrong clock. */
-  tick(): void {
+  tick(): number {
+    this.#noteIfDue()
+    return restMs
+  }
+
+  #noteIfDue(): void {
     const { env, machine, rows } = this.#parts
     const notedMs = machine.retention.clock.ofGroup(rows).wallMs
     const isRecent = (ms: number): boolean => Math.abs(ms - notedMs) < noteEveryMs

@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { readScheduleKey, scheduleKey, schedulePrefix } from '../../state/retention/retention.ts'
@@ -75,7 +76,12 @@ export class Expiry {
     this.#term.nextMs = Math.min(this.#term.nextMs, dueMs)
   }
 
-  tick(): void {
+  tick(): number {
+    this.#step()
+    return this.#term.open + this.#term.queue.length > 0 ? 0 : restMs
+  }
+
+  #step(): void {
     const { env } = this.#ports.parts
     const term = this.#term
     if (term.open > 0 || env.nowMs() < term.pausedUntilMs) return

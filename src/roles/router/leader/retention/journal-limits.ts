@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { type JournalTimes, stricterJournal } from '../../../../protocol/stricter-limits.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { EventOptions } from '../../router-options.ts'
@@ -49,7 +50,12 @@ export class JournalLimits implements EventOptions {
     this.grace.reset()
   }
 
-  tick(): void {
+  tick(): number {
+    this.#logIfChanged()
+    return restMs
+  }
+
+  #logIfChanged(): void {
     const wanted = this.#wanted
     const logged = this.#logged
     this.grace.want([wanted.keepMs, wanted.backlogMs])

@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import type { RetentionPolicy } from '../../../../protocol/packets/retention-kinds.ts'
 import {
   milderPolicy,
@@ -58,7 +59,12 @@ export class SlotPolicies {
     this.grace.reset()
   }
 
-  tick(): void {
+  tick(): number {
+    this.#checkIfDue()
+    return restMs
+  }
+
+  #checkIfDue(): void {
     const { env, machine, rows, setId } = this.#ports.parts
     const view = env.table()
     const { epoch, table } = view

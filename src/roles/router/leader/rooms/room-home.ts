@@ -40,6 +40,7 @@ interface News {
  * leader that has proposed a message sends it once to each subscribed gateway, and never again.
  */
 export class RoomHome {
+  hasWork = false
   readonly #ports: SharedPorts
   readonly #subscriptions: Subscriptions
   readonly #rates = new TokenBuckets(
@@ -49,7 +50,6 @@ export class RoomHome {
   )
   /** What the gateways receive at the end of the turn. */
   readonly #news = new Map<Audience, News>()
-  #recountAtMs = 0
 
   constructor(ports: SharedPorts) {
     this.#ports = ports
@@ -83,18 +83,16 @@ export class RoomHome {
     this.#subscriptions.retain(slot => env.table().owner(slot)?.setId === setId)
   }
 
-  tick(): void {
-    const nowMs = this.#ports.parts.env.nowMs()
-    if (nowMs < this.#recountAtMs) return
-    this.#recountAtMs = nowMs + recountMs
+  tick(): number {
     const subscriptions = this.#subscriptions
     subscriptions.expire()
     for (const { room } of subscriptions.recounted) this.#newsOf(room)
     subscriptions.recounted.clear()
+    return recountMs
   }
 
   flush(): void {
-    if (this.#news.size === 0) return
+    this.hasWork = false
     const { env, machine, rows } = this.#ports.parts
     for (const [{ room, slot, listeners, gateways }, news] of this.#news) {
       const settingsId = machine.rooms.settings(rows, slot, room).id
@@ -209,6 +207,7 @@ export class RoomHome {
   #newsOf(room: string): News | undefined {
     const audience = this.#subscriptions.of(room)
     if (audience === undefined) return undefined
+    this.hasWork = true
     return getOrInsert(this.#news, audience, () => ({ messages: [], banned: [] }))
   }
 }

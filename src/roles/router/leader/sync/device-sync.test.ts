@@ -52,7 +52,7 @@ describe('a heartbeat with a position', () => {
     const { world, leader, sync } = withDevice(50)
     world.append(leader(), 'u1', 'ann', 2)
     world.lead('s1', 2)
-    const reads = vi.spyOn(Sessions.prototype, 'peek')
+    const reads = vi.spyOn(Sessions.prototype, 'ifCached')
     const found = sync()
     expect(found).toMatchObject({ heads: [{ session, msgid: 2 }], pages: [], compare: false })
     expect(sync({ position: found.position })).toMatchObject({ heads: [], reads: [] })

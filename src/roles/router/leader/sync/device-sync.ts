@@ -229,7 +229,7 @@ export class DeviceSync {
   /** A cursor is a receipt for the other member of two. True if the device must report it again. */
   #takeReceipt(uid: string, row: SessionRow, msgid: number): boolean {
     const { session } = row
-    const route = this.#ports.routes.ofMember(session, uid)
+    const route = this.#ports.routes.ofMember(session, uid, row)
     if (route === undefined) return false
     this.#ports.receipts.addFromHeartbeat({ uid, session, msgid }, route, row)
     return lacksReceipt(row, route, uid) && !this.#ports.receipts.isFrozen(uid, route)

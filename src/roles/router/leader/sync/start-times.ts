@@ -1,3 +1,4 @@
+import { restMs } from '../../../../base/collections/tick-list.ts'
 import { decodeMessage, storedAtMs } from '../../../../protocol/content/stored-message.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import type { RowReader } from '../../state/rows/row-table.ts'
@@ -32,7 +33,12 @@ export class StartTimes {
     this.#samples = []
   }
 
-  tick(): void {
+  tick(): number {
+    this.#sampleIfDue()
+    return restMs
+  }
+
+  #sampleIfDue(): void {
     const { env, replica } = this.#parts
     const atMs = env.nowMs()
     const last = this.#samples.at(-1)

@@ -1,5 +1,6 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
+import { platformBytes } from '../../../../base/platform-bytes.ts'
 import { messageTypes } from '../../../../protocol/content/message-check.ts'
 import {
   decodeMessage,
@@ -36,7 +37,13 @@ import { MessageFiles, releaseFiles } from '../records/message-files.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { advanceStream, orderRefusal } from '../sessions/streams.ts'
-import { getMessage, layTimelineRow, type SentFields, timelineRow } from '../sessions/timelines.ts'
+import {
+  getMessage,
+  layTimelineRow,
+  messageIn,
+  type SentFields,
+  timelineRow
+} from '../sessions/timelines.ts'
 import { contentRefusal } from '../threads/thread-rules.ts'
 import { applyMessage } from './apply-message.ts'
 import { type AppliedEntry, type CommandError, commandError, type Handler } from './command.ts'
@@ -101,7 +108,7 @@ export function writeAppend(
   writer.varint(slotEpoch)
   writer.varint(localMembers)
   writer.u8(targetSets.length)
-  for (const setId of targetSets) writer.string(setId)
+  for (let i = 0; i < targetSets.length; i++) writer.string(targetSets[i]!)
   writer.string(payload.session)
   writer.string(payload.uid)
   writer.string(payload.deviceId)
@@ -139,14 +146,13 @@ function readAppend(reader: ByteReader, data: Buffer): Append {
   const slot = reader.u16()
   const slotEpoch = reader.varint()
   const localMembers = reader.varint()
-  const targetCount = reader.u8()
-  const targetSets: string[] = []
-  for (let i = 0; i < targetCount; i++) targetSets.push(reader.string(hardLimits.nameBytes))
+  const targetSets = new Array<string>(reader.u8())
+  for (let i = 0; i < targetSets.length; i++) targetSets[i] = reader.string(hardLimits.nameBytes)
   const session = reader.string(hardLimits.sessionBytes)
   const fromStart = reader.position
-  reader.skip(reader.varint())
+  reader.skipSized()
   const uidEnd = reader.position
-  reader.skip(reader.varint())
+  reader.skipSized()
   const deviceEnd = reader.position
   const clientMsgId = reader.varint()
   reader.skip(1)
@@ -158,7 +164,7 @@ function readAppend(reader: ByteReader, data: Buffer): Append {
   const kindStart = reader.position
   const kind = kindStart === headerEnd ? messageKinds.content : data[kindStart]!
   reader.skip(headerEnd - kindStart)
-  reader.skip(reader.varint())
+  reader.skipSized()
   const bodyEnd = reader.position
   const order = appendOrder.read(reader)
   const flags = reader.u8()
@@ -226,7 +232,8 @@ function executeAppend(
   if (outOfTurn) return commandError(outOfTurn)
   const verdict = judge(state, entry, row, sent, archived)
   if (typeof verdict === 'string') return commandError(verdict)
-  const attach = attachment(state, entry, row, sent)
+  const mayHaveFiles = sent.headerEnd - sent.kindStart >= fileLimits.idBytes
+  const attach = mayHaveFiles ? attachment(state, entry, row, sent) : undefined
   if (attach === false) return commandError('FILE_NOT_ATTACHABLE')
 
   if (state.members.leaving(rows, row, localMembers, entry.space)) {
@@ -237,18 +244,18 @@ function executeAppend(
   const ordinal = row.state.ordinal + Number(kind === messageKinds.content)
   const laid = layTimelineRow(msgid, wallMs, ordinal, sent)
   const stored = verdict === undefined ? laid : judgedRow(laid, verdict)
-  const message = applyMessage(state, entry, row, localMembers, msgid, stored)
+  applyMessage(state, entry, row, localMembers, msgid, stored)
   attach?.(msgid)
   state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
   if (order) advanceStream(streams, order, wallMs)
   state.dedup.save(seen)
   if (streams !== seen) state.dedup.save(streams)
-  announce(state, entry, row, message, targetSets)
+  announce(state, entry, row, stored, targetSets, kind === messageKinds.content)
   return { msgid, duplicate: false, atMs: wallMs }
 }
 
 function isMarkedRecall(sent: Append): boolean {
-  const { header } = decodeMessage(layTimelineRow(0, 0, 0, sent).subarray(1))
+  const { header } = messageIn(layTimelineRow(0, 0, 0, sent))
   return header?.kind === messageKinds.recall && header.notice === true
 }
 
@@ -259,26 +266,30 @@ function attachment(
   row: SessionRow,
   sent: Append
 ): ((msgid: number) => void) | false | undefined {
-  if (sent.headerEnd - sent.kindStart < fileLimits.idBytes) return undefined
-  const { from, header } = decodeMessage(layTimelineRow(0, 0, 0, sent).subarray(1))
+  const { from, header } = messageIn(layTimelineRow(0, 0, 0, sent))
   const ids = header?.files
   if (ids === undefined) return undefined
   const files = new MessageFiles(state, entry, row)
   return files.areAttachable(ids, from) && (msgid => files.attach(ids, msgid))
 }
 
-/** The home passes the newest message of a session to the outboxes, the journal and the files. */
+/**
+ * The home passes the newest message of a session to the outboxes, the journal and the files.
+ * @param stored its timeline row.
+ */
 export function announce(
   state: RouterState,
   entry: AppliedEntry,
   row: SessionRow,
-  message: Buffer,
-  targetSets: readonly string[]
+  stored: Buffer,
+  targetSets: readonly string[],
+  isContent = false
 ): void {
   const { slot, session, latest: msgid } = row
-  state.queue(entry.rows, row, msgid, message, targetSets)
+  if (targetSets.length > 0)
+    state.queue(entry.rows, row, msgid, platformBytes.slice(stored, 1, stored.length), targetSets)
   state.journal.add(entry, slot, { type: 'message', session, msgid })
-  releaseFiles(state, entry, row, message)
+  if (!isContent) releaseFiles(state, entry, row, stored.subarray(1))
 }
 
 /** Whether the sender may send this message. @returns how it is stored, unless as it was sent. */
@@ -295,7 +306,7 @@ function judge(
   if ((flags & overQuotaFlag) !== 0) return 'STORAGE_QUOTA_EXCEEDED'
   const hasGroupHeader = sent.headerEnd > sent.kindStart && isGroup(row.session)
   if (!isAmendment(kind) && !hasGroupHeader) return undefined
-  const message = decodeMessage(layTimelineRow(0, wallMs, 0, sent).subarray(1))
+  const message = messageIn(layTimelineRow(0, wallMs, 0, sent))
   const isBackEnd = (flags & backEndFlag) !== 0
   if (isAmendment(kind)) {
     return judgeAmendment(state, rows, row, message, { isBackEnd, editWindowMs }, archived)
@@ -311,7 +322,7 @@ function judge(
 }
 
 function judgedRow(sent: Buffer, { hasEffect, ...marks }: Verdict): Buffer {
-  const message = marked(decodeMessage(sent.subarray(1)), marks)
+  const message = marked(messageIn(sent), marks)
   return timelineRow(encodeMessage(hasEffect ? message : voided(message)))
 }
 
@@ -340,7 +351,7 @@ function duplicateResult(
   const ordinal = ordinalOf(first)
   // Damage has destroyed the message, so its content is unknown.
   if (ordinal === undefined) return { msgid, duplicate: true, atMs: 0 }
-  const again = decodeMessage(layTimelineRow(msgid, first.atMs, ordinal, sent).subarray(1))
+  const again = messageIn(layTimelineRow(msgid, first.atMs, ordinal, sent))
   // The leader marks a recall by what it knows of the target at that time.
   const isRecall = again.header?.kind === messageKinds.recall
   const header = isRecall ? { ...again.header!, notice: first.header?.notice } : again.header
@@ -379,8 +390,8 @@ export function appendBreak(
 ): void {
   const made = breakMessage(era, row.latest, entry.wallMs)
   const stored = timelineRow(encodeMessage(made))
-  const message = applyMessage(state, entry, row, row.localMembers, made.msgid, stored)
-  announce(state, entry, row, message, targetSets)
+  applyMessage(state, entry, row, row.localMembers, made.msgid, stored)
+  announce(state, entry, row, stored, targetSets)
   if (!isGroup(row.session)) return
   const fields = { from: '', clientMsgId: 0, type: messageTypes.bytes, kind: messageKinds.roster }
   for (const body of rosterParts({ groups: state.groups, rows: entry.rows, group: row })) {
@@ -416,6 +427,6 @@ export function appendOwnMessage(
   }
   const made = { ...fields, msgid, deviceId: '', atMs: entry.wallMs, header }
   const stored = timelineRow(encodeMessage(made))
-  const message = applyMessage(state, entry, row, row.localMembers, msgid, stored)
-  announce(state, entry, row, message, targetSets)
+  applyMessage(state, entry, row, row.localMembers, msgid, stored)
+  announce(state, entry, row, stored, targetSets)
 }

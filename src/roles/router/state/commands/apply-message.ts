@@ -1,5 +1,10 @@
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
-import { type MessageHeader, messageKinds } from '../../../../protocol/packets/message-header.ts'
+import type { Message } from '../../../../protocol/packets/layouts.ts'
+import {
+  isContent,
+  type MessageHeader,
+  messageKinds
+} from '../../../../protocol/packets/message-header.ts'
 import { disappearanceIn, expiryIn } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
@@ -10,7 +15,7 @@ import { applyDisappearance } from '../retention/disappearance.ts'
 import { scheduleNewest } from '../retention/schedule.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import { firstMessage, getMessage, kindOf, putMessage, readMessage } from '../sessions/timelines.ts'
+import { firstMessage, kindOf, messageIn, putMessage, readMessage } from '../sessions/timelines.ts'
 import { applyToThreads } from '../threads/thread-rules.ts'
 import type { AppliedEntry } from './command.ts'
 
@@ -23,7 +28,6 @@ import type { AppliedEntry } from './command.ts'
  * Adds the next message to a session.
  * @param localMembers bit i = member i lives in this set.
  * @param stored the timeline row of the message; see `timelineRow`. It must not change afterwards.
- * @returns the message in the row.
  */
 export function applyMessage(
   state: RouterState,
@@ -32,11 +36,10 @@ export function applyMessage(
   localMembers: number,
   msgid: number,
   stored: Buffer
-): Buffer {
-  const message = stored.subarray(1)
-  storeMessage(state, entry, row, msgid, stored)
-  publishMessage(state, entry, row, localMembers, msgid, message)
-  return message
+): void {
+  const decoded = messageIn(stored)
+  storeMessage(state, entry, row, msgid, stored, isContent(decoded))
+  publishMessage(state, entry, row, localMembers, msgid, decoded)
 }
 
 /**
@@ -48,11 +51,13 @@ export function storeMessage(
   entry: AppliedEntry,
   row: SessionRow,
   msgid: number,
-  stored: Buffer
+  stored: Buffer,
+  isContent = false
 ): void {
   const { rows } = entry
-  const message = stored.subarray(1)
   putMessage(rows, row.slot, row.session, msgid, stored)
+  if (isContent) return
+  const message = stored.subarray(1)
   if (state.storedBytes.isCounting(rows) && kindOf(message) === messageKinds.recall) {
     freeRecalled(state, entry, row, decodeMessage(message).header!)
   }
@@ -98,15 +103,15 @@ export function publishMessage(
   row: SessionRow,
   localMembers: number,
   msgid: number,
-  message: Buffer
+  message: Message
 ): void {
   advanceSession(state, entry, row, msgid)
   if (isGroup(row.session)) changeGroup(state, entry, row, message)
   else state.members.index(entry.rows, row, localMembers, entry.space)
   state.count(row, message)
-  if (state.storedBytes.isCounting(entry.rows)) state.storedBytes.add(entry, decodeMessage(message))
-  if (kindOf(message) !== messageKinds.expiry) scheduleNewest(state, entry, row)
-  else deleteExpired(state, entry, row, expiryIn(decodeMessage(message))!)
+  if (state.storedBytes.isCounting(entry.rows)) state.storedBytes.add(entry, message)
+  if (message.header?.kind !== messageKinds.expiry) scheduleNewest(state, entry, row)
+  else deleteExpired(state, entry, row, expiryIn(message)!)
   if (row.localMembers !== 0) state.appended(row, msgid, message)
 }
 
@@ -122,7 +127,7 @@ export function publishStored(
     if (next === undefined) return
     // Since the import, a channel may have written the original of a recalled message again.
     changeEarlier(state, entry, row, next.row)
-    publishMessage(state, entry, row, row.localMembers, next.msgid, next.row)
+    publishMessage(state, entry, row, row.localMembers, next.msgid, decodeMessage(next.row))
   }
 }
 
@@ -130,11 +135,10 @@ function changeGroup(
   state: RouterState,
   entry: AppliedEntry,
   row: SessionRow,
-  message: Buffer
+  decoded: Message
 ): void {
   const { rows, space } = entry
   const at = { groups: state.groups, rows, group: row }
-  const decoded = decodeMessage(message)
   for (const uid of applyToThreads(at, decoded)) {
     if (state.ownership.state(rows, slotOfKey(uid, space)) !== 'none') state.ownChanged(row, uid)
   }
@@ -197,7 +201,7 @@ export function introduceMember(
   state.orders.note(row, uid)
   state.listener.membersChanged?.(row, [uid])
   const latest = latestFor(member, row.latest)
-  const message = getMessage(rows, row.slot, row.session, latest)
+  const message = readMessage(rows, row, latest)
   if (message !== undefined) state.listener.appended(row, latest, message)
   return isNew
 }
@@ -213,7 +217,6 @@ export function introduceSession(
   localMembers: number
 ): void {
   if (!state.members.index(rows, row, localMembers, space)) return
-  const { slot, session, latest } = row
-  const message = getMessage(rows, slot, session, latest)
-  if (message !== undefined) state.appended(row, latest, message)
+  const message = readMessage(rows, row, row.latest)
+  if (message !== undefined) state.appended(row, row.latest, message)
 }

@@ -10,14 +10,13 @@ import {
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
 import { importedBatch } from '../../../../protocol/packets/record-kinds.ts'
-import { isGroup, parseSession } from '../../../../protocol/session.ts'
+import { isGroup, parseSession, positionOf } from '../../../../protocol/session.ts'
 import { judgeAmendment } from '../conversations/amendment-rules.ts'
 import { voided } from '../conversations/amendments.ts'
 import { decide } from '../groups/group-rules.ts'
 import { rulesOf } from '../participants/session-rules.ts'
 import { MessageFiles } from '../records/message-files.ts'
 import type { RouterState } from '../router-state.ts'
-import { positionOf } from '../sessions/session-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { timelineRow } from '../sessions/timelines.ts'
 import { contentRefusal } from '../threads/thread-rules.ts'
@@ -58,9 +57,9 @@ export const importCommands = {
         const ordinalOffset = msgid - row.state.ordinal - Number(isContent(message))
         const header = { ...message.header!, ordinalOffset, importedAtMs: wallMs }
         const stored = timelineRow(encodeMessage({ ...message, header }))
-        const applied = applyMessage(state, entry, row, localMembers, msgid, stored)
+        applyMessage(state, entry, row, localMembers, msgid, stored)
         if (header.files) files.attach(header.files, msgid)
-        announce(state, entry, row, applied, targetSets)
+        announce(state, entry, row, stored, targetSets)
       }
       return { isApplied: true, latest: row.latest, refused }
     }

@@ -14,12 +14,11 @@ import {
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
 import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
-import { isGroup } from '../../../../protocol/session.ts'
+import { isGroup, positionOf } from '../../../../protocol/session.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { type ErasedRun, erasedRuns, withErased } from '../erasure/erased-runs.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
-import { positionOf } from '../sessions/session-state.ts'
 import { kindOf, readMessage, replaceMessage, type SessionRef } from '../sessions/timelines.ts'
 import { LateAmendments } from './late-amendments.ts'
 

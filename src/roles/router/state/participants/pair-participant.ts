@@ -6,6 +6,8 @@ import type { SessionRow } from '../sessions/sessions.ts'
 import { readMessage } from '../sessions/timelines.ts'
 import type { Participant, Preview } from './participant.ts'
 
+type Member = SessionRow['state']['members'][number]
+
 export const allMessages: readonly MsgidRange[] = [{ from: 1, to: endless }]
 
 /** A member of a conversation of two. The row of the session has the state of both (ADR 39). */
@@ -16,16 +18,18 @@ export class PairParticipant implements Participant {
   readonly member = undefined
   readonly received = allMessages
   readonly readable = allMessages
-  readonly #position: number
+  readonly latest: number
+  readonly isInformed: boolean
+  readonly #own: Member
+  readonly #other: Member
 
   /** @param position of the user in the session id. */
   constructor(row: SessionRow, position: number) {
     this.row = row
-    this.#position = position
-  }
-
-  get latest(): number {
-    return this.row.latest
+    this.latest = row.latest
+    this.isInformed = isContact(row, position)
+    this.#own = row.state.members[position]!
+    this.#other = row.state.members[1 - position]!
   }
 
   get readTo(): number {
@@ -34,10 +38,6 @@ export class PairParticipant implements Participant {
 
   get sentTo(): number {
     return this.#own.newest
-  }
-
-  get isInformed(): boolean {
-    return isContact(this.row, this.#position)
   }
 
   get peer(): Participant['peer'] {
@@ -59,12 +59,4 @@ export class PairParticipant implements Participant {
   }
 
   summary(): undefined {}
-
-  get #own() {
-    return this.row.state.members[this.#position]!
-  }
-
-  get #other() {
-    return this.row.state.members[1 - this.#position]!
-  }
 }

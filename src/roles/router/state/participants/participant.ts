@@ -57,13 +57,14 @@ export interface Participant extends ReadProgress {
 export function readStateOf(participant: Participant): ReadState {
   const { row, latest, readTo, peer } = participant
   const mentions = participant.mentions()
-  return {
+  const state: ReadState = {
     session: row.session,
     latest,
     unread: participant.unread(),
     readTo,
     peerReadTo: peer?.readTo ?? 0,
-    peerDeliveredTo: peer?.deliveredTo ?? 0,
-    ...(mentions && { mentions: mentions.length })
+    peerDeliveredTo: peer?.deliveredTo ?? 0
   }
+  if (mentions !== undefined) state.mentions = mentions.length
+  return state
 }

@@ -73,7 +73,7 @@ export class Records {
       ...recordRows,
       onReplace: (rows, key, row) => this.#reindex(rows, key, row)
     })
-    for (const kind of [dueRows, localRows]) catalog.addGroupRows(kind, { flush() {}, reset() {} })
+    for (const kind of [dueRows, localRows]) catalog.addGroupRows(kind)
     this.#writes = new SlotTable<WritesRow>(catalog, {
       name: 'record-writes',
       version: 1,

@@ -53,7 +53,7 @@ export function deleteExpired(
   for (let found = firstMessage(rows, slot, session, row.first, last); found !== undefined; ) {
     const { msgid } = found
     const message = decodeMessage(found.row)
-    countMessage({ session, state: base.state }, found.row)
+    countMessage({ session, state: base.state }, message)
     if (group !== undefined) applyToGroup(group, message, space)
     state.storedBytes.free(entry, message)
     state.amendments.expire(rows, row, msgid)

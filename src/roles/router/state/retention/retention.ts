@@ -105,7 +105,7 @@ export class Retention {
   readonly archiveUses: SlotTable<ArchiveUseRow>
 
   constructor(catalog: RowCatalog) {
-    catalog.addGroupRows(scheduleRows, { flush() {}, reset() {} })
+    catalog.addGroupRows(scheduleRows)
     this.timers = new Timers(catalog)
     this.clock = new GroupTable<Row & { wallMs: number }>(catalog, {
       name: 'clock',

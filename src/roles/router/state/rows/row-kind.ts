@@ -1,4 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { Queue } from '../../../../base/collections/queue.ts'
 import { assert } from '../../../../base/errors.ts'
 import type { Codec } from '../../../../base/fields.ts'
 import type { RowFormat } from '../../../../raft/replica/row-format.ts'
@@ -102,7 +103,7 @@ export class RowCatalog {
   #youngBytes = 0
   readonly #caches: RowCache[] = []
   readonly #alwaysFlushed: RowCache[] = []
-  #changed: RowCache[] = []
+  readonly #changed = new Queue<RowCache>()
   readonly #groupNames = new Set<string>()
   readonly #slotRows = new Map<string, DeclaredSlotRows>()
 
@@ -117,10 +118,10 @@ export class RowCatalog {
   }
 
   /** Declares rows that belong to the whole group and stay in it when slots move. */
-  addGroupRows({ name }: RowFormat, cache: RowCache): void {
+  addGroupRows({ name }: RowFormat, cache?: RowCache): void {
     assert(!this.#groupNames.has(name), 'a kind of row is declared once', { name })
     this.#groupNames.add(name)
-    this.addCache(cache)
+    if (cache !== undefined) this.addCache(cache)
   }
 
   /** Adds a cache without rows of its own. */
@@ -163,9 +164,8 @@ export class RowCatalog {
 
   flush(rows: Rows): void {
     // These may change rows of tables.
-    for (const cache of this.#alwaysFlushed) cache.flush(rows)
-    for (const cache of this.#changed) cache.flush(rows)
-    this.#changed = []
+    for (let i = 0; i < this.#alwaysFlushed.length; i++) this.#alwaysFlushed[i]!.flush(rows)
+    while (this.#changed.size > 0) this.#changed.shift()!.flush(rows)
     this.trim()
   }
 

@@ -26,9 +26,11 @@ abstract class RowTable<T extends Row> implements RowCache {
   readonly reportsChanges = true
   protected readonly kind: CachedRowKind<T>
   readonly #catalog: RowCatalog
-  #young = new Map<string, T>()
+  protected young = new Map<string, T>()
   #old = new Map<string, T>()
-  #dirty: T[] = []
+  /** The touched rows, as a list through `live.next`. */
+  #firstDirty: TableRow<T> | undefined
+  #lastDirty: TableRow<T> | undefined
 
   constructor(catalog: RowCatalog, kind: CachedRowKind<T>) {
     this.kind = kind
@@ -36,11 +38,11 @@ abstract class RowTable<T extends Row> implements RowCache {
   }
 
   protected cached(id: string): T | undefined {
-    const young = this.#young.get(id)
+    const young = this.young.get(id)
     if (young !== undefined) return young
     const old = this.#old.get(id)
     if (old === undefined) return undefined
-    this.#young.set(id, old)
+    this.young.set(id, old)
     this.#catalog.charge(old.live!.sizeBytes)
     return old
   }
@@ -58,7 +60,7 @@ abstract class RowTable<T extends Row> implements RowCache {
     const row = this.decode(rows, key)
     row.live = new TableRow(this.kind, row)
     this.#measure(row)
-    this.#young.set(id, row)
+    this.young.set(id, row)
     return row
   }
 
@@ -67,45 +69,51 @@ abstract class RowTable<T extends Row> implements RowCache {
    * has touched.
    */
   evict(id: string): void {
-    this.#young.delete(id)
+    this.young.delete(id)
     this.#old.delete(id)
   }
 
   touch(row: T): void {
     if (row.dirty) return
     row.dirty = true
-    if (this.#dirty.push(row) === 1) this.#catalog.changed(this)
+    const live = row.live as TableRow<T>
+    if (this.#lastDirty !== undefined) this.#lastDirty.next = live
+    else {
+      this.#firstDirty = live
+      this.#catalog.changed(this)
+    }
+    this.#lastDirty = live
   }
 
   /** Puts all touched rows, in the order in which they were first touched. */
   flush(rows: Rows): void {
-    const dirty = this.#dirty
-    if (dirty.length === 0) return
-    for (let i = 0; i < dirty.length; i++) {
-      const row = dirty[i]!
+    for (let live = this.#firstDirty; live !== undefined; live = this.#firstDirty) {
+      const { row } = live
+      this.#firstDirty = live.next
+      live.next = undefined
       row.dirty = false
-      this.#measure(row)
-      rows.put(row.key, row.live!)
+      if (this.kind.extraBytes !== undefined) this.#measure(row)
+      rows.put(row.key, live)
     }
-    dirty.length = 0
+    this.#lastDirty = undefined
   }
 
   rotate(): void {
-    this.#old = this.#young
-    this.#young = new Map()
+    this.#old = this.young
+    this.young = new Map()
   }
 
   reset(): void {
-    this.#young = new Map()
+    this.young = new Map()
     this.#old = new Map()
-    this.#dirty = []
+    this.#firstDirty = this.#lastDirty = undefined
   }
 
   #measure(row: T): void {
     const live = row.live!
     // The text of the id is in memory twice: by itself and in the key.
     const sizeBytes = baseRowBytes + 2 * row.key.length + (this.kind.extraBytes?.(row) ?? 0)
-    this.#catalog.charge(sizeBytes - live.sizeBytes)
+    if (sizeBytes !== live.sizeBytes) this.#catalog.charge(sizeBytes - live.sizeBytes)
     live.sizeBytes = sizeBytes
   }
 }
@@ -119,7 +127,11 @@ export class SlotTable<T extends Row> extends RowTable<T> {
 
   /** @param id unique among the rows of all slots. */
   ofSlot(rows: RowReader, slot: number, id: string): T {
-    return this.cached(id) ?? this.load(rows, id, slotRowKey(slot, this.kind.name, id))
+    return (
+      this.young.get(id) ??
+      this.cached(id) ??
+      this.load(rows, id, slotRowKey(slot, this.kind.name, id))
+    )
   }
 
   /** Adds the key of the row to `keys`, unless the row is in the cache. */
@@ -142,7 +154,7 @@ export class GroupTable<T extends Row> extends RowTable<T> {
 
   /** @param id none for the only row of the table. */
   ofGroup(rows: RowReader, id = ''): T {
-    return this.cached(id) ?? this.load(rows, id, this.#keyOf(id))
+    return this.young.get(id) ?? this.cached(id) ?? this.load(rows, id, this.#keyOf(id))
   }
 
   /** For scans: does not add the row to the cache. */
@@ -160,17 +172,18 @@ const writer = new ByteWriter(4_096)
 class TableRow<T extends Row> implements CachedRow {
   sizeBytes = 0
   readonly #kind: CachedRowKind<T>
-  readonly #row: T
+  readonly row: T
+  next: TableRow<T> | undefined
 
   constructor(kind: CachedRowKind<T>, row: T) {
     this.#kind = kind
-    this.#row = row
+    this.row = row
   }
 
   encode(): Buffer | undefined {
     writer.reset()
     writer.u8(this.#kind.version)
-    this.#kind.write(this.#row, writer)
+    this.#kind.write(this.row, writer)
     return writer.length === 1 ? undefined : writer.copy()
   }
 }

@@ -1,6 +1,3 @@
-/** Maximum length of a varint: 53 bits, 7 per byte. */
-export const varintBytesMax = 8
-
 /** Length of `value` as a varint. */
 export function varintBytes(value: number): number {
   let bytes = 1

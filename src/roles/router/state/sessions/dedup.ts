@@ -3,8 +3,7 @@ import { firstWhere } from '../../../../base/collections/lookup.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
-import { putVarint, varintBytesMax } from '../rows/varint.ts'
-import { findSender, hasSenderRows, type SenderEntry, withSender } from './recent-senders.ts'
+import { findSender, hasSenderRows, withSender } from './recent-senders.ts'
 import type { SessionRow, Sessions } from './sessions.ts'
 import { readStreams, type Streams, writeStreams } from './streams.ts'
 
@@ -36,6 +35,8 @@ export interface SenderRecord extends SenderState {
 }
 
 const noRows: RowReader = { get: () => undefined }
+/** Never changed: decoding replaces the lists. */
+const noState = blankState()
 const scratch = new ByteWriter()
 
 /**
@@ -69,11 +70,10 @@ export class Dedup extends SlotTable<DedupRow> {
    */
   get(rows: RowReader, session: SessionRow, sender: string): SenderRecord {
     const recent = findSender(session.senders, sender)
-    if (recent !== undefined) return recordOf(session, sender, decodeState(recent), false)
-    if (!hasSenderRows(session.senders)) return recordOf(session, sender, blankState(), false)
-    const row = this.peek(rows, session.slot, rowId(session, sender))
-    if (isBlank(row)) return recordOf(session, sender, blankState(), false)
-    return recordOf(session, sender, row, true)
+    if (recent !== undefined) return decodeState(recent, recordOf(session, sender, noState))
+    const mayHaveRow = hasSenderRows(session.senders)
+    const row = mayHaveRow ? this.peek(rows, session.slot, rowId(session, sender)) : noState
+    return recordOf(session, sender, isBlank(row) ? blankState() : row)
   }
 
   /** Stores a changed record. */
@@ -83,10 +83,10 @@ export class Dedup extends SlotTable<DedupRow> {
     if (!isSmall) this.#overwrite(session, sender, record)
     else if (record.hasOwnRow) this.#overwrite(session, sender, blankState())
     if (!isSmall && record.hasOwnRow) return
-    const evict = (entry: SenderEntry): void =>
-      this.#overwrite(session, entry.sender, decodeState(entry.state))
     const state = isSmall ? encodeState(record) : undefined
-    session.senders = withSender(session.senders, sender, state, evict)
+    session.senders = withSender(session.senders, sender, state, entry =>
+      this.#overwrite(session, entry.sender, decodeState(entry.state, blankState()))
+    )
     this.#sessions.touch(session)
   }
 
@@ -111,7 +111,7 @@ export class Dedup extends SlotTable<DedupRow> {
     const ids = row.clientMsgIds
     const count = ids.length
     if (count === 0 || clientMsgId > ids[count - 1]!) return 0
-    const at = firstWhere(ids, id => id >= clientMsgId)
+    const at = placeOf(ids, clientMsgId)
     if (ids[at] === clientMsgId) return row.msgids[at]!
     return at === 0 && row.wasFull && clientMsgId < firstKeyId ? -1 : 0
   }
@@ -120,15 +120,18 @@ export class Dedup extends SlotTable<DedupRow> {
   add(row: SenderRecord, clientMsgId: number, msgid: number, window: number): void {
     const ids = row.clientMsgIds
     const count = ids.length
-    if (count === 0 || clientMsgId > ids[count - 1]!) {
-      ids.push(clientMsgId)
-      row.msgids.push(msgid)
-    } else {
-      const at = firstWhere(ids, id => id >= clientMsgId)
-      ids.splice(at, 0, clientMsgId)
-      row.msgids.splice(at, 0, msgid)
-    }
     const keyed = clientMsgId >= firstKeyId
+    const isNewest = count === 0 || clientMsgId > ids[count - 1]!
+    if (isNewest && !keyed && count <= 1 && window <= 1) {
+      // The usual case: the sender has no other open message.
+      row.clientMsgIds = [clientMsgId]
+      row.msgids = [msgid]
+      row.wasFull = true
+      return
+    }
+    const at = isNewest ? count : placeOf(ids, clientMsgId)
+    ids.splice(at, 0, clientMsgId)
+    row.msgids.splice(at, 0, msgid)
     const excess = ids.length - (keyed ? keyWindow : Math.max(window, 1))
     if (excess >= 0) row.wasFull = true
     if (excess > 0) {
@@ -145,6 +148,10 @@ export class Dedup extends SlotTable<DedupRow> {
   }
 }
 
+function placeOf(ids: readonly number[], clientMsgId: number): number {
+  return firstWhere(ids, id => id >= clientMsgId)
+}
+
 function rowId({ session }: SessionRow, sender: string): string {
   return `${session}/${sender}`
 }
@@ -157,16 +164,12 @@ function isBlank({ msgids, streams }: SenderState): boolean {
   return msgids.length === 0 && streams.length === 0
 }
 
-function recordOf(
-  session: SessionRow,
-  sender: string,
-  { clientMsgIds, msgids, wasFull, streams, connSeq, connSinceMs }: SenderState,
-  hasOwnRow: boolean
-): SenderRecord {
+function recordOf(session: SessionRow, sender: string, state: SenderState): SenderRecord {
+  const { clientMsgIds, msgids, wasFull, streams, connSeq, connSinceMs } = state
   return {
     session,
     sender,
-    hasOwnRow,
+    hasOwnRow: 'key' in state,
     clientMsgIds,
     msgids,
     wasFull,
@@ -182,11 +185,9 @@ function encodeState(state: SenderState): string {
   return scratch.target.toString('latin1', 0, scratch.length)
 }
 
-function decodeState(text: string): SenderState {
-  const state = blankState()
+function decodeState<T extends SenderState>(text: string, state: T): T {
   scratch.reset()
-  scratch.claim(text.length)
-  scratch.target.write(text, 'latin1')
+  scratch.latin1(text)
   readDedup(state, new ByteReader(scratch.target, 0, text.length))
   return state
 }
@@ -201,14 +202,16 @@ function readDedup(row: SenderState, reader: ByteReader): void {
   readStreams(row, reader)
   row.wasFull = reader.u8() === 1
   const count = reader.varint()
+  row.clientMsgIds = new Array<number>(count)
+  row.msgids = new Array<number>(count)
   let clientMsgId = 0
   let msgid = 0
   for (let i = 0; i < count; i++) {
     clientMsgId += reader.varint()
-    row.clientMsgIds.push(clientMsgId)
+    row.clientMsgIds[i] = clientMsgId
     const step = reader.varint()
     msgid += step % 2 === 0 ? step / 2 : -(step + 1) / 2
-    row.msgids.push(msgid)
+    row.msgids[i] = msgid
   }
 }
 
@@ -223,17 +226,13 @@ function writeDedup(row: SenderState, writer: ByteWriter): void {
   writeStreams(row, writer)
   writer.u8(row.wasFull ? 1 : 0)
   writer.varint(count)
-  const start = writer.claim(count * 2 * varintBytesMax)
-  const { target } = writer
-  let at = start
   let clientMsgId = 0
   let msgid = 0
   for (let i = 0; i < count; i++) {
-    at = putVarint(target, at, clientMsgIds[i]! - clientMsgId)
+    writer.varint(clientMsgIds[i]! - clientMsgId)
     const step = msgids[i]! - msgid
-    at = putVarint(target, at, step >= 0 ? step * 2 : -step * 2 - 1)
+    writer.varint(step >= 0 ? step * 2 : -step * 2 - 1)
     clientMsgId = clientMsgIds[i]!
     msgid = msgids[i]!
   }
-  writer.truncate(at)
 }

@@ -76,7 +76,8 @@ export class Members {
    * been copied already.
    */
   leaving(rows: Rows, row: SessionRow, localMembers: number, space: SlotSpace): boolean {
-    return this.sealed(rows, row.session, localMembers & ~row.localMembers, space)
+    const arriving = localMembers & ~row.localMembers
+    return arriving !== 0 && this.sealed(rows, row.session, arriving, space)
   }
 }
 

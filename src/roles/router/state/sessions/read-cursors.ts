@@ -1,7 +1,7 @@
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { isContent } from '../../../../protocol/packets/message-header.ts'
+import { positionOf } from '../../../../protocol/session.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
-import { positionOf } from './session-state.ts'
 import type { SessionRow } from './sessions.ts'
 import { firstMessage } from './timelines.ts'
 

@@ -47,14 +47,14 @@ export function withSender(
 ): string {
   let hasRows = hasSenderRows(senders) || state === undefined
   const newest = state === undefined ? '' : field(sender) + field(state)
-  const parts = [allSendersHere, newest]
+  let others = ''
   let sizeBytes = newest.length
   for (let at = 1; at < senders.length; ) {
     const stateAt = fieldEnd(senders, at)
     const end = fieldEnd(senders, stateAt)
     if (!isSenderAt(senders, at, sender)) {
       sizeBytes += end - at
-      if (sizeBytes <= sendersBytesMax) parts.push(senders.slice(at, end))
+      if (sizeBytes <= sendersBytesMax) others += senders.slice(at, end)
       else {
         evict({ sender: senders.slice(at + 1, stateAt), state: senders.slice(stateAt + 1, end) })
         hasRows = true
@@ -62,9 +62,8 @@ export function withSender(
     }
     at = end
   }
-  if (hasRows) parts[0] = someInOwnRows
   // Unlike `+`, this makes a flat string, which does not keep the earlier text in memory.
-  return parts.join('')
+  return [hasRows ? someInOwnRows : allSendersHere, newest, others].join('')
 }
 
 function field(text: string): string {

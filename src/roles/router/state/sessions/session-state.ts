@@ -1,12 +1,12 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { decodeMessage, encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import {
-  messageHeader,
+  type Message,
   type SessionState,
   sessionState
 } from '../../../../protocol/packets/layouts.ts'
 import { isContent, isThreadOnly } from '../../../../protocol/packets/message-header.ts'
-import { parseSession } from '../../../../protocol/session.ts'
+import { positionOf } from '../../../../protocol/session.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import { newState, type OwnState, type SessionRow } from './sessions.ts'
 import { getMessage } from './timelines.ts'
@@ -16,33 +16,19 @@ export function copyOf(state: OwnState): SessionState {
   return { ...state, members: state.members.map(member => ({ ...member })) }
 }
 
-/** The position of a member in the session id; −1 for others. */
-export function positionOf(session: string, uid: string): number {
-  const parts = parseSession(session)
-  return parts.type === 'p2p' ? parts.members.indexOf(uid) : -1
-}
-
 /**
  * Counts a message that was added to the timeline. Only a content message is unread, becomes the
  * preview or makes its sender a contact. A withheld one is only the newest of its sender.
- * @param message in its stored form.
  * @returns bit i = member i can see the receipts of the other member from now on; see `isContact`.
  */
 export function countMessage(
   { session, state }: Pick<SessionRow, 'session' | 'state'>,
-  message: Buffer
+  message: Message
 ): number {
-  const reader = new ByteReader(message)
-  const msgid = reader.varint()
-  const from = reader.string(message.length)
-  reader.skip(reader.varint())
-  reader.varint()
-  reader.skip(1)
-  const atMs = reader.varint()
-  const header = messageHeader.read(reader)
+  const { msgid, from, atMs, header } = message
   // Breaks have neither a sender nor an ordinal.
   if (from !== '' || header !== undefined) state.ordinal = msgid - (header?.ordinalOffset ?? 0)
-  if (!isContent({ header }) || isThreadOnly({ header })) return 0
+  if (!isContent(message) || isThreadOnly(message)) return 0
   const position = positionOf(session, from)
   const member = state.members[position]
   if (member !== undefined) member.newest = msgid

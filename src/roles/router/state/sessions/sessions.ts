@@ -46,11 +46,13 @@ export interface SessionRow extends Row {
   state: OwnState
   /** Deduplication data, only in the home set: see recent-senders.ts. */
   senders: string
+  /** Not stored, and not for commands: what the leader has derived from the id. */
+  route: unknown
 }
 
 const kindName = 'session'
-/** Memory of an `OwnState`. */
-const stateBytes = 300
+/** Memory of an `OwnState`, and of a route. */
+const stateBytes = 500
 
 export const sessionKey = (slot: number, session: string): string =>
   slotRowKey(slot, kindName, session)
@@ -71,7 +73,8 @@ export class Sessions extends SlotTable<SessionRow> {
         first: 0,
         localMembers: 0,
         state: newState(),
-        senders: ''
+        senders: '',
+        route: undefined
       }),
       read: readSession,
       write: writeSession
@@ -79,7 +82,12 @@ export class Sessions extends SlotTable<SessionRow> {
   }
 
   get(rows: RowReader, slot: number, session: string): SessionRow {
-    return this.ofSlot(rows, slot, session)
+    return this.young.get(session) ?? this.ofSlot(rows, slot, session)
+  }
+
+  /** Undefined unless the row is in the cache. */
+  ifCached(session: string): SessionRow | undefined {
+    return this.young.get(session) ?? this.cached(session)
   }
 
   /** No member lives in this set any more. */
@@ -105,8 +113,7 @@ function writeSession(row: SessionRow, writer: ByteWriter): void {
   writer.varint(row.localMembers)
   writeState(row.state, writer)
   writer.varint(row.senders.length)
-  const at = writer.claim(row.senders.length)
-  writer.target.write(row.senders, at, 'latin1')
+  writer.latin1(row.senders)
 }
 
 /**
@@ -138,7 +145,8 @@ function writeState(state: OwnState, writer: ByteWriter): void {
   writer.varint(state.atMs)
   writer.varint(state.ordinal)
   writer.varint(state.members.length)
-  for (const member of state.members) {
+  for (let i = 0; i < state.members.length; i++) {
+    const member = state.members[i]!
     const memberStart = writer.beginSized()
     writer.varint(member.sent)
     writer.varint(member.newest)

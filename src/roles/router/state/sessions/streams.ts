@@ -11,10 +11,15 @@ export const streamsMax = 8
  */
 export const fenceMs = 300_000
 
+interface Stream {
+  readonly id: number
+  position: number
+}
+
 /** How far the ordered messages of one sender to one session are stored: see ADR 70. */
 export interface Streams {
   /** The last stored position of each stream. The stream that wrote last is at the end. */
-  streams: { readonly id: number; position: number }[]
+  streams: Stream[]
   /** The connection that wrote last, and the time of its first message. */
   connSeq: number
   connSinceMs: number
@@ -26,7 +31,10 @@ export function orderRefusal(
   { stream, position, after, connSeq }: AppendOrder,
   wallMs: number
 ): ErrorCode | undefined {
-  const stored = row.streams.findLast(({ id }) => id === stream)?.position ?? 0
+  let stored = 0
+  for (let i = 0; i < row.streams.length; i++) {
+    if (row.streams[i]!.id === stream) stored = row.streams[i]!.position
+  }
   if (position <= stored) return 'DUPLICATE_EXPIRED'
   const isFenced = connSeq < row.connSeq && Math.abs(wallMs - row.connSinceMs) < fenceMs
   return isFenced || after > stored ? 'OUT_OF_ORDER' : undefined
@@ -44,18 +52,21 @@ export function advanceStream(
   }
   const newest = row.streams.at(-1)
   if (newest?.id === stream) newest.position = position
-  else {
-    const others = row.streams.filter(({ id }) => id !== stream)
-    row.streams = [...others, { id: stream, position }].slice(-streamsMax)
-  }
+  else row.streams = withNewest(row.streams, { id: stream, position })
+}
+
+function withNewest(streams: readonly Stream[], newest: Stream): Stream[] {
+  if (streams.length === 0) return [newest]
+  return [...streams.filter(({ id }) => id !== newest.id), newest].slice(-streamsMax)
 }
 
 export function readStreams(row: Streams, reader: ByteReader): void {
   const count = reader.u8()
+  row.streams = new Array<Stream>(count)
   if (count === 0) return
   row.connSeq = reader.varint()
   row.connSinceMs = reader.varint()
-  for (let i = 0; i < count; i++) row.streams.push({ id: reader.u48(), position: reader.varint() })
+  for (let i = 0; i < count; i++) row.streams[i] = { id: reader.u48(), position: reader.varint() }
 }
 
 export function writeStreams({ streams, connSeq, connSinceMs }: Streams, writer: ByteWriter): void {
@@ -63,8 +74,8 @@ export function writeStreams({ streams, connSeq, connSinceMs }: Streams, writer:
   if (streams.length === 0) return
   writer.varint(connSeq)
   writer.varint(connSinceMs)
-  for (const { id, position } of streams) {
-    writer.u48(id)
-    writer.varint(position)
+  for (let i = 0; i < streams.length; i++) {
+    writer.u48(streams[i]!.id)
+    writer.varint(streams[i]!.position)
   }
 }

@@ -1,7 +1,8 @@
 import { ByteReader } from '../../../../base/bytes.ts'
+import { loopedBytes, platformBytes } from '../../../../base/platform-bytes.ts'
 import { decodeMessage, encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { eraMessages, nextEra } from '../../../../protocol/eras.ts'
-import type { Message } from '../../../../protocol/packets/layouts.ts'
+import { type Message, message as messageField } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { rowContent, storedRow } from '../../../../raft/replica/row-format.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
@@ -55,6 +56,11 @@ export function readMessage(rows: RowReader, at: SessionRef, msgid: number): Mes
   return stored && decodeMessage(stored)
 }
 
+/** Decodes a row that `timelineRow` or `layTimelineRow` has made. */
+export function messageIn(row: Buffer): Message {
+  return messageField.read(new ByteReader(row, 1))
+}
+
 /** Overwrites a stored message. Only a recall and a timer do that (I-1). */
 export function replaceMessage(rows: Rows, { slot, session }: SessionRef, message: Message): void {
   const key = timelineKey(slot, session, message.msgid)
@@ -66,8 +72,8 @@ export function replaceMessage(rows: Rows, { slot, session }: SessionRef, messag
 export function kindOf(stored: Buffer): number {
   const reader = new ByteReader(stored)
   reader.varint()
-  reader.skip(reader.varint())
-  reader.skip(reader.varint())
+  reader.skipSized()
+  reader.skipSized()
   reader.varint()
   reader.skip(1)
   reader.varint()
@@ -147,7 +153,7 @@ export function layTimelineRow(
   const isPlain = offset === 0 && kindStart === headerEnd
   const headerBytes = isPlain ? 0 : varintBytes(offset) + headerEnd - kindStart
   const addedBytes = 1 + varintBytes(msgid) + varintBytes(atMs) + varintBytes(headerBytes)
-  const row = Buffer.allocUnsafe(
+  const row = platformBytes.allocate(
     addedBytes + typeEnd - fromStart + headerBytes + bodyEnd - headerEnd
   )
   row[0] = timelineRows.version
@@ -157,6 +163,7 @@ export function layTimelineRow(
   at = putVarint(row, at, atMs)
   at = putVarint(row, at, headerBytes)
   if (!isPlain) at = putVarint(row, at, offset)
-  data.copy(row, at, kindStart, bodyEnd)
+  if (bodyEnd - kindStart > loopedBytes) data.copy(row, at, kindStart, bodyEnd)
+  else for (let i = kindStart; i < bodyEnd; i++) row[at++] = data[i]!
   return row
 }

@@ -60,10 +60,14 @@ export class Presence extends SlotTable<PresenceRow> {
   routes(rows: RowReader, slot: number, uid: string): readonly SignedInRoute[] {
     const { routes } = this.ofSlot(rows, slot, uid)
     if (routes.length === 0) return noRoutes
-    for (const route of routes) {
-      if (!this.#alive(rows, route)) return routes.filter(route => this.#alive(rows, route))
+    for (let i = 0; i < routes.length; i++) {
+      if (!this.#alive(rows, routes[i]!)) return this.#onlyAlive(rows, routes)
     }
     return routes
+  }
+
+  #onlyAlive(rows: RowReader, routes: readonly SignedInRoute[]): SignedInRoute[] {
+    return routes.filter(route => this.#alive(rows, route))
   }
 
   /**

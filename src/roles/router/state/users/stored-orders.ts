@@ -1,3 +1,4 @@
+import { Queue } from '../../../../base/collections/queue.ts'
 import { bool, list, struct, u16, uint } from '../../../../base/fields.ts'
 import { emptyHash, extendHash, hashValue } from '../../../../base/text-hash.ts'
 import { escapeUid, isGroup, parseSession } from '../../../../protocol/session.ts'
@@ -106,7 +107,7 @@ export class StoredOrders {
   readonly #orders: SlotTable<OrderRow>
   readonly #times: SlotTable<TimeRow>
   readonly #filter: GroupTable<FilterRow>
-  readonly #noted: { readonly row: SessionRow; readonly uid: string | undefined }[] = []
+  readonly #noted = new Queue<{ readonly row: SessionRow; readonly uid: string | undefined }>()
 
   constructor(tables: Tables) {
     const { catalog } = tables
@@ -170,9 +171,11 @@ export class StoredOrders {
 
   /** At the end of an entry: corrects the noted positions. */
   update({ rows, space }: Entry): void {
-    if (this.#noted.length === 0) return
+    if (this.#noted.size === 0) return
     const { hashes } = this.#filter.ofGroup(rows)
-    for (const { row, uid: only } of hashes.size > 0 ? this.#noted : []) {
+    while (this.#noted.size > 0) {
+      const { row, uid: only } = this.#noted.shift()!
+      if (hashes.size === 0) continue
       const id = parseSession(row.session)
       for (const uid of id.type === 'p2p' ? id.members : [only!]) {
         if (!hashes.has(hashOf(uid))) continue
@@ -183,7 +186,6 @@ export class StoredOrders {
         if (order.pairs + order.groups > 0) this.#place(rows, { slot, uid }, order, row)
       }
     }
-    this.#noted.length = 0
   }
 
   #place(rows: Rows, user: UserRef, order: OrderRow, row: SessionRow): void {

@@ -18,8 +18,17 @@ const stored = list(struct({ transferId: name, transferBootId: id48(), alive: bo
 /** Maximum number of stored instances; those that died first are dropped first. */
 export const instancesMax = 2_048
 
-export const instanceId = (transferId: string, transferBootId: number): string =>
-  `${transferBootId}/${transferId}`
+/** By boot id. Each delivery needs an id, and writing a number of 48 bits as text is slow. */
+const knownIds = new Map<number, { readonly transferId: string; readonly id: string }>()
+
+export function instanceId(transferId: string, transferBootId: number): string {
+  const known = knownIds.get(transferBootId)
+  if (known?.transferId === transferId) return known.id
+  if (knownIds.size >= instancesMax) knownIds.clear()
+  const id = `${transferBootId}/${transferId}`
+  knownIds.set(transferBootId, { transferId, id })
+  return id
+}
 
 /**
  * All gateway instances that ever registered a route here, in one row: an entry that marks an

@@ -1,0 +1,29 @@
+/** An empty queue keeps this many places. */
+const keptPlaces = 4_096
+
+/**
+ * First in, first out, for the work of a turn. Unlike an array that is emptied or replaced, it
+ * allocates nothing once it has grown.
+ */
+export class Queue<T extends {}> {
+  /** Number of items. Only the queue assigns it. */
+  size = 0
+  #items: (T | undefined)[] = []
+  #first = 0
+
+  push(item: T): void {
+    this.#items[this.#first + this.size++] = item
+  }
+
+  shift(): T | undefined {
+    if (this.size === 0) return undefined
+    const item = this.#items[this.#first]
+    this.#items[this.#first++] = undefined
+    if (--this.size === 0 || this.#first > keptPlaces + this.size) {
+      if (this.#first > keptPlaces)
+        this.#items = this.#items.slice(this.#first, this.#first + this.size)
+      this.#first = 0
+    }
+    return item
+  }
+}
