@@ -1,3 +1,5 @@
+import { stallMs } from '../protocol/tick-plan.ts'
+
 /** While the host calls `tick`, a timer verifies this often that it still does. */
 const hostedMs = 1_000
 
@@ -39,7 +41,7 @@ export class Periodic {
   readonly #onTimer = (): void => {
     const nowMs = performance.now()
     if (this.#hosted) {
-      if (nowMs - this.#checkedAtMs < 2 * this.#everyMs) return
+      if (nowMs - this.#checkedAtMs < Math.max(2 * this.#everyMs, stallMs)) return
       this.#setHosted(false)
     }
     this.#run(nowMs)

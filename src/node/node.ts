@@ -97,6 +97,8 @@ const processClock: Clock = {
 
 /** Interval of checking the disk and the database. */
 const guardMs = 1_000
+/** An idle node writes nothing, and asks the file system only in one of this many checks. */
+const idleDiskChecks = 4
 /** Time limit of the hand-over of all roles when the node stops. */
 const leaveMs = 8_000
 
@@ -154,15 +156,7 @@ export class Node implements RunningNode {
     const faults = config.cluster.faultControl ? createNodeFaults(bootId) : undefined
     const clock = faults?.disturbed(processClock) ?? processClock
     this.#lagGuard = new LagGuard(lagGuardOptions(config.raft.electionMinMs))
-    this.#runner = new RoleRunner({
-      tickMs: config.raft.tickMs,
-      nowMs: clock.nowMs,
-      log,
-      metrics: this.#metrics,
-      links: this.#turnLinks(),
-      onLate: lateMs => this.#onLate(lateMs),
-      onFatal: error => this.#fatal(error)
-    })
+    this.#runner = this.#createRunner(config, clock)
     this.#placement = this.#createPlacement()
     this.#network = new PeerNetwork({
       nodeId,
@@ -206,6 +200,19 @@ export class Node implements RunningNode {
       certificate,
       faults
     }
+  }
+
+  #createRunner(config: ClusterConfig, clock: Clock): RoleRunner {
+    return new RoleRunner({
+      tickMs: config.raft.tickMs,
+      announceMs: config.arbiter.announceMs,
+      nowMs: clock.nowMs,
+      log: this.#log,
+      metrics: this.#metrics,
+      links: this.#turnLinks(),
+      onLate: lateMs => this.#onLate(lateMs),
+      onFatal: error => this.#fatal(error)
+    })
   }
 
   #createKeeper(): TableKeeper {
@@ -331,11 +338,13 @@ export class Node implements RunningNode {
       const repairGuard = this.#guardRepairs()
       const rotation = this.#rotateLog()
       const history = new History(this.#parts, this.#roles)
+      let checks = 0
       this.#guards = new Periodic(guardMs, () => {
-        void this.#diskGuard.check()
         repairGuard.check()
-        void rotation.check()
         history.check()
+        if (++checks % idleDiskChecks !== 0 && this.#runner.isIdle && !this.#diskGuard.low) return
+        void this.#diskGuard.check()
+        void rotation.check()
       })
       await this.#network.listen()
       this.#runner.start()

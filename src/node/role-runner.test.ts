@@ -30,6 +30,7 @@ function roleThat(does: Partial<Role>): Role {
 function runnerOf(role: Role): RoleRunner {
   const runner = new RoleRunner({
     tickMs,
+    announceMs: 100,
     nowMs: () => performance.now(),
     log: silentLog,
     metrics: noMetrics,

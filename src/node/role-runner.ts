@@ -11,7 +11,7 @@ import { TickPlan } from '../protocol/tick-plan.ts'
 export interface TurnLinks {
   /** Delivers packets between roles of this process. Returns false when there were none. */
   deliverLocal(): boolean
-  /** Checks timeouts. Called after each tick of the roles. */
+  /** Checks timeouts. Called after each whole tick of the roles. */
   tick(): void
 }
 
@@ -25,6 +25,8 @@ const timerEarlyMs = 2
 
 interface RunnerOptions {
   readonly tickMs: number
+  /** See `TickPlan`. */
+  readonly announceMs: number
   readonly nowMs: () => number
   readonly log: Log
   readonly metrics: Metrics
@@ -64,7 +66,7 @@ export class RoleRunner {
 
   constructor(options: RunnerOptions) {
     this.#options = options
-    this.#plan = new TickPlan(options.tickMs)
+    this.#plan = new TickPlan(options.tickMs, options.announceMs)
   }
 
   add(endpoint: EndpointId, role: Role): void {
@@ -76,6 +78,11 @@ export class RoleRunner {
   start(): void {
     for (const role of this.#roles) this.run(role, () => role.start())
     this.#schedule()
+  }
+
+  /** See `TickPlan`. */
+  get isIdle(): boolean {
+    return this.#plan.isIdle
   }
 
   /** See `RoleEnv.nowMs`. */
@@ -258,17 +265,21 @@ export class RoleRunner {
 
   #tickRoles(): void {
     this.#eventMs = 'unread'
+    const isWhole = this.#plan.isWhole(this.nowMs())
     for (let i = 0; i < this.#roles.length; i++) {
-      const hosted = this.#hosted.get(this.#roles[i]!)!
+      const role = this.#roles[i]!
+      if (!isWhole && role.tickRaft === undefined) continue
+      const hosted = this.#hosted.get(role)!
       try {
-        hosted.role.tick()
+        if (isWhole) role.tick()
+        else role.tickRaft!()
       } catch (error) {
         this.#fatal(error)
       }
       if (!hosted.isDue) this.#touch(hosted)
     }
     this.#eventMs = undefined
-    this.#options.links.tick()
+    if (isWhole) this.#options.links.tick()
   }
 
   #fatal(error: unknown): void {

@@ -49,6 +49,8 @@ export interface Role {
    * process without work skips ticks: see `TickPlan`.
    */
   tick(): void
+  /** The part of `tick` that elections depend on. An idle process mostly calls only this one. */
+  tickRaft?(): void
   /**
    * The number of ticks until the next one that the role needs, if there is no input until then. A
    * role without this method tolerates skipped ticks.

@@ -22,7 +22,7 @@ function rolesWith(ticksToNext: () => number): Role[] {
 
 /** A plan whose process has had no work for a second. */
 function idlePlan(roles: Iterable<Role>): TickPlan {
-  const plan = new TickPlan(tickMs)
+  const plan = new TickPlan(tickMs, 500)
   for (let tick = 0; tick < 50; tick++) {
     expect(plan.schedule(tick * tickMs, roles)).toBe(tickMs)
     plan.ticked()
@@ -55,6 +55,14 @@ describe('the ticks of a process', () => {
     plan.worked()
     plan.schedule(1_050, [])
     expect(plan.joins(1_069)).toBe(false)
+  })
+
+  it('reach all roles four times a second without work, and always with work', () => {
+    const plan = idlePlan(rolesWith(() => 4))
+    const times = [960, 1_040, 1_120, 1_199, 1_280, 1_360, 1_441]
+    expect(times.filter(nowMs => plan.isWhole(nowMs))).toEqual([960, 1_199, 1_441])
+    plan.received('APPEND')
+    expect(plan.isWhole(1_460)).toBe(true)
   })
 
   it('are regular again as soon as there is work', () => {

@@ -4,11 +4,15 @@ import type { Role } from './role.ts'
 /** After work, no tick is skipped for this time: retries and deadlines of that work need them. */
 const busyMs = 1_000
 /**
- * Longest pause between two ticks; roles treat more than 100 ms as a stall of the process. It
+ * Longest pause between two ticks; Raft would drop the ticks of a longer one. It
  * exceeds the usual interval of heartbeats, so that the tick of a follower joins the turn in which
  * the heartbeat arrives.
  */
 const pauseMaxMs = 95
+/** Without work, only Raft gets the ticks in between. A multiple of the usual heartbeat interval. */
+const wholeTickMs = 240
+/** A longer time between two whole ticks is a stall of the process. */
+export const stallMs = 400
 
 /** Packets that an idle cluster also exchanges. */
 const background: ReadonlySet<KindName> = new Set<KindName>([
@@ -18,7 +22,9 @@ const background: ReadonlySet<KindName> = new Set<KindName>([
   'ANNOUNCE',
   'ANNOUNCE_OK',
   'RENEW',
-  'RENEW_OK'
+  'RENEW_OK',
+  'RECORDS_DUE',
+  'RECORDS_DUE_OK'
 ])
 
 /**
@@ -27,6 +33,8 @@ const background: ReadonlySet<KindName> = new Set<KindName>([
  */
 export class TickPlan {
   readonly #tickMs: number
+  readonly #wholeTickMs: number
+  #period = -1
   readonly #busyTicksMax: number
   #busyTicks = 0
   /** When the next tick is due. */
@@ -34,8 +42,10 @@ export class TickPlan {
   /** Ticks before `dueMs` are skipped. */
   pausing = false
 
-  constructor(tickMs: number) {
+  /** @param announceMs the interval of announcements, which need whole ticks. */
+  constructor(tickMs: number, announceMs: number) {
     this.#tickMs = tickMs
+    this.#wholeTickMs = announceMs >= 2 * wholeTickMs ? wholeTickMs : tickMs
     this.#busyTicksMax = Math.ceil(busyMs / tickMs)
     this.worked()
   }
@@ -53,6 +63,22 @@ export class TickPlan {
   ticked(): void {
     this.pausing = false
     if (this.#busyTicks > 0) this.#busyTicks--
+  }
+
+  /**
+   * Call it once for each tick. True: all roles get `tick`. False: only `tickRaft` is due. All idle
+   * processes of a machine have their whole ticks at the same times.
+   */
+  isWhole(nowMs: number): boolean {
+    const period = Math.floor((nowMs + this.#tickMs / 2) / this.#wholeTickMs)
+    const isNew = period !== this.#period
+    this.#period = period
+    return isNew || !this.isIdle
+  }
+
+  /** No role has had work for a second. */
+  get isIdle(): boolean {
+    return this.#busyTicks === 0
   }
 
   /**

@@ -12,6 +12,7 @@ import type { LeaderHint } from '../../protocol/packets/layouts.ts'
 import { answer, errorPayload, type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
+import { stallMs } from '../../protocol/tick-plan.ts'
 import { type HostPort, parseDialed } from '../address.ts'
 import { type DialFailure, dialFailure } from '../dial-failure.ts'
 import { FailureLog } from '../failure-log.ts'
@@ -456,9 +457,9 @@ export class PeerNetwork implements LinkHost {
 
   #sweep(): void {
     const nowMs = this.nowMs()
-    const lateMs = nowMs - this.#sweepAtMs - sweepMs
+    const passedMs = nowMs - this.#sweepAtMs
     this.#sweepAtMs = nowMs
-    const graceMs = lateMs > sweepMs ? lateMs : 0
+    const graceMs = passedMs > stallMs ? passedMs - sweepMs : 0
     for (const link of this.#links.keys()) link.sweep(nowMs, graceMs)
     if (this.#closing !== undefined) return
     for (const process of this.#processes.values()) {

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
 import { waitUntil } from '../../base/wait.ts'
@@ -20,6 +21,9 @@ import { Records } from '../../services/foundation/records/records.ts'
 import type { Sets } from '../../services/foundation/records/sets.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { LogicCallers } from './logic-callers.ts'
+
+/** The newest ownership epoch of the runs of a table. */
+const layouts = new WeakMap<object, number>()
 
 const lookupMs = 2_000
 const changeMs = 4_000
@@ -155,7 +159,9 @@ export class RouteHandler extends RouteRole {
     if (table === undefined) return undefined
     return {
       get layout() {
-        return table.runs.reduce((newest, run) => Math.max(newest, run.slotEpoch), 0)
+        return getOrInsert(layouts, table.runs, () =>
+          table.runs.reduce((newest, run) => Math.max(newest, run.slotEpoch), 0)
+        )
       },
       ids: tenant => setsOfPrefix(table, tenant),
       ownerIn: setId => keyInSet(table, setId)!,

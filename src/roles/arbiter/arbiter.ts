@@ -161,11 +161,14 @@ export class Arbiter implements Role {
     this.#publish()
   }
 
-  tick(): void {
-    const listed = this.listed()
+  tickRaft(): void {
     // A leader that has left the table must tick to notice that it has no quorum.
-    if (listed || this.#replica.leader() === this.#options.replicaId) this.#replica.tick()
-    if (!listed) {
+    if (this.#replica.leader() === this.#options.replicaId || this.listed()) this.#replica.tick()
+  }
+
+  tick(): void {
+    this.tickRaft()
+    if (!this.listed()) {
       this.#noticeRemoval()
       return
     }

@@ -59,6 +59,7 @@ export class Router implements Role {
   readonly #steps: TurnSteps
   readonly #announcer: Announcer
   #ledTerm = 0
+  #isQuiet = false
   #messages = 0
   #stoppingSinceMs: number | undefined
 
@@ -168,17 +169,20 @@ export class Router implements Role {
   }
 
   tick(): void {
+    this.tickRaft()
+    if (this.#ledTerm !== 0) this.#steps.ticks.tick(this.#env.nowMs())
+    if (!this.#isQuiet) this.#announcer.tick()
+  }
+
+  tickRaft(): void {
     // The replica is not in the table: not added yet, or removed. It sends nothing, so that it can
     // neither disturb the group nor found another one.
-    const quiet = !this.listed() && !this.#isLeader()
+    this.#isQuiet = !this.listed() && !this.#isLeader()
     if (this.#listing.survivor) this.#replica.abandon()
-    if (quiet) this.#listing.noticeRemoval()
+    if (this.#isQuiet) this.#listing.noticeRemoval()
     else this.#replica.tick()
     this.#followLeadership()
-    const nowMs = this.#env.nowMs()
-    this.#elections.tick(nowMs)
-    if (this.#ledTerm !== 0) this.#steps.ticks.tick(nowMs)
-    if (!quiet) this.#announcer.tick()
+    this.#elections.tick(this.#env.nowMs())
   }
 
   ticksToNext(): number {
@@ -401,6 +405,8 @@ export class Router implements Role {
     const leading = ledTerm !== 0
     this.#env.log.info('router_leadership', { leading, term: replica.term() })
     for (const part of this.#leaderParts) part.onLeadership(leading)
+    // A new leader has work, also in an idle process.
+    if (leading) this.#env.flushIn(0)
     this.#steps.ticks.wake()
   }
 

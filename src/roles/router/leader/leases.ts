@@ -1,6 +1,7 @@
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import { transferEndpoint } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
+import { stallMs } from '../../../protocol/tick-plan.ts'
 import { writeCommand } from '../state/commands.ts'
 import { instanceId, instancesMax } from '../state/users/transfers.ts'
 import { Evictions } from './evictions.ts'
@@ -18,7 +19,6 @@ interface Lease {
  * A longer time between two ticks means that this process was stalled, and RENEW packets may wait
  * unread in its sockets.
  */
-const stallMs = 100
 
 /**
  * Leases of gateway instances, only in the leader's memory. An instance that does not renew in time

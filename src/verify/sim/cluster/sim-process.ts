@@ -16,6 +16,8 @@ import type { SimContext } from '../context.ts'
 import { LifeMarks, SimFailure } from '../invariants/invariants.ts'
 import { SimDrive } from './sim-drive.ts'
 
+export const announceMs = 500
+
 /** Delay until the table on disk is updated. */
 const tableWriteMs = 5
 
@@ -125,7 +127,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.#rate = 1 + (this.#random.float() * 2 - 1) * world.swarm.drift
     this.wallSkewMs = (this.#random.float() * 2 - 1) * 200
     this.drive = new SimDrive(this, this.#random)
-    this.#ticks = new TickPlan(world.swarm.tickMs)
+    this.#ticks = new TickPlan(world.swarm.tickMs, announceMs)
     this.later = world.swarm.mixed && new Prng(world.seed, `version ${node.id}`).below(2) === 0
   }
 
@@ -160,7 +162,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.life++
     this.bootId = this.#random.id48()
     this.marks = new LifeMarks()
-    this.#ticks = new TickPlan(this.world.swarm.tickMs)
+    this.#ticks = new TickPlan(this.world.swarm.tickMs, announceMs)
     const keeper = createTableKeeper({
       work: this.world.tables,
       onConflict: ({ epoch }) => {
@@ -392,8 +394,11 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   #tick(): void {
     this.#ticks.ticked()
     this.marks.ticks++
+    const isWhole = this.#ticks.isWhole(this.nowMs())
     for (const role of this.roles.values()) {
-      role.tick()
+      if (isWhole) role.tick()
+      else if (role.tickRaft !== undefined) role.tickRaft()
+      else continue
       this.#dirty.add(role)
     }
   }

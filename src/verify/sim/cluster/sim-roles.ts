@@ -34,6 +34,7 @@ import type { SimGates } from './sim-gates.ts'
 import { clientAddressOf } from './sim-gates.ts'
 import { operatorEndpoint, SimOperator } from './sim-operator.ts'
 import type { ProcessContext, SimProcess } from './sim-process.ts'
+import { announceMs } from './sim-process.ts'
 import { verifierOf } from './sim-tokens.ts'
 
 interface RoleContext extends ProcessContext {
@@ -61,7 +62,6 @@ const raftBounds = {
   preVote: true,
   checkQuorum: true
 } as const
-const announceMs = 500
 const downAfterMs = 3_000
 /** Short, so that leaders also move between the faults of a run. */
 export const balanceAfterMs = 1_000

@@ -61,6 +61,8 @@ export class JournalUpkeep {
     const { env, machine, rows } = this.#ports.parts
     if (machine.journal.settings.ofGroup(rows).enabled) this.#sweep()
     if (env.nowMs() < this.#trimAtMs) return
+    // An idle process has fewer ticks.
+    const passedMs = Math.min(trimStepMs + env.nowMs() - this.#trimAtMs, 3 * trimStepMs)
     this.#trimAtMs = env.nowMs() + trimStepMs
     this.#configure()
     const slotCount = machine.ownership.slotCount(rows)
@@ -68,7 +70,7 @@ export class JournalUpkeep {
       trimRoundMs,
       Math.max(this.#options.keepMs || trimRoundMs, trimRoundMinMs)
     )
-    for (let i = 0; i < (slotCount * trimStepMs) / roundMs; i++) {
+    for (let i = 0; i < (slotCount * passedMs) / roundMs; i++) {
       this.#nextTrimSlot = (this.#nextTrimSlot + 1) % slotCount
       this.#trim(this.#nextTrimSlot)
     }
