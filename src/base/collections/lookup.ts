@@ -2,11 +2,11 @@
 export function getOrInsert<K, V>(
   map: { get(key: K): V | undefined; set(key: K, value: V): unknown },
   key: NoInfer<K>,
-  create: () => NoInfer<V>
+  create: (key: K) => NoInfer<V>
 ): V {
   let value = map.get(key)
   if (value === undefined) {
-    value = create()
+    value = create(key)
     map.set(key, value)
   }
   return value

@@ -6,6 +6,7 @@ import {
   type SecureContext
 } from 'node:tls'
 import { RingsetError } from '../../base/errors.ts'
+import { platformBytes } from '../../base/platform-bytes.ts'
 import { parseAddress } from '../address.ts'
 import { WriteTurn } from '../packet-stream.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
@@ -25,6 +26,8 @@ const untrusted = new Set([
 const authorityHint = ' (for a private authority, set NODE_EXTRA_CA_CERTS or the option `ca`)'
 
 const sharedTurn = new WriteTurn(turnEnd)
+/** All sockets read into it. Their streams would allocate more for each read than a message needs. */
+const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 
 let lastTrust: { readonly ca: string; readonly context: SecureContext } | undefined
 
@@ -50,14 +53,22 @@ function open(address: string, secureContext: SecureContext | undefined): Promis
   return new Promise((resolve, reject) => {
     const isTls = address.startsWith('tls://')
     const { host, port } = parseAddress(isTls ? address.slice('tls://'.length) : address)
+    let transport: Transport | undefined
+    const onread = {
+      buffer: readBuffer,
+      callback: (sizeBytes: number): boolean => {
+        transport?.owner.received(platformBytes.copy(readBuffer.subarray(0, sizeBytes)))
+        return true
+      }
+    }
+    const endpoint = { host, port, onread }
     const socket: Socket = isTls
       ? connectTls({
-          host,
-          port,
+          ...endpoint,
           secureContext,
           servername: isIP(host) ? '' : host
         }).setNoDelay()
-      : connectTcp({ host, port, noDelay: true })
+      : connectTcp({ ...endpoint, noDelay: true })
     const fail = (cause?: NodeJS.ErrnoException) => {
       clearTimeout(timer)
       socket.destroy()
@@ -72,7 +83,8 @@ function open(address: string, secureContext: SecureContext | undefined): Promis
     socket.once(isTls ? 'secureConnect' : 'connect', () => {
       clearTimeout(timer)
       socket.removeListener('error', fail)
-      resolve(new SocketTransport(socket))
+      transport = new SocketTransport(socket)
+      resolve(transport)
     })
   })
 }

@@ -87,6 +87,7 @@ export class Calls {
 
   /** @param connected whether requests can be sent */
   tick(nowMs: number, connected: boolean): void {
+    if (this.#calls.size === 0) return
     for (const [sequence, call] of this.#calls) {
       if (nowMs >= call.deadlineAtMs) this.done(sequence, new RingsetError('TIMEOUT'))
       else if (connected && nowMs >= call.retryAtMs) this.#repeatCall(call)

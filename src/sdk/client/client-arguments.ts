@@ -117,14 +117,18 @@ export function sendArguments(uid: string, to: unknown, body: unknown, options: 
   const session = sessionOf(uid, to, 'send.to')
   const checked = options === undefined ? noOptions : sendFields(options, 'send.options')
   const { key, signal, timeoutMs } = checked
-  return { key, signal, timeoutMs, session, ...encodeBody(body, 'send.body', checked.type) }
+  const encoded = encodeBody(body, 'send.body', checked.type)
+  return { key, signal, timeoutMs, session, type: encoded.type, body: encoded.body }
 }
 
 /** The session of a `ConversationId` for the user `uid`. Throws BAD_SESSION, BAD_UID … */
 export function sessionOf(uid: string, id: unknown, name: string): string {
   if (typeof id === 'string') return rules.session(id, name)
   const { to, group, session } = (id ?? {}) as Readonly<Record<string, unknown>>
-  if ([to, group, session].filter(given => given !== undefined).length !== 1) {
+  if (
+    Number(to !== undefined) + Number(group !== undefined) + Number(session !== undefined) !==
+    1
+  ) {
     throw invalid(name, '{ to: uid }, { group: name } or { session }', id)
   }
   if (group !== undefined) return groupSession(group as string)

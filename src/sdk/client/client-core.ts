@@ -98,9 +98,8 @@ export class ClientCore {
   }
 
   /** A message was added to the outbox. */
-  pump(): void {
-    if (this.#state !== 'connected') return
-    this.#outbox.pump(this.#env.nowMs(), this.#nextSequence, this.#sendOne)
+  pump(now = this.#env.nowMs()): void {
+    if (this.#state === 'connected') this.#outbox.pump(now, this.#nextSequence, this.#sendOne)
   }
 
   /**
@@ -134,8 +133,7 @@ export class ClientCore {
     if (this.#state === 'connected') this.#sendRequest(sent)
   }
 
-  tick(): void {
-    const now = this.#env.nowMs()
+  tick(now = this.#env.nowMs()): void {
     const due = now >= this.#dueAtMs
     if (due && this.#state === 'waiting') this.#connect()
     else if (due && this.#state === 'connecting') {
@@ -144,7 +142,7 @@ export class ClientCore {
       this.#dropConnection()
       this.#connect()
     }
-    if (this.#outbox.tick(now)) this.pump()
+    if (this.#outbox.tick(now)) this.pump(now)
     if (this.#state === 'connected') {
       this.#delay.tick(now)
       this.#renewal.tick(now)
@@ -229,7 +227,7 @@ export class ClientCore {
     switch (received.kind) {
       case 'ACK':
         this.#outbox.acked(now, received.sequence, received.payload)
-        this.pump()
+        this.pump(now)
         break
       case 'PUSH':
         this.#catchUp.pushed(now, this.#inbox.acceptAll(received.payload.pages))
@@ -386,6 +384,7 @@ export class ClientCore {
 
   #acknowledge(): void {
     this.#ackAtMs = Number.POSITIVE_INFINITY
+    if (!this.#inbox.hasAcks) return
     const cursors = this.#inbox.takeAcks(acksPerPacket)
     if (cursors.length > 0) this.#link?.send(packet('PUSH_ACK', { cursors }))
   }
@@ -399,17 +398,18 @@ export class ClientCore {
   }
 
   /** Sends a request and monitors that a response arrives. Returns false when it was dropped. */
-  #sendMonitoredRequest(request: Packet): boolean {
-    this.#catchUp.requestSent(this.#env.nowMs())
+  #sendMonitoredRequest(request: Packet, now = this.#env.nowMs()): boolean {
+    this.#catchUp.requestSent(now)
     return this.#link?.send(request) ?? false
   }
 
   readonly #nextSequence = (): number => ++this.#sequence
 
-  readonly #sendOne = (item: Outgoing, order: MessageOrder): boolean => {
+  readonly #sendOne = (item: Outgoing, order: MessageOrder, now: number): boolean => {
     const { clientMsgId, session, type, header, body, sequence } = item
     const send = { clientMsgId, session, type, header, body, order }
     this.#acknowledge()
-    return this.#sendMonitoredRequest(packet('SEND', send, { bootId: this.#bootId, sequence }))
+    const request = packet('SEND', send, { bootId: this.#bootId, sequence })
+    return this.#sendMonitoredRequest(request, now)
   }
 }

@@ -102,7 +102,12 @@ export function dispatch(sources: EventSources, session: string, message: Messag
       events.emit('expiry', { session, first: expiry.first })
     return
   }
-  if (!events.hasListener('notify') || message.header?.importedAtMs || !sources.notifies()) return
+  if (events.hasListener('notify')) notifyOf(sources, session, message)
+}
+
+function notifyOf(sources: EventSources, session: string, message: Message): void {
+  const { events, conversations } = sources
+  if (message.header?.importedAtMs || !sources.notifies()) return
   const received = new ReceivedMessage(session, message)
   if (received.from === sources.uid() || received.type === 'break' || received.recalled) return
   const notify = (): void =>

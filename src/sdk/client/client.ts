@@ -174,12 +174,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       hasRandomIds: isShared || (options.keepUnsent && saved !== undefined),
       saved: options.keepUnsent ? saved : undefined,
       onAdded: () => this.#pump(),
-      onRefused: session => this.parts.live.unsentChanged(session),
+      onSent: session => this.#conversations.sent(session),
+      onChange: session => this.parts.live.unsentChanged(session),
       isShown: session => this.parts.live.isOpen(session),
-      onStatus: (session, status) => {
-        this.parts.live.unsentChanged(session)
-        if (this.#events.hasListener('outgoing')) this.#events.emit('outgoing', status())
-      }
+      events: this.#events
     })
     this.#device = new Device(options, this.#sender.outbox, saved)
     this.#receiver = new Receiver(log, clock, saved, (session, message) => {
@@ -293,10 +291,13 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     return loop
   }
 
-  async send(to: api.ConversationId, body: api.Body, options?: api.SendOptions): Promise<api.Sent> {
-    const sent = await this.#sender.send(sendArguments(this.uid, to, body, options))
-    this.#conversations.sent(sent.session)
-    return sent
+  send(to: api.ConversationId, body: api.Body, options?: api.SendOptions): Promise<api.Sent> {
+    // `async` would make two more promises for each message.
+    try {
+      return this.#sender.send(sendArguments(this.uid, to, body, options))
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
   sendAll(
@@ -383,21 +384,21 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   }
 
   /** Called by the shared timer of the process; not for applications. */
-  tick(): void {
+  tick(nowMs: number): void {
     if (!this.#core) {
       // Messages that were sent before `connect` also have deadlines.
       const { outbox } = this.#sender
-      outbox.tick(this.#clock.nowMs())
+      outbox.tick(nowMs)
       if (outbox.unacked + outbox.queued === 0) clientTicker.remove(this)
       return
     }
-    this.#core.tick()
-    this.#presence.tick(this.#clock.nowMs(), this.#core)
+    this.#core.tick(nowMs)
+    this.#presence.tick(nowMs, this.#core)
     this.#rooms.tick()
     this.#receiver.tick()
     this.#conversations.tick()
     this.#device.tick(this.#core.connSeq, this.#pump)
-    this.#saved?.tick()
+    this.#saved?.tick(nowMs)
   }
 
   #newParts(): ConversationParts {
@@ -512,7 +513,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       },
       tickIn: delayMs => {
         clearTimeout(this.#heartbeatTimer)
-        this.#heartbeatTimer = setTimeout(() => this.#closeError || this.tick(), delayMs)
+        const tick = () => this.#closeError || this.tick(this.#clock.nowMs())
+        this.#heartbeatTimer = setTimeout(tick, delayMs)
       },
       onChangesUnknown: () => {
         this.#conversations.refresh()

@@ -1,6 +1,7 @@
 /** An object that needs regular calls. */
 export interface Ticking {
-  tick(): void
+  /** @param nowMs `performance.now()` at the start of the round. */
+  tick(nowMs: number): void
 }
 
 /**
@@ -19,7 +20,8 @@ class Ticker {
   add(member: Ticking): void {
     this.#members.add(member)
     this.#timer ??= setInterval(() => {
-      for (const member of this.#members) member.tick()
+      const nowMs = performance.now()
+      for (const member of this.#members) member.tick(nowMs)
     }, this.#everyMs)
   }
 

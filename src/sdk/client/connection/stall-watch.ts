@@ -27,12 +27,17 @@ export interface StallPorts {
 export class StallWatch {
   readonly #address: string
   readonly #ports: StallPorts
-  #others: readonly string[] = []
+  #gateways: readonly string[] = []
   /** Large pages of missed messages would cause the same silence on each new connection. */
   #hasCaughtUp = false
   /** Size of the largest recent message. */
   #bodyBytes = 0
   #comparesAtMs = 0
+  /** When the first message since the last received packet was sent; infinite: none. */
+  #unansweredAtMs = Number.POSITIVE_INFINITY
+  /** Is not cleared by an answer: a timer for each message would be a large part of its cost. */
+  #silenceTimer: ReturnType<typeof setTimeout> | undefined
+  /** The next step after a silence. */
   #timer: ReturnType<typeof setTimeout> | undefined
   #endComparison: (() => void) | undefined
 
@@ -44,23 +49,40 @@ export class StallWatch {
   sent({ kind, payload }: Packet): void {
     if (kind !== 'SEND') return
     this.#bodyBytes = Math.max(this.#bodyBytes, payload.body.length)
-    if (this.#timer !== undefined || !this.#hasCaughtUp) return
-    this.#after(silenceMs, () => {
-      this.#ports.send(packet('LINK_PING', {}))
-      this.#after(signOfLifeMs + this.#bodyBytes / slowBytesPerMs, () => this.#compare())
-    })
+    if (this.#unansweredAtMs < Number.POSITIVE_INFINITY || !this.#hasCaughtUp) return
+    this.#unansweredAtMs = performance.now()
+    this.#silenceTimer ??= setTimeout(this.#checkSilence, silenceMs)
   }
 
   received({ kind, payload }: Packet): void {
-    this.stop()
-    if (kind === 'ACK') this.#bodyBytes /= 2
+    this.#reset()
+    if (kind === 'ACK') this.#bodyBytes >>= 1
     if (kind === 'PONG') this.#hasCaughtUp = !payload.more
-    if (kind === 'GATEWAYS')
-      this.#others = payload.addresses.filter(address => address !== this.#address)
+    if (kind === 'GATEWAYS') this.#gateways = payload.addresses
+  }
+
+  /** The connection has ended. */
+  stop(): void {
+    clearTimeout(this.#silenceTimer)
+    this.#reset()
+  }
+
+  readonly #checkSilence = (): void => {
+    this.#silenceTimer = undefined
+    const leftMs = this.#unansweredAtMs + silenceMs - performance.now()
+    if (leftMs === Number.POSITIVE_INFINITY) return
+    if (leftMs > 0) {
+      this.#silenceTimer = setTimeout(this.#checkSilence, Math.ceil(leftMs))
+      return
+    }
+    this.#ports.send(packet('LINK_PING', {}))
+    this.#after(signOfLifeMs + this.#bodyBytes / slowBytesPerMs, () => this.#compare())
   }
 
   /** Does nothing more until the next message. */
-  stop(): void {
+  #reset(): void {
+    this.#unansweredAtMs = Number.POSITIVE_INFINITY
+    if (this.#timer === undefined) return
     clearTimeout(this.#timer)
     this.#timer = undefined
     this.#endComparison?.()
@@ -70,14 +92,15 @@ export class StallWatch {
   #compare(): void {
     const startMs = performance.now()
     if (startMs < this.#comparesAtMs) {
-      this.stop()
+      this.#reset()
       return
     }
     this.#comparesAtMs = startMs + pauseMs
     // One address may stand for several gateways, or only this connection may be broken.
-    const gateways = this.#others.length > 0 ? this.#others : [this.#address]
+    const others = this.#gateways.filter(address => address !== this.#address)
+    const gateways = others.length > 0 ? others : [this.#address]
     const first = Math.floor(Math.random() * gateways.length)
-    this.#after(comparisonMs, () => this.stop())
+    this.#after(comparisonMs, () => this.#reset())
     this.#endComparison = this.#ports.compare(
       [...gateways.slice(first), ...gateways.slice(0, first)],
       address => {

@@ -60,6 +60,8 @@ const eventsMax = 1_000
 /** A notification waits at most this time for the settings of its conversation. */
 const notifyTimeoutMs = 2_000
 
+const newEntry = (session: string): KnownConversation => new KnownConversation(session)
+
 /**
  * The conversations that the application shows, and their read states. The cluster counts unread
  * messages; only those that have arrived after the last known state are added here.
@@ -281,7 +283,7 @@ export class Conversations {
   }
 
   #entry(session: string): KnownConversation {
-    return getOrInsert(this.#entries, session, () => new KnownConversation(session))
+    return getOrInsert(this.#entries, session, newEntry)
   }
 
   #page(limit: number, after: string, options: CallOptions) {
@@ -388,6 +390,7 @@ export class Conversations {
     if (entry.state.settings?.version !== before.settings?.version) {
       this.preferences.received(entry.state)
     }
+    if (!this.#followsReceipts) return
     const uid = peerOf(parseSession(session), this.#options.uid()) ?? ''
     if (peerReadTo > before.peerReadTo) events.emit('read', { session, uid, msgid: peerReadTo })
     if (peerDeliveredTo > before.peerDeliveredTo) {

@@ -64,6 +64,7 @@ export class KnownConversation {
       peerDeliveredTo: Math.max(known.peerDeliveredTo, state.peerDeliveredTo)
     }
     this.hasState = true
+    if (this.#newer.length === 0) return
     this.#newer = this.#newer.filter(({ msgid }) => msgid > this.state.latest)
   }
 

@@ -128,6 +128,7 @@ export class ReadMarks {
   }
 
   tick(): void {
+    if (this.#pausedGroups.size + this.#delayedMarks.size === 0) return
     for (const [session, untilMs] of this.#pausedGroups) {
       if (untilMs <= this.#options.clock.nowMs()) this.#pausedGroups.delete(session)
     }

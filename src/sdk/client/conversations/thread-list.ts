@@ -1,4 +1,5 @@
 import type { Message, ReadState } from '../../../protocol/packets/layouts.ts'
+import type { MessageHeader } from '../../../protocol/packets/message-header.ts'
 import type { ClientEvents } from '../api.ts'
 import type { Call } from '../calls.ts'
 import type { Emitter } from '../emitter.ts'
@@ -46,13 +47,16 @@ export class ThreadList {
   }
 
   received(session: string, message: Message): void {
-    const { header } = message
     this.#arrivals?.push([session, message])
+    if (message.header) this.#refreshAffected(session, message.header)
+  }
+
+  #refreshAffected(session: string, header: MessageHeader): void {
     // Events of the group, expiries and disappearances have a kind and no target.
-    const concernsAll = header?.kind && !header.target
+    const concernsAll = header.kind && !header.target
     const isAffected = (thread: FollowedThread) =>
-      thread.session === session && (concernsAll || thread.root === header?.thread?.root)
-    if (header && this.#threads.some(isAffected)) this.refresh(session)
+      thread.session === session && (concernsAll || thread.root === header.thread?.root)
+    if (this.#threads.some(isAffected)) this.refresh(session)
   }
 
   /** The notice that the user follows a thread may arrive after its first reply. */

@@ -30,6 +30,8 @@ interface LiveEnv extends OpenEnv {
   onListenerFailure(event: string, error: unknown): void
 }
 
+const none: readonly Live[] = []
+
 /** The conversation objects of a client. A closed one holds no messages. */
 export class LiveConversations {
   readonly #env: LiveEnv
@@ -50,7 +52,7 @@ export class LiveConversations {
   }
 
   isOpen(session: string): boolean {
-    return this.#of(session).some(({ opened }) => opened)
+    return this.#known.get(session)?.some(({ opened }) => opened) ?? false
   }
 
   /** A message of any kind, in the order of its session. */
@@ -91,8 +93,8 @@ export class LiveConversations {
     }
   }
 
-  #of(session: string): Live[] {
-    return this.#known.get(session) ?? []
+  #of(session: string): readonly Live[] {
+    return this.#known.get(session) ?? none
   }
 
   get #all(): Live[] {

@@ -56,6 +56,18 @@ interface Pending {
   processed: boolean
 }
 
+type Unfinished = { readonly error: unknown } | { readonly promise: PromiseLike<unknown> }
+
+/** Returns undefined when the consumer has already succeeded. */
+function call(consumer: Consumer, pending: Pending, attempt: number): Unfinished | undefined {
+  try {
+    const result = consumer(new ReceivedMessage(pending.session, pending.message, attempt))
+    return isThenable(result) ? { promise: result } : undefined
+  } catch (error) {
+    return { error }
+  }
+}
+
 /**
  * Gives each content message to all consumers. It is processed when all have succeeded. After a
  * failure, that consumer gets it again with exponential backoff. Only the session of the message
@@ -142,39 +154,42 @@ export class Deliveries {
     if (this.#isPaused || this.#consumers.size === 0) return false
     this.#options.onMessage?.(pending.session, pending.message)
     if (!isContent(pending.message)) return true
-    const unfinished: Run[] = []
-    pending.runs = unfinished
     for (const consumer of this.#consumers) {
-      const run: Run = { consumer, attempt: 0, running: false, startedAtMs: 0, dueAtMs: 0 }
-      if (this.#attempt(pending, run)) pending.processed = true
-      else unfinished.push(run)
+      const outcome = call(consumer, pending, 1)
+      if (outcome === undefined) {
+        pending.processed = true
+        continue
+      }
+      const run: Run = { consumer, attempt: 1, running: true, startedAtMs: 0, dueAtMs: 0 }
+      pending.runs ??= []
+      pending.runs.push(run)
+      this.#follow(pending, run, outcome)
     }
-    return unfinished.length === 0
+    return pending.runs === undefined
   }
 
   /** Returns true when the consumer has already succeeded. */
   #attempt(pending: Pending, run: Run): boolean {
-    const now = this.#options.nowMs()
-    run.attempt++
     run.running = true
-    run.startedAtMs = now
-    run.dueAtMs = now + slowMs
-    let result: unknown
-    try {
-      result = run.consumer(new ReceivedMessage(pending.session, pending.message, run.attempt))
-    } catch (error) {
-      this.#onRunFailure(pending, run, error)
-      return false
+    const outcome = call(run.consumer, pending, ++run.attempt)
+    if (outcome !== undefined) this.#follow(pending, run, outcome)
+    return outcome === undefined
+  }
+
+  #follow(pending: Pending, run: Run, outcome: Unfinished): void {
+    if ('error' in outcome) {
+      this.#onRunFailure(pending, run, outcome.error)
+      return
     }
-    if (!isThenable(result)) return true
-    Promise.resolve(result).then(
+    run.startedAtMs = this.#options.nowMs()
+    run.dueAtMs = run.startedAtMs + slowMs
+    Promise.resolve(outcome.promise).then(
       () => this.#onRunSuccess(pending, run),
       error => {
         this.#onRunFailure(pending, run, error)
         if (!this.#consumers.has(run.consumer)) this.#dropRun(pending, run)
       }
     )
-    return false
   }
 
   #onRunFailure(pending: Pending, run: Run, error: unknown): void {

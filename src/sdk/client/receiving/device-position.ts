@@ -1,5 +1,13 @@
 import type { Cursor, Position } from '../../../protocol/packets/layouts.ts'
 
+/** A position that can be stored when the device is done with these messages. */
+interface Candidate {
+  readonly position: Position
+  readonly openHeads: readonly Cursor[]
+  /** Number of the first heads that the device is done with. */
+  done: number
+}
+
 /**
  * The position of a device in the log of its set. The set reports only the changes after it. See
  * "Heartbeats" in docs/reference/protocol.md.
@@ -11,8 +19,7 @@ export class DevicePosition {
   startMs: number | undefined
   /** The device knows the latest msgid of all its sessions at `current`. */
   #isComplete: boolean
-  /** A position that can be stored when the device is done with these messages. */
-  #candidate: { readonly position: Position; openHeads: readonly Cursor[] } | undefined
+  #candidate: Candidate | undefined
 
   /** @param stored a result of `takeStorable` in an earlier run. */
   constructor(stored?: Position) {
@@ -42,16 +49,17 @@ export class DevicePosition {
   advance(position: Position, openHeads: () => readonly Cursor[]): void {
     this.current = position
     // A newer candidate would replace the older one for ever on a device that is always busy.
-    if (this.#isComplete) this.#candidate ??= { position, openHeads: openHeads() }
+    if (this.#isComplete) this.#candidate ??= { position, openHeads: openHeads(), done: 0 }
   }
 
   /** A position that is valid together with the present cursors, if there is a new one. */
   takeStorable(isDone: (head: Cursor) => boolean): Position | undefined {
     const candidate = this.#candidate
     if (candidate === undefined) return undefined
-    const waiting = candidate.openHeads.findIndex(head => !isDone(head))
-    if (waiting > 0) candidate.openHeads = candidate.openHeads.slice(waiting)
-    if (waiting >= 0) return undefined
+    const { openHeads } = candidate
+    for (; candidate.done < openHeads.length; candidate.done++) {
+      if (!isDone(openHeads[candidate.done]!)) return undefined
+    }
     this.#candidate = undefined
     return candidate.position
   }

@@ -1,3 +1,4 @@
+import { Link, LinkedSet } from '../../../base/collections/linked-set.ts'
 import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { platformBytes } from '../../../base/platform-bytes.ts'
 import { isNext, nextEra } from '../../../protocol/eras.ts'
@@ -24,6 +25,7 @@ export interface InboxOptions {
 export const defaultInboxOptions: InboxOptions = { aheadPerSession: 512, ahead: 10_000 }
 
 const noMessages = new Map<number, Message>()
+const noCursors: readonly Cursor[] = []
 
 class SessionState {
   readonly session: string
@@ -37,6 +39,8 @@ class SessionState {
   ahead = noMessages
   /** The message that the listener is processing; undefined: none. */
   offered: number | undefined
+  readonly unreportedLink: Link<SessionState> = new Link(this)
+  readonly changedLink: Link<SessionState> = new Link(this)
 
   constructor(session: string, cursor: number) {
     this.session = session
@@ -92,8 +96,8 @@ export class Inbox {
   readonly #options: InboxOptions
   readonly #sessions = new Map<string, SessionState>()
   readonly #gaps = new Set<SessionState>()
-  #unreportedSessions = new Set<SessionState>()
-  #changedSessions = new Set<SessionState>()
+  readonly #unreportedSessions = new LinkedSet<SessionState>()
+  readonly #changedSessions = new LinkedSet<SessionState>()
   /** Sessions whose cursors the next PINGs contain, until a PONG has no head for them. */
   readonly #unconfirmedSessions = new Set<SessionState>()
   #moves = 0
@@ -142,13 +146,12 @@ export class Inbox {
 
   /** Whether `takeAcks` has something to return. */
   get hasAcks(): boolean {
-    return this.#unreportedSessions.size > 0
+    return !this.#unreportedSessions.isEmpty
   }
 
   /** Whether a sender waits for one of these acknowledgements. */
   get hasReceipts(): boolean {
-    for (const { session } of this.#unreportedSessions) if (!isGroup(session)) return true
-    return false
+    return this.#unreportedSessions.find(hasReceipts) !== undefined
   }
 
   /** Forgets all sessions, and returns their ids. */
@@ -174,7 +177,7 @@ export class Inbox {
   continueBefore(firstNewMsgid: number): void {
     const highest = firstNewMsgid - 1
     for (const state of this.#sessions.values()) {
-      if (state.cursor > highest) this.#changedSessions.add(state)
+      if (state.cursor > highest) this.#changedSessions.add(state.changedLink)
       if (state.offered !== undefined) state.offered = Math.min(state.offered, highest)
       state.cursor = Math.min(state.cursor, highest)
       state.seen = state.cursor
@@ -216,9 +219,9 @@ export class Inbox {
     this.#drain(state)
     if (before === 0 && page.messages.length === 0 && state.cursor >= state.latest) {
       // The session starts at its newest message. A head follows if the set needs a receipt.
-      this.#unreportedSessions.delete(state)
+      this.#unreportedSessions.delete(state.unreportedLink)
       this.#unconfirmedSessions.delete(state)
-    } else this.#unreportedSessions.add(state)
+    } else this.#unreportedSessions.add(state.unreportedLink)
     return kept || state.cursor > before
   }
 
@@ -243,7 +246,7 @@ export class Inbox {
       this.#unconfirmedSessions.delete(state)
       this.#unconfirmedSessions.add(state)
       // An earlier run may have ended before it could acknowledge a message.
-      if (!sessions.has(session)) this.#unreportedSessions.add(state)
+      if (!sessions.has(session)) this.#unreportedSessions.add(state.unreportedLink)
     }
   }
 
@@ -258,11 +261,13 @@ export class Inbox {
 
   /** A new position for the store. It must be saved with the results of `takeChanged`, or later. */
   takePosition(): Position | undefined {
-    return this.position.takeStorable(({ session, msgid }) => {
-      const state = this.#state(session)
-      // After a later message, the next run finds the session among the changes since the position.
-      return state.cursor > msgid || !this.#unconfirmedSessions.has(state)
-    })
+    return this.position.takeStorable(this.#isDone)
+  }
+
+  readonly #isDone = ({ session, msgid }: Cursor): boolean => {
+    const state = this.#state(session)
+    // After a later message, the next run finds the session among the changes since the position.
+    return state.cursor > msgid || !this.#unconfirmedSessions.has(state)
   }
 
   /** The message of a `pending` delivery is complete. */
@@ -282,22 +287,19 @@ export class Inbox {
    */
   takeAcks(limit: number): Cursor[] {
     const cursors: Cursor[] = []
-    for (const state of this.#unreportedSessions) {
-      if (cursors.length === limit) break
-      this.#unreportedSessions.delete(state)
-      if (state.cursor > 0) cursors.push({ session: state.session, msgid: state.cursor })
+    const unreported = this.#unreportedSessions
+    for (let state = unreported.first; state && cursors.length < limit; state = unreported.first) {
+      unreported.delete(state.unreportedLink)
+      if (state.cursor > 0) cursors.push(cursorOf(state))
     }
     return cursors
   }
 
   /** Cursors that moved since the last call, for the store. */
-  takeChanged(): Cursor[] {
-    if (this.#changedSessions.size === 0) return []
-    const cursors = [...this.#changedSessions].map(state => ({
-      session: state.session,
-      msgid: state.cursor
-    }))
-    this.#changedSessions = new Set()
+  takeChanged(): readonly Cursor[] {
+    if (this.#changedSessions.isEmpty) return noCursors
+    const cursors = this.#changedSessions.toArray().map(cursorOf)
+    this.#changedSessions.clear()
     return cursors
   }
 
@@ -328,7 +330,7 @@ export class Inbox {
   }
 
   #state(session: string): SessionState {
-    return getOrInsert(this.#sessions, session, () => new SessionState(session, 0))
+    return getOrInsert(this.#sessions, session, newSession)
   }
 
   /** The listener is ready again. Includes messages that were not requested while it was busy. */
@@ -394,11 +396,23 @@ export class Inbox {
     }
     state.cursor = cursor
     if (state.seen < cursor) state.seen = cursor
-    this.#unreportedSessions.add(state)
-    this.#changedSessions.add(state)
+    this.#unreportedSessions.add(state.unreportedLink)
+    this.#changedSessions.add(state.changedLink)
     if (!this.#unconfirmedSessions.has(state) || !isGroup(state.session)) this.#moves++
     this.#unconfirmedSessions.add(state)
   }
+}
+
+function newSession(session: string): SessionState {
+  return new SessionState(session, 0)
+}
+
+function cursorOf({ session, cursor }: SessionState): Cursor {
+  return { session, msgid: cursor }
+}
+
+function hasReceipts({ session }: SessionState): boolean {
+  return !isGroup(session)
 }
 
 function nextBufferedMessage({ ahead, cursor, seen }: SessionState): Message | undefined {

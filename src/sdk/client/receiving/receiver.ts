@@ -92,11 +92,12 @@ export class Receiver {
   }
 
   saveCursors(): void {
+    if (this.#saved === undefined) return
     for (const { session, msgid } of this.#inbox.takeChanged()) {
-      this.#saved?.set(cursorKey(session), `${msgid}`)
+      this.#saved.set(cursorKey(session), `${msgid}`)
     }
     const position = this.#inbox.takePosition()
-    if (position !== undefined) this.#saved?.set(positionKey, positionText(position))
+    if (position !== undefined) this.#saved.set(positionKey, positionText(position))
   }
 
   async flush(): Promise<void> {

@@ -87,6 +87,7 @@ export class Rooms {
   }
 
   tick(): void {
+    if (this.#memberships.size === 0) return
     for (const membership of this.#memberships.values()) membership.tick()
   }
 }

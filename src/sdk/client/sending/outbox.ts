@@ -1,4 +1,4 @@
-import { getOrInsert } from '../../../base/collections/lookup.ts'
+import { Link, LinkedSet } from '../../../base/collections/linked-set.ts'
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { backoffMs } from '../../../base/retry/backoff.ts'
@@ -41,9 +41,13 @@ const maxBackoffMs = 5_000
 /** While a set is down, few messages are repeated often, and many do not use up the budget. */
 const outageMsPerMessage = 100
 
+type Details = Partial<Pick<Outgoing, 'atMs' | 'key' | 'header'>>
+
 export class Outgoing extends OrderedMessage implements WheelEntry {
   wakeAtMs = 0
   wakeTick = -1
+  readonly waitingLink: Link<Outgoing> = new Link(this)
+  readonly recentLink: Link<Outgoing> = new Link(this)
   readonly session: string
   readonly type: number
   readonly body: Buffer
@@ -61,7 +65,7 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
   /** The last error after which the message is sent again. */
   refusedWith: ErrorCode | undefined
   /** Called when `refusedWith` has changed. */
-  onRefused: (() => void) | undefined
+  onRefused: ((session: string) => void) | undefined
   /**
    * Number of transmissions that may have taken effect. While it is above 0, the message must not
    * end with an error that rules this out.
@@ -75,7 +79,7 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
     deadlineAtMs: number,
     onDone: (result: SendResult) => void,
     keyId = 0,
-    { atMs = 0, key, header }: Partial<Pick<Outgoing, 'atMs' | 'key' | 'header'>> = {}
+    { atMs = 0, key, header }: Details = {}
   ) {
     super()
     this.clientMsgId = keyId
@@ -91,16 +95,20 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
 }
 
 /** Returns false when the connection accepts no more data. */
-type Send = (item: Outgoing, order: MessageOrder) => boolean
+type Send = (item: Outgoing, order: MessageOrder, nowMs: number) => boolean
 
-interface SessionQueue {
-  readonly waiting: Outgoing[]
-  /** Index of the first remaining message in `waiting`. */
-  head: number
+class SessionQueue {
+  readonly waiting = new LinkedSet<Outgoing>()
   readonly window: SendWindow<Outgoing>
+  readonly readyLink: Link<SessionQueue> = new Link(this)
   nextId: number
   /** When the oldest unacknowledged message was last acknowledged. */
-  progressAtMs: number
+  progressAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(window: SendWindow<Outgoing>, nextId: number) {
+    this.window = window
+    this.nextId = nextId
+  }
 }
 
 /**
@@ -112,10 +120,13 @@ export class Outbox {
   readonly #options: OutboxOptions
   readonly #stream: number
   readonly #wheel: TimerWheel<Outgoing>
+  /** Messages since the last tick. Most end before the next one, and never enter the wheel. */
+  readonly #recent = new LinkedSet<Outgoing>()
+  #tickAtMs = 0
   readonly #queues = new Map<string, SessionQueue>()
   readonly #bySequence = new Map<number, Outgoing>()
   /** Queues that may have a message for its first transmission. */
-  readonly #ready = new Set<SessionQueue>()
+  readonly #ready = new LinkedSet<SessionQueue>()
   /** Queues that may have a message to send again. */
   readonly #due = new Set<SessionQueue>()
   readonly #throttle = new Throttle()
@@ -183,7 +194,7 @@ export class Outbox {
 
   raiseCeiling(idCeiling: number): void {
     this.#idCeiling = Math.max(this.#idCeiling, idCeiling)
-    for (const queue of this.#queues.values()) if (queue.waiting.length > 0) this.#ready.add(queue)
+    for (const queue of this.#queues.values()) this.#offer(queue)
   }
 
   /**
@@ -195,15 +206,12 @@ export class Outbox {
       item.onDone(new RingsetError('OVERLOADED', 'too many messages are waiting to be sent'))
       return
     }
-    const queue = getOrInsert(this.#queues, item.session, () => {
-      const window = new SendWindow<Outgoing>(this.#stream, this.#highestPosition)
-      const progressAtMs = Number.NEGATIVE_INFINITY
-      return { waiting: [], head: 0, window, nextId: this.#baseId, progressAtMs }
-    })
-    queue.waiting.push(item)
+    const queue = this.#queues.get(item.session) ?? this.#newQueue(item.session)
+    queue.waiting.add(item.waitingLink)
     this.#queued++
-    this.#ready.add(queue)
-    this.#wheel.schedule(item, item.deadlineAtMs)
+    this.#offer(queue)
+    this.#recent.add(item.recentLink)
+    this.#wake(item, item.deadlineAtMs)
   }
 
   /** Sends all messages that may be sent now, retries first. */
@@ -212,18 +220,12 @@ export class Outbox {
       for (const queue of this.#throttled) this.#due.add(queue)
       this.#throttled.clear()
     }
-    for (const queue of this.#due) {
-      for (let item = queue.window.nextDue(); item; item = queue.window.nextDue()) {
-        if (this.#holdsBack(queue, item, nowMs)) break
-        if (!this.#transmit(queue, item, nowMs, send)) return
-      }
-      this.#due.delete(queue)
-      if (queue.head < queue.waiting.length) this.#ready.add(queue)
-    }
-    for (const queue of this.#ready) {
+    if (this.#due.size > 0 && !this.#repeatDue(nowMs, send)) return
+    for (let queue = this.#ready.first; queue; queue = this.#ready.first) {
       while (!this.#isFull() && this.#isReady(queue)) {
-        if (this.#holdsBack(queue, queue.waiting[queue.head]!, nowMs)) break
-        const item = queue.waiting[queue.head++]!
+        const item = queue.waiting.first!
+        if (this.#holdsBack(queue, item, nowMs)) break
+        queue.waiting.delete(item.waitingLink)
         this.#queued--
         if (item.clientMsgId === 0) {
           item.clientMsgId = queue.nextId++
@@ -240,8 +242,7 @@ export class Outbox {
       }
       if (this.#isFull()) return
       // The queue becomes ready again when one of its messages ends or the ceiling rises.
-      this.#ready.delete(queue)
-      this.#tidy(queue)
+      this.#ready.delete(queue.readyLink)
     }
   }
 
@@ -284,9 +285,9 @@ export class Outbox {
     this.#queues.get(item.session)!.window.failed(item, 'backoff')
     const isNew = item.refusedWith !== code
     item.refusedWith = code
-    if (isNew) item.onRefused?.()
+    if (isNew) item.onRefused?.(item.session)
     const atMs = nowMs + Math.max(ownMs, retryAfterMs)
-    this.#wheel.schedule(item, Math.min(atMs, item.deadlineAtMs))
+    this.#wake(item, Math.min(atMs, item.deadlineAtMs))
     return true
   }
 
@@ -302,28 +303,20 @@ export class Outbox {
 
   /** Handles deadlines and retries. Returns true when `pump` must be called. */
   tick(nowMs: number): boolean {
-    this.#wheel.advance(nowMs, item => {
-      if (nowMs >= item.deadlineAtMs) {
-        const unsent = this.#throttle.covers(item.session) ? 'OVERLOADED' : 'UNREACHABLE'
-        const code = item.transmission > 0 ? 'TIMEOUT' : unsent
-        const { refusedWith: reason } = item
-        const facts = reason === undefined ? {} : { reason }
-        this.#finish(item, new RingsetError(code, 'not acknowledged before its deadline', facts))
-        return
-      }
-      // While earlier messages are acknowledged, this one is probably in a queue behind them.
-      const repeatAtMs = this.#queues.get(item.session)!.progressAtMs + this.#options.repeatMs
-      if (item.phase !== 'sent' || nowMs >= repeatAtMs) this.#makeDue(item)
-      else this.#wheel.schedule(item, Math.min(repeatAtMs, item.deadlineAtMs))
-    })
-    return this.#due.size > 0 || this.#ready.size > 0 || this.#throttled.size > 0
+    for (let item = this.#recent.first; item; item = this.#recent.first) {
+      this.#recent.delete(item.recentLink)
+      this.#wake(item, item.wakeAtMs)
+    }
+    this.#tickAtMs = nowMs
+    this.#wheel.advance(nowMs, this.#onWake)
+    return this.#due.size > 0 || !this.#ready.isEmpty || this.#throttled.size > 0
   }
 
   /** All messages without an acknowledgement, in the order of `add` within a session. */
   *items(): Iterable<Outgoing> {
-    for (const { window, waiting, head } of this.#queues.values()) {
+    for (const { window, waiting } of this.#queues.values()) {
       yield* window.messages
-      yield* waiting.slice(head)
+      yield* waiting.toArray()
     }
   }
 
@@ -337,6 +330,53 @@ export class Outbox {
     for (const item of [...this.items()]) this.#giveUp(item, error)
   }
 
+  #newQueue(session: string): SessionQueue {
+    const window = new SendWindow<Outgoing>(this.#stream, this.#highestPosition)
+    const queue = new SessionQueue(window, this.#baseId)
+    this.#queues.set(session, queue)
+    return queue
+  }
+
+  /** Lets the next `pump` look at the waiting messages of the queue. */
+  #offer(queue: SessionQueue): void {
+    if (queue.waiting.isEmpty) this.#ready.delete(queue.readyLink)
+    else this.#ready.add(queue.readyLink)
+  }
+
+  /** False when the connection accepts no more data. */
+  #repeatDue(nowMs: number, send: Send): boolean {
+    for (const queue of this.#due) {
+      for (let item = queue.window.nextDue(); item; item = queue.window.nextDue()) {
+        if (this.#holdsBack(queue, item, nowMs)) break
+        if (!this.#transmit(queue, item, nowMs, send)) return false
+      }
+      this.#due.delete(queue)
+      this.#offer(queue)
+    }
+    return true
+  }
+
+  #wake(item: Outgoing, atMs: number): void {
+    if (item.recentLink.isListed) item.wakeAtMs = atMs
+    else this.#wheel.schedule(item, atMs)
+  }
+
+  readonly #onWake = (item: Outgoing): void => {
+    const nowMs = this.#tickAtMs
+    if (nowMs >= item.deadlineAtMs) {
+      const unsent = this.#throttle.covers(item.session) ? 'OVERLOADED' : 'UNREACHABLE'
+      const code = item.transmission > 0 ? 'TIMEOUT' : unsent
+      const { refusedWith: reason } = item
+      const facts = reason === undefined ? {} : { reason }
+      this.#finish(item, new RingsetError(code, 'not acknowledged before its deadline', facts))
+      return
+    }
+    // While earlier messages are acknowledged, this one is probably in a queue behind them.
+    const repeatAtMs = this.#queues.get(item.session)!.progressAtMs + this.#options.repeatMs
+    if (item.phase !== 'sent' || nowMs >= repeatAtMs) this.#makeDue(item)
+    else this.#wake(item, Math.min(repeatAtMs, item.deadlineAtMs))
+  }
+
   #holdsBack(queue: SessionQueue, { session }: Outgoing, nowMs: number): boolean {
     if (!this.#throttle.isClosed(nowMs) || !this.#throttle.covers(session)) return false
     this.#throttled.add(queue)
@@ -348,7 +388,7 @@ export class Outbox {
     queue.window.failed(item, 'due')
     this.#due.add(queue)
     // The deadline must also end a message that finds no connection.
-    this.#wheel.schedule(item, item.deadlineAtMs)
+    this.#wake(item, item.deadlineAtMs)
   }
 
   #giveUp(item: Outgoing, error: RingsetError): void {
@@ -361,7 +401,7 @@ export class Outbox {
   }
 
   #isReady(queue: SessionQueue): boolean {
-    const next = queue.waiting[queue.head]
+    const next = queue.waiting.first
     if (next === undefined) return false
     if (next.clientMsgId === 0 && queue.nextId >= this.#idCeiling) return false
     const { window, nextId } = queue
@@ -377,56 +417,37 @@ export class Outbox {
       return true
     }
     const order = window.orderOf(item)
-    if (!send(item, order)) {
-      this.#wheel.schedule(item, item.deadlineAtMs)
+    if (!send(item, order, nowMs)) {
+      this.#wake(item, item.deadlineAtMs)
       return false
     }
     window.sent(item, order)
     item.inDoubt++
-    this.#wheel.schedule(item, Math.min(nowMs + this.#options.repeatMs, item.deadlineAtMs))
+    this.#wake(item, Math.min(nowMs + this.#options.repeatMs, item.deadlineAtMs))
     this.#throttle.sent(item.session, nowMs)
     return true
   }
 
   #finish(item: Outgoing, result: SendResult): void {
     const queue = this.#queues.get(item.session)
-    this.#wheel.cancel(item)
-    if (queue && item.sequence === 0) {
-      const at = queue.waiting.indexOf(item, queue.head)
-      if (at < 0) return
-      // Usually the first message ends. This avoids a slow `splice` when many end in order.
-      if (at === queue.head) queue.head++
-      else queue.waiting.splice(at, 1)
-      this.#queued--
-    } else if (queue) {
-      if (!this.#bySequence.delete(item.sequence)) return
+    if (queue === undefined) return
+    if (queue.waiting.delete(item.waitingLink)) this.#queued--
+    else if (this.#bySequence.delete(item.sequence)) {
       this.#unackedBytes -= item.body.length
       queue.window.remove(item, !(result instanceof RingsetError))
       if (queue.window.messages.length > 0) this.#due.add(queue)
-    }
+    } else return
+    this.#recent.delete(item.recentLink)
+    this.#wheel.cancel(item)
     item.sequence = 0
-    if (queue) {
-      if (queue.head < queue.waiting.length) this.#ready.add(queue)
-      this.#tidy(queue, item.session)
-    }
+    this.#offer(queue)
+    this.#dropIfEmpty(queue, item.session)
     item.onDone(result)
   }
 
-  /**
-   * Limits the memory of queues and removes empty ones. Ids of a session may have gaps but must not
-   * decrease.
-   */
-  #tidy(queue: SessionQueue, session?: string): void {
-    if (queue.head === queue.waiting.length) {
-      queue.waiting.length = 0
-      queue.head = 0
-      this.#ready.delete(queue)
-    } else if (queue.head > 1_024) {
-      queue.waiting.splice(0, queue.head)
-      queue.head = 0
-    }
-    if (session === undefined || queue.waiting.length > 0 || queue.window.messages.length > 0)
-      return
+  /** Limits the number of queues. Ids of a session may have gaps but must not decrease. */
+  #dropIfEmpty(queue: SessionQueue, session: string): void {
+    if (!queue.waiting.isEmpty || queue.window.messages.length > 0) return
     if (this.#queues.size <= this.#options.total) return
     this.#queues.delete(session)
     this.#baseId = Math.max(this.#baseId, queue.nextId)

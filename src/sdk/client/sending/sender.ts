@@ -4,11 +4,11 @@ import { invalid } from '../../../protocol/arguments.ts'
 import { contentHeader, decodeBody } from '../../../protocol/content/content.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
-import { isContent } from '../../../protocol/packets/message-header.ts'
 import { refusal } from '../../../roles/route/message-refusal.ts'
 import type {
   BasicClient,
   CallOptions,
+  ClientEvents,
   Draft,
   DraftResult,
   OutgoingMessage,
@@ -17,13 +17,14 @@ import type {
 } from '../api.ts'
 import { callOptions } from '../client-arguments.ts'
 import { aborted, notSent } from '../client-ended.ts'
+import type { Emitter } from '../emitter.ts'
 import { DecodedBody } from '../receiving/received-message.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 import { freshKeyId, freshStream, idOfKey } from './message-key.ts'
 import { defaultOutboxOptions, Outbox, Outgoing, type SendResult } from './outbox.ts'
 import { type Unsent, UnsentMessages } from './unsent.ts'
-import { UnsentItems } from './unsent-items.ts'
+import { OwnMessage, UnsentItems } from './unsent-items.ts'
 
 /** Limit of messages without a result. */
 const openMax = 1_000
@@ -81,12 +82,20 @@ interface SenderOptions {
   readonly saved: SavedState | undefined
   /** A message was added. */
   readonly onAdded: () => void
-  /** @param status is called only if the application listens. */
-  readonly onStatus: (session: string, status: () => OutgoingStatus) => void
-  /** A message of this session waits for another reason. */
-  readonly onRefused: (session: string) => void
+  /** The application's message of this session is stored. */
+  readonly onSent: (session: string) => void
+  /** A message of this session is new, has its result, or waits for another reason. */
+  readonly onChange: (session: string) => void
+  readonly events: Emitter<ClientEvents>
   /** Whether a conversation shows the messages of this session. */
   readonly isShown: (session: string) => boolean
+}
+
+/** The promise of a call of `send`. */
+interface Caller {
+  readonly resolve: (sent: Sent) => void
+  readonly reject: (error: RingsetError) => void
+  stopWatching: (() => void) | undefined
 }
 
 const sendTimeoutMs = 60_000
@@ -128,34 +137,14 @@ export class Sender {
   /** Sends the messages of earlier runs before those of this one. */
   restore(values: StoredValues): void {
     for (const unsent of this.#unsent?.restore(values) ?? []) {
-      this.#add(unsent, Number.POSITIVE_INFINITY, undefined)
+      this.#add(this.#newItem(unsent, Number.POSITIVE_INFINITY, undefined))
     }
   }
 
   /** See `Client.send`. @param id for a message without a key. */
   send(request: SendRequest, id?: number): Promise<Sent> {
-    const { session, type, body, key, signal, timeoutMs } = request
     return new Promise((resolve, reject) => {
-      if (this.#ended !== undefined) throw notSent(this.#ended)
-      if (signal?.aborted) throw aborted(signal)
-      const { clock } = this.#options
-      const keyId = key === undefined ? (id ?? this.#newId()) : idOfKey(key)
-      const atMs = Math.max(clock.wallMs(), this.#lastAtMs + 0.001)
-      this.#lastAtMs = atMs
-      const timeout = timeoutMs ?? (this.#unsent ? Number.POSITIVE_INFINITY : sendTimeoutMs)
-      const message = { clientMsgId: keyId, key, session, type, body, atMs }
-      let item: Outgoing | undefined
-      const abort = (): void => {
-        if (item !== undefined) this.outbox.cancel(item, aborted(signal!))
-      }
-      signal?.addEventListener('abort', abort)
-      // First, because `#add` may end the message at once.
-      this.#unsent?.keep(message)
-      item = this.#add(message, clock.nowMs() + timeout, result => {
-        signal?.removeEventListener('abort', abort)
-        if (result instanceof RingsetError) reject(result)
-        else resolve(sentOf(session, result))
-      })
+      this.#send(request, id, { resolve, reject, stopWatching: undefined })
     })
   }
 
@@ -167,22 +156,21 @@ export class Sender {
     return new Promise((resolve, reject) => {
       if (this.#ended !== undefined) throw notSent(this.#ended)
       if (signal?.aborted) throw aborted(signal)
-      const abort = (): void => this.outbox.cancel(item, aborted(signal!))
       const onDone = (result: SendResult): void => {
-        signal?.removeEventListener('abort', abort)
+        stopWatching?.()
         if (result instanceof RingsetError) reject(result)
         else resolve()
       }
       const untilMs = this.#options.clock.nowMs() + timeoutMs
       const item = new Outgoing(session, type, body, untilMs, onDone, this.#newId(), { header })
-      signal?.addEventListener('abort', abort)
+      const stopWatching = signal && this.#watch(signal, item)
       this.outbox.add(item)
       this.#options.onAdded()
     })
   }
 
   /** Sends a failed message again, with its id if that is not a counted one. */
-  resend(failed: Outgoing): void {
+  resend(failed: OwnMessage): void {
     if (this.#ended !== undefined) return
     const { session, type, body, key, clientMsgId } = failed
     this.items.remove(failed)
@@ -197,7 +185,7 @@ export class Sender {
   }
 
   /** Forgets a message that waits or has failed. */
-  giveUp(item: Outgoing): void {
+  giveUp(item: OwnMessage): void {
     this.items.remove(item)
     this.outbox.cancel(item, new RingsetError('CANCELLED', 'the message was discarded'))
   }
@@ -212,59 +200,101 @@ export class Sender {
     this.#keepsInterrupted = error.code !== 'SIGNED_OUT'
   }
 
-  #waiting(): Outgoing[] {
-    return [...this.outbox.items()].filter(isContent)
+  #waiting(): OwnMessage[] {
+    return [...this.outbox.items()].filter(item => item instanceof OwnMessage)
   }
 
   #newId(): number {
     return this.#options.hasRandomIds ? freshKeyId() : 0
   }
 
-  /** Reports a result. Its outcome is `not-done` only when no later run can send the message. */
-  #settle(clientMsgId: number, result: SendResult, report: (result: SendResult) => void): void {
-    const failed = result instanceof RingsetError
-    if (this.#unsent === undefined) report(result)
-    else if (failed && this.#keepsInterrupted) {
-      this.#interruptedIds.push(clientMsgId)
-      report(keptForNextRun(result))
-    } else {
-      const dropped = this.#unsent.drop(clientMsgId)
-      if (!failed || result.outcome === 'unknown') report(result)
-      else void dropped.then(isDropped => report(isDropped ? result : keptForNextRun(result)))
-    }
+  #send(request: SendRequest, id: number | undefined, caller: Caller): void {
+    const { session, type, body, key, signal, timeoutMs } = request
+    if (this.#ended !== undefined) throw notSent(this.#ended)
+    if (signal?.aborted) throw aborted(signal)
+    const { clock } = this.#options
+    const clientMsgId = key === undefined ? (id ?? this.#newId()) : idOfKey(key)
+    const atMs = Math.max(clock.wallMs(), this.#lastAtMs + 0.001)
+    this.#lastAtMs = atMs
+    const timeout = timeoutMs ?? (this.#unsent ? Number.POSITIVE_INFINITY : sendTimeoutMs)
+    const message = { clientMsgId, key, session, type, body, atMs }
+    const item = this.#newItem(message, clock.nowMs() + timeout, caller)
+    // First, because `#add` may end the message at once.
+    caller.stopWatching = signal && this.#watch(signal, item)
+    this.#unsent?.keep(message)
+    this.#add(item)
   }
 
-  /** @param onDone undefined for a message of an earlier run, which may have sent it. */
-  #add(
-    message: Unsent,
-    deadlineAtMs: number,
-    onDone: ((result: SendResult) => void) | undefined
-  ): Outgoing {
-    const { session, type, body, clientMsgId } = message
-    const { onAdded, onStatus, isShown } = this.#options
-    const finished = (result: SendResult): void => {
-      const isInDoubt = result instanceof RingsetError && onDone === undefined
-      this.#settle(clientMsgId, isInDoubt ? refusal(result, true) : result, report)
-    }
-    const report = (result: SendResult): void => {
-      const failed = result instanceof RingsetError
-      onDone?.(result)
-      this.items.settle(item, result, isShown(session))
-      onStatus(session, () => {
-        const view = new UnsentView(item)
-        if (failed) return { message: view, state: 'failed', error: result }
-        return { message: view, state: 'sent', sent: sentOf(session, result) }
-      })
-    }
-    const details = { ...message, header: contentHeader(session, message) }
-    const item = new Outgoing(session, type, body, deadlineAtMs, finished, clientMsgId, details)
-    item.onRefused = () => this.#options.onRefused(session)
-    this.items.add(item)
-    onStatus(session, () => ({ message: new UnsentView(item), state: 'waiting' }))
-    this.outbox.add(item)
-    onAdded()
+  /** Cancels the message when the signal aborts. Returns a function that ends this. */
+  #watch(signal: AbortSignal, item: Outgoing): () => void {
+    const abort = (): void => this.outbox.cancel(item, aborted(signal))
+    signal.addEventListener('abort', abort)
+    return () => signal.removeEventListener('abort', abort)
+  }
+
+  /** @param caller undefined for a message of an earlier run, which may have sent it. */
+  #newItem(message: Unsent, deadlineAtMs: number, caller: Caller | undefined): OwnMessage {
+    const { session, type, body, clientMsgId, atMs, key } = message
+    const details = { atMs, key, header: contentHeader(session, message) }
+    const onDone = (result: SendResult): void => this.#settle(item, result, caller)
+    const item = new OwnMessage(session, type, body, deadlineAtMs, onDone, clientMsgId, details)
+    item.onRefused = this.#options.onChange
     return item
   }
+
+  #add(item: OwnMessage): void {
+    this.items.add(item)
+    this.#announce(item, undefined)
+    this.outbox.add(item)
+    this.#options.onAdded()
+  }
+
+  /** The outcome of a result is `not-done` only when no later run can send the message. */
+  #settle(item: OwnMessage, given: SendResult, caller: Caller | undefined): void {
+    const isInDoubt = given instanceof RingsetError && caller === undefined
+    const result = isInDoubt ? refusal(given, true) : given
+    if (this.#unsent === undefined) this.#report(item, result, caller)
+    else if (result instanceof RingsetError && this.#keepsInterrupted) {
+      this.#interruptedIds.push(item.clientMsgId)
+      this.#report(item, keptForNextRun(result), caller)
+    } else this.#drop(this.#unsent, item, result, caller)
+  }
+
+  #drop(kept: UnsentMessages, item: OwnMessage, result: SendResult, caller?: Caller): void {
+    const dropped = kept.drop(item.clientMsgId)
+    if (!(result instanceof RingsetError) || result.outcome === 'unknown') {
+      this.#report(item, result, caller)
+      return
+    }
+    void dropped.then(isGone =>
+      this.#report(item, isGone ? result : keptForNextRun(result), caller)
+    )
+  }
+
+  #report(item: OwnMessage, result: SendResult, caller: Caller | undefined): void {
+    const { session } = item
+    caller?.stopWatching?.()
+    if (result instanceof RingsetError) caller?.reject(result)
+    else if (caller !== undefined) {
+      this.#options.onSent(session)
+      caller.resolve(sentOf(session, result))
+    }
+    this.items.settle(item, result, this.#options.isShown(session))
+    this.#announce(item, result)
+  }
+
+  #announce(item: OwnMessage, result: SendResult | undefined): void {
+    const { onChange, events } = this.#options
+    onChange(item.session)
+    if (events.hasListener('outgoing')) events.emit('outgoing', statusOf(item, result))
+  }
+}
+
+function statusOf(item: Outgoing, result: SendResult | undefined): OutgoingStatus {
+  const message = new UnsentView(item)
+  if (result === undefined) return { message, state: 'waiting' }
+  if (result instanceof RingsetError) return { message, state: 'failed', error: result }
+  return { message, state: 'sent', sent: sentOf(item.session, result) }
 }
 
 class UnsentView extends DecodedBody implements OutgoingMessage {

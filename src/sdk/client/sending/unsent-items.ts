@@ -1,22 +1,33 @@
+import { Link, LinkedSet } from '../../../base/collections/linked-set.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
-import type { Outgoing, SendResult } from './outbox.ts'
+import { Outgoing, type SendResult } from './outbox.ts'
 
 /** Limit of the failed messages that a client keeps. The oldest ones are dropped first. */
 export const failedMax = 100
+/** Up to this number of sessions, their empty lists are kept for the next message. */
+const keptSessions = 1_000
+
+/** A message that conversations show. `UnsentItems` maintains these fields. */
+export class OwnMessage extends Outgoing {
+  readonly unsentLink: Link<OwnMessage> = new Link(this)
+  result: SendResult | undefined
+  /** Made when a conversation asks for it. */
+  item: UnsentItem | undefined
+}
 
 /** An own message that the range of its conversation does not contain. */
 export interface UnsentItem {
   readonly key: string
-  readonly outgoing: Outgoing
+  readonly outgoing: OwnMessage
   /** Undefined while it waits. */
   readonly result: SendResult | undefined
 }
 
 /** The own messages that conversations show after their stored ones: waiting, failed or sent. */
 export class UnsentItems {
-  readonly #sessions = new Map<string, Map<Outgoing, UnsentItem>>()
-  readonly #failed = new Set<Outgoing>()
+  readonly #sessions = new Map<string, LinkedSet<OwnMessage>>()
+  readonly #failed = new Set<OwnMessage>()
   #waiting = 0
 
   get counts(): { readonly waiting: number; readonly failed: number } {
@@ -24,31 +35,29 @@ export class UnsentItems {
   }
 
   of(session: string): UnsentItem[] {
-    return [...(this.#sessions.get(session)?.values() ?? [])]
+    return this.#messagesOf(session).map(itemOf)
   }
 
-  add(outgoing: Outgoing): void {
-    const { session, atMs } = outgoing
-    const items = this.#sessions.get(session) ?? new Map<Outgoing, UnsentItem>()
-    // The times of a client's messages are unique.
-    items.set(outgoing, { key: `unsent ${atMs}`, outgoing, result: undefined })
-    this.#sessions.set(session, items)
+  add(outgoing: OwnMessage): void {
+    const { session } = outgoing
+    const messages = this.#sessions.get(session) ?? new LinkedSet<OwnMessage>()
+    messages.add(outgoing.unsentLink)
+    this.#sessions.set(session, messages)
     this.#waiting++
   }
 
   /** @param isShown a sent message remains until its conversation has received it. */
-  settle(outgoing: Outgoing, result: SendResult, isShown: boolean): void {
-    const items = this.#sessions.get(outgoing.session)
-    const item = items?.get(outgoing)
+  settle(outgoing: OwnMessage, result: SendResult, isShown: boolean): void {
     // The message may have arrived before its acknowledgement.
-    if (item === undefined) return
+    if (!outgoing.unsentLink.isListed) return
     const hasFailed = result instanceof RingsetError
     if (!hasFailed && !isShown) {
       this.remove(outgoing)
       return
     }
     this.#waiting--
-    items!.set(outgoing, { ...item, result })
+    outgoing.result = result
+    outgoing.item = undefined
     if (hasFailed) this.#failed.add(outgoing)
     if (this.#failed.size > failedMax) this.remove(this.#failed.values().next().value!)
   }
@@ -56,28 +65,36 @@ export class UnsentItems {
   /** Removes the item of an own stored message, and returns its key. */
   claim(session: string, { deviceId, clientMsgId }: Message, ownId: string): string | undefined {
     if (deviceId !== ownId) return undefined
-    for (const { key, outgoing } of this.#sessions.get(session)?.values() ?? []) {
-      if (outgoing.clientMsgId !== clientMsgId) continue
-      this.remove(outgoing)
-      return key
-    }
-    return undefined
+    const outgoing = this.#sessions.get(session)?.find(own => own.clientMsgId === clientMsgId)
+    if (outgoing === undefined) return undefined
+    this.remove(outgoing)
+    return itemOf(outgoing).key
   }
 
   /** Removes the sent messages up to a msgid. */
   removeSent(session: string, to: number): void {
-    for (const { outgoing, result } of this.#sessions.get(session)?.values() ?? []) {
+    for (const outgoing of this.#messagesOf(session)) {
+      const { result } = outgoing
       if (result && !(result instanceof RingsetError) && result.msgid <= to) this.remove(outgoing)
     }
   }
 
-  remove(outgoing: Outgoing): void {
-    const items = this.#sessions.get(outgoing.session)
-    const item = items?.get(outgoing)
-    if (item === undefined) return
-    if (item.result === undefined) this.#waiting--
-    this.#failed.delete(outgoing)
-    items!.delete(outgoing)
-    if (items!.size === 0) this.#sessions.delete(outgoing.session)
+  remove(outgoing: OwnMessage): void {
+    const messages = this.#sessions.get(outgoing.session)
+    if (!messages?.delete(outgoing.unsentLink)) return
+    if (outgoing.result === undefined) this.#waiting--
+    else this.#failed.delete(outgoing)
+    if (messages.isEmpty && this.#sessions.size > keptSessions)
+      this.#sessions.delete(outgoing.session)
   }
+
+  #messagesOf(session: string): OwnMessage[] {
+    return this.#sessions.get(session)?.toArray() ?? []
+  }
+}
+
+function itemOf(outgoing: OwnMessage): UnsentItem {
+  // The times of a client's messages are unique.
+  outgoing.item ??= { key: `unsent ${outgoing.atMs}`, outgoing, result: outgoing.result }
+  return outgoing.item
 }

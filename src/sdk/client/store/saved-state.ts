@@ -75,8 +75,8 @@ export class SavedState {
     this.#scheduleWrite(this.#error === undefined ? pauseMs : retryMs)
   }
 
-  tick(): void {
-    if (this.#options.clock.nowMs() < this.#dueAtMs) return
+  tick(nowMs: number): void {
+    if (nowMs < this.#dueAtMs) return
     this.#dueAtMs = Number.POSITIVE_INFINITY
     // Until the next attempt, the store is only outdated: a restart delivers some messages again.
     this.save().catch(() => {})
