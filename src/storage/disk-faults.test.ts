@@ -12,11 +12,6 @@ class FakeBatch {
     this.reported.push(sync ? 'synced' : 'written')
     return Promise.resolve()
   }
-
-  drop(): Promise<void> {
-    this.reported.push('dropped')
-    return Promise.resolve()
-  }
 }
 
 const setUp = () => {
@@ -77,7 +72,7 @@ describe('a disk with injected faults', () => {
     faults.set({ delayMs: 0, jitterMs: 0, failure: 'full' })
     const batch = start()
     await settled()
-    expect(batch.reported).toEqual(['dropped'])
+    expect(batch.reported).toEqual([])
     expect(storageError(batch.error!)).toMatchObject({ code: 'DISK_FAILED', facts: { full: true } })
   })
 
@@ -99,6 +94,6 @@ describe('a disk with injected faults', () => {
     const batch = start()
     faults.set({ delayMs: 0, jitterMs: 0, failure: 'full' })
     await settled()
-    expect(batch.reported).toEqual(['dropped'])
+    expect(batch.reported).toEqual([])
   })
 })

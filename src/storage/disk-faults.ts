@@ -44,10 +44,7 @@ export class DiskFaults {
     const { delayMs, jitterMs } = this.#fault
     if (delayMs > 0 || jitterMs > 0) await this.#delay(delayMs + jitterMs * this.#random.float())
     const { failure } = this.#fault
-    if (failure === 'full') {
-      await batch.drop()
-      throw ioError('No space left on device')
-    }
+    if (failure === 'full') throw ioError('No space left on device')
     await batch.write(sync && failure === 'none')
     if (failure === 'sync') throw ioError('Input/output error')
   }

@@ -18,12 +18,19 @@ interface FakeWrite {
 class FakeLevel {
   readonly writes: FakeWrite[] = []
 
+  readonly status = 'open'
+
+  detachResource(): void {}
+
   batch() {
-    const keys: string[] = []
+    let keys: string[] = []
     return {
-      put: (key: Buffer) => void (key[0] !== 2 && keys.push(key.toString())),
-      del: (key: Buffer) => void keys.push(`-${key}`),
-      write: ({ sync }: { sync: boolean }) =>
+      _clear: () => {
+        keys = []
+      },
+      _put: (key: Buffer) => void (key[0] !== 2 && keys.push(key.toString())),
+      _del: (key: Buffer) => void keys.push(`-${key}`),
+      _write: ({ sync }: { sync: boolean }) =>
         new Promise<void>((finish, fail) => this.writes.push({ keys, sync, finish, fail }))
     }
   }

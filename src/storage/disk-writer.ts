@@ -1,4 +1,3 @@
-import { crc32 } from 'node:zlib'
 import type { RingsetError } from '../base/errors.ts'
 import type { Log, Metrics } from '../base/ports.ts'
 import type { DiskFaults } from './disk-faults.ts'
@@ -7,7 +6,7 @@ import type { Level } from './level.ts'
 import type { MetaFile } from './meta-file.ts'
 import type { Sweeper } from './rows/sweeper.ts'
 import { storageError } from './storage-errors.ts'
-import { encodeSuper } from './super-codec.ts'
+import { putSuper } from './super-codec.ts'
 import { WriteBatch } from './write-batch.ts'
 
 /** A source of writes: one group, or the database itself. */
@@ -39,6 +38,18 @@ export interface DiskWriterParts {
 }
 
 const floorSteps = 8
+/** The memory of a larger batch is not kept for the next one. */
+const keptBatchBytes = 1024 * 1024
+/** Its `then` costs a fraction of `queueMicrotask`. */
+const resolved = Promise.resolve()
+
+interface SourceState {
+  readonly source: BatchSource
+  digest: number
+  isQueued: boolean
+  /** It is part of the batch that is being written. */
+  isWritten: boolean
+}
 
 /**
  * The only writer of a process. At most one batch is being written; all groups add their next
@@ -53,12 +64,16 @@ export class DiskWriter {
   #sweptTo: number
   #chain = 0
   #digest = 0
-  #digests = new Map<BatchSource, number>()
-  #queued = new Set<BatchSource>()
-  #written = new Set<BatchSource>()
-  #callbacks: (() => void)[] = []
-  #served: (() => void)[] = []
+  /** A process has few groups. */
+  readonly #sources: SourceState[] = []
+  #hasQueued = false
+  #callbacks: (() => void)[] | undefined
   #sync = false
+  /** The batch that is being written, or the last one, and the fields that belong to it. */
+  #batch: WriteBatch
+  #served: (() => void)[] | undefined
+  #isSynced = false
+  #startMs = 0
   #busy = false
   #scheduled = false
   #failed = false
@@ -70,6 +85,7 @@ export class DiskWriter {
   /** @param sequence the next batches follow this one; super records up to it are obsolete. */
   constructor(parts: DiskWriterParts, sequence: number) {
     this.#parts = parts
+    this.#batch = new WriteBatch(parts.level)
     this.#sequence = sequence
     this.#floor = sequence + 1
     this.#sweptTo = sequence + 1
@@ -82,9 +98,7 @@ export class DiskWriter {
 
   /** Includes a source in the digest that has nothing to write. */
   adopt(source: BatchSource): void {
-    const digest = source.digest()
-    this.#digests.set(source, digest)
-    this.#digest ^= digest
+    this.#updateDigest(this.#stateOf(source))
   }
 
   /**
@@ -92,21 +106,22 @@ export class DiskWriter {
    * after a failure.
    */
   enqueue(source: BatchSource, sync: boolean, done: () => void): void {
-    this.#queued.add(source)
-    this.#callbacks.push(done)
+    if (this.#callbacks === undefined) this.#callbacks = [done]
+    else this.#callbacks.push(done)
     if (sync) this.#sync = true
-    this.#schedule()
+    this.touch(source)
   }
 
   /** Queues the writes of `source` for the next batch, without a callback. */
   touch(source: BatchSource): void {
-    this.#queued.add(source)
+    this.#stateOf(source).isQueued = true
+    this.#hasQueued = true
     this.#schedule()
   }
 
   /** Resolves when nothing is queued or being written. */
   settled(): Promise<void> {
-    if (this.#failed || (!this.#busy && this.#queued.size === 0)) return Promise.resolve()
+    if (this.#failed || (!this.#busy && !this.#hasQueued)) return Promise.resolve()
     return new Promise(resolve => this.#idle.push(resolve))
   }
 
@@ -116,38 +131,60 @@ export class DiskWriter {
     for (const resolve of this.#idle.splice(0)) resolve()
   }
 
+  #stateOf(source: BatchSource): SourceState {
+    const sources = this.#sources
+    for (let i = 0; i < sources.length; i++) if (sources[i]!.source === source) return sources[i]!
+    const state = { source, digest: 0, isQueued: false, isWritten: false }
+    sources.push(state)
+    return state
+  }
+
+  #updateDigest(state: SourceState): void {
+    const digest = state.source.digest() | 0
+    this.#digest ^= state.digest ^ digest
+    state.digest = digest
+  }
+
   /** The batch starts after the current code has queued all its writes. */
   #schedule(): void {
     if (this.#busy || this.#scheduled || this.#failed) return
     this.#scheduled = true
-    queueMicrotask(this.#submit)
+    void resolved.then(this.#submit)
   }
 
   #submit = (): void => {
     this.#scheduled = false
     if (this.#failed) return
     this.#busy = true
-    const sources = this.#queued
-    this.#queued = this.#written
-    this.#written = sources
-    const callbacks = this.#callbacks
-    this.#callbacks = this.#served
-    this.#served = callbacks
-    const sync = this.#sync
+    this.#hasQueued = false
+    this.#served = this.#callbacks
+    this.#callbacks = undefined
+    this.#isSynced = this.#sync
     this.#sync = false
-
-    let prepared: WriteBatch | undefined
-    for (const source of sources) prepared ??= source.takeBatch?.()
-    const batch = prepared ?? new WriteBatch(this.#parts.level)
-    for (const source of sources) {
-      source.stage(batch)
-      const digest = source.digest()
-      this.#digest ^= (this.#digests.get(source) ?? 0) ^ digest
-      this.#digests.set(source, digest)
+    const batch = this.#nextBatch()
+    this.#batch = batch
+    for (let i = 0; i < this.#sources.length; i++) {
+      const state = this.#sources[i]!
+      state.isWritten = state.isQueued
+      if (!state.isQueued) continue
+      state.isQueued = false
+      state.source.stage(batch)
+      this.#updateDigest(state)
     }
     this.#stageSuper(batch)
-    if (batch.metaFirst) this.#parts.meta.write(() => this.#write(batch, sync))
-    else this.#write(batch, sync)
+    if (batch.metaFirst) this.#parts.meta.write(this.#write)
+    else this.#write()
+  }
+
+  #nextBatch(): WriteBatch {
+    for (let i = 0; i < this.#sources.length; i++) {
+      const { source, isQueued } = this.#sources[i]!
+      const prepared = isQueued ? source.takeBatch?.() : undefined
+      if (prepared !== undefined) return prepared
+    }
+    if (this.#batch.sizeBytes > keptBatchBytes) return new WriteBatch(this.#parts.level)
+    this.#batch.clear()
+    return this.#batch
   }
 
   #stageSuper(batch: WriteBatch): void {
@@ -158,10 +195,9 @@ export class DiskWriter {
       this.#floorMarks.push(this.#sequence)
       if (this.#floorMarks.length > floorSteps + 1) this.#raiseFloor(this.#floorMarks.shift()!)
     }
-    const key = superKey(this.#sequence)
-    const value = sealSuper(key, this.#floor, this.#digest, this.#chain)
-    this.#chain = value.readUInt32BE(value.length - 4)
-    batch.put(key, value)
+    const sequence = this.#sequence
+    const record = { sequence, floor: this.#floor, digest: this.#digest, chainBefore: this.#chain }
+    this.#chain = putSuper(batch, record)
   }
 
   /**
@@ -174,52 +210,37 @@ export class DiskWriter {
     this.#floor = floor
   }
 
-  #write(batch: WriteBatch, sync: boolean): void {
+  readonly #write = (): void => {
     if (this.#failed) return
-    const sequence = this.#sequence
-    const startMs = performance.now()
-    const { faults } = this.#parts
-    const written = faults === undefined ? batch.write(sync) : faults.write(batch, sync)
-    written.then(
-      () => this.#wrote(sequence, sync, batch, performance.now() - startMs),
-      error => this.#fail(error)
-    )
+    this.#startMs = performance.now()
+    const written =
+      this.#parts.faults?.write(this.#batch, this.#isSynced) ?? this.#batch.write(this.#isSynced)
+    written.then(this.#wrote, this.#fail)
   }
 
-  #wrote(sequence: number, sync: boolean, batch: WriteBatch, tookMs: number): void {
+  readonly #wrote = (): void => {
     if (this.#failed) return
     const { metrics } = this.#parts
+    const sync = this.#isSynced
     metrics.count(sync ? 'storage_synced_batches_total' : 'storage_unsynced_batches_total')
-    metrics.count('storage_written_bytes_total', batch.sizeBytes)
-    metrics.observe('storage_batch_operations', batch.operations)
-    metrics.observe('storage_batch_ms', tookMs)
-    if (sync) this.#durableSequence = sequence
-    for (const source of this.#written) source.wrote()
-    this.#written.clear()
-    this.#busy = false
-    for (const done of this.#served) {
-      done()
-      if (this.#failed) return
+    metrics.count('storage_written_bytes_total', this.#batch.sizeBytes)
+    metrics.observe('storage_batch_operations', this.#batch.operations)
+    metrics.observe('storage_batch_ms', performance.now() - this.#startMs)
+    if (sync) this.#durableSequence = this.#sequence
+    for (let i = 0; i < this.#sources.length; i++) {
+      const { source, isWritten } = this.#sources[i]!
+      if (isWritten) source.wrote()
     }
-    this.#served.length = 0
-    if (this.#queued.size > 0) this.#schedule()
-    else if (!this.#busy) for (const resolve of this.#idle.splice(0)) resolve()
+    this.#busy = false
+    const served = this.#served ?? []
+    for (let i = 0; i < served.length && !this.#failed; i++) served[i]!()
+    if (this.#hasQueued) this.#schedule()
+    else if (this.#idle.length > 0) for (const resolve of this.#idle.splice(0)) resolve()
   }
 
-  #fail(error: Error): void {
+  readonly #fail = (error: Error): void => {
     if (this.#failed) return
     this.halt()
     this.#parts.fail(storageError(error))
   }
-}
-
-/**
- * A super record as stored: see `encodeSuper`; its checksum is the `chainBefore` of the next one.
- */
-function sealSuper(key: Buffer, floor: number, digest: number, chain: number): Buffer {
-  const body = encodeSuper(floor, digest >>> 0, chain)
-  const value = Buffer.allocUnsafe(body.length + 4)
-  value.set(body)
-  value.writeUInt32BE(crc32(body, crc32(key)), body.length)
-  return value
 }

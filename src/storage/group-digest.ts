@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { putU32, putU48 } from '../base/bytes.ts'
 import type { HardState } from '../raft/types.ts'
 import type { GroupLog } from './log/group-log.ts'
 
@@ -24,14 +25,14 @@ export class GroupDigest {
     const { log } = state
     const input = this.#input
     const at = this.#fieldsAt
-    input.writeUIntBE(hardState.term, at, 6)
+    putU48(input, at, hardState.term)
     input[at + 6] = hardState.vote
-    input.writeUIntBE(hardState.commit, at + 7, 6)
-    input.writeUIntBE(state.applied, at + 13, 6)
-    input.writeUInt32BE(state.generation, at + 19)
-    input.writeUIntBE(log.start.index, at + 23, 6)
-    input.writeUIntBE(log.lastIndex(), at + 29, 6)
-    input.writeUInt32BE(log.chain, at + 35)
+    putU48(input, at + 7, hardState.commit)
+    putU48(input, at + 13, state.applied)
+    putU32(input, at + 19, state.generation)
+    putU48(input, at + 23, log.start.index)
+    putU48(input, at + 29, log.lastIndex())
+    putU32(input, at + 35, log.chain)
     return crc32(input)
   }
 }

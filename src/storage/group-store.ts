@@ -140,7 +140,7 @@ export class LevelGroupStore implements GroupStore, BatchSource {
   }
 
   prepareRows(rows: ReadonlyMap<string, Buffer | undefined>, done: () => void): boolean {
-    if (rows.size <= 2 * sliceRows || this.#isClosed) return false
+    if (rows.size <= sliceRows || this.#isClosed) return false
     this.#prepared?.drop()
     this.#prepared = new PreparedRows(rows, new WriteBatch(this.#parts.level), this.#rows, done)
     return true
@@ -295,13 +295,8 @@ export class LevelGroupStore implements GroupStore, BatchSource {
   stage(batch: WriteBatch): void {
     const { keys } = this.#state
     if (this.#afterNextWrite.length > 0) this.#afterWrite = this.#afterNextWrite.splice(0)
-    const { deletes, records } = this.#kept.log.stage()
-    for (const first of deletes) batch.delete(keys.log(first))
-    for (const record of records) batch.put(keys.log(record.first), record.value)
-    for (const rows of this.#queuedRows) {
-      for (const [key, value] of rows) this.#rows.stage(batch, key, value)
-    }
-    this.#queuedRows = []
+    this.#kept.log.stage(batch, keys)
+    if (this.#queuedRows.length > 0) this.#stageRows(batch)
     const installing = this.#installing
     installing?.rows.stageSome(batch, installing.queued, installSliceMs)
     const waiting = installing?.queued.length ?? 0
@@ -311,15 +306,20 @@ export class LevelGroupStore implements GroupStore, BatchSource {
     this.#dirty.install = waiting > 0
   }
 
+  #stageRows(batch: WriteBatch): void {
+    for (const rows of this.#queuedRows.splice(0)) {
+      for (const key of rows.keys()) this.#rows.stage(batch, key, rows.get(key))
+    }
+  }
+
   wrote(): void {
     this.#kept.log.wrote()
-    this.#continueInstall()
+    if (this.#installing !== undefined) this.#continueInstall(this.#installing.queued.length)
     if (this.#afterWrite.length > 0) for (const act of this.#afterWrite.splice(0)) act()
   }
 
-  #continueInstall(): void {
-    if (this.#installing === undefined) return
-    if (this.#installing.queued.length > 0) this.#parts.writer.touch(this)
+  #continueInstall(waitingRows: number): void {
+    if (waitingRows > 0) this.#parts.writer.touch(this)
     else if (this.#installWritten.length > 0)
       for (const act of this.#installWritten.splice(0)) act()
   }
@@ -398,8 +398,8 @@ export class LevelGroupStore implements GroupStore, BatchSource {
   /** Estimates the size of the deleted rows from a sample. */
   #reportDeletions(rows: ReadonlyMap<string, Buffer | undefined>): void {
     let sizeBytes = 0
-    for (const [key, value] of rows) {
-      if (value !== undefined || ++this.#deletions % sampleEvery !== 0) continue
+    for (const key of rows.keys()) {
+      if (rows.get(key) !== undefined || ++this.#deletions % sampleEvery !== 0) continue
       sizeBytes += sampleEvery * (key.length + (this.getState(key)?.length ?? 0))
     }
     if (sizeBytes === 0) return

@@ -1,3 +1,5 @@
+import { putU48 } from '../base/bytes.ts'
+
 /**
  * The keys of a process's database. Numbers are big-endian, so that keys of one kind are sorted by
  * them; `group` is a length byte and the group's name. Every value except a log record ends in a
@@ -104,7 +106,7 @@ export class GroupKeys {
     const at = this.#log.length
     const key = Buffer.allocUnsafe(at + 6)
     key.set(this.#log)
-    key.writeUIntBE(firstIndex, at, 6)
+    putU48(key, at, firstIndex)
     return key
   }
 

@@ -12,6 +12,25 @@ export interface Level extends LevelBinding<Buffer, Buffer> {
 
 export type LevelIterator = Iterator<Level, Buffer, Buffer>
 
+/**
+ * A batch with the methods that `abstract-level` requires of an implementation. Its public ones
+ * cost three times as much, for encodings, hooks and events that the storage does not use.
+ */
+export interface LevelBatch {
+  _put(key: Buffer, value: Buffer): void
+  _del(key: Buffer): void
+  _clear(): void
+  /** Closing the database waits for it. */
+  _write(options: { readonly sync: boolean }): Promise<void>
+}
+
+/** It needs no closing: the garbage collector frees it. */
+export function createBatch(level: Level): LevelBatch {
+  const batch = level.batch()
+  level.detachResource(batch)
+  return batch as unknown as LevelBatch
+}
+
 /** Opens with the first operation, or with `open`. Blocks are not compressed. */
 export function createLevel(
   directory: string,

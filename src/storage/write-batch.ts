@@ -1,50 +1,51 @@
-import type { Level } from './level.ts'
+import { createBatch, type Level, type LevelBatch } from './level.ts'
+
+/** Bytes that LevelDB's write-ahead log adds to each operation: type and two lengths. */
+const operationOverheadBytes = 7
+const synced = { sync: true }
+const unsynced = { sync: false }
 
 /**
  * One atomic write to the database. Keys and values are copied when they are added, so the caller
  * may re-use its buffers immediately.
  */
 export class WriteBatch {
-  readonly #chained: ReturnType<Level['batch']> & object
-  readonly #startMs = performance.now()
+  readonly #level: Level
+  readonly #batch: LevelBatch
   sizeBytes = 0
   operations = 0
   /** The batch has a term or vote that differs from the meta file, which must be written first. */
   metaFirst = false
 
   constructor(level: Level) {
-    this.#chained = level.batch()
-  }
-
-  /** Time since the batch was created. */
-  get ageMs(): number {
-    return performance.now() - this.#startMs
+    this.#level = level
+    this.#batch = createBatch(level)
   }
 
   put(key: Buffer, value: Buffer): void {
-    this.#chained.put(key, value)
-    this.#added(key.length + value.length)
+    this.#batch._put(key, value)
+    this.sizeBytes += key.length + value.length + operationOverheadBytes
+    this.operations++
   }
 
   delete(key: Buffer): void {
-    this.#chained.del(key)
-    this.#added(key.length)
-  }
-
-  write(sync: boolean): Promise<void> {
-    return this.#chained.write({ sync })
-  }
-
-  /** Discards the batch. */
-  drop(): Promise<void> {
-    return this.#chained.close()
-  }
-
-  #added(sizeBytes: number): void {
-    this.sizeBytes += sizeBytes + operationOverheadBytes
+    this.#batch._del(key)
+    this.sizeBytes += key.length + operationOverheadBytes
     this.operations++
   }
-}
 
-/** Bytes that LevelDB's write-ahead log adds to each operation: type and two lengths. */
-const operationOverheadBytes = 7
+  /** The batch must not change until the promise settles. */
+  write(sync: boolean): Promise<void> {
+    // The binding would use a closed database without a check.
+    if (this.#level.status !== 'open') return Promise.reject(new Error('the database is closed'))
+    return this.#batch._write(sync ? synced : unsynced)
+  }
+
+  /** Makes it an empty batch. It keeps its memory. */
+  clear(): void {
+    this.#batch._clear()
+    this.sizeBytes = 0
+    this.operations = 0
+    this.metaFirst = false
+  }
+}

@@ -142,6 +142,7 @@ describe('rows that are held', () => {
     expect(harness.write()?.applied).toBeUndefined()
     expect(harness.stored.size).toBe(1_000)
     for (let i = 0; i < 2_048; i++) harness.held.put(`r${i}`, Buffer.from('r'))
+    for (let slice = 0; slice < 8; slice++) harness.begin()
     expect(harness.write()).toMatchObject({ applied: 1 })
     expect(harness.write()).toBeUndefined()
     expect(harness.write(membership)).toMatchObject({ applied: 1, membership })
@@ -190,6 +191,61 @@ describe('rows that are held', () => {
       [2, 'second']
     ])
     expect(harness.wakes).toBe(1)
+  })
+
+  it('are not written for a reader of other rows', () => {
+    const harness = new Harness()
+    const seen: string[] = []
+    const read = (prefix: string): void => {
+      const range = { after: `${prefix}/`, before: `${prefix}0`, maxBytes: 1 }
+      harness.held.whenStored(() => seen.push(prefix), range)
+    }
+    harness.applied = 1
+    harness.live('a/1', 'changed')
+    harness.held.add('b/1', Buffer.from('added'))
+    read('c')
+    expect(harness.begin()).toBeUndefined()
+    expect(seen).toEqual(['c'])
+    read('b')
+    expect(harness.begin()).toMatchObject({ applied: 1 })
+    read('a')
+    read('d')
+    harness.begin()
+    expect(seen).toEqual(['c', 'd'])
+    harness.complete()
+    expect(seen).toEqual(['c', 'd', 'b'])
+  })
+
+  it('are encoded in slices if they are many, and include the changes meanwhile', () => {
+    const harness = new Harness()
+    harness.applied = 1
+    for (let i = 0; i < 2_048; i++) harness.live(`${i}`, 'first')
+    let write: GroupWrite | undefined
+    while (write === undefined) {
+      const { encodings, wakes } = harness
+      harness.live('2047', `${++harness.applied}`)
+      write = harness.begin()
+      expect(harness.encodings - encodings).toBeLessThanOrEqual(256)
+      expect(harness.wakes - wakes).toBe(write ? 0 : 1)
+    }
+    expect(write.rows!.size).toBe(2_048)
+    expect(`${write.rows!.get('2047')}`).toBe(`${write.applied}`)
+  })
+
+  it('keep their readers waiting if a snapshot replaces a prepared write', () => {
+    const harness = new Harness()
+    let reads = 0
+    harness.prepares = true
+    harness.applied = 1
+    harness.live('row', 'first')
+    harness.held.whenStored(() => reads++)
+    harness.begin()
+    harness.held.reset(1)
+    harness.prepares = false
+    harness.complete()
+    expect(reads).toBe(0)
+    harness.write()
+    expect(reads).toBe(1)
   })
 
   it('are written after a pause, with the index at which their preparation began', () => {

@@ -1,6 +1,6 @@
 import type { Membership } from '../types.ts'
 import type { LiveRow, Rows } from './state-machine.ts'
-import type { GroupStore } from './store.ts'
+import type { GroupStore, RowRange } from './store.ts'
 
 /** Immutable rows are written earlier if there are this many, so that each batch stays small. */
 const addedHeldMax = 128
@@ -18,6 +18,23 @@ const changedHeldMax = 2_048
 const emptyEntriesMax = 1_000
 /** Above this number, the rows that were read ahead and not used are dropped. */
 const aheadMax = 16_384
+/** About a millisecond of work. */
+const encodedAtOnce = 256
+/** A busy process has long turns, and must not fall behind its changes. */
+const encodingTurnsMax = 8
+
+interface Reader {
+  readonly read: () => void
+  /** Of all keys that it reads; undefined: it also reads the applied index. */
+  readonly prefix: string | undefined
+}
+
+/** A write that the store prepares. It has all rows as of this index. */
+interface Prepared {
+  readonly applied: number
+  readonly readers: readonly Reader[]
+  isReady: boolean
+}
 
 /**
  * Row changes of applied entries that the database does not have yet. At most one write is in
@@ -30,13 +47,17 @@ export class HeldRows implements Rows {
   #changed = new Map<string, Buffer | LiveRow | undefined>()
   /** The rows of the write in progress. */
   #writing: ReadonlyMap<string, Buffer | undefined> | undefined
-  /** `#writing` has all rows as of this index, and the store prepares their write. */
-  #prepared: { readonly applied: number; isReady: boolean } | undefined
+  /** Set while the store prepares `#writing`. */
+  #prepared: Prepared | undefined
+  /** Set while a write of all rows is due: the changed rows that are not encoded yet. */
+  #encoding: { readonly keys: string[]; readonly count: number } | undefined
   /** Rows that were read ahead; for a read in progress, its number. A change removes the row. */
   #ahead = new Map<string, Buffer | undefined | number>()
   #readsAhead = 0
   /** Readers that wait for the next write of all rows. */
-  #readers: (() => void)[] = []
+  #readers: Reader[] = []
+  /** Readers since the last call of `write`. */
+  #newReaders: Reader[] = []
   #changedMs: number
   #addedBytes = 0
   #writtenApplied: number
@@ -109,9 +130,10 @@ export class HeldRows implements Rows {
   /**
    * Calls `read` as soon as the database has exactly the rows as of an applied index, which is not
    * older than this call. Until `read` returns, that does not change.
+   * @param range only these rows are read. If none of them is held, nothing has to be written.
    */
-  whenStored(read: () => void): void {
-    this.#readers.push(read)
+  whenStored(read: () => void, range?: RowRange): void {
+    this.#newReaders.push({ read, prefix: range && commonPrefix(range.after, range.before) })
   }
 
   /**
@@ -131,9 +153,11 @@ export class HeldRows implements Rows {
       this.#applied = applied
       this.#appliedMs = nowMs
     }
-    if (this.#prepared?.isReady) return this.#writePrepared(this.#prepared.applied)
+    if (this.#newReaders.length > 0) this.#admitReaders()
+    if (this.#prepared?.isReady) return this.#writePrepared(this.#prepared)
     if (this.#writing !== undefined) return undefined
-    const urgent = membership !== undefined || this.#readers.length > 0
+    const urgent =
+      membership !== undefined || this.#readers.length > 0 || this.#encoding !== undefined
     if (applied === this.#writtenApplied && !urgent) return undefined
     const added = this.#added
     const changed = this.#changed.size
@@ -142,29 +166,76 @@ export class HeldRows implements Rows {
     const worth = changed > 0 || added.size > 0 || applied - this.#writtenApplied >= emptyEntriesMax
     const all = urgent || changed >= changedHeldMax || (old && worth)
     if (!all && added.size < addedHeldMax && this.#addedBytes < addedHeldBytes) return undefined
+    if (all) return this.#writeAll(nowMs, applied, membership)
+    this.#writing = this.#takeAdded()
+    this.#store.write({ added, sync: false }, () => this.#wrote([]))
+    return undefined
+  }
+
+  #admitReaders(): void {
+    for (const reader of this.#newReaders.splice(0)) {
+      if (reader.prefix === undefined || this.#holdsAny(reader.prefix)) this.#readers.push(reader)
+      else reader.read()
+    }
+  }
+
+  #holdsAny(prefix: string): boolean {
+    for (const rows of [this.#added, this.#changed, this.#writing]) {
+      for (const key of rows?.keys() ?? []) if (key.startsWith(prefix)) return true
+    }
+    return false
+  }
+
+  #takeAdded(): Map<string, Buffer> {
+    const added = this.#added
     this.#addedBytes = 0
     this.#added = new Map()
-    if (!all) {
-      this.#writing = added
-      this.#store.write({ added, sync: false }, () => this.#wrote([]))
+    return added
+  }
+
+  /** A membership is valid as of this index, so its write cannot be spread over several turns. */
+  #writeAll(nowMs: number, applied: number, membership?: Membership): number | undefined {
+    if (membership === undefined && this.#encodeSome()) {
+      this.#wake()
       return undefined
     }
+    const rows = this.#takeAll()
+    const readers = this.#readers.splice(0)
     this.#changedMs = nowMs
     this.#writtenApplied = applied
-    const rows: Map<string, Buffer | undefined> = added
-    for (const [key, value] of this.#changed) rows.set(key, encoded(value))
-    this.#changed = new Map()
     this.#writing = rows
-    if (!urgent && this.#prepare(rows, applied)) return undefined
-    const readers = this.#readers
-    this.#readers = []
+    if (membership === undefined && this.#prepare(rows, { applied, readers, isReady: false })) {
+      return undefined
+    }
     const write = { rows, applied, ...(membership && { membership }), sync: false }
     this.#store.write(write, () => this.#wrote(readers))
     return applied
   }
 
-  #prepare(rows: ReadonlyMap<string, Buffer | undefined>, applied: number): boolean {
-    const prepared = { applied, isReady: false }
+  /** Encodes a slice of many rows. A row that changes afterwards is put again. False at the end. */
+  #encodeSome(): boolean {
+    const changed = this.#changed
+    if (changed.size <= encodedAtOnce) return false
+    const count = Math.max(encodedAtOnce, Math.ceil(changed.size / encodingTurnsMax))
+    this.#encoding ??= { keys: [...changed.keys()], count }
+    const slice = this.#encoding.keys.splice(-this.#encoding.count)
+    for (const key of slice) changed.set(key, encoded(changed.get(key)))
+    return slice.length > 0
+  }
+
+  #takeAll(): Map<string, Buffer | undefined> {
+    const rows = this.#changed
+    this.#changed = new Map()
+    this.#encoding = undefined
+    for (const key of rows.keys()) {
+      const value = rows.get(key)
+      if (value !== undefined && !(value instanceof Uint8Array)) rows.set(key, value.encode())
+    }
+    for (const [key, value] of this.#takeAdded()) if (!rows.has(key)) rows.set(key, value)
+    return rows as Map<string, Buffer | undefined>
+  }
+
+  #prepare(rows: ReadonlyMap<string, Buffer | undefined>, prepared: Prepared): boolean {
     const isPreparing = this.#store.prepareRows(rows, () => {
       prepared.isReady = true
       this.#wake()
@@ -173,9 +244,9 @@ export class HeldRows implements Rows {
     return isPreparing
   }
 
-  #writePrepared(applied: number): number {
+  #writePrepared({ applied, readers }: Prepared): number {
     this.#prepared = undefined
-    this.#store.write({ rows: this.#writing!, applied, sync: false }, () => this.#wrote([]))
+    this.#store.write({ rows: this.#writing!, applied, sync: false }, () => this.#wrote(readers))
     return applied
   }
 
@@ -183,19 +254,28 @@ export class HeldRows implements Rows {
   reset(applied: number): void {
     this.#ahead = new Map()
     if (this.#prepared !== undefined) this.#writing = undefined
+    this.#readers.push(...(this.#prepared?.readers ?? []))
     this.#prepared = undefined
+    this.#encoding = undefined
     this.#added.clear()
     this.#changed = new Map()
     this.#writtenApplied = applied
   }
 
-  #wrote(readers: readonly (() => void)[]): void {
+  #wrote(readers: readonly Reader[]): void {
     this.#writing = undefined
-    for (const read of readers) read()
-    if (this.#readers.length > 0) this.#wake()
+    for (const { read } of readers) read()
+    if (this.#readers.length + this.#newReaders.length > 0) this.#wake()
   }
 }
 
 function encoded(value: Buffer | LiveRow | undefined): Buffer | undefined {
-  return value === undefined || Buffer.isBuffer(value) ? value : value.encode()
+  return value === undefined || value instanceof Uint8Array ? value : value.encode()
+}
+
+/** All keys between two keys begin with it, in the order of UTF-8 as in that of UTF-16. */
+function commonPrefix(first: string, second: string): string {
+  let length = 0
+  while (length < first.length && first[length] === second[length]) length++
+  return first.slice(0, length)
 }

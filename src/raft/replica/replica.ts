@@ -272,12 +272,12 @@ class Replica implements ReplicaApi {
   }
 
   readRows(range: RowRange, done: (page: RowPage) => void): void {
-    this.#rows.whenStored(() =>
+    const read = (): void =>
       this.#store.readRange(range, page => {
         done(page)
         this.#options.wake()
       })
-    )
+    this.#rows.whenStored(read, range)
     this.#writeRows()
   }
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { entryKinds } from '../../raft/types.ts'
+import { GroupKeys } from '../keys.ts'
 import { GroupLog } from './group-log.ts'
 
 const count = 2_000
@@ -31,6 +32,8 @@ describe('damaged records', () => {
     const log = new GroupLog({ index: 0, term: 0, chain: 0 }, 1 << 20, () => expect.unreachable())
     const firsts = Array.from({ length: 500_000 }, (_, at) => at + 1)
     log.discard(firsts)
-    expect(log.stage().deletes.length).toBe(firsts.length)
+    let deletes = 0
+    log.stage({ put: () => {}, delete: () => void deletes++ }, new GroupKeys('g'))
+    expect(deletes).toBe(firsts.length)
   })
 })

@@ -1,7 +1,9 @@
 import { ByteArena } from '../../base/byte-arena.ts'
 import { assert } from '../../base/errors.ts'
 import type { LogEntry } from '../../raft/types.ts'
+import type { GroupKeys } from '../keys.ts'
 import type { LogStart } from '../rows/state-rows.ts'
+import type { WriteBatch } from '../write-batch.ts'
 import { chainOf, encodeRecord, type LogRecord, packedBytes } from './log-record.ts'
 
 /** A log record that was given to the database. */
@@ -15,12 +17,6 @@ interface StoredRecord {
 interface TermRun {
   readonly first: number
   readonly term: number
-}
-
-/** Changes of the log's keys in the next batch: first the deletions, then the records. */
-export interface StagedRecords {
-  readonly deletes: readonly number[]
-  readonly records: readonly { readonly first: number; readonly value: Buffer }[]
 }
 
 /** Maximum size of the entries in one record, so that reading one entry never unpacks megabytes. */
@@ -74,7 +70,7 @@ export class GroupLog {
     return this.#records.at(-1)?.chain ?? this.#start.chain
   }
 
-  /** Whether `stage` has changes to return. */
+  /** Whether `stage` has changes to add. */
   get dirty(): boolean {
     return this.#packFrom <= this.#last || this.#deletes.length > 0
   }
@@ -116,11 +112,12 @@ export class GroupLog {
   }
 
   append(entries: readonly LogEntry[]): void {
-    for (const entry of entries) {
-      assert(entry.index === this.#last + 1, 'appended entries are contiguous', {
-        index: entry.index,
-        last: this.#last
-      })
+    for (let i = 0; i < entries.length; i++) {
+      const entry = entries[i]!
+      const { index } = entry
+      if (index !== this.#last + 1) {
+        assert(false, 'appended entries are contiguous', { index, last: this.#last })
+      }
       this.#push(entry)
     }
     this.#trimTail()
@@ -203,10 +200,10 @@ export class GroupLog {
    * Packs the remaining entries. The records count as stored from now on, but can be read only
    * after `wrote`.
    */
-  stage(): StagedRecords {
-    const deletes = this.#deletes
-    const records: { first: number; value: Buffer }[] = []
-    this.#deletes = []
+  stage(batch: Pick<WriteBatch, 'put' | 'delete'>, keys: GroupKeys): void {
+    if (this.#deletes.length > 0) {
+      for (const first of this.#deletes.splice(0)) batch.delete(keys.log(first))
+    }
     const end = this.#tail.length
     let from = this.#packFrom - this.#tailFirst
     while (from < end) {
@@ -218,12 +215,11 @@ export class GroupLog {
       }
       const first = this.#tailFirst + from
       const value = encodeRecord(this.#tail, from, to, this.chain)
-      records.push({ first, value })
+      batch.put(keys.log(first), value)
       this.#records.push({ first, last: this.#tailFirst + to - 1, chain: chainOf(value) })
       from = to
     }
     this.#packFrom = this.#last + 1
-    return { deletes, records }
   }
 
   /**
@@ -238,8 +234,8 @@ export class GroupLog {
   #push(entry: LogEntry): void {
     const run = this.#runs.at(-1)
     const before = run?.term ?? this.#start.term
-    assert(entry.term >= before, 'terms in the log never decrease', { term: entry.term, before })
     if (run === undefined || run.term !== entry.term) {
+      assert(entry.term >= before, 'terms in the log never decrease', { term: entry.term, before })
       this.#runs.push({ first: entry.index, term: entry.term })
     }
     const { index, term, kind } = entry

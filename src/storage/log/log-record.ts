@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib'
-import { assert } from '../../base/errors.ts'
+import { getU32, putU32, putU48 } from '../../base/bytes.ts'
 import type { EntryKind, LogEntry } from '../../raft/types.ts'
+import { Scratch } from '../rows/scratch.ts'
 
 /**
  * One append of one group, packed: format u8 · first index u48 · count u32 · previous chain u32 ·
@@ -13,6 +14,8 @@ const entryHeaderBytes = 11
 const trailerBytes = 4
 const maxKind = 2
 
+const scratch = new Scratch()
+
 export interface LogRecord {
   readonly entries: LogEntry[]
   readonly chainBefore: number
@@ -24,7 +27,7 @@ export function packedBytes(entry: LogEntry): number {
   return entryHeaderBytes + entry.data.length
 }
 
-/** Packs entries[from … to). */
+/** Packs entries[from … to). The result is valid until the next call. */
 export function encodeRecord(
   entries: readonly LogEntry[],
   from: number,
@@ -33,28 +36,27 @@ export function encodeRecord(
 ): Buffer {
   let sizeBytes = headerBytes + trailerBytes
   for (let i = from; i < to; i++) sizeBytes += packedBytes(entries[i]!)
-  const value = Buffer.allocUnsafe(sizeBytes)
+  const value = scratch.take(sizeBytes)
   value[0] = format
-  value.writeUIntBE(entries[from]!.index, 1, 6)
-  value.writeUInt32BE(to - from, 7)
-  value.writeUInt32BE(chainBefore, 11)
+  putU48(value, 1, entries[from]!.index)
+  putU32(value, 7, to - from)
+  putU32(value, 11, chainBefore)
   let at = headerBytes
   for (let i = from; i < to; i++) {
     const entry = entries[i]!
-    value.writeUIntBE(entry.term, at, 6)
+    putU48(value, at, entry.term)
     value[at + 6] = entry.kind
-    value.writeUInt32BE(entry.data.length, at + 7)
+    putU32(value, at + 7, entry.data.length)
     value.set(entry.data, at + entryHeaderBytes)
     at += packedBytes(entry)
   }
-  assert(at === sizeBytes - trailerBytes, 'a log record has the calculated size')
-  value.writeUInt32BE(crc32(value.subarray(0, at)), at)
+  putU32(value, at, crc32(value.subarray(0, at)))
   return value
 }
 
 /** The chain after an encoded record. */
 export function chainOf(value: Buffer): number {
-  return value.readUInt32BE(value.length - trailerBytes)
+  return getU32(value, value.length - trailerBytes)
 }
 
 /** Undefined when the record is damaged. The entries' data are views of `value`. */

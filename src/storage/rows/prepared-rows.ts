@@ -2,7 +2,7 @@ import type { WriteBatch } from '../write-batch.ts'
 import type { StoredRows } from './stored-rows.ts'
 
 /** About a millisecond of work. */
-export const sliceRows = 96
+export const sliceRows = 192
 /** A busy process has long turns, and must not fall behind its changes. */
 const slicesMax = 24
 
@@ -15,23 +15,21 @@ export class PreparedRows {
   constructor(rows: PreparedRows['rows'], batch: WriteBatch, stored: StoredRows, done: () => void) {
     this.rows = rows
     this.batch = batch
-    const entries = rows.entries()
+    const keys = [...rows.keys()]
+    const values = [...rows.values()]
+    const count = Math.max(sliceRows, Math.ceil(keys.length / slicesMax))
+    let next = 0
     const addSlice = (): void => {
-      for (let left = Math.max(sliceRows, rows.size / slicesMax); left > 0; left--) {
-        const { value: row } = entries.next()
-        if (row === undefined) {
-          done()
-          return
-        }
-        stored.stage(batch, row[0], row[1])
+      for (const end = Math.min(next + count, keys.length); next < end; next++) {
+        stored.stage(batch, keys[next]!, values[next])
       }
-      this.#turn = setImmediate(addSlice)
+      if (next === keys.length) done()
+      else this.#turn = setImmediate(addSlice)
     }
     this.#turn = setImmediate(addSlice)
   }
 
   drop(): void {
     clearImmediate(this.#turn)
-    this.batch.drop().catch(() => {})
   }
 }

@@ -32,6 +32,13 @@ export class SmallRows {
 
   /** @param installedChunks chunks of the current snapshot with all their rows stored. */
   stage(batch: WriteBatch, installedChunks: number): void {
+    const isRare = this.membership || this.install || this.quarantine || this.standing
+    if (isRare || this.hardState || this.progress || this.logStart) {
+      this.#stageChanged(batch, installedChunks)
+    }
+  }
+
+  #stageChanged(batch: WriteBatch, installedChunks: number): void {
     const { name, keys, hardState, membership, install, quarantine, standing, remains } =
       this.#state
     const { applied, generation, log } = remains ?? this.#state

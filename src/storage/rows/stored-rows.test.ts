@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import type { Level } from '../level.ts'
 import type { WriteBatch } from '../write-batch.ts'
 import { StoredRows } from './stored-rows.ts'
@@ -29,12 +29,14 @@ const rowsOf = (count: number): Row[] =>
 function stageSome(queue: Row[], rowMs: number): string[] {
   const batch = new SlowBatch(rowMs)
   const rows = new StoredRows({} as Level, Buffer.from('p'))
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => batch.ageMs)
   rows.stageSome(batch as unknown as WriteBatch, queue, 2)
+  clock.mockRestore()
   return batch.keys
 }
 
 describe('rows that need not be written in one batch', () => {
-  it('are staged until the batch is old enough, the oldest first', () => {
+  it('are staged for the given time, the oldest first', () => {
     const queue = rowsOf(1_000)
     const first = stageSome(queue, 0.01)
     expect(first.length).toBeGreaterThanOrEqual(200)

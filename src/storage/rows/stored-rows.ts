@@ -1,80 +1,83 @@
 import { crc32 } from 'node:zlib'
+import { putU32 } from '../../base/bytes.ts'
 import type { Level } from '../level.ts'
 import { rowDamaged, unseal } from '../seal.ts'
 import type { WriteBatch } from '../write-batch.ts'
+import { Scratch } from './scratch.ts'
 
 /** Reading the clock costs as much as one or two rows. */
 const rowsBetweenLooks = 32
+
+const keyScratch = new Scratch()
+const rowScratch = new Scratch()
 
 /** The rows of one generation in the database. */
 export class StoredRows {
   /** Prefix of the database keys. */
   readonly prefix: Buffer
   readonly #level: Level
-  #scratch = Buffer.allocUnsafe(4096)
 
   constructor(level: Level, prefix: Buffer) {
     this.#level = level
     this.prefix = prefix
-    this.#scratch.set(prefix)
   }
 
   /** Throws errors of the database, and DATA_DAMAGED. */
   get(key: string): Buffer | undefined {
-    this.#reserve(key.length * 3)
-    const rowKey = this.#scratch.subarray(0, this.#writeKey(key))
+    const rowKey = this.#rowKey(key)
     return checked(key, rowKey, this.#level.getSync(rowKey))
   }
 
   /** Like `get`, in another thread. */
   async getMany(keys: readonly string[]): Promise<(Buffer | undefined)[]> {
-    const rowKeys = keys.map(key => Buffer.concat([this.prefix, Buffer.from(key)]))
+    const rowKeys = keys.map(key => Buffer.from(this.#rowKey(key)))
     const stored = await this.#level.getMany(rowKeys)
     return stored.map((value, i) => checked(keys[i]!, rowKeys[i]!, value))
   }
 
-  /**
-   * Places key, value and checksum next to each other, so that one CRC call per row is enough.
-   * @param value undefined deletes the row.
-   */
+  /** @param value undefined deletes the row. */
   stage(batch: WriteBatch, key: string, value: Buffer | undefined): void {
-    this.#reserve(key.length * 3 + (value?.length ?? 0) + 4)
-    const scratch = this.#scratch
-    const valueStart = this.#writeKey(key)
+    const rowKey = this.#rowKey(key)
     if (value === undefined) {
-      batch.delete(scratch.subarray(0, valueStart))
+      batch.delete(rowKey)
       return
     }
-    const end = valueStart + value.length
-    scratch.set(value, valueStart)
-    scratch.writeUInt32BE(crc32(scratch.subarray(0, end)), end)
-    batch.put(scratch.subarray(0, valueStart), scratch.subarray(valueStart, end + 4))
+    // Key and value are placed next to each other, so that one CRC call is enough.
+    const both = rowScratch.take(rowKey.length + value.length)
+    both.set(rowKey)
+    both.set(value, rowKey.length)
+    const checksum = crc32(both)
+    const sealed = rowScratch.take(value.length + 4)
+    sealed.set(value)
+    putU32(sealed, value.length, checksum)
+    batch.put(rowKey, sealed)
   }
 
   /**
-   * Moves the first rows to the batch until it has that age, but always a few. For rows that need
-   * not be written in one batch.
+   * Moves the first rows to the batch for this time, but always a few. For rows that need not be
+   * written in one batch.
    */
-  stageSome(batch: WriteBatch, rows: (readonly [string, Buffer])[], ageMs: number): void {
+  stageSome(batch: WriteBatch, rows: (readonly [string, Buffer])[], forMs: number): void {
+    const untilMs = performance.now() + forMs
     let taken = 0
     while (taken < rows.length) {
       this.stage(batch, ...rows[taken++]!)
-      if (taken % rowsBetweenLooks === 0 && batch.ageMs >= ageMs) break
+      if (taken % rowsBetweenLooks === 0 && performance.now() >= untilMs) break
     }
     rows.splice(0, taken)
   }
 
-  /** Returns the end of the key in the scratch buffer. */
-  #writeKey(key: string): number {
-    return this.prefix.length + this.#scratch.write(key, this.prefix.length, 'utf8')
-  }
-
-  /** Makes room after the prefix. */
-  #reserve(sizeBytes: number): void {
-    const neededBytes = this.prefix.length + sizeBytes
-    if (neededBytes <= this.#scratch.length) return
-    this.#scratch = Buffer.allocUnsafe(neededBytes * 2)
-    this.#scratch.set(this.prefix)
+  /** Valid until the next call. For ASCII, a loop is faster than a call into native code. */
+  #rowKey(key: string): Buffer {
+    const { prefix } = this
+    const rowKey = keyScratch.take(prefix.length + key.length)
+    rowKey.set(prefix)
+    for (let i = 0; i < key.length; i++) {
+      const code = key.charCodeAt(i)
+      if (code > 0x7f) return Buffer.concat([prefix, Buffer.from(key)])
+      rowKey[prefix.length + i] = code
+    }
+    return rowKey
   }
 }
 

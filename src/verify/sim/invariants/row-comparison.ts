@@ -43,8 +43,8 @@ export function compareRows(world: World, group: string): boolean {
 
 function storedRows({ nodeId, disk }: Node, group: string, api: ReplicaApi): StoredRows {
   disk.completeAll()
-  // A read of a range makes the replica write the rows that it holds in memory.
-  api.readRows({ after: '', before: '', maxBytes: 1 }, () => {})
+  // A snapshot makes the replica write the rows that it holds in memory.
+  api.openSnapshot(opened => opened?.close())
   disk.completeAll()
   let rows = new Map<string, Buffer>()
   const source = disk.group(group).openSnapshot()
