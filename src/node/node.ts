@@ -327,6 +327,7 @@ export class Node implements RunningNode {
         metrics: this.#metrics,
         ...shareMemory(config, node).database,
         scrubMs: config.storage.scrubMs,
+        spareDescriptors: shareDescriptors(config.nodes.length).clients,
         faults: this.#parts.faults?.disk,
         onFatal: error => this.#fatal(error)
       })

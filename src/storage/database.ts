@@ -8,6 +8,7 @@ import type { DiskFaults } from './disk-faults.ts'
 import { type BatchSource, DiskWriter } from './disk-writer.ts'
 import type { GroupState } from './group-state.ts'
 import { type GroupStoreParts, LevelGroupStore } from './group-store.ts'
+import { HeldFiles } from './held-files.ts'
 import { identityKey, superKey, superRange } from './keys.ts'
 import type { Level } from './level.ts'
 import { MetaFile } from './meta-file.ts'
@@ -60,6 +61,8 @@ export interface DatabaseOptions {
   readonly watermarkIntervalMs?: number
   /** Within this time all files are read and their checksums verified; never by default. */
   readonly scrubMs?: number
+  /** Optional files are kept open only with descriptors below this number. Default: none. */
+  readonly spareDescriptors?: number
   /** Injects disk faults. */
   readonly faults?: DiskFaults | undefined
 }
@@ -140,6 +143,7 @@ class LevelDatabase implements Database {
   readonly #stores = new Map<string, LevelGroupStore>()
   #parts: GroupStoreParts | undefined
   #scrub: Scrub | undefined
+  readonly #heldFiles: HeldFiles
   #incarnation = 0
   #watermarkTimer: NodeJS.Timeout | undefined
   /** True after the database has opened. */
@@ -150,6 +154,7 @@ class LevelDatabase implements Database {
     this.#options = options
     this.#level = level
     this.#replacesDamaged = replacesDamaged
+    this.#heldFiles = new HeldFiles(join(options.directory, 'level'), options.spareDescriptors ?? 0)
   }
 
   get incarnation(): number {
@@ -202,6 +207,7 @@ class LevelDatabase implements Database {
       recovered.groups.some(({ damage }) => damage !== undefined)
     )
     const intervalMs = this.#options.watermarkIntervalMs ?? 1000
+    this.#heldFiles.start()
     this.#serving = true
     this.#watermarkTimer = setInterval(() => this.#noteDurable(), intervalMs).unref()
   }
@@ -267,6 +273,7 @@ class LevelDatabase implements Database {
     await parts?.sweeper.stop()
     for (const store of this.#stores.values()) await store.close()
     await closeLevel(this.#level, join(this.#options.directory, 'level'))
+    await this.#heldFiles.close()
     await parts?.meta.close()
   }
 

@@ -1,0 +1,96 @@
+import { statSync } from 'node:fs'
+import { type FileHandle, open, readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+
+/** Held files at most: tables of about 16 GiB. */
+const heldFilesMax = 8_192
+/** They use at most this share of the descriptors for clients. */
+const heldFilesShare = 0.125
+const quietIntervalMs = 1_000
+/** The output of one compaction is often an input of the next. */
+const changingIntervalMs = 200
+
+/**
+ * Keeps the tables and logs of a LevelDB open until it has deleted them (ADR 218). LevelDB deletes
+ * files while it holds the mutex that each read and write needs, and the file system takes
+ * milliseconds to free one. An open file is freed when it is closed, here in the thread pool.
+ */
+export class HeldFiles {
+  readonly #directory: string
+  readonly #descriptors: number
+  readonly #files = new Map<string, FileHandle>()
+  #modifiedAtMs = 0
+  #timer: NodeJS.Timeout | undefined
+  #updating: Promise<void> | undefined
+  #isClosed = false
+
+  /** @param descriptors only file descriptors below this number are kept. */
+  constructor(directory: string, descriptors: number) {
+    this.#directory = directory
+    this.#descriptors = descriptors
+  }
+
+  start(): void {
+    this.#look(true)
+  }
+
+  /** Closes the files that are deleted, and opens the newest of the others. Never rejects. */
+  async update(): Promise<void> {
+    const listed = await readdir(this.#directory).catch(() => [])
+    const limit = Math.min(heldFilesMax, Math.floor(heldFilesShare * this.#descriptors))
+    const names = listed.filter(name => name.endsWith('.ldb') || name.endsWith('.log'))
+    if (names.length > limit) names.sort(newestFirst).length = limit
+    const wanted = new Set(names)
+    for (const name of wanted) if (!this.#files.has(name)) await this.#hold(name)
+    for (const name of this.#files.keys()) if (!wanted.has(name)) await this.#release(name)
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    clearTimeout(this.#timer)
+    await this.#updating
+    for (const name of this.#files.keys()) await this.#release(name)
+  }
+
+  /** @param wasChanging a further change may have had the same time of modification. */
+  #look(wasChanging: boolean): void {
+    const before = this.#modifiedAtMs
+    this.#modifiedAtMs = modifiedAtMs(this.#directory)
+    const isChanging = this.#modifiedAtMs !== before
+    const schedule = (): void => {
+      if (this.#isClosed) return
+      const delayMs = isChanging ? changingIntervalMs : quietIntervalMs
+      this.#timer = setTimeout(() => this.#look(isChanging), delayMs).unref()
+    }
+    if (isChanging || wasChanging) this.#updating = this.update().then(schedule)
+    else schedule()
+  }
+
+  /** A file that cannot be held only makes its deletion slower. */
+  async #hold(name: string): Promise<void> {
+    if (this.#isClosed) return
+    const file = await open(join(this.#directory, name)).catch(() => undefined)
+    if (file === undefined) return
+    this.#files.set(name, file)
+    if (file.fd >= this.#descriptors) await this.#release(name)
+  }
+
+  async #release(name: string): Promise<void> {
+    const file = this.#files.get(name)
+    this.#files.delete(name)
+    await file?.close().catch(() => {})
+  }
+}
+
+function newestFirst(a: string, b: string): number {
+  return Number.parseInt(b, 10) - Number.parseInt(a, 10)
+}
+
+/** Does not wait for the disk, because the directory is in use. */
+function modifiedAtMs(directory: string): number {
+  try {
+    return statSync(directory).mtimeMs
+  } catch {
+    return 0
+  }
+}
