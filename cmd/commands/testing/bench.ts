@@ -60,10 +60,17 @@ function configureMessages(command: Command): void {
     .option('--warm-up <seconds>', 'time at each rate before it is measured', seconds, 2)
     .option('--against <file>', 'ringset.js of another build: measure it alternately, with ratios')
     .option('--rounds <count>', 'measurements of each build', wholeNumber(1, 100), 1)
+    .addOption(
+      new Option('--only <part>', 'only times, or only counts of calls and bytes').choices([
+        'times',
+        'counts'
+      ])
+    )
   withExample(
     command,
     'ringset bench messages',
-    'ringset bench messages --layout three-machines --contacts 10 --rate 50,200 --warm-up 40'
+    'ringset bench messages --layout three-machines --contacts 10 --rate 50,200 --warm-up 40',
+    'ringset bench messages --only counts --layout single --rate 100 --in-flight 512'
   )
 }
 

@@ -26,7 +26,7 @@ const untrusted = new Set([
 const authorityHint = ' (for a private authority, set NODE_EXTRA_CA_CERTS or the option `ca`)'
 
 const sharedTurn = new WriteTurn(turnEnd)
-/** All sockets read into it. Their streams would allocate more for each read than a message needs. */
+/** All sockets read into it. A read through a stream allocates several times as much. */
 const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 
 let lastTrust: { readonly ca: string; readonly context: SecureContext } | undefined

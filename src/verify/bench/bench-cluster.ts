@@ -9,6 +9,7 @@ import { portsOf } from '../../config/node-ports.ts'
 import { packagePath } from '../../config/package-path.ts'
 import type { ClusterConfigInput, NodeInput, RoleInput } from '../../config/schema/schema.ts'
 import { readSecrets } from '../../config/secrets.ts'
+import { programArguments } from '../../operations/launch/entry.ts'
 import { freePorts } from '../../operations/launch/free-ports.ts'
 import { startCluster } from '../../operations/launch/launch.ts'
 import type { RunningCluster } from '../../operations/launch/running-cluster.ts'
@@ -36,6 +37,8 @@ export interface LayoutOptions extends DeployedOptions {
   readonly heartbeat?: number | undefined
   /** The nodes run this `ringset.js` of another build. The load generator stays the same. */
   readonly program?: string | undefined
+  /** Options of Node for the nodes. */
+  readonly nodeArguments?: readonly string[]
   /** How clients connect. Default: `tcp`. */
   readonly transport?: 'tcp' | 'ws'
 }
@@ -73,7 +76,9 @@ export async function routersOnly(): Promise<BenchCluster> {
  * CONFIG_INVALID, and WRONG_CLUSTER if the data folder belongs to a real cluster.
  */
 export async function startLayout(options: LayoutOptions): Promise<BenchCluster> {
-  return startBenchCluster(await layoutConfig(options), options.data, options.program)
+  const { program, nodeArguments = [] } = options
+  const words = program === undefined ? programArguments() : [resolve(program)]
+  return startBenchCluster(await layoutConfig(options), options.data, [...nodeArguments, ...words])
 }
 
 /** The configuration of `startLayout`, on free ports. */
@@ -139,7 +144,7 @@ export async function closeBenchClusters(): Promise<void> {
 function startBenchCluster(
   config: ClusterConfigInput,
   kept?: string,
-  program?: string
+  program?: readonly string[]
 ): Promise<BenchCluster> {
   const limits = { ...config.limits, ...generatorLimits }
   const starting = start({ ...config, limits }, kept, program)
@@ -150,7 +155,7 @@ function startBenchCluster(
 async function start(
   config: ClusterConfigInput,
   kept?: string,
-  program?: string
+  program?: readonly string[]
 ): Promise<BenchCluster> {
   const { signal } = interrupted
   const directory = kept ?? (await mkdtemp(join(tmpdir(), 'ringset-bench-')))
@@ -163,7 +168,7 @@ async function start(
       config,
       dataDirectory: directory,
       signal,
-      ...(program && { program: [resolve(program)] })
+      ...(program && { program })
     })
     const stop = async (): Promise<void> => {
       await cluster.stopAll({ timeoutMs: 5_000 })

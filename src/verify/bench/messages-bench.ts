@@ -5,6 +5,7 @@ import {
   describeEnvironment,
   rounded
 } from './bench.ts'
+import { countWork, nameOf } from './counts/counts.ts'
 import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 import { Population, type PopulationSetup } from './population/population.ts'
 
@@ -13,6 +14,8 @@ const acked =
 
 /** Conversations of `bench messages`: more than the caches of the routers hold, or fewer. */
 const workingSets = { large: 125_000, cached: 5_000 }
+/** For the counts. Reads of rows would depend on the size of the cache. */
+const countedContacts = 10
 
 export interface MessagesOptions extends BenchOptions, DeployedOptions {
   readonly layout: string
@@ -29,6 +32,8 @@ export interface MessagesOptions extends BenchOptions, DeployedOptions {
   /** `ringset.js` of another build, which is measured alternately. */
   readonly against?: string | undefined
   readonly rounds: number
+  /** Default: both. */
+  readonly only?: 'times' | 'counts' | undefined
 }
 
 /**
@@ -51,35 +56,44 @@ export async function benchMessages(options: MessagesOptions): Promise<BenchRepo
   return { suite: 'messages', acked, runs, environment: describeEnvironment() }
 }
 
-function measureMessages(options: MessagesOptions, program: string | undefined) {
-  const { seconds, users, cached, warmUp } = options
+async function measureMessages(options: MessagesOptions, program: string | undefined) {
+  const { seconds, users, cached, warmUp, only, contacts = countedContacts } = options
   const isChosen = options.rate !== undefined || options.inFlight !== undefined
   const { rate = isChosen ? [] : [1_000], inFlight = isChosen ? [] : [64, 512] } = options
   const conversations = cached ? workingSets.cached : workingSets.large
   const startedEach = Math.min(Math.ceil(conversations / users), Math.floor((users - 1) / 2))
   const shape = { online: users, conversationsEach: options.contacts ?? 2 * startedEach }
   const layout = deployedLayout(options)?.name ?? options.layout
-  return Population.run({ ...options, layout, shape, program }, async population => {
+  const loads = [
+    ...rate.map(perSecond => ({ perSecond })),
+    ...inFlight.map(count => ({ inFlight: count }))
+  ]
+  const measureTimes = async (population: Population): Promise<BenchRun[]> => {
     const runs: BenchRun[] = []
-    for (const one of rate) {
+    for (const load of loads) {
       runs.push(
-        await population.steady(`${one.toLocaleString('en-US')}/s offered`, seconds, one, warmUp)
+        await ('inFlight' in load
+          ? population.saturation(nameOf(load), seconds, load.inFlight)
+          : population.steady(nameOf(load), seconds, load.perSecond, warmUp))
       )
     }
-    for (const one of inFlight)
-      runs.push(await population.saturation(`${one} in flight`, seconds, one))
     return runs
-  })
+  }
+  const setup = { ...options, layout, program }
+  const times = only === 'counts' ? [] : await Population.run({ ...setup, shape }, measureTimes)
+  const counts = only === 'times' ? [] : await countWork({ ...setup, contacts, loads })
+  return [...times, ...counts]
 }
 
 function ofOtherBuild({ rows: [whole, ...parts], ...run }: BenchRun): BenchRun {
   const name = `${run.name}, other build`
-  return { ...run, name, rows: [{ ...whole!, name }, ...parts] }
+  return { ...run, name, rows: whole === undefined ? [] : [{ ...whole, name }, ...parts] }
 }
 
 /** For each measurement, the medians of this build divided by those of the other one. */
 function ratios(own: readonly BenchRun[], other: readonly BenchRun[]): BenchRun[] {
   const figuresOf = ({ rows, perMessage }: BenchRun): Record<string, number> => {
+    if (rows.length === 0) return { ...perMessage }
     const { perSecond, p50Ms, p99Ms } = rows.at(-1)!
     return { perSecond, 'delivery p50': p50Ms, 'delivery p99': p99Ms, ...perMessage }
   }

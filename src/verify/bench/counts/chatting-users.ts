@@ -1,0 +1,115 @@
+import { createRequire } from 'node:module'
+import { resolve } from 'node:path'
+import { RingsetError } from '../../../base/errors.ts'
+import { waitUntil } from '../../../base/wait.ts'
+import { createToken } from '../../../net/clients/token.ts'
+import type { BasicClient } from '../../../sdk/client/api.ts'
+import { connect } from '../../../sdk/client/node/node.ts'
+import { gatewayAddresses } from '../../traffic/addresses.ts'
+import { Driver, signInAll } from '../../traffic/driver.ts'
+import type { BenchCluster } from '../bench-cluster.ts'
+
+export type ChatLoad = { readonly perSecond: number } | { readonly inFlight: number }
+
+const text = 'x'.repeat(100)
+const oneDayMs = 86_400_000
+const drainTimeoutMs = 60_000
+
+/** Users of the public SDK, who send texts to random contacts. */
+export class ChattingUsers {
+  /** Messages so far. */
+  sent = 0
+  readonly #uids: readonly string[]
+  readonly #clients: BasicClient[] = []
+  /** Each user writes to this many others, and as many write to the user. */
+  readonly #addressees: number
+  #acked = 0
+  #delivered = 0
+  #inFlight = 0
+  #driver = new Driver()
+  #failure: unknown
+
+  constructor(users: number, contacts: number) {
+    this.#uids = Array.from({ length: users }, (_, i) => `u${i}`)
+    this.#addressees = Math.min(Math.ceil(contacts / 2), Math.floor((users - 1) / 2))
+  }
+
+  /** @param program `ringset.js` of another build, whose SDK is used. */
+  async signIn({ config, secret }: BenchCluster, program: string | undefined): Promise<void> {
+    const sdk: { connect: typeof connect } =
+      program === undefined ? { connect } : createRequire(resolve(program))('ringset/client')
+    const addresses = [...gatewayAddresses(config).keys()]
+    await signInAll(this.#uids.entries(), async ([i, uid]) => {
+      const token = createToken(secret, uid, Date.now() + oneDayMs)
+      const client = await sdk.connect({ uid, token, addresses })
+      this.#clients[i] = client
+      client.on('message', message => {
+        if (message.from === uid || message.text !== text) return
+        this.#delivered++
+        this.#refill()
+      })
+    })
+  }
+
+  /** Number of conversations. The first messages begin one each. */
+  get conversations(): number {
+    return this.#uids.length * this.#addressees
+  }
+
+  /** Keeps up a load until `action` ends, and waits for its messages. Throws their first error. */
+  async during<T>(load: ChatLoad, action: () => Promise<T>): Promise<T> {
+    if ('perSecond' in load) this.#driver.pace(load.perSecond, () => this.#send())
+    else this.#inFlight = load.inFlight
+    this.#refill()
+    const result = await action().finally(() => this.#stop())
+    if (await this.until(() => this.#unfinished === 0, drainTimeoutMs)) return result
+    throw new RingsetError('TIMEOUT', `${this.#unfinished} messages were not delivered`)
+  }
+
+  /** False after the timeout. Throws the first error of a message. */
+  async until(holds: () => boolean, timeoutMs = Number.POSITIVE_INFINITY): Promise<boolean> {
+    const hasEnded = (): boolean => {
+      if (this.#failure !== undefined) throw this.#failure
+      return holds()
+    }
+    return (await waitUntil(hasEnded, { timeoutMs, intervalMs: 100 })) ?? false
+  }
+
+  async close(): Promise<void> {
+    this.#stop()
+    await Promise.all(this.#clients.map(client => client.close()))
+  }
+
+  get #unfinished(): number {
+    return this.sent - Math.min(this.#acked, this.#delivered)
+  }
+
+  #stop(): void {
+    this.#inFlight = 0
+    void this.#driver.end()
+    this.#driver = new Driver()
+  }
+
+  #refill(): void {
+    while (this.#unfinished < this.#inFlight) this.#send()
+  }
+
+  #send(): void {
+    const users = this.#uids.length
+    const isFirst = this.sent < this.conversations
+    const conversation = isFirst ? this.sent : Math.floor(Math.random() * this.conversations)
+    const from = conversation % users
+    const to = this.#uids[(from + 1 + Math.floor(conversation / users)) % users]!
+    this.sent++
+    this.#clients[from]!.send({ to }, text).then(this.#onAck, this.#onFailure)
+  }
+
+  readonly #onAck = (): void => {
+    this.#acked++
+    this.#refill()
+  }
+
+  readonly #onFailure = (error: unknown): void => {
+    this.#failure ??= error
+  }
+}

@@ -1,0 +1,108 @@
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import type { HeapProfiler, Profiler } from 'node:inspector'
+import { Session } from 'node:inspector/promises'
+import { WebSocket } from 'ws'
+import { RingsetError } from '../../../base/errors.ts'
+
+/** Options of Node for a process that `inspectNode` can reach. Only its log has the address. */
+export const inspectorArguments = ['--inspect=127.0.0.1:0', '--inspect-publish-uid=stderr']
+
+/** A process, through the inspector protocol of V8. */
+export interface Inspected {
+  post(method: string, params?: object): Promise<unknown>
+  close(): void
+}
+
+/** A quantity that V8 counts for the main thread of a process. */
+export interface Counter {
+  start(inspected: Inspected): Promise<unknown>
+  /** The amount since `start`. */
+  stop(inspected: Inspected): Promise<number>
+}
+
+/** On the JavaScript heap, including garbage, and without the content of buffers. An estimate. */
+export const allocatedBytes: Counter = {
+  start: inspected =>
+    inspected.post('HeapProfiler.startSampling', {
+      samplingInterval: 8_192,
+      includeObjectsCollectedByMajorGC: true,
+      includeObjectsCollectedByMinorGC: true
+    }),
+  async stop(inspected) {
+    const stopped = await inspected.post('HeapProfiler.stopSampling')
+    return bytesBelow((stopped as HeapProfiler.StopSamplingReturnType).profile.head)
+  }
+}
+
+/** Of JavaScript functions, including those of Node and of libraries. Needs `enableCallCounts`. */
+export const functionCalls: Counter = {
+  start: takeCalls,
+  stop: takeCalls
+}
+
+/** From now on, the process is slower and allocates more. */
+export async function enableCallCounts(inspected: Inspected): Promise<void> {
+  await inspected.post('Profiler.enable')
+  await inspected.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false })
+}
+
+async function takeCalls(inspected: Inspected): Promise<number> {
+  const taken = await inspected.post('Profiler.takePreciseCoverage')
+  return (taken as Profiler.TakePreciseCoverageReturnType).result
+    .flatMap(script => script.functions)
+    .reduce((sum, { ranges }) => sum + ranges[0]!.count, 0)
+}
+
+function bytesBelow({ selfSize, children }: HeapProfiler.SamplingHeapProfileNode): number {
+  return children.reduce((sum, child) => sum + bytesBelow(child), selfSize)
+}
+
+export function inspectThisProcess(): Inspected {
+  const session = new Session()
+  session.connect()
+  return {
+    post: (method, params) => session.post(method, params),
+    close: () => session.disconnect()
+  }
+}
+
+interface Answer {
+  readonly id?: number
+  readonly result?: unknown
+  readonly error?: { readonly message: string }
+}
+
+/** Connects to a node that was started with `inspectorArguments`. Throws UNREACHABLE. */
+export async function inspectNode(logFile: string): Promise<Inspected> {
+  const unreachable = (reason: string): RingsetError =>
+    new RingsetError('UNREACHABLE', `the inspector of a node has failed: ${reason}`, { logFile })
+  const url = /^Debugger listening on (ws:\S+)/m.exec(readFileSync(logFile, 'utf8'))?.[1]
+  if (url === undefined) throw unreachable('its log has no address')
+  const socket = new WebSocket(url, { maxPayload: 2 ** 30 })
+  const waiting = new Map<number | undefined, (answer: Answer) => void>()
+  const closed = { error: { message: 'the connection is closed' } }
+  let lastId = 0
+  socket.on('message', data => {
+    const answer = JSON.parse(String(data)) as Answer
+    waiting.get(answer.id)?.(answer)
+    waiting.delete(answer.id)
+  })
+  // `close` follows each error.
+  socket.on('error', () => {})
+  socket.on('close', () => {
+    for (const resolve of waiting.values()) resolve(closed)
+  })
+  await once(socket, 'open').catch(error => Promise.reject(unreachable(error.message)))
+  return {
+    async post(method, params) {
+      const { result, error } = await new Promise<Answer>(resolve => {
+        waiting.set(++lastId, resolve)
+        socket.send(JSON.stringify({ id: lastId, method, params }), e => e && resolve(closed))
+      })
+      if (error !== undefined) throw unreachable(error.message)
+      return result
+    },
+    close: () => socket.terminate()
+  }
+}

@@ -1,0 +1,43 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { describe, expect, it } from 'vitest'
+import { packagePath } from '../../src/config/package-path.ts'
+
+/**
+ * The work for each message, by `ringset bench messages --only counts` with the options below.
+ * Lower a value after an improvement. Raise one only for a feature that is worth its cost.
+ */
+const recorded = [
+  // layout, load, function calls, allocated bytes of the nodes, allocated bytes of the SDK
+  ['single', '--rate=100', 1, 1, 1],
+  ['single', '--in-flight=512', 1, 1, 1],
+  ['three-machines', '--rate=100', 1, 1, 1]
+] as const
+
+const options = ['--contacts=10', '--warm-up=20', '--seconds=20']
+/** Other versions of V8 and of Node's own functions have other counts. */
+const recordedNode = 'v20.'
+const tolerance = 1.1
+
+describe.runIf(process.version.startsWith(recordedNode))('the work for each message', () => {
+  it.each(recorded)(
+    'in %s with %s has not risen by a tenth',
+    async (layout, load, functionCalls, allocatedBytes, allocatedBytesOfTheSdk) => {
+      const program = packagePath('dist', 'bin', 'ringset.js')
+      const bench = ['bench', 'messages', '--json', '--only=counts', `--layout=${layout}`, load]
+      const { stdout } = await promisify(execFile)(process.execPath, [
+        program,
+        ...bench,
+        ...options
+      ])
+      const { perMessage } = JSON.parse(stdout).results[0]
+      const counts = { functionCalls, allocatedBytes, allocatedBytesOfTheSdk }
+      for (const [name, count] of Object.entries(counts)) {
+        expect.soft(perMessage[name], name).toBeLessThanOrEqual(count * tolerance)
+        // Otherwise the counting is broken, or the table would allow a large rise.
+        expect.soft(perMessage[name], name).toBeGreaterThan(count / 2)
+      }
+    },
+    600_000
+  )
+})
