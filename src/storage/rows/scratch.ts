@@ -1,6 +1,6 @@
 const sharedBytes = 1_024
 
-/** Memory for bytes that are used at once. A view costs as much as a short row, so they are kept. */
+/** Memory for bytes that are used at once. It keeps its views, which cost as much as a row. */
 export class Scratch {
   readonly #memory = Buffer.allocUnsafeSlow(sharedBytes)
   readonly #views = new Array<Buffer | undefined>(sharedBytes + 1).fill(undefined)
