@@ -57,7 +57,7 @@ function open(address: string, secureContext: SecureContext | undefined): Promis
     const onread = {
       buffer: readBuffer,
       callback: (sizeBytes: number): boolean => {
-        transport?.owner.received(platformBytes.copy(readBuffer.subarray(0, sizeBytes)))
+        transport?.owner.received(platformBytes.copyOf(readBuffer, 0, sizeBytes))
         return true
       }
     }
