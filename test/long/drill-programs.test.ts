@@ -1,8 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { rmSync } from 'node:fs'
-import { afterEach, describe, expect, it } from 'vitest'
+import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import type { ReportCheck } from '../../src/verify/chaos/report/report-checks.ts'
 import { Drill } from '../support/drill.ts'
+import { programPath } from '../support/programs.ts'
+import { pythonPackage } from '../support/python.ts'
 import { builtProgram } from '../support/test-cluster.ts'
 
 /** Sends through the server API, with a new key for each attempt. */
@@ -22,6 +26,27 @@ for await (const line of createInterface({ input: process.stdin })) {
 describe.skipIf(process.platform !== 'linux')("a drill with the user's program", () => {
   let drill: Drill
   afterEach(() => rmSync(drill.folder, { recursive: true, force: true }))
+
+  it.each(['leader-kill', 'set-down'])('passes %s with the installed Python client', async name => {
+    const folder = mkdtempSync(join(tmpdir(), 'ringset-python-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    // pip builds in the folder of the sources.
+    cpSync(pythonPackage, join(folder, 'source'), { recursive: true })
+    const install = ['install', '--no-index', '--no-build-isolation', '--target', 'lib', './source']
+    // The system's pip comes with the tools for a build without a network.
+    const pip = programPath('pip', { ...process.env, PATH: `/usr/bin:${process.env.PATH}` })
+    execFileSync(pip, install, { cwd: folder, stdio: 'pipe' })
+    expect(existsSync(join(folder, 'lib/ringset/py.typed'))).toBe(true)
+    const command = `PYTHONPATH=${folder}/lib ${programPath('Python')} docs/examples/drill-backend.py`
+    drill = new Drill(name, '--with', command)
+    await drill.ended
+    const { checks } = JSON.parse(drill.output) as { checks: ReportCheck[] }
+    expect(checks.filter(check => check.name.startsWith('program'))).toMatchObject([
+      { ok: true },
+      { ok: true, detail: expect.stringContaining('stored once') },
+      { ok: true, detail: expect.stringContaining('pass sequences') }
+    ])
+  })
 
   it('fails a client that retries with a new key, says why, and keeps the cluster', async () => {
     const command = `${process.execPath} --input-type=module -e "${careless}"`

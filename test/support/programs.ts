@@ -242,6 +242,24 @@ const programs = {
     aptPackage: 'mmdebstrap',
     isForLongTests: true
   },
+  Python: {
+    executables: ['python3'],
+    variable: 'RINGSET_PYTHON',
+    aptPackage: 'python3',
+    macInstall: 'brew install python'
+  },
+  mypy: {
+    executables: ['mypy'],
+    variable: 'RINGSET_MYPY',
+    aptPackage: 'mypy',
+    macInstall: 'brew install mypy'
+  },
+  pip: {
+    executables: ['pip3'],
+    variable: 'RINGSET_PIP',
+    aptPackage: 'python3-pip',
+    isForLongTests: true
+  },
   Pebble: { executables: ['pebble'], variable: 'RINGSET_PEBBLE', aptPackage: 'pebble' },
   SeaweedFS: {
     executables: ['weed'],

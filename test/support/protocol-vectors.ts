@@ -6,9 +6,11 @@ import type { KindName } from '../../src/protocol/packets/kinds.ts'
 import { noSlot, packet } from '../../src/protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '../../src/protocol/session.ts'
 import { isInShare } from '../../src/protocol/share.ts'
+import { compileTable } from '../../src/protocol/table/compile-table.ts'
 import type { RoutingTable } from '../../src/protocol/table/table.ts'
 import { encodeTable } from '../../src/protocol/table/table-codec.ts'
 import { makeDelta } from '../../src/protocol/table/table-delta.ts'
+import { idOfKey } from '../../src/sdk/client/sending/message-key.ts'
 import { packetSamples } from './packet-samples.ts'
 
 /** The cluster secret of all examples in docs/reference/protocol.md. */
@@ -83,7 +85,8 @@ export function protocolVectors(): string {
       ['bob', 'ann'],
       ['a/b', '50%'],
       ['ann', 'ann'],
-      ['b', 'B']
+      ['b', 'B'],
+      ['\uff21', '\u{1f600}']
     ].map(([a, b]) => sessionVector(a!, b!)),
     slots: ['ann', 'bob', 'zoë', 'orders'].map(key => {
       const crc32 = crc32OfString(key)
@@ -95,7 +98,9 @@ export function protocolVectors(): string {
         isInShare(share, session)
       )
     })),
-    table: tableVector()
+    table: tableVector(),
+    routes: routesVector(),
+    keys: ['order-17', 'zoë'].map(key => ({ key, clientMsgId: idOfKey(key) }))
   }
   return `${JSON.stringify(vectors, hexOfBytes, 2)}\n`
 }
@@ -130,6 +135,31 @@ function tableVector(): object {
   const base = { epoch: exampleTable.epoch, encoded: encodeTable(exampleTable) }
   const target = { epoch: next.epoch, encoded: encodeTable(next), clusterId: next.clusterId }
   return { hex: base.encoded, delta: makeDelta(base, target), result: target.encoded }
+}
+
+/** A table with every part that precedes the tenants. */
+function routesVector(): object {
+  const first = exampleTable.sets[0]!
+  const { clientAddresses: _, ...process } = first.transfers[0]!
+  const table: RoutingTable = {
+    ...exampleTable,
+    runs: [
+      { first: 0, count: 6, setId: 's1', slotEpoch: 1 },
+      { first: 6, count: 10, setId: 's2', slotEpoch: 5 }
+    ],
+    sets: [first, { ...first, id: 's2', transfers: [], logics: [{ ...process, id: 'l1' }] }],
+    moves: [{ slot: 2, to: 's2', epoch: 6 }],
+    pins: [{ match: 'tenant', value: 'acme', setId: 's2' }],
+    grey: [{ version: '0.2.0', percent: 2.5, uids: ['ann'], prefixes: ['acme-'] }],
+    tenants: [{ id: 'acme', prefix: 'acme-', first: 13, count: 3 }]
+  }
+  const view = compileTable(table)
+  const keys = ['ann', 'bob', 'zoë', 'orders', 'acme-ann', 'acme-bob'].map(key => {
+    const slot = view.slotOf(key)
+    const { setId, slotEpoch } = view.owner(slot)!
+    return { key, slot, setId, slotEpoch }
+  })
+  return { table: encodeTable(table), keys }
 }
 
 /**

@@ -21,6 +21,7 @@ export function writtenFiles(): string[] {
     ...rootFiles,
     ...found
       .filter(path => !/^src.net.rpc.gen\b/.test(path))
+      .filter(path => !/__pycache__|egg-info|^src.sdk.python.build\b/.test(path))
       .filter(path => !/^test.releases.\d/.test(path))
       .filter(path => !/\.(png|webp)$/.test(path))
   ].sort()

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
 import { prose, readText, root, writtenFiles } from './files.ts'
-import { withLayers } from './pages.ts'
+import { pythonErrorCodes, withLayers } from './pages.ts'
 
 const files = writtenFiles()
 const pages = files.filter(path => path.endsWith('.md'))
@@ -89,6 +89,12 @@ describe('what is written', () => {
         .find(line => /^\s*(?:\/\/ (?!biome-ignore)|\/?\*)/.test(line) && line.length > 100)
       expect(long, file).toBeUndefined()
     }
+  })
+
+  it('the Python client has the version and the error codes (`npm run docs` writes them)', () => {
+    expect(readText('src/sdk/python/ringset/error_codes.py')).toBe(pythonErrorCodes())
+    const { version } = JSON.parse(readText('package.json'))
+    expect(readText('src/sdk/python/pyproject.toml')).toContain(`version = "${version}"`)
   })
 
   it('docs/architecture.md shows the layers that are enforced (`npm run docs` writes them)', () => {

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { protocolVectors } from '../support/protocol-vectors.ts'
 import { limitsPage } from './limits-page.ts'
-import { withKinds, withLayers } from './pages.ts'
+import { pythonErrorCodes, withKinds, withLayers } from './pages.ts'
 
 for (const [name, update] of [
   ['reference/protocol.md', withKinds],
@@ -14,3 +14,7 @@ for (const [name, update] of [
 }
 
 writeFileSync(new URL('../../docs/protocol-vectors.json', import.meta.url), protocolVectors())
+writeFileSync(
+  new URL('../../src/sdk/python/ringset/error_codes.py', import.meta.url),
+  pythonErrorCodes()
+)

@@ -39,6 +39,7 @@ describe('the examples', () => {
 
   it('are all tested here, except those that the tests of hooks, bots and drills run', () => {
     const names = [
+      'drill-backend.py',
       'drill-users.mjs',
       'echo-bot.ts',
       'llm-bot.ts',

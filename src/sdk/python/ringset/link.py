@@ -1,0 +1,140 @@
+"""A TLS connection to one node."""
+
+import asyncio
+import ssl
+from dataclasses import replace
+from os import PathLike
+from typing import Any, Protocol
+
+from . import packets
+from .errors import RingsetError
+from .packets import Hint, Kind
+from .table import Table
+from .wire import FRAME_BYTES, Frame, Reader, decode_frame, encode_frame
+
+_HANDSHAKE_S = 2.0
+_PING_S = 0.5
+_SILENCE_S = 1.5
+
+
+class LinkOwner(Protocol):
+    table: Table | None
+
+    def on_frame(self, link: "Link", frame: Frame) -> None:
+        ...
+
+    def on_hint(self, hint: Hint) -> None:
+        ...
+
+    def on_close(self, link: "Link") -> None:
+        ...
+
+
+def tls_context(credential_file: str | PathLike[str]) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.minimum_version = ssl.TLSVersion.TLSv1_3
+    # `Link` compares the role and the name of the node instead.
+    context.check_hostname = False
+    context.set_alpn_protocols(["ringset"])
+    try:
+        context.load_cert_chain(credential_file)
+        context.load_verify_locations(credential_file)
+    except OSError as error:
+        raise RingsetError("BAD_CREDENTIAL", f"{credential_file}: {error}") from error
+    return context
+
+
+def split_address(address: str) -> tuple[str, int]:
+    host, _, port = address.rpartition(":")
+    if not (host and port.isdecimal() and 0 < int(port) < 65536) or "/" in host:
+        raise RingsetError("INVALID_ARGUMENT", f"{address!r} is not HOST:PORT")
+    return host.strip("[]"), int(port)
+
+
+class Link:
+    """Begins to connect at once. It is not used again after its end."""
+
+    def __init__(self, owner: LinkOwner, address: str, tls: ssl.SSLContext, hello: bytes) -> None:
+        self.address = address
+        self.node_id = ""
+        self.endpoints: dict[str, int] = {}
+        self.error: RingsetError | None = None
+        """The reason of its end."""
+        self.settled = asyncio.Event()
+        """Set when the link is open or has ended."""
+        self._owner = owner
+        self._writer: asyncio.StreamWriter | None = None
+        self._ping: asyncio.TimerHandle | None = None
+        self.task = asyncio.create_task(self._run(tls, hello))
+
+    @property
+    def is_open(self) -> bool:
+        return self.settled.is_set() and self.error is None
+
+    def send(self, frame: Frame) -> None:
+        if table := self._owner.table:
+            frame = replace(frame, cluster_tag=table.cluster_tag, epoch=table.epoch)
+        if self._writer and not self._writer.is_closing():
+            self._writer.write(encode_frame(frame))
+
+    async def _run(self, tls: ssl.SSLContext, hello: bytes) -> None:
+        try:
+            async with asyncio.timeout(_HANDSHAKE_S):
+                host, port = split_address(self.address)
+                reader, self._writer = await asyncio.open_connection(host, port, ssl=tls)
+                self.node_id = _node_of(self._writer.get_extra_info("peercert"))
+                self.send(Frame(Kind.HELLO, hello))
+                while not self.settled.is_set():
+                    self._handle(await _read_frame(reader))
+            while True:
+                self._handle(await _read_frame(reader))
+        except RingsetError as error:
+            self.error = RingsetError(error.code, f"{self.address}: {error.text}")
+        except ssl.SSLCertVerificationError as error:
+            self.error = RingsetError("UNAUTHENTICATED", f"{self.address}: {error.verify_message}")
+        except (OSError, EOFError, UnicodeError) as error:
+            self.error = RingsetError("UNREACHABLE", f"{self.address}: {error!r}")
+        finally:
+            self.error = self.error or RingsetError("UNREACHABLE", f"{self.address}: closed")
+            self.settled.set()
+            if self._ping:
+                self._ping.cancel()
+            if self._writer:
+                self._writer.transport.abort()
+            self._owner.on_close(self)
+
+    def _handle(self, frame: Frame) -> None:
+        self._owner.on_frame(self, frame)
+        if frame.kind == Kind.WELCOME:
+            welcome = packets.read_welcome(Reader(frame.payload))
+            self.endpoints |= welcome.endpoints
+            for hint in welcome.hints:
+                self._owner.on_hint(hint)
+            if not self.settled.is_set():
+                self.settled.set()
+                self._keep_alive()
+        elif frame.kind == Kind.LINK_PING:
+            self.send(Frame(Kind.LINK_PONG))
+        elif frame.kind == Kind.ERROR and not self.settled.is_set():
+            raise packets.read_error(Reader(frame.payload)).error
+
+    def _keep_alive(self) -> None:
+        self.send(Frame(Kind.LINK_PING))
+        self._ping = asyncio.get_running_loop().call_later(_PING_S, self._keep_alive)
+
+
+async def _read_frame(reader: asyncio.StreamReader) -> Frame:
+    async with asyncio.timeout(_SILENCE_S):
+        length = int.from_bytes(await reader.readexactly(4), "big")
+        if length > FRAME_BYTES:
+            raise RingsetError("FRAME_TOO_LARGE", f"{length} bytes")
+        return decode_frame(await reader.readexactly(length))
+
+
+def _node_of(certificate: Any) -> str:
+    subject = [attribute for part in certificate["subject"] for attribute in part]
+    roles = [value for key, value in subject if key == "organizationalUnitName"]
+    names = [value for key, value in subject if key == "commonName"]
+    if roles != ["node"] or len(names) != 1:
+        raise RingsetError("UNAUTHENTICATED", "the certificate is not that of a node")
+    return str(names[0])

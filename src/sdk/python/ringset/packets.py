@@ -1,0 +1,136 @@
+"""The payloads that a logic client sends and reads."""
+
+from dataclasses import dataclass
+from enum import IntEnum
+
+from .errors import RingsetError, code_of
+from .wire import Reader, sized, text, u48, uint
+
+
+class Kind(IntEnum):
+    HELLO = 2
+    WELCOME = 3
+    ERROR = 4
+    TABLE_PULL = 5
+    TABLE = 6
+    LINK_PING = 7
+    LINK_PONG = 8
+    APPEND = 64
+    APPEND_OK = 65
+    LOOKUP = 70
+    LOOKUP_OK = 71
+    LATEST = 72
+    LATEST_OK = 73
+    SEQUENCE = 78
+    SEQUENCE_OK = 79
+
+
+OWN_ENDPOINT = 0
+_LOGIC_CLIENT = 1
+_CLASSES = {0: "mobile", 1: "desktop", 2: "web", 3: "bot"}
+
+
+@dataclass(frozen=True)
+class Hint:
+    set_id: str
+    replica_id: int
+    term: int
+
+
+@dataclass(frozen=True)
+class Welcome:
+    node_id: str
+    endpoints: dict[str, int]
+    hints: list[Hint]
+
+
+@dataclass(frozen=True)
+class Refusal:
+    error: RingsetError
+    retry_after_ms: int = 0
+    hint: Hint | None = None
+
+
+@dataclass(frozen=True)
+class Order:
+    stream: int
+    position: int
+    after: int = 0
+    window: int = 1
+    conn_seq: int = 0
+
+
+@dataclass(frozen=True)
+class Device:
+    """A connected device of a user."""
+
+    device_id: str
+    device_class: str
+    gateway: str
+    since_ms: int
+
+
+def hello(name: str, boot_id: int) -> bytes:
+    endpoints = uint(1) + sized(bytes([OWN_ENDPOINT]) + text(f"logic/{name}"))
+    return text(name) + u48(boot_id) + bytes([_LOGIC_CLIENT]) + endpoints + uint(0)
+
+
+def append(
+    session: str, uid: str, device_id: str, client_msg_id: int, body: str | bytes, order: Order
+) -> bytes:
+    identity = text(session) + text(uid) + text(device_id) + uint(client_msg_id)
+    plain_header = sized(b"")
+    if isinstance(body, str):
+        content = b"\0" + plain_header + text(body)
+    else:
+        content = b"\1" + plain_header + sized(body)
+    numbers = order.position, order.after, order.window, order.conn_seq
+    ordered = b"\1" + sized(u48(order.stream) + b"".join(map(uint, numbers)))
+    not_counted = b"\0"
+    return identity + content + ordered + not_counted
+
+
+def sequence(name: str, count: int) -> bytes:
+    return text(name) + uint(count)
+
+
+def read_welcome(reader: Reader) -> Welcome:
+    node_id = reader.text()
+    reader.u48()
+    endpoints = reader.records(lambda endpoint: (endpoint.u8(), endpoint.text()))
+    return Welcome(node_id, {name: index for index, name in endpoints}, reader.records(_hint))
+
+
+def read_error(reader: Reader) -> Refusal:
+    fallback = reader.uint()
+    error = RingsetError(code_of(reader.uint(), fallback), reader.text())
+    return Refusal(error, reader.uint(), _hint(reader.record()) if reader.u8() else None)
+
+
+def read_append_ok(reader: Reader) -> tuple[int, bool, int]:
+    return reader.uint(), reader.u8() == 1, reader.uint()
+
+
+def read_lookup_ok(reader: Reader) -> dict[str, list[Device]]:
+    return dict(reader.records(lambda user: (user.text(), user.records(_device))))
+
+
+def read_latest_ok(reader: Reader) -> dict[str, int]:
+    return dict(reader.records(lambda cursor: (cursor.text(), cursor.uint())))
+
+
+def read_sequence_ok(reader: Reader) -> range:
+    first = reader.uint()
+    return range(first, first + reader.uint())
+
+
+def _hint(reader: Reader) -> Hint:
+    return Hint(reader.text(), reader.u8(), reader.uint())
+
+
+def _device(reader: Reader) -> Device:
+    device_id = reader.text()
+    device_class = _CLASSES.get(reader.u8(), "desktop")
+    gateway = reader.text()
+    _boot_id, _conn_id, _conn_seq = reader.u48(), reader.uint(), reader.uint()
+    return Device(device_id, device_class, gateway, reader.uint())

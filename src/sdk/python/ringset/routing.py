@@ -1,0 +1,308 @@
+"""Sends each request to the leader that owns its slot, and repeats it under one id."""
+
+import asyncio
+import itertools
+import random
+import secrets
+import ssl
+from collections import defaultdict
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+
+from . import packets
+from .errors import RingsetError
+from .link import Link
+from .packets import Hint, Kind, Refusal
+from .table import Router, Table, apply_delta, decode_table, epoch_of, is_delta
+from .wire import Frame, Reader
+
+_WINDOW = 256
+_FIRST_ATTEMPT_S = 0.5
+_LAST_ATTEMPT_S = 3.0
+_FIRST_BACKOFF_S = 0.01
+_LAST_BACKOFF_S = 0.25
+_SEARCH_S = 0.25
+_DEADLINE_MAX_MS = 0xFFFF
+_ASK_ANOTHER = {"NOT_LEADER", "NO_LEADER", "ROUTER_BEHIND", "TIMEOUT", "UNREACHABLE", "WRONG_NODE"}
+
+
+@dataclass
+class Counters:
+    requests: int = 0
+    extra_hops: int = 0
+    """Packets beyond one per request."""
+    tables: int = 0
+    """Adopted tables that arrived whole."""
+    deltas: int = 0
+    """Adopted tables that arrived as a delta."""
+
+
+@dataclass(frozen=True)
+class Route:
+    """Where the client sends requests for a key."""
+
+    epoch: int
+    slot: int
+    slot_epoch: int
+    set_id: str
+    leader: str | None
+    """The node of the last known leader."""
+
+
+@dataclass
+class Request:
+    key: str
+    kind: Kind
+    payload: bytes
+    deadline: float
+    """By the clock of the event loop."""
+    in_doubt: bool = False
+    """An attempt may have taken effect."""
+    error: RingsetError = field(default_factory=lambda: RingsetError("OVERLOADED"))
+    """Why it is not finished."""
+    sequence: int = 0
+    sends: int = 0
+    timeouts: int = 0
+    pauses: int = 0
+    link: Link | None = None
+    """Of the attempt that waits for its answer."""
+    answer: bytes | None = None
+    refusal: Refusal | None = None
+    failed: set[Router] = field(default_factory=set)
+    """The replicas that have failed it since its last pause."""
+    woken: asyncio.Event = field(default_factory=asyncio.Event)
+
+
+class Routing:
+    def __init__(self, seeds: Sequence[str], tls: ssl.SSLContext, name: str) -> None:
+        self.table: Table | None = None
+        self.counters = Counters()
+        self._seeds = list(seeds)
+        self._tls = tls
+        self._boot_id = secrets.randbelow(2**48 - 1) + 1
+        self._hello = packets.hello(name, self._boot_id)
+        self._sequences = itertools.count(1)
+        self._links: dict[str, Link] = {}
+        self._leaders: dict[str, Hint] = {}
+        self._pending: dict[int, Request] = {}
+        self._windows = defaultdict[str, asyncio.Semaphore](lambda: asyncio.Semaphore(_WINDOW))
+        self._failures: dict[str, RingsetError] = {}
+        self._decided = asyncio.Event()
+        self._search: asyncio.Task[None] | None = None
+        self._may_be_stale = False
+        self._is_closed = False
+
+    async def ready(self, deadline: float) -> Table:
+        if self._search is None and not self._is_closed:
+            self._search = asyncio.create_task(self._search_tables())
+        if self.table is None:
+            await _wait(self._decided, deadline)
+        if self._is_closed:
+            raise RingsetError("CLIENT_CLOSED")
+        if self.table is None:
+            errors = sorted(self._failures.values(), key=lambda error: error.retry)
+            if errors and not any(link.is_open for link in self._links.values()):
+                raise RingsetError(errors[0].code, errors[0].text)
+            raise RingsetError("NO_TABLE")
+        return self.table
+
+    def route(self, table: Table, key: str) -> Route:
+        slot = table.slot_of(key)
+        owner = table.owners[slot]
+        leader = self._leader(owner.set_id).replica_id
+        nodes = (each.node_id for each in table.routers[owner.set_id] if each.replica_id == leader)
+        return Route(table.epoch, slot, owner.slot_epoch, owner.set_id, next(nodes, None))
+
+    async def call(self, key: str, kind: Kind, payload: bytes, deadline: float) -> Reader:
+        table = await self.ready(deadline)
+        request = Request(key, kind, payload, deadline, sequence=next(self._sequences))
+        self.counters.requests += 1
+        self._pending[request.sequence] = request
+        try:
+            with suppress(TimeoutError):
+                async with asyncio.timeout_at(deadline):
+                    while request.answer is None and _now() < deadline:
+                        table = self.table or table
+                        # A pause also holds its place, so that the window limits the retries.
+                        async with self._windows[table.owners[table.slot_of(key)].set_id]:
+                            await self._step(request, self.table or table)
+        finally:
+            del self._pending[request.sequence]
+        if request.answer is not None:
+            return Reader(request.answer)
+        if request.in_doubt or request.link:
+            raise RingsetError("TIMEOUT", f"no answer; attempts: {request.sends}")
+        raise request.error
+
+    async def close(self) -> None:
+        self._is_closed = True
+        self._decided.set()
+        tasks = [link.task for link in self._links.values()]
+        tasks += [self._search] if self._search else []
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+        for request in self._pending.values():
+            request.woken.set()
+
+    def on_frame(self, link: Link, frame: Frame) -> None:
+        # The table comes first, so that a corrected request is repeated with it.
+        if frame.table is not None:
+            self._adopt(frame.table)
+        is_behind = frame.epoch > (self.table.epoch if self.table else 0)
+        if is_behind and frame.kind == Kind.LINK_PONG:
+            link.send(Frame(Kind.TABLE_PULL))
+        request = self._pending.get(frame.sequence) if frame.boot_id == self._boot_id else None
+        if request is None:
+            return
+        if frame.kind == request.kind + 1:
+            request.answer = frame.payload
+            for name, index in link.endpoints.items():
+                if index == frame.sender and name.startswith("router/"):
+                    set_id, _, replica_id = name.removeprefix("router/").rpartition("/")
+                    self.on_hint(Hint(set_id, int(replica_id), frame.term))
+            request.woken.set()
+        elif frame.kind == Kind.ERROR:
+            refusal = packets.read_error(Reader(frame.payload))
+            if refusal.hint:
+                self.on_hint(refusal.hint)
+            if link is request.link:
+                request.refusal = refusal
+                request.woken.set()
+
+    def on_hint(self, hint: Hint) -> None:
+        if hint.replica_id != 0 and hint.term >= self._leader(hint.set_id).term:
+            self._leaders[hint.set_id] = hint
+
+    def on_close(self, link: Link) -> None:
+        del self._links[link.address]
+        if self.table is None and link.error:
+            self._failures[link.address] = link.error
+            errors = [self._failures.get(seed) for seed in self._seeds]
+            if all(error and not error.retry for error in errors):
+                self._decided.set()
+        for request in self._pending.values():
+            if request.link is link:
+                request.woken.set()
+
+    async def _step(self, request: Request, table: Table) -> None:
+        """Makes one attempt, and pauses unless there is a better destination."""
+        if self._is_closed:
+            raise RingsetError("CLIENT_CLOSED", in_doubt=request.in_doubt)
+        set_id = table.owners[table.slot_of(request.key)].set_id
+        leader = self._leader(set_id)
+        routers = [each for each in table.routers[set_id] if each.address and each.is_voter]
+        untried = [each for each in routers if each not in request.failed]
+        if not untried:
+            self._may_be_stale = True
+            if not routers:
+                request.error = RingsetError("SET_UNAVAILABLE", f"{set_id} has no router")
+            return await self._pause(request, 0)
+        router = max(untried, key=lambda each: (each.replica_id == leader.replica_id, each.is_up))
+        refusal = await self._attempt(request, table, router)
+        if refusal is None:
+            return
+        request.error = error = refusal.error
+        request.in_doubt |= error.outcome == "unknown"
+        if not error.retry:
+            raise RingsetError(error.code, error.text, request.in_doubt)
+        if error.code in ("MOVED", "STALE_SLOT") and self.table is not table:
+            request.failed.clear()
+        elif error.code in _ASK_ANOTHER:
+            if self._leader(set_id).term > leader.term:
+                request.failed.clear()
+            request.failed.add(router)
+        else:
+            await self._pause(request, refusal.retry_after_ms / 1000)
+
+    async def _attempt(self, request: Request, table: Table, router: Router) -> Refusal | None:
+        """None: the request has its answer."""
+        slot = table.slot_of(request.key)
+        owner = table.owners[slot]
+        timeout_s = min(_FIRST_ATTEMPT_S * 2 ** min(request.timeouts, 8), _LAST_ATTEMPT_S)
+        link = self._link(router.address)
+        if not link.is_open:
+            request.error = RingsetError("UNREACHABLE", f"{router.address}: no response")
+            await _wait(link.settled, _now() + timeout_s)
+        to = link.endpoints.get(f"router/{owner.set_id}/{router.replica_id}")
+        if request.answer is not None:
+            return None
+        if link.is_open and link.node_id != router.node_id:
+            return Refusal(RingsetError("WRONG_NODE", f"{router.address} is {link.node_id}"))
+        if not link.is_open or to is None:
+            reason = link.error.text if link.error else link.address
+            return Refusal(RingsetError("UNREACHABLE", reason))
+        left_ms = min(max(1, int((request.deadline - _now()) * 1000)), _DEADLINE_MAX_MS)
+        frame = Frame(request.kind, request.payload, self._boot_id, request.sequence, left_ms, to)
+        term = self._leader(owner.set_id).term
+        sender = packets.OWN_ENDPOINT
+        link.send(replace(frame, sender=sender, slot=slot, slot_epoch=owner.slot_epoch, term=term))
+        self.counters.extra_hops += request.sends > 0
+        request.sends += 1
+        request.link = link
+        request.woken.clear()
+        await _wait(request.woken, _now() + timeout_s)
+        refusal, request.refusal, request.link = request.refusal, None, None
+        if request.answer is not None:
+            return None
+        request.timeouts += refusal is None
+        return refusal or Refusal(RingsetError("TIMEOUT"))
+
+    async def _pause(self, request: Request, least_s: float) -> None:
+        backoff_s = min(_FIRST_BACKOFF_S * 2 ** min(request.pauses, 8), _LAST_BACKOFF_S)
+        request.pauses += 1
+        request.failed.clear()
+        request.woken.clear()
+        if request.answer is None:
+            await _wait(request.woken, _now() + least_s + backoff_s * random.uniform(0.5, 1))
+
+    def _leader(self, set_id: str) -> Hint:
+        return self._leaders.get(set_id) or Hint(set_id, 0, 0)
+
+    def _link(self, address: str) -> Link:
+        if address not in self._links:
+            self._links[address] = Link(self, address, self._tls, self._hello)
+        return self._links[address]
+
+    def _adopt(self, data: bytes) -> None:
+        old = self.table
+        if old and epoch_of(data) <= old.epoch:
+            return
+        encoded = (old and apply_delta(old, data)) if is_delta(data) else data
+        if not encoded:
+            return
+        table = decode_table(encoded)
+        if old and table.cluster_id != old.cluster_id:
+            raise RingsetError("WRONG_CLUSTER")
+        self.counters.deltas += is_delta(data)
+        self.counters.tables += not is_delta(data)
+        self.table = table
+        self._leaders = {key: hint for key, hint in self._leaders.items() if key in table.routers}
+        self._decided.set()
+
+    async def _search_tables(self) -> None:
+        """Tables arrive only over links. Opens another link while the present ones do not help."""
+        while True:
+            if self.table is None:
+                for seed in self._seeds:
+                    self._link(seed)
+            elif self._may_be_stale or not self._links:
+                routers = itertools.chain(*self.table.routers.values())
+                addresses = self._seeds + [each.address for each in routers if each.address]
+                self._link(random.choice(addresses))
+                self._may_be_stale = False
+            await asyncio.sleep(_SEARCH_S)
+
+
+def _now() -> float:
+    return asyncio.get_running_loop().time()
+
+
+async def _wait(event: asyncio.Event, deadline: float) -> None:
+    """Nested uses of `asyncio.timeout` can lose a cancellation before Python 3.11.3."""
+    waiter = asyncio.ensure_future(event.wait())
+    try:
+        await asyncio.wait([waiter], timeout=max(0, deadline - _now()))
+    finally:
+        waiter.cancel()

@@ -1,0 +1,24 @@
+"""Evaluates each line of its input with a connected client, and prints the result as JSON."""
+
+import asyncio
+import json
+import sys
+from dataclasses import asdict
+
+import ringset
+from ringset import LogicClient, RingsetError
+
+
+async def main() -> None:
+    async with LogicClient(sys.argv[2:], sys.argv[1], timeout_s=60) as logic:
+        names = {**vars(ringset), "logic": logic, "asyncio": asyncio, "credential": sys.argv[1]}
+        while line := await asyncio.to_thread(sys.stdin.readline):
+            exec(f"async def run(): return {line}", names)
+            try:
+                result = await eval("run()", names)
+            except RingsetError as error:
+                result = {"code": error.code, "outcome": error.outcome}
+            print(json.dumps(result, default=asdict), flush=True)
+
+
+asyncio.run(main())

@@ -1,0 +1,107 @@
+import { execFile } from 'node:child_process'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { dataFolder } from '../../../src/config/data-folder.ts'
+import { p2pSession, parseSession } from '../../../src/protocol/session.ts'
+import { programPath } from '../../support/programs.ts'
+import { pythonConsole, pythonEnv, pythonPackage } from '../../support/python.ts'
+import { builtProgram, TestCluster } from '../../support/test-cluster.ts'
+import { blocks, readText, root } from '../../tidy/files.ts'
+
+const run = promisify(execFile)
+const python = (...words: string[]) => run(programPath('Python'), words, { env: pythonEnv })
+
+interface Sent {
+  readonly msgid: number
+  readonly duplicate: boolean
+}
+
+describe('the logic client for Python', () => {
+  let test: TestCluster
+  let client: ReturnType<typeof pythonConsole>
+  const ringset = (...words: string[]) =>
+    run(process.execPath, [builtProgram, ...words, '--data', test.directory])
+
+  beforeAll(async () => {
+    test = await TestCluster.startOnThree()
+    client = pythonConsole(dataFolder(test.directory).credentialFile, [test.peerAddress('m1')])
+  })
+  afterAll(async () => {
+    const warnings = await client?.close()
+    await test?.close()
+    expect(warnings).toBe('')
+  })
+
+  it('agrees with the vectors of the protocol', async () => {
+    const { stderr } = await python(join(root, 'test/integration/python/vectors_test.py'))
+    expect(stderr).toMatch(/Ran 8 tests.*OK/s)
+  })
+
+  it('has correct types', async () => {
+    const cache = join(root, 'node_modules/.cache/mypy')
+    const files = [join(pythonPackage, 'ringset'), join(root, 'docs/examples/drill-backend.py')]
+    const words = ['--strict', '--cache-dir', cache, ...files]
+    const { stdout } = await run(programPath('mypy'), words).catch(error => error)
+    const count = readdirSync(files[0]!).filter(name => name.endsWith('.py')).length + 1
+    expect(stdout).toBe(`Success: no issues found in ${count} source files\n`)
+  })
+
+  it('runs the program of its page, with the credential of a back end', async () => {
+    await ringset('pki', 'issue', 'backend', 'shop')
+    await test.client('ann').connect()
+    const program = blocks(readText('docs/build/python.md'), 'python')[0]!
+      .replace('127.0.0.1:7101', test.peerAddress('m2'))
+      .replace('.ringset', test.directory)
+    const { stdout } = await python('-c', program)
+    expect(stdout).toMatch(/^1 \{'p2p\/ann\/shop': 1\}\nonline\nRoute\(epoch=\d+, slot=627,/)
+  })
+
+  it('shares keys with the client for Node, and reports refusals', async () => {
+    await test.logicClient().append({ uid: 'shop', to: 'zoë', body: 'é', key: 'k' })
+    const append = (body: string, session = 'p2p_session("shop", "zoë")') =>
+      client.evaluate(`await logic.append("shop", ${session}, ${body}, key="k")`)
+    const refused = (code: string) => ({ code, outcome: 'not-done' })
+    expect(await append('"é"')).toMatchObject({ msgid: 1, duplicate: true })
+    expect(await append('b"other"')).toEqual(refused('MESSAGE_ID_REUSED'))
+    expect(await append('"a"', 'group_session("none")')).toEqual(refused('GROUP_NOT_FOUND'))
+    expect(await append('"é" * 2**20')).toEqual(refused('BODY_TOO_LARGE'))
+    const opened = (address: string, file: string) =>
+      client.evaluate(`await LogicClient(["${address}"], ${file}, timeout_s=1).__aenter__()`)
+    expect(await opened('127.0.0.1:1', 'credential')).toEqual(refused('UNREACHABLE'))
+    expect(await opened('127.0.0.1:1', '"/none"')).toEqual(refused('BAD_CREDENTIAL'))
+  })
+
+  it('stores each message once and in order while its slot moves and a leader is killed', async () => {
+    const session = p2pSession('shop', 'bob')
+    const route = () =>
+      client.evaluate<{ slot: number; set_id: string; leader: string }>(
+        `await logic.route("${parseSession(session).routingKey}")`
+      )
+    const { slot, set_id: from } = await route()
+    const to = from === 's1' ? 's2' : 's1'
+    const msgids: number[] = []
+    const during = async (fault: Promise<unknown>): Promise<void> => {
+      let isOver = false
+      const over = fault.finally(() => {
+        isOver = true
+      })
+      for (let isLast = false; !isLast; ) {
+        isLast = isOver
+        const calls = `logic.append("shop", "${session}", str(${msgids.length} + i)) for i in range(5)`
+        const sent = await client.evaluate<Sent[]>(`await asyncio.gather(*(${calls}))`)
+        msgids.push(...sent.map(({ msgid }) => msgid))
+      }
+      await over
+    }
+    await during(ringset('slot', 'move', String(slot), to))
+    expect(await route()).toMatchObject({ set_id: to, leader: await test.leader(to) })
+    await during(test.killLeader(to))
+    expect(msgids).toEqual(msgids.map((_, i) => i + 1))
+    const latest = await client.evaluate(`await logic.latest(["${session}", "p2p/a/b"])`)
+    expect(latest).toEqual({ [session]: msgids.length, 'p2p/a/b': 0 })
+    const counters = await client.evaluate<Record<string, number>>('logic.counters')
+    expect(counters.deltas).toBeGreaterThan(0)
+  })
+})
