@@ -181,8 +181,7 @@ describe('table changes', () => {
       ]
     }
     expect(tableChanges(base, after)).toEqual([
-      'slot 4: set s1 → s2',
-      'slots 8–15: set s1 → s2',
+      '9 slots: set s1 → s2 (4, 8–15)',
       'set s1: state active → draining',
       'logic l1: bootId 1 → 2',
       'logic l2 was added',

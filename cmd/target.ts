@@ -20,7 +20,7 @@ export async function openTarget(options: TargetOptions): Promise<ClusterControl
   return new ClusterControl({ nodes, credential, timeoutMs: 2_000, follow: true })
 }
 
-function credentialFileOf({ credential, data }: TargetOptions): string {
+export function credentialFileOf({ credential, data }: TargetOptions): string {
   return credential ?? secretsFolder(data).credentialFile
 }
 

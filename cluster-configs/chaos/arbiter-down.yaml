@@ -1,4 +1,5 @@
 name: arbiter-down
+topic: outages
 proves: Without any arbiter, messages flow and leaders are replaced. Afterwards the epoch continues from its last value.
 seconds: 30
 faults:

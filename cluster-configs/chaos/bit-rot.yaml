@@ -1,4 +1,5 @@
 name: bit-rot
+topic: disks
 proves: A flipped bit in the log of a stopped replica is detected and repaired from the other replicas.
 seconds: 40
 faults:

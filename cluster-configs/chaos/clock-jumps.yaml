@@ -1,4 +1,5 @@
 name: clock-jumps
+topic: processes
 proves: Wall clocks that jump by hours, also during leader changes, cause no lost or reordered message.
 seconds: 30
 faults:

@@ -1,4 +1,5 @@
 name: disk-error
+topic: disks
 proves: A process stops at once if its disk is full or a sync fails. No acknowledged message is lost.
 seconds: 30
 faults:

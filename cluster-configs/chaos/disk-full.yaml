@@ -1,4 +1,5 @@
 name: disk-full
+topic: disks
 proves: A node with a nearly full disk leads no group, and its set continues with the other replicas.
 seconds: 30
 sets: 1

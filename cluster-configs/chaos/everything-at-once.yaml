@@ -1,4 +1,5 @@
 name: everything-at-once
+topic: outages
 proves: All processes die at once under load, twice, while leaders are killed and paused, links fail and slots move. No acknowledged message is lost.
 seconds: 60
 faults:

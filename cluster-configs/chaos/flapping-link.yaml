@@ -1,4 +1,5 @@
 name: flapping-link
+topic: network
 proves: Links that are interrupted, slow or lossy do not stop a set, and do not cause permanent leader changes.
 seconds: 30
 faults:

@@ -1,4 +1,5 @@
 name: gateway-freeze
+topic: processes
 proves: Users of a gateway that is frozen for longer than its lease reconnect, and are online again.
 seconds: 22
 leastSeconds: 22

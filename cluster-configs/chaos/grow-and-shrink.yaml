@@ -1,4 +1,5 @@
 name: grow-and-shrink
+topic: operations
 proves: At 500 messages per second, a third set is added and removed, and a thousand slots move. All processes receive each table at once, and users hardly wait.
 seconds: 1800
 leastSeconds: 400

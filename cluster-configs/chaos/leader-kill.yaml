@@ -1,4 +1,5 @@
 name: leader-kill
+topic: processes
 proves: When the leader of a set is killed repeatedly, no message is lost, and messages flow again at once.
 seconds: 30
 faults:

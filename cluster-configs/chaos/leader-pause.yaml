@@ -1,4 +1,5 @@
 name: leader-pause
+topic: processes
 proves: A paused leader is replaced, and returns no stale data when it continues.
 seconds: 30
 faults:

@@ -1,4 +1,5 @@
 name: logic-crash-storm
+topic: processes
 proves: Logic processes may die one after the other or all at once. Their requests are retried and take effect once.
 seconds: 25
 sets: 1

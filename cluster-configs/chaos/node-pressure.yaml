@@ -1,4 +1,5 @@
 name: node-pressure
+topic: processes
 proves: A node with a fifth of a processor, or with little free memory, slows down only its own set, and no message is lost.
 seconds: 30
 faults:

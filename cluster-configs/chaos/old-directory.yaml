@@ -1,4 +1,5 @@
 name: old-directory
+topic: disks
 proves: A replica with an earlier copy of its data folder is detected, and does not vote until its leader has restored the data.
 seconds: 40
 faults:

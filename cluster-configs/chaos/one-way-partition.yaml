@@ -1,4 +1,5 @@
 name: one-way-partition
+topic: network
 proves: A leader that can only send or only receive is replaced within 0.8 s, and returns no stale data.
 seconds: 30
 faults:

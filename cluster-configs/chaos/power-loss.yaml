@@ -1,4 +1,5 @@
 name: power-loss
+topic: disks
 proves: A set keeps all acknowledged messages when its machines lose power and all unsynced data.
 seconds: 30
 byNameOnly: true

@@ -1,4 +1,5 @@
 name: reconnect-herd
+topic: clients
 proves: When hundreds of users lose their gateways at once, all reconnect and receive every message.
 seconds: 30
 workload: { users: 250, secondDevices: 0.2, messagesPerSecond: 60 }

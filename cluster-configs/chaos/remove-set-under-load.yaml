@@ -1,4 +1,5 @@
 name: remove-set-under-load
+topic: operations
 proves: A set moves all its slots to other sets, redirects its users and is removed, under load.
 seconds: 400
 leastSeconds: 120

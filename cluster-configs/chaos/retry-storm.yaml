@@ -1,4 +1,5 @@
 name: retry-storm
+topic: clients
 proves: After an outage, a set receives all retries at once. Each request takes effect once, and other sets are not slowed down.
 seconds: 30
 leastSeconds: 22 # so that the faults are longer than the two seconds before a retry

@@ -1,4 +1,5 @@
 name: rolling-operations
+topic: operations
 proves: Operations under load (leadership hand-over, draining gateways, slot moves, restarting a set) cause no error for any user.
 seconds: 40
 leastSeconds: 40

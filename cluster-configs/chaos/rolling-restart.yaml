@@ -1,4 +1,5 @@
 name: rolling-restart
+topic: operations
 proves: A rolling restart hands leadership over first and causes no error.
 seconds: 40
 faults:

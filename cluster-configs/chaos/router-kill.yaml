@@ -1,4 +1,5 @@
 name: router-kill
+topic: processes
 proves: When only the process of a router leader dies, and gateways and logics keep running, another router takes over within half a second.
 seconds: 40
 sets: 1

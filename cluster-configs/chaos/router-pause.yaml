@@ -1,4 +1,5 @@
 name: router-pause
+topic: processes
 proves: A paused router leader, whose connections stay open, is replaced after one election timeout.
 seconds: 40
 sets: 1

@@ -1,4 +1,5 @@
 name: set-down
+topic: outages
 proves: The outage of a whole set affects only its own users and conversations. Their messages arrive later.
 seconds: 70
 leastSeconds: 70

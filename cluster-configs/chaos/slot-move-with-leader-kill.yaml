@@ -1,4 +1,5 @@
 name: slot-move-with-leader-kill
+topic: operations
 proves: Slots move while the leaders of both sets and of the arbiter are killed. Each user always has exactly one home set.
 seconds: 35
 faults:

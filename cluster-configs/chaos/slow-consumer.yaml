@@ -1,4 +1,5 @@
 name: slow-consumer
+topic: clients
 proves: Clients that read too slowly may lose their connection, but never a message, and do not delay other clients.
 seconds: 30
 workload: { users: 30, secondDevices: 0.5, messagesPerSecond: 200 }

@@ -1,4 +1,5 @@
 name: slow-disk
+topic: disks
 proves: A slow or blocked disk delays only its own process. The set continues with the other replicas, and a leader with such a disk is replaced.
 seconds: 30
 sets: 1

@@ -1,4 +1,5 @@
 name: stale-table
+topic: network
 proves: A process that was paused or disconnected during slot moves has an old routing table. It receives the new one, and nothing is lost.
 seconds: 30
 faults:

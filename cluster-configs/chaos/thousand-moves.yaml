@@ -1,4 +1,5 @@
 name: thousand-moves
+topic: operations
 proves: A thousand slots move under load during the drill. Each is unavailable only for a moment.
 seconds: 100
 leastSeconds: 15

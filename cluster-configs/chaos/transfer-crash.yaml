@@ -1,4 +1,5 @@
 name: transfer-crash
+topic: processes
 proves: Users of a failed gateway reconnect to another one within two seconds and receive every message.
 seconds: 30
 workload: { users: 60, secondDevices: 0.5 }

@@ -1,4 +1,5 @@
 name: web-users
+topic: clients
 proves: Users who connect over WebSocket, as browsers do, receive every message while gateways and leaders fail.
 seconds: 30
 workload: { users: 60, webSocket: true, secondDevices: 0.5, reconnectsPerSecond: 2 }

@@ -1,4 +1,5 @@
 name: wiped-replica
+topic: disks
 proves: A replica without its database does not vote until its leader has restored the data. No acknowledged message is lost.
 seconds: 40
 faults:

@@ -1,4 +1,5 @@
 name: zone-down
+topic: outages
 proves: The failure or disconnection of a zone, with a third of every group, loses no message.
 seconds: 35
 faults:

@@ -1,4 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
+import { grouped } from '../../src/base/counted.ts'
+import type { TableArrival } from '../../src/net/peers/hop-trace.ts'
 import type { RoutingTable } from '../../src/protocol/table/table.ts'
 
 /** The differences between two routing tables, one sentence each. */
@@ -19,6 +21,10 @@ export function tableChanges(former: RoutingTable, latter: RoutingTable): string
   return changes
 }
 
+export function arrivalText({ isDelta, sizeBytes }: TableArrival): string {
+  return `${isDelta ? 'as a delta' : 'whole'} (${grouped(sizeBytes)} bytes)`
+}
+
 type Fields = Readonly<Record<string, unknown>>
 
 /** All entries of a table except the slots, by a stable name. */
@@ -37,6 +43,8 @@ function parts(table: RoutingTable): Map<string, Fields> {
   for (const { name, json } of table.settings?.values ?? []) {
     found.set(`setting ${name}`, { value: json })
   }
+  for (const { name, scopes } of table.apiKeys ?? []) found.set(`API key ${name}`, { scopes })
+  found.set('cluster', { level: table.level })
   return found
 }
 
@@ -50,22 +58,29 @@ function text(value: unknown): string {
   return typeof value === 'string' && value !== '' ? value : JSON.stringify(value)
 }
 
-/** Slots with a new owner, as ranges. */
+/** Slots with a new owner, as ranges; one sentence for each pair of sets. */
 function slotChanges(former: RoutingTable, latter: RoutingTable): string[] {
   const before = owners(former)
   const after = owners(latter)
-  const changes: string[] = []
+  const moved = new Map<string, { count: number; ranges: string[] }>()
   let start = 0
   for (let slot = 1; slot <= after.length; slot++) {
     const same = before[slot] === before[start] && after[slot] === after[start]
     if (slot < after.length && same) continue
     if (before[start] !== after[start]) {
-      const which = slot - start === 1 ? `slot ${start}` : `slots ${start}–${slot - 1}`
-      changes.push(`${which}: set ${before[start]} → ${after[start]}`)
+      const way = `set ${before[start]} → ${after[start]}`
+      const { count = 0, ranges = [] } = moved.get(way) ?? {}
+      ranges.push(slot - start === 1 ? `${start}` : `${start}–${slot - 1}`)
+      moved.set(way, { count: count + slot - start, ranges })
     }
     start = slot
   }
-  return changes
+  return [...moved].map(([way, { count, ranges }]) => {
+    const which = `${count === 1 ? 'slot' : 'slots'} ${ranges.join(', ')}`
+    return ranges.length === 1
+      ? `${which}: ${way}`
+      : `${count} slots: ${way} (${ranges.join(', ')})`
+  })
 }
 
 function owners({ runs }: RoutingTable): string[] {

@@ -53,6 +53,7 @@ async function bundle(folder: string): Promise<void> {
 function readme(): string {
   return readFileSync(join(root, 'docs/build/client.md'), 'utf8')
     .replaceAll(/\[([^\]]+)\]\((?!#|http)[^)]+\)/g, '$1')
+    .replace(/^In the folder of your.*?^```$/ms, '```sh\nnpm install ./ringset-sdk-*.tgz\n```')
     .replaceAll(/'ringset(\/client|\/react-native)?'/g, "'ringset-sdk$1'")
 }
 

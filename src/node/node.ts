@@ -177,7 +177,10 @@ export class Node implements RunningNode {
       hints: () => this.#roles?.hints() ?? [],
       onDial: (address, failure) => this.#onDial(address, failure),
       onPacket: (to, from, packet) => {
-        if (!faults?.isolates(to, from)) this.#runner.packet(to, from, packet)
+        if (faults?.isolates(to, from)) return
+        const { traces } = this.#network
+        if (traces !== undefined) for (const trace of traces) trace.received(to, from, packet)
+        this.#runner.packet(to, from, packet)
       },
       onPeer: (endpoint, up, refused) => this.#runner.peer(endpoint, up, refused)
     })

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { TestCluster } from '../support/test-cluster.ts'
+import { blocks, readText } from '../tidy/files.ts'
 
 interface Program {
   /** The heading above the program in docs/build/client.md. */
@@ -105,6 +106,17 @@ it('they have correct types', async () => {
   const words = [compiler, ...options.split(' '), '--lib', 'esnext,dom', ...files]
   const { stdout } = await run(process.execPath, words, { cwd: folder }).catch(error => error)
   expect(stdout).toBe('')
+})
+
+it("the README's program prints its results and ends", async () => {
+  const program = blocks(readText('README.md'), 'ts')[0]!
+    .replace('http://127.0.0.1:7080', entry)
+    .replace('127.0.0.1:7101', test.peerAddress('s1-a'))
+    .replace('.ringset', test.directory)
+    .replaceAll(/'(ann|bob)'/g, "'$1-2'")
+  const words = ['--input-type=module', '-e', program]
+  const { stdout } = await run(process.execPath, words, { cwd: root, timeout: 30_000 })
+  expect(stdout).toMatch(/^sent 1$.*msgid: 1,.*set: 's[12]'/ms)
 })
 
 it('they run to their end', async () => {

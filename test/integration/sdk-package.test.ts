@@ -80,6 +80,7 @@ it('the package of the SDK needs no other package', async () => {
   expect(manifest).not.toHaveProperty('dependencies')
   const readme = readFileSync(join(folder, 'node_modules/ringset-sdk/README.md'), 'utf8')
   expect(readme).toContain("from 'ringset-sdk/client'")
+  expect(readme).toMatch(/^# The SDK\n\n```sh\nnpm install .\/ringset-sdk/)
   expect(readme).not.toMatch(/\]\([^#h]/)
   writeFileSync(join(folder, 'program.js'), program)
   const { credentialFile } = dataFolder(cluster.directory)

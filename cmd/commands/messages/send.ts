@@ -1,9 +1,11 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
-import type { Attachment, BasicClient } from '../../../src/sdk/client/api.ts'
+import type { Hop } from '../../../src/net/peers/hop-trace.ts'
+import type { Attachment, BasicClient, Content, Sent } from '../../../src/sdk/client/api.ts'
 import { Personal } from '../../../src/sdk/client/conversations/personal.ts'
 import { withCluster } from '../../options.ts'
 import { clean, durationText, note, print, printJson } from '../../output/terminal.ts'
+import { withControl } from '../../target.ts'
 import { checkPaths, withUploads } from '../users/files.ts'
 import {
   bodyOf,
@@ -15,6 +17,7 @@ import {
   withContent,
   withConversation
 } from '../users/user-options.ts'
+import { printHops, SendTrace } from './send-trace.ts'
 
 type SendOptions = ConversationOptions &
   ContentOptions & {
@@ -23,6 +26,8 @@ type SendOptions = ConversationOptions &
     readonly broadcast?: boolean
     readonly mentionAll?: boolean
     readonly preview?: string
+    readonly trace?: true
+    readonly stale?: true
   }
 
 const timeoutMs = 20_000
@@ -36,11 +41,19 @@ export function configureSend(command: Command): void {
     .option('--broadcast', 'show the reply in the main timeline too')
     .option('--mention-all', 'mention all members of the group')
     .option('--preview <url>', 'after sending, add the preview of this link of the text')
+    .option('--trace', 'print each hop between the servers, with its stamp')
+    .addOption(
+      new Option(
+        '--stale',
+        'like --trace, but send as a back end that has the table from before the last operation'
+      ).conflicts(['file', 'preview'])
+    )
   withCluster(
     command,
     'ringset send --as ann --to bob "hello"',
     'ringset send --as ann --group team --mention bob "hello @bob"',
-    'ringset send --as ann --to bob --file plan.pdf'
+    'ringset send --as ann --to bob --file plan.pdf',
+    'ringset send --as ann --to bob --trace "hello"'
   )
   command.action((text: string | undefined, options: SendOptions) => send(text, options))
 }
@@ -53,34 +66,59 @@ async function send(text: string | undefined, options: SendOptions): Promise<voi
   if (text === undefined && paths.length === 0)
     throw new RingsetError('USAGE', 'give a text or --file <path>')
   checkPaths(paths)
-  const sendWith = async (client: BasicClient, files: readonly Attachment[]): Promise<void> => {
-    const startMs = performance.now()
-    const sent = await client.send(
-      session,
-      { ...bodyOf(text ?? '', options), files, thread, broadcast, mentionsAll },
-      { timeoutMs }
-    )
-    const { msgid, duplicate, rewritten } = sent
-    const ms = Number((performance.now() - startMs).toFixed(2))
-    if (options.preview) {
+  const content = { ...bodyOf(text ?? '', options), thread, broadcast, mentionsAll }
+  if (options.trace || options.stale) return await sendTraced(session, content, options)
+  printSent(await sendAsUser(session, content, options), options)
+}
+
+interface Result extends Sent {
+  readonly ms: number
+  readonly files?: readonly Attachment[]
+}
+
+async function timed(sending: () => Promise<Sent>): Promise<Result> {
+  const startMs = performance.now()
+  const sent = await sending()
+  return { ...sent, ms: Number((performance.now() - startMs).toFixed(2)) }
+}
+
+function sendAsUser(session: string, content: Content, options: SendOptions): Promise<Result> {
+  const { file: paths = [], preview } = options
+  const sendWith = async (client: BasicClient, files: readonly Attachment[]): Promise<Result> => {
+    const sent = await timed(() => client.send(session, { ...content, files }, { timeoutMs }))
+    if (preview) {
       // The message is stored, so the command must not fail.
-      const added = await new Personal(client).addPreview(sent, options.preview).catch(String)
+      const added = await new Personal(client).addPreview(sent, preview).catch(String)
       if (typeof added !== 'object')
         note(`the link has no preview${added ? `: ${clean(added)}` : ''}`)
     }
-    if (options.json)
-      return printJson({
-        session,
-        msgid,
-        duplicate,
-        ms,
-        rewritten,
-        ...(files.length > 0 && { files })
-      })
-    print(`#${msgid} in ${session}, stored by a majority after ${durationText(ms)}`)
-    if (rewritten) print(`a hook has changed it to: ${clean(rewritten.text)}`)
+    return files.length > 0 ? { ...sent, files } : sent
   }
   const work = (client: BasicClient) =>
     withUploads(client, session, paths, files => sendWith(client, files))
-  await withClient(options, work, { usesEntry: paths.length > 0 || options.preview !== undefined })
+  return withClient(options, work, { usesEntry: paths.length > 0 || preview !== undefined })
+}
+
+/** Also prints the hops of a message that was refused. */
+function sendTraced(session: string, body: Content, options: SendOptions): Promise<void> {
+  return withControl(options, async control => {
+    const trace = new SendTrace(control, session)
+    await trace.start()
+    const sending = options.stale
+      ? timed(() => trace.sendStale(options, { uid: options.as, session, body }))
+      : sendAsUser(session, body, options)
+    await sending.catch(() => {})
+    const hops = await trace.end()
+    if (!options.json) printHops(hops)
+    printSent(await sending, options, hops)
+  })
+}
+
+function printSent(sent: Result, { json }: SendOptions, hops?: readonly Hop[]): void {
+  const { session, msgid, duplicate, ms, rewritten, files } = sent
+  if (json) printJson({ session, msgid, duplicate, ms, rewritten, files, hops })
+  else {
+    print(`#${msgid} in ${session}, stored by a majority after ${durationText(ms)}`)
+    if (rewritten) print(`a hook has changed it to: ${clean(rewritten.text)}`)
+  }
 }

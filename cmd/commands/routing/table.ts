@@ -1,34 +1,104 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
+import { getOrInsert } from '../../../src/base/collections/lookup.ts'
 import { counted } from '../../../src/base/counted.ts'
+import { RingsetError } from '../../../src/base/errors.ts'
+import {
+  type Adoption,
+  formerTable,
+  watchAdoptions
+} from '../../../src/operations/operators/table-history.ts'
 import type { RoutingTable } from '../../../src/protocol/table/table.ts'
 import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
-import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
-import { tableChanges } from '../../output/table-changes.ts'
-import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
+import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
+import { arrivalText, tableChanges } from '../../output/table-changes.ts'
+import { clean, note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
+import { StopSignals } from '../../stop-signals.ts'
 import { withControl } from '../../target.ts'
 
-type TableOptions = ClusterOptions & { readonly diff?: number }
-
-export function configureTable(command: Command): void {
-  command.option(
-    '--diff <epoch>',
-    'show the changes since this epoch',
-    wholeNumber(1, Number.MAX_SAFE_INTEGER)
-  )
-  withCluster(command, 'ringset table', 'ringset table --diff 12')
-  command.action((options: TableOptions) => withControl(options, control => show(control, options)))
+type TableOptions = ClusterOptions & {
+  readonly diff?: number | true
+  readonly watch?: true
+  readonly seconds?: number
 }
 
-async function show(control: ClusterControl, { json, diff }: TableOptions): Promise<void> {
+/** A watch prints this many changes of an epoch. */
+const changesShown = 5
+
+export function configureTable(command: Command): void {
+  command
+    .option(
+      '--diff [epoch]',
+      'show the changes since this epoch (default: those of the last operation)',
+      wholeNumber(1, Number.MAX_SAFE_INTEGER)
+    )
+    .addOption(new Option('--watch', 'show how each new epoch reaches each node').conflicts('diff'))
+    .option('--seconds <n>', 'with --watch: end after this time', wholeTime('s', 1, 86_400))
+  withCluster(command, 'ringset table', 'ringset table --diff', 'ringset table --watch')
+  command.action((options: TableOptions) => {
+    if (options.seconds !== undefined && !options.watch) {
+      throw new RingsetError('USAGE', '--seconds needs --watch')
+    }
+    return withControl(options, control => show(control, options))
+  })
+}
+
+async function show(control: ClusterControl, options: TableOptions): Promise<void> {
+  const { json, diff } = options
   const table = (await control.sample()).table ?? (await control.any(node => node.table()))
-  if (diff !== undefined) {
-    const former = await control.any(node => node.table(diff))
+  if (options.watch) await watch(control, table, options)
+  else if (diff !== undefined) {
+    const former = await formerTable(control, diff === true ? undefined : diff)
     const changes = tableChanges(former, table)
     if (json) return printJson({ from: former.epoch, to: table.epoch, changes })
-    print(`epoch ${former.epoch} → ${table.epoch}: ${changes.length} changes`)
-    for (const change of changes) print(`  ${change}`)
+    print(`epoch ${former.epoch} → ${table.epoch}: ${counted(changes.length, 'change')}`)
+    for (const change of changes) print(clean(`  ${change}`))
   } else if (json) printJson(table)
   else for (const line of describe(table)) print(line)
+}
+
+async function watch(
+  control: ClusterControl,
+  first: RoutingTable,
+  { json, seconds }: TableOptions
+): Promise<void> {
+  const signals = new StopSignals()
+  const timeout = seconds === undefined ? [] : [AbortSignal.timeout(seconds * 1_000)]
+  const end = AbortSignal.any([signals.stop, ...timeout])
+  if (!json) note(`watching the tables after epoch ${first.epoch}`)
+  let table = first
+  /** Epoch → its first adoption. */
+  const startsMs = new Map<number, number>()
+  try {
+    for await (const adoption of watchAdoptions(control, first.epoch, end)) {
+      const { node, epoch, atMs, arrival } = adoption
+      if (json) {
+        print(JSON.stringify({ epoch, node, atMs, arrival: arrival ?? null }))
+        continue
+      }
+      const next =
+        epoch > table.epoch &&
+        (await control
+          .node(node)
+          .table(epoch)
+          .catch(() => {}))
+      if (next) {
+        const changes = tableChanges(table, next)
+        const more = changes.length > changesShown ? [`${changes.length - changesShown} more`] : []
+        const text = [...changes.slice(0, changesShown), ...more].join('; ')
+        print(`${paint(`epoch ${epoch}`, 'bold')}: ${clean(text)}`)
+        table = next
+      }
+      const afterMs = atMs - getOrInsert(startsMs, epoch, () => atMs)
+      print(clean(`  ${epoch} reached ${node} after ${afterMs.toFixed(1)} ms ${wayText(adoption)}`))
+    }
+  } finally {
+    signals.release()
+  }
+}
+
+function wayText({ arrival, isStored }: Adoption): string {
+  if (arrival === undefined) return isStored ? 'from its disk' : 'from its own arbiter'
+  return `from ${arrival.from} with ${arrival.carriedBy}, ${arrivalText(arrival)}`
 }
 
 function describe(table: RoutingTable): string[] {

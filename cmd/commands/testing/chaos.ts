@@ -11,6 +11,7 @@ import { setsOn } from '../../../src/verify/chaos/faults/targets.ts'
 import { compareReports } from '../../../src/verify/chaos/report/compare.ts'
 import { readReports } from '../../../src/verify/chaos/report/read-reports.ts'
 import { runChaos } from '../../../src/verify/chaos/run.ts'
+import { topics } from '../../../src/verify/chaos/scenario.ts'
 import { findScenario, shippedScenarios } from '../../../src/verify/chaos/scenario-files.ts'
 import { withDuration } from '../../../src/verify/chaos/scenario-length.ts'
 import { runSuite, seedMax } from '../../../src/verify/chaos/suite.ts'
@@ -62,6 +63,7 @@ interface SuiteCommandOptions extends SeedOptions {
   readonly only?: readonly string[]
 }
 
+const firstDrills = ['leader-kill', 'arbiter-down', 'add-set-under-load']
 const runsMax = 1_000
 
 const verdictCodes = {
@@ -208,11 +210,15 @@ function listScenarios(json: boolean): void {
     printJson(scenarios)
     return
   }
-  const rows = scenarios.map(({ name, seconds: length, untilDone, proves }) => {
-    return [name, `${untilDone ? 'up to ' : ''}${length} s`, proves]
-  })
-  for (const line of tableLines(['scenario', 'load', 'proves'], rows)) print(line)
-  print()
+  for (const topic of topics) {
+    const own = scenarios.filter(scenario => scenario.topic === topic)
+    const rows = own.map(({ name, seconds: length, untilDone, proves }) => {
+      return [name, `${untilDone ? 'up to ' : ''}${length} s`, proves]
+    })
+    for (const line of tableLines([topic, 'load', 'proves'], rows)) print(line)
+    print()
+  }
+  print(`Begin with ${firstDrills.join(', ')}.`)
   const apart = scenarios.filter(({ byNameOnly }) => byNameOnly).map(({ name }) => name)
   print(`Run one: ringset chaos run NAME. Run all except ${apart.join(', ')}: ringset chaos suite`)
 }

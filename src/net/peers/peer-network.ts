@@ -26,6 +26,7 @@ import { TlsListener } from '../tls/tls-listener.ts'
 import { turnEnd } from '../turn-end.ts'
 import { type Dialer, DialerBook, type Endpoint } from './dialer.ts'
 import { EndpointTable } from './endpoint-table.ts'
+import type { HopTrace, TableArrival } from './hop-trace.ts'
 import { LocalQueue } from './local-queue.ts'
 import { defaultPeerLimits, type PeerLimits } from './peer-limits.ts'
 import { type LinkHost, type LinkPurpose, PeerLink } from './peer-link.ts'
@@ -74,6 +75,10 @@ const guestKey = 'guest '
 export class PeerNetwork implements LinkHost {
   /** Takes the connection of a client that another node forwards. */
   onForwarded = (socket: Duplex): void => void socket.destroy()
+  /** Called after a table from a link was adopted. */
+  onTable = (_arrival: TableArrival): void => {}
+  /** Undefined while there is none, so that a packet costs one comparison. */
+  traces: readonly HopTrace[] | undefined
   readonly nodeId: string
   readonly bootId: number
   readonly purpose: LinkPurpose
@@ -125,6 +130,10 @@ export class PeerNetwork implements LinkHost {
       localIds: this.#localIds,
       nowMs: () => options.clock.nowMs(),
       bind: (link, endpoints) => this.#bind(link, endpoints),
+      onTable: (carrier, arrival) => {
+        for (const trace of this.traces ?? []) trace.adopted(carrier, arrival)
+        this.onTable(arrival)
+      },
       onPacket: options.onPacket.bind(options)
     })
     this.#sweepAtMs = options.clock.nowMs()
@@ -187,6 +196,7 @@ export class PeerNetwork implements LinkHost {
     const fromIndex = this.#localIds.indexOf(from)
     if (fromIndex < 0)
       assert(false, 'the sender of a packet is an endpoint of this process', { from })
+    if (this.traces !== undefined) for (const trace of this.traces) trace.sent(sent)
     if (target.localIndex >= 0) {
       const { clusterTag, epoch } = this.keeper.view()
       sent.clusterTag = clusterTag
@@ -311,7 +321,10 @@ export class PeerNetwork implements LinkHost {
     if (link.dialed) this.#options.onDial?.(link.remote, undefined)
     link.process = this.#join(link)
     link.process.carrier.onEpoch(link.shownEpoch)
-    if (this.purpose === 'logic-client') this.#receiver.catchUp(link.process, link)
+    // With a table, the first answer brings a delta, which is shorter than a requested table.
+    if (this.purpose === 'logic-client' && this.keeper.view().epoch === 0) {
+      this.#receiver.catchUp(link.process, link)
+    }
     if (hints.length > 0) this.#options.onHints?.(hints)
     link.process.announce()
     this.#bind(link, endpoints)

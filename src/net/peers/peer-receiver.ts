@@ -6,7 +6,9 @@ import { type Frame, linkIndex } from '../../protocol/packets/frame.ts'
 import { type KindName, requestsWith } from '../../protocol/packets/kinds.ts'
 import { answer, errorPayload, type Packet, packet } from '../../protocol/packets/packet.ts'
 import { mayUseRecord } from '../../protocol/records/collections.ts'
+import { isDelta } from '../../protocol/table/table-delta.ts'
 import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
+import type { TableArrival } from './hop-trace.ts'
 import type { PeerLink } from './peer-link.ts'
 import type { AnnouncedEndpoint, PeerProcess } from './peer-process.ts'
 
@@ -37,6 +39,7 @@ export interface ReceiverContext {
   nowMs(): number
   bind(link: PeerLink, endpoints: readonly AnnouncedEndpoint[]): void
   onPacket(to: EndpointId, from: EndpointId, packet: Packet): void
+  onTable(packet: Packet, arrival: TableArrival): void
 }
 
 /**
@@ -97,6 +100,11 @@ export class PeerReceiver {
     if (table !== undefined && !table.equals(keeper.view().encoded)) {
       const adoption = keeper.adopt(Buffer.from(table))
       metrics.count(`link_tables_${adoption}_total`)
+      if (adoption === 'adopted') {
+        const way = { from: link.nodeId, carriedBy: frame.packet.kind, sizeBytes: table.length }
+        const { epoch } = keeper.view()
+        this.#context.onTable(frame.packet, { epoch, ...way, isDelta: isDelta(table) })
+      }
       // Other results are harmless: the process already has the table, or lacks the base of a
       // delta.
       if (adoption === 'malformed' || adoption === 'foreign' || adoption === 'conflict') {
@@ -108,7 +116,7 @@ export class PeerReceiver {
 
   /**
    * Requests the table of the peer if it is newer and was not sent automatically. A logic client
-   * does so after connecting, because no packets with a table are sent to it.
+   * without a table does so after connecting, because no packets with a table are sent to it.
    */
   catchUp(process: PeerProcess, link: PeerLink): void {
     const { epoch } = this.#context.keeper.view()

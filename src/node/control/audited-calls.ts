@@ -16,6 +16,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   takeOver: () => 'Put the cluster into production',
   takeFileStore: () => 'Take over the store for files',
   setTrace: ({ uid, forMs }) => (forMs > 0 ? `Trace ${uid}` : `End the trace of ${uid}`),
+  traceHops: ({ session }) => `Trace the hops of ${session}`,
   stop: ({ restart }) => (restart ? 'Restart the node' : 'Stop the node'),
   transferLeadership: ({ set }) => `Change the leader of ${groupName(set)}`,
   changeReplica: ({ set, replica, change }) =>
@@ -42,6 +43,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
 /** One command makes many of these calls. */
 const inSteps: readonly CallName[] = [
   'moveSlots',
+  'traceHops',
   'fillArchive',
   'takeArchive',
   'acceptArchiveLoss'

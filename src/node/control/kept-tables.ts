@@ -1,4 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
+import { preciseWallMs, type TableArrival } from '../../net/peers/hop-trace.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import type { RequestOf, ResponseOf } from '../../services/control/control-source.ts'
@@ -46,39 +47,70 @@ export class TableWaits {
 
 /** Number of earlier tables for `ringset table --diff`. */
 const tablesKept = 64
+const stableMs = 5_000
 
-/** The newest routing tables of this node, for the control interface. */
+interface Kept {
+  readonly table: RoutingTable
+  readonly atMs: number
+  readonly isStored: boolean
+  arrival?: TableArrival
+  /** How long it was in force. 0 for the newest one, and with moves: those are never stable. */
+  lastedMs: number
+}
+
+/** The newest routing tables of this node and some older ones, for the control interface. */
 export class KeptTables {
   readonly #keeper: NodeParts['keeper']
+  readonly #wallMs: () => number
   /** Oldest first. */
-  readonly #tables: RoutingTable[] = []
+  readonly #tables: Kept[] = []
   readonly #waits = new TableWaits()
 
-  constructor(keeper: NodeParts['keeper']) {
+  constructor(keeper: NodeParts['keeper'], wallMs = preciseWallMs) {
     this.#keeper = keeper
-    this.#keep(keeper.view())
-    keeper.onAdopted(view => this.#keep(view))
+    this.#wallMs = wallMs
+    this.#keep(keeper.view(), true)
+    keeper.onAdopted(view => this.#keep(view, false))
   }
 
-  #keep({ table }: TableView): void {
+  arrived(arrival: TableArrival): void {
+    const newest = this.#tables.at(-1)
+    if (newest?.table.epoch === arrival.epoch) newest.arrival = arrival
+  }
+
+  #keep({ table }: TableView, isStored: boolean): void {
     if (table === undefined) return
     this.#waits.adopted(table.epoch)
-    this.#tables.push(table)
-    if (this.#tables.length > tablesKept) this.#tables.shift()
+    const atMs = this.#wallMs()
+    const last = this.#tables.at(-1)
+    if (last?.table.moves.length === 0) last.lastedMs = atMs - last.atMs
+    if (this.#tables.push({ table, atMs, isStored, lastedMs: 0 }) <= tablesKept) return
+    // One operation can have hundreds of epochs, and users ask for the table before it.
+    const older = this.#tables.slice(0, tablesKept / 2)
+    const worth = older.map(({ lastedMs }) => Math.min(lastedMs, stableMs))
+    this.#tables.splice(worth.indexOf(Math.min(...worth)), 1)
   }
 
-  /** Throws UNSUPPORTED for an epoch that is not kept, NO_TABLE, OVERLOADED. */
+  async list({ newerThan }: RequestOf<'listTables'>): Promise<ResponseOf<'listTables'>> {
+    const newer = this.#tables.filter(({ table }) => table.epoch > newerThan)
+    return {
+      tables: newer.map(({ table: { epoch }, atMs, arrival, lastedMs, isStored }) => {
+        return { epoch, atMs, arrival, wasStable: lastedMs >= stableMs, isStored }
+      })
+    }
+  }
+
+  /** Throws EPOCH_NOT_KEPT, NO_TABLE, OVERLOADED. */
   async read({ epoch, newerThan, waitMs }: RequestOf<'table'>): Promise<ResponseOf<'table'>> {
     if (newerThan !== undefined && this.#keeper.view().epoch <= newerThan) {
       await this.#waits.newer(newerThan, waitMs)
     }
     const newest = this.#keeper.view().table
     if (newest === undefined) throw new RingsetError('NO_TABLE')
-    const table = epoch === undefined ? newest : this.#tables.find(table => table.epoch === epoch)
+    const table =
+      epoch === undefined ? newest : this.#tables.find(kept => kept.table.epoch === epoch)?.table
     if (table === undefined) {
-      const kept = this.#tables.map(table => table.epoch).join(', ')
-      const text = `this node does not have epoch ${epoch}; it has ${kept}`
-      throw new RingsetError('UNSUPPORTED', text)
+      throw new RingsetError('EPOCH_NOT_KEPT', `this node does not have epoch ${epoch}`)
     }
     return { epoch: table.epoch, json: JSON.stringify(table) }
   }

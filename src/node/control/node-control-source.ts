@@ -25,7 +25,7 @@ import { KeptTables } from './kept-tables.ts'
 import { NodeReport, type Steering } from './node-report.ts'
 import type { RouteHandler } from './route-handler.ts'
 import { TableHandler } from './table-handler.ts'
-import { traceCalls } from './trace-calls.ts'
+import { hopTraces, traceCalls } from './trace-calls.ts'
 
 /** Poll interval of operations in progress. */
 const pauseMs = 2
@@ -47,6 +47,7 @@ export function nodeControlSource(
 ): ControlSource {
   const report = new NodeReport(parts, roles, meter, steering)
   const tables = new KeptTables(parts.keeper)
+  parts.network.onTable = arrival => tables.arrived(arrival)
   const drains = new DrainHandler(parts, roles.transfers)
   const changes = new TableHandler(parts, roles.arbiters[0]?.role)
   return {
@@ -59,6 +60,8 @@ export function nodeControlSource(
       slotShares: history.slotShares()
     }),
     ...traceCalls(roles),
+    traceHops: hopTraces(parts.network),
+    listTables: request => tables.list(request),
     table: request => tables.read(request),
     route: ({ uid }) => routeOf(parts, routes, uid),
     explainGateways: question => explainGateways(parts, roles.loads, question),

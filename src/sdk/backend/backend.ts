@@ -1,6 +1,7 @@
 /** The public API of `ringset`, for back ends. */
 export { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 export { RingsetError } from '../../base/errors.ts'
+export type { TableArrival } from '../../net/peers/hop-trace.ts'
 export { groupSession, p2pSession } from '../../protocol/session.ts'
 export type {
   Body,
@@ -23,7 +24,8 @@ export {
   type GroupOptions,
   LogicClient,
   type NumberRange,
+  type UserRoute,
   type UserRoutes
 } from './logic-client.ts'
-export type { LogicClientOptions } from './node-links.ts'
+export type { LogicClientEvents, LogicClientOptions } from './node-links.ts'
 export type { Erasure, ExportPage } from './user-data.ts'

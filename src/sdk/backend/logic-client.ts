@@ -42,7 +42,13 @@ import {
   type RecallOptions
 } from './append.ts'
 import * as rooms from './backend-rooms.ts'
-import { type BackendLink, closedError, type LogicClientOptions, NodeLinks } from './node-links.ts'
+import {
+  type BackendLink,
+  closedError,
+  type LogicClientEvents,
+  type LogicClientOptions,
+  NodeLinks
+} from './node-links.ts'
 import {
   beginErasure,
   type Erasure,
@@ -69,6 +75,18 @@ export interface UserRoutes {
   readonly routes: readonly Route[]
   /** Milliseconds since 1970; 0 if the user is not banned. */
   readonly bannedSinceMs: number
+}
+
+/** Where a logic client sends the requests for a user. */
+export interface UserRoute {
+  /** Of the client's routing table. */
+  readonly epoch: number
+  readonly slot: number
+  /** The epoch since which the set owns the slot. */
+  readonly slotEpoch: number
+  readonly set: string
+  /** The node of the last known leader of the set. */
+  readonly leader: string | undefined
 }
 
 interface Answer<K extends RequestKind> {
@@ -536,6 +554,32 @@ export class LogicClient extends BackendCalls {
    */
   async ready(): Promise<void> {
     await this.#links.ready()
+  }
+
+  /**
+   * The route of a user by the client's own table. It sends no request, so it may be outdated.
+   * Rejects like `ready`.
+   * @throws BAD_UID
+   */
+  async route(uid: string): Promise<UserRoute> {
+    rules.uid(uid, 'route.uid')
+    await this.ready()
+    const view = this.#links.env.table()
+    const slot = view.slotOf(uid)
+    const { setId, slotEpoch } = view.owner(slot)!
+    const leaderId = this.#links.route.leaderOf(setId)
+    const leader = view.set(setId)?.routers.find(({ replicaId }) => replicaId === leaderId)
+    return { epoch: view.epoch, slot, slotEpoch, set: setId, leader: leader?.nodeId }
+  }
+
+  /** Adds a listener, and returns a function that removes it. */
+  on<E extends keyof LogicClientEvents>(
+    event: E,
+    listener: (value: LogicClientEvents[E]) => unknown
+  ): () => void {
+    if (event !== 'table') throw rules.invalid('on.event', "'table'", event)
+    if (typeof listener !== 'function') throw rules.invalid('on.listener', 'a function', listener)
+    return this.#links.events.on(event, listener)
   }
 
   /** The tenants of the cluster, sorted by their prefixes. Rejects like `ready`. */

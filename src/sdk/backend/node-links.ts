@@ -3,6 +3,7 @@ import { RingsetError } from '../../base/errors.ts'
 import { type Log, noMetrics, silentLog } from '../../base/ports.ts'
 import { Prng } from '../../base/prng.ts'
 import { parseDialed } from '../../net/address.ts'
+import type { HopTrace, TableArrival } from '../../net/peers/hop-trace.ts'
 import { PeerNetwork } from '../../net/peers/peer-network.ts'
 import * as rules from '../../protocol/arguments.ts'
 import { type EndpointId, routerEndpoint } from '../../protocol/endpoint.ts'
@@ -13,6 +14,7 @@ import type { TableView } from '../../protocol/table/table-view.ts'
 import { RouteClient } from '../../roles/route/route-client.ts'
 import type { RouteEnv } from '../../roles/route/route-types.ts'
 import { notSent } from '../client/client-ended.ts'
+import { Emitter } from '../client/emitter.ts'
 import { logRule } from '../client/safe-log.ts'
 import { routeTicker } from '../client/ticker.ts'
 import { nodeAddresses, pemText } from './backend-arguments.ts'
@@ -61,10 +63,23 @@ const optionFields = rules.fields({
 /** Shared by all logic clients of this process. */
 const sharedTables = new SharedTables()
 
+/** For `ringset send --stale`. */
+interface TracedStart {
+  /** The encoded table with which the client begins. */
+  readonly table: Buffer
+  readonly trace: HopTrace
+}
+
+export interface LogicClientEvents {
+  /** The client has adopted a newer routing table. */
+  readonly table: TableArrival
+}
+
 /** The links of a logic client to the nodes, and its routing table. */
 export class NodeLinks implements BackendLink {
   readonly env: RouteEnv
   readonly deadlineMs: number
+  readonly events: Emitter<LogicClientEvents>
   readonly #keeper = createTableKeeper({ work: sharedTables })
   readonly #credential: ReturnType<typeof clientCredential>
   readonly #network: PeerNetwork
@@ -75,7 +90,7 @@ export class NodeLinks implements BackendLink {
   #closed = false
 
   /** Throws INVALID_ARGUMENT, BAD_CREDENTIAL, and CONFIG_INVALID for an unreadable file. */
-  constructor(options: LogicClientOptions) {
+  constructor(options: LogicClientOptions, traced?: TracedStart) {
     const checked = optionFields(options, 'LogicClient')
     const { addresses, log, deadlineMs } = checked
     this.#credential = clientCredential(checked)
@@ -101,9 +116,18 @@ export class NodeLinks implements BackendLink {
       onHints: hints => {
         for (const hint of hints) this.route.learn(hint)
       },
-      onPacket: (_to, from, packet) => this.route.onPacket(from, packet),
+      onPacket: (to, from, packet) => {
+        traced?.trace.received(to, from, packet)
+        this.route.onPacket(from, packet)
+      },
       onPeer: (peer, up) => this.route.onPeer(peer, up)
     })
+    this.events = new Emitter((event, error) =>
+      log.warn('client_listener_failed', { event, error: `${error}` })
+    )
+    // Later, so that a listener cannot run between a table and the packet that has carried it.
+    this.#network.onTable = arrival => queueMicrotask(() => this.events.emit('table', arrival))
+    this.#network.traces = traced && [traced.trace]
     this.env = {
       nowMs,
       random,
@@ -114,6 +138,7 @@ export class NodeLinks implements BackendLink {
     this.route = new RouteClient(this.env)
     this.#keeper.onAdopted(view => this.#onTable(view))
     this.#network.addLocal(this.#ownEndpoint)
+    if (traced !== undefined) this.#keeper.adopt(traced.table)
     for (const [i, address] of addresses.entries()) {
       this.#network.learn(`seed/${i}`, address)
       this.#network.interest(`seed/${i}`)

@@ -53,7 +53,8 @@ describe('scenarios', () => {
     const all = shippedScenarios()
     expect(all.length).toBeGreaterThanOrEqual(9)
     expect(new Set(all.map(({ name }) => name)).size).toBe(all.length)
-    for (const { name, faults, externalFaults } of all) {
+    for (const { name, topic, faults, externalFaults } of all) {
+      expect(topic, name).toBeDefined()
       expect(findScenario(name).name).toBe(name)
       expect(faults.length === 0).toBe(externalFaults)
     }

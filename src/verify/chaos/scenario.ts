@@ -119,8 +119,12 @@ const fault = z.strictObject({
   times: z.number().int().min(1).max(10_000).optional()
 })
 
+/** The groups of `ringset chaos list`, in its order. */
+export const topics = ['processes', 'outages', 'network', 'disks', 'operations', 'clients'] as const
+
 export const scenarioSchema = z.strictObject({
   name: z.string().regex(/^[a-z][a-z0-9-]{0,40}$/),
+  topic: z.enum(topics).optional(),
   proves: z.string().min(10).max(300),
   /** Duration of the load, in which all faults occur. */
   seconds: seconds.default(30),
@@ -236,5 +240,5 @@ export const plainFault = (action: FaultAction): ScenarioFault => fault.parse({ 
 
 /** Identifies a scenario as it runs, with its changed or shortened fields. */
 export function crc32OfScenario(scenario: Scenario): number {
-  return crc32OfString(JSON.stringify(scenario))
+  return crc32OfString(JSON.stringify({ ...scenario, topic: undefined }))
 }

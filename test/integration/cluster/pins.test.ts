@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { RingsetError } from '../../../src/base/errors.ts'
+import type { Hop, TableArrival } from '../../../src/net/peers/hop-trace.ts'
 import { wholeClusterConfig } from '../../../src/operations/launch/whole-cluster.ts'
 import { GreyOperator, type GreyReport } from '../../../src/operations/operators/grey-operator.ts'
 import {
@@ -8,6 +9,7 @@ import {
   type PinView
 } from '../../../src/operations/operators/pin-operator.ts'
 import { SlotOperator } from '../../../src/operations/operators/slot-operator.ts'
+import { p2pSession, parseSession } from '../../../src/protocol/session.ts'
 import type { BasicClient } from '../../../src/sdk/client/api.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -163,5 +165,45 @@ describe('the placement of users by an operator', () => {
     expect(await operator.undo('')).toMatchObject({ changed: false })
     await expectEverywhere({ version: '', asRuled: true })
     await chat(3)
+  })
+
+  it('shows how a table spreads, and that it corrects a stale caller without arbiters', async () => {
+    const session = p2pSession('carl', 'dora')
+    const { routingKey } = parseSession(session)
+    const logic = cluster.logicClient()
+    const before = await logic.route(routingKey)
+    const to = before.set === 's1' ? 's2' : 's1'
+    const arrivals: TableArrival[] = []
+    logic.on('table', arrival => arrivals.push(arrival))
+    const watch = ringset.start('table', '--watch')
+    await expect.poll(() => watch.stderr).toContain('watching')
+    // An operation begins after a table that was in force for five seconds.
+    await eventually('the table is stable', 30_000, async () => {
+      const { calls } = cluster.cluster.node('a1')
+      return Date.now() - (await calls.listTables({ newerThan: 0 })).tables.at(-1)!.atMs > 5_500
+    })
+    await ringset.json('slot', 'move', String(before.slot), to)
+    const { epoch } = await cluster.newestTable()
+    await expect.poll(() => arrivals.at(-1)?.epoch).toBe(epoch)
+    expect(await logic.route(routingKey)).toMatchObject({ epoch, slot: before.slot, set: to })
+    await expect
+      .poll(() => watch.stdout)
+      .toMatch(new RegExp(`${epoch} reached s2-c after .* from \\S+ with `))
+    watch.signal('SIGINT')
+    expect((await watch.finished).stdout).toContain('from its own arbiter')
+    const moved = `slot ${before.slot}: set ${before.set} → ${to}`
+    expect(await ringset.json('table', '--diff')).toMatchObject({ changes: [moved] })
+    expect((await ringset.run('table', '--diff', '9999')).stderr).toContain('EPOCH_NOT_KEPT')
+
+    for (const id of ['a1', 'a2', 'a3']) await cluster.cluster.killNode(id)
+    const hopsOf = async (option: string) => {
+      const words = ['send', '--as', 'carl', '--to', 'dora', option, 'hi']
+      return (await ringset.json<{ hops: Hop[] }>(...words)).hops
+    }
+    const kinds = (await hopsOf('--trace')).map(({ kind }) => kind)
+    expect(kinds).toEqual(expect.arrayContaining(['APPEND', 'APPEND_OK', 'DELIVER']))
+    const stale = await hopsOf('--stale')
+    expect(stale.flatMap(({ table }) => table ?? [])).toHaveLength(1)
+    expect(stale.find(({ kind }) => kind === 'APPEND_OK')?.from).toContain(`router/${to}/`)
   })
 })

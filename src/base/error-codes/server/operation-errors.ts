@@ -79,6 +79,11 @@ export const operationErrors = {
     'The cluster has no such tenant.',
     '`ringset pin list` shows the tenants. Tenants and their prefixes are declared in `cluster.tenants` before the first start and cannot be added later.'
   ),
+  EPOCH_NOT_KEPT: refusal(
+    875,
+    'The routing table of this epoch is no longer kept, or does not exist yet.',
+    'Nodes keep some earlier tables until they restart. `ringset table --diff` without an epoch shows the last operation.'
+  ),
   SET_UNKNOWN: refusal(
     111,
     'The cluster has no set of that name.',

@@ -159,6 +159,7 @@ CODES: dict[str, tuple[int, bool, bool]] = {
     "SLOT_MOVING": (146, False, True),
     "SLOT_PINNED": (149, False, False),
     "TENANT_UNKNOWN": (160, False, False),
+    "EPOCH_NOT_KEPT": (875, False, False),
     "SET_UNKNOWN": (111, False, False),
     "SET_USED": (155, False, False),
     "SET_NOT_EMPTY": (156, False, True),

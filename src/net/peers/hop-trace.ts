@@ -1,0 +1,101 @@
+import { errorCodeOf } from '../../base/error-codes/error-codes.ts'
+import { noSlot, type Packet } from '../../protocol/packets/packet.ts'
+
+/** A newer routing table that has come with a packet. */
+export interface TableArrival {
+  readonly epoch: number
+  /** The node that has sent it. */
+  readonly from: string
+  /** The kind of the packet that has carried it. */
+  readonly carriedBy: string
+  readonly sizeBytes: number
+  /** Only the difference from an earlier table was sent. */
+  readonly isDelta: boolean
+}
+
+/** A packet as its receiver saw it, without its content. `Hop` of control.proto has the details. */
+export interface Hop {
+  readonly atMs: number
+  readonly from: string
+  readonly to: string
+  readonly kind: string
+  readonly epoch: number
+  readonly slot?: number | undefined
+  readonly slotEpoch: number
+  readonly term: number
+  readonly error: string
+  readonly leader: string
+  readonly table?: TableArrival | undefined
+}
+
+const hopsMax = 500
+
+/** Records the packets of one session that arrive at a process, and the answers to its own. */
+export class HopTrace {
+  /** The first `hopsMax`. */
+  readonly hops: Hop[] = []
+  readonly #session: string
+  readonly #requests = new Set<string>()
+  #carried: { readonly packet: Packet; readonly arrival: TableArrival } | undefined
+
+  constructor(session: string) {
+    this.#session = session
+  }
+
+  sent(packet: Packet): void {
+    if (packet.bootId === 0 || this.#requests.size >= hopsMax) return
+    if (namesSession(packet.payload, this.#session)) this.#requests.add(idOf(packet))
+  }
+
+  /** Precedes `received` for the same packet. */
+  adopted(packet: Packet, arrival: TableArrival): void {
+    this.#carried = { packet, arrival }
+  }
+
+  received(to: string, from: string, packet: Packet): void {
+    const { kind, epoch, slot, slotEpoch, term, payload } = packet
+    const isAnswer = kind === 'ERROR' || kind.endsWith('_OK')
+    const belongs = isAnswer
+      ? this.#requests.has(idOf(packet))
+      : namesSession(payload, this.#session)
+    if (!belongs || this.hops.length >= hopsMax) return
+    const refusal = packet.kind === 'ERROR' ? packet.payload : undefined
+    const hint = refusal?.hint
+    this.hops.push({
+      atMs: preciseWallMs(),
+      from,
+      to,
+      kind,
+      epoch,
+      slot: slot === noSlot ? undefined : slot,
+      slotEpoch,
+      term,
+      error: refusal === undefined ? '' : errorCodeOf(refusal.code),
+      leader: hint === undefined ? '' : `router/${hint.setId}/${hint.replicaId}`,
+      table: this.#carried?.packet === packet ? this.#carried.arrival : undefined
+    })
+  }
+}
+
+/** The wall clock with fractions of a millisecond, unless it was set since the process began. */
+export function preciseWallMs(): number {
+  const preciseMs = performance.timeOrigin + performance.now()
+  const wallMs = Date.now()
+  return Math.abs(preciseMs - wallMs) < 2 ? preciseMs : wallMs
+}
+
+function idOf({ bootId, sequence }: Packet): string {
+  return `${bootId}/${sequence}`
+}
+
+interface Named {
+  readonly session?: unknown
+  readonly page?: Named
+  readonly items?: readonly Named[]
+}
+
+function namesSession(payload: unknown, session: string): boolean {
+  const { session: own, page, items } = payload as Named
+  if ((own ?? page?.session) === session) return true
+  return Array.isArray(items) && items.some(item => namesSession(item, session))
+}

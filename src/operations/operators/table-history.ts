@@ -1,0 +1,63 @@
+import { RingsetError } from '../../base/errors.ts'
+import { pause } from '../../base/wait.ts'
+import type { RoutingTable } from '../../protocol/table/table.ts'
+import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import type { ResponseOf } from '../../services/control/control-source.ts'
+
+/** A table at one node. */
+export type Adoption = ResponseOf<'listTables'>['tables'][number] & { readonly node: string }
+
+const pollMs = 250
+
+/** Of the nodes that respond, oldest first. */
+async function adoptions(control: ClusterControl, newerThan: (node: string) => number) {
+  const { nodes } = await control.sample()
+  const lists = nodes.map(async ({ id, status }): Promise<Adoption[]> => {
+    if (status === undefined || status.epoch <= newerThan(id)) return []
+    const asked = control.node(id).calls.listTables({ newerThan: newerThan(id) })
+    const { tables } = await asked.catch(() => ({ tables: [] }))
+    return tables.map(table => ({ ...table, node: id }))
+  })
+  return (await Promise.all(lists)).flat().sort((a, b) => a.epoch - b.epoch || a.atMs - b.atMs)
+}
+
+/**
+ * An earlier table, from any node that has it. Throws EPOCH_NOT_KEPT.
+ * @param epoch default: the table before the last operation, which is the newest stable one.
+ */
+export async function formerTable(control: ClusterControl, epoch?: number): Promise<RoutingTable> {
+  const all = await adoptions(control, () => 0)
+  const found = epoch === undefined ? beforeOperation(all) : all.find(kept => kept.epoch === epoch)
+  if (found !== undefined) return await control.node(found.node).table(found.epoch)
+  if (all.length === 0) return await control.any(node => node.table(epoch))
+  const below = all.findLast(kept => kept.epoch < epoch!)?.epoch
+  const above = all.find(kept => kept.epoch > epoch!)?.epoch
+  const nearest = [below, above].filter(Boolean).join(' and ')
+  throw new RingsetError('EPOCH_NOT_KEPT', `no node has epoch ${epoch}; nearest: ${nearest}`)
+}
+
+/** A node that was cut off has kept a table for a long time, so the others must agree. */
+function beforeOperation(all: readonly Adoption[]): Adoption | undefined {
+  const isStable = ({ epoch, wasStable }: Adoption): boolean => {
+    if (!wasStable) return false
+    const holders = all.filter(kept => kept.epoch === epoch)
+    return 2 * holders.filter(kept => kept.wasStable).length >= holders.length
+  }
+  return all.findLast(isStable) ?? all[0]
+}
+
+/** Yields each adoption of a table newer than `epoch`, until the signal is raised. */
+export async function* watchAdoptions(
+  control: ClusterControl,
+  epoch: number,
+  signal: AbortSignal
+): AsyncGenerator<Adoption> {
+  const seen = new Map<string, number>()
+  while (!signal.aborted) {
+    await pause(pollMs, signal)
+    for (const adoption of await adoptions(control, node => seen.get(node) ?? epoch)) {
+      seen.set(adoption.node, adoption.epoch)
+      yield adoption
+    }
+  }
+}
