@@ -1,4 +1,4 @@
-/** How a token bucket fills. Infinite values mean that there is no limit. Its owner may change it. */
+/** How a token bucket fills. Infinite values mean no limit. Its owner may change it. */
 export interface Rate {
   readonly perSecond: number
   readonly capacity: number

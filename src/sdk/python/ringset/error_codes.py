@@ -211,6 +211,7 @@ CODES: dict[str, tuple[int, bool, bool]] = {
     "METHOD_UNKNOWN": (459, False, False),
     "IDEMPOTENCY_KEY_REUSED": (461, False, False),
     "IDEMPOTENCY_KEY_IN_USE": (462, True, True),
+    "SYNC_INTERRUPTED": (598, False, True),
     "STREAM_ENDED": (830, False, False),
     "USER_ERASED": (831, False, False),
     "EXPORT_INVALID": (832, False, False),
