@@ -98,7 +98,10 @@ export class TokenBuckets<B extends TokenBucket> {
     return bucket
   }
 
-  /** Removes full buckets every few seconds. @param isUnused whether a bucket has no other state. */
+  /**
+   * Removes full buckets every few seconds.
+   * @param isUnused whether a bucket has no other state.
+   */
   sweep(nowMs: number, isUnused: (bucket: B) => boolean): void {
     if (nowMs - this.#sweptAtMs < sweepMs) return
     this.#sweptAtMs = nowMs
