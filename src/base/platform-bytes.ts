@@ -69,7 +69,8 @@ function nodeBytes({ Buffer: native, isUtf8 }: BufferModule): PlatformBytes {
       else for (let i = start; i < end; i++) copy[i - start] = bytes[i]!
       return copy
     },
-    view: ({ buffer, byteOffset, byteLength }) => native.from(buffer, byteOffset, byteLength),
+    view: bytes =>
+      bytes instanceof View ? bytes : new View(bytes.buffer, bytes.byteOffset, bytes.byteLength),
     encode: text => native.from(text),
     encodedLength: text => native.byteLength(text),
     write: (target, text, at, length) => void write.call(target, text, at, length),

@@ -15,8 +15,6 @@ type Checked<R extends Rules> = { readonly [K in keyof R]: ReturnType<R[K]> }
 
 /** Upper limit of Node.js timers. */
 const maxTimerMs = 2 ** 31 - 1
-// Half of a surrogate pair has no UTF-8 form. Encoding would replace it silently.
-const loneSurrogate = /\p{Surrogate}/u
 
 /**
  * Checks an object with named fields. Rejects unknown fields: they are typing errors or options of
@@ -51,7 +49,8 @@ export function optional<T>(rule: Rule<T>, fallback?: T): Rule<T | undefined> {
 export function text(limitBytes: number): Rule<string> {
   return (value, name) => {
     if (typeof value !== 'string' || value === '') throw invalid(name, 'a non-empty string', value)
-    if (loneSurrogate.test(value)) throw invalid(name, 'well-formed Unicode', value)
+    // Half of a surrogate pair has no UTF-8 form. Encoding would replace it silently.
+    if (!value.isWellFormed()) throw invalid(name, 'well-formed Unicode', value)
     if (platformBytes.encodedLength(value) > limitBytes) {
       throw invalid(name, `at most ${limitBytes} bytes of UTF-8`, value)
     }
@@ -95,7 +94,7 @@ export const durationMs: Rule<number> = (value, name) => {
 export const body: Rule<Buffer> = (value, name) => {
   let bytes: Buffer
   if (typeof value === 'string') {
-    if (loneSurrogate.test(value)) throw invalid(name, 'well-formed Unicode', value)
+    if (!value.isWellFormed()) throw invalid(name, 'well-formed Unicode', value)
     bytes = platformBytes.encode(value)
   } else if (value instanceof Uint8Array) {
     bytes = platformBytes.view(value)

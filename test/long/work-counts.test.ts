@@ -9,9 +9,9 @@ import { packagePath } from '../../src/config/package-path.ts'
  */
 const recorded = [
   // layout, load, function calls, allocated bytes of the nodes, allocated bytes of the SDK
-  ['single', '--rate=100', 1, 1, 1],
-  ['single', '--in-flight=512', 1, 1, 1],
-  ['three-machines', '--rate=100', 1, 1, 1]
+  ['single', '--rate=100', 2_086, 25_740, 8_835],
+  ['single', '--in-flight=512', 1_629, 12_413, 6_787],
+  ['three-machines', '--rate=100', 6_236, 82_681, 9_916]
 ] as const
 
 const options = ['--contacts=10', '--warm-up=20', '--seconds=20']

@@ -409,7 +409,9 @@ export class ClientCore {
     const { clientMsgId, session, type, header, body, sequence } = item
     const send = { clientMsgId, session, type, header, body, order }
     this.#acknowledge()
-    const request = packet('SEND', send, { bootId: this.#bootId, sequence })
+    const request = packet('SEND', send)
+    request.bootId = this.#bootId
+    request.sequence = sequence
     return this.#sendMonitoredRequest(request, now)
   }
 }

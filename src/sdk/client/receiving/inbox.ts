@@ -231,12 +231,12 @@ export class Inbox {
    * @param heads the latest msgids of the answer.
    */
   confirm(reported: readonly Cursor[], heads: readonly Cursor[]): void {
-    const sessions = new Set<string>()
     for (const { session, msgid } of reported) {
-      sessions.add(session)
       const state = this.#sessions.get(session)
       if (state?.cursor === msgid && state.latest <= msgid) this.#unconfirmedSessions.delete(state)
     }
+    if (heads.length === 0) return
+    const sessions = new Set(reported.map(({ session }) => session))
     for (const { session, msgid } of heads) {
       const state = this.#state(session)
       state.latest = Math.max(state.latest, msgid)
@@ -286,11 +286,14 @@ export class Inbox {
    * call.
    */
   takeAcks(limit: number): Cursor[] {
-    const cursors: Cursor[] = []
+    let cursors: Cursor[] = []
     const unreported = this.#unreportedSessions
     for (let state = unreported.first; state && cursors.length < limit; state = unreported.first) {
       unreported.delete(state.unreportedLink)
-      if (state.cursor > 0) cursors.push(cursorOf(state))
+      if (state.cursor === 0) continue
+      // Mostly there is one. An empty array would grow to 17 places for it.
+      if (cursors.length === 0) cursors = [cursorOf(state)]
+      else cursors.push(cursorOf(state))
     }
     return cursors
   }

@@ -40,6 +40,8 @@ const minBackoffMs = 100
 const maxBackoffMs = 5_000
 /** While a set is down, few messages are repeated often, and many do not use up the budget. */
 const outageMsPerMessage = 100
+/** Up to this number of messages, a search in each tick costs less than the wheel. */
+const searchedMax = 16
 
 type Details = Partial<Pick<Outgoing, 'atMs' | 'key' | 'header'>>
 
@@ -120,7 +122,7 @@ export class Outbox {
   readonly #options: OutboxOptions
   readonly #stream: number
   readonly #wheel: TimerWheel<Outgoing>
-  /** Messages since the last tick. Most end before the next one, and never enter the wheel. */
+  /** Messages that are not in the wheel yet. Most end before they have to enter it. */
   readonly #recent = new LinkedSet<Outgoing>()
   #tickAtMs = 0
   readonly #queues = new Map<string, SessionQueue>()
@@ -303,11 +305,14 @@ export class Outbox {
 
   /** Handles deadlines and retries. Returns true when `pump` must be called. */
   tick(nowMs: number): boolean {
-    for (let item = this.#recent.first; item; item = this.#recent.first) {
-      this.#recent.delete(item.recentLink)
-      this.#wake(item, item.wakeAtMs)
-    }
     this.#tickAtMs = nowMs
+    const recent = this.#recent
+    if (this.#queued + this.unacked > searchedMax || recent.find(this.#isDue) !== undefined) {
+      for (let item = recent.first; item; item = recent.first) {
+        recent.delete(item.recentLink)
+        this.#wake(item, item.wakeAtMs)
+      }
+    }
     this.#wheel.advance(nowMs, this.#onWake)
     return this.#due.size > 0 || !this.#ready.isEmpty || this.#throttled.size > 0
   }
@@ -360,6 +365,8 @@ export class Outbox {
     if (item.recentLink.isListed) item.wakeAtMs = atMs
     else this.#wheel.schedule(item, atMs)
   }
+
+  readonly #isDue = (item: Outgoing): boolean => item.wakeAtMs <= this.#tickAtMs
 
   readonly #onWake = (item: Outgoing): void => {
     const nowMs = this.#tickAtMs

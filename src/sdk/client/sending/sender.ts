@@ -234,8 +234,9 @@ export class Sender {
 
   /** @param caller undefined for a message of an earlier run, which may have sent it. */
   #newItem(message: Unsent, deadlineAtMs: number, caller: Caller | undefined): OwnMessage {
-    const { session, type, body, clientMsgId, atMs, key } = message
-    const details = { atMs, key, header: contentHeader(session, message) }
+    const { session, type, body, clientMsgId } = message
+    const header = contentHeader(session, message)
+    const details = header === undefined ? message : { ...message, header }
     const onDone = (result: SendResult): void => this.#settle(item, result, caller)
     const item = new OwnMessage(session, type, body, deadlineAtMs, onDone, clientMsgId, details)
     item.onRefused = this.#options.onChange
