@@ -9,7 +9,9 @@ const busyMs = 1_000
  * the heartbeat arrives.
  */
 const pauseMaxMs = 95
-/** Without work, only Raft gets the ticks in between. A multiple of the usual heartbeat interval. */
+/**
+ * Without work, only Raft gets the ticks in between. A multiple of the usual heartbeat interval.
+ */
 const wholeTickMs = 240
 /** A longer time between two whole ticks is a stall of the process. */
 export const stallMs = 400
