@@ -20,7 +20,7 @@ const examples = {
     drill: ['python3', file('python/drill.py')]
   }),
   Go: () => ({ chat: [file('go/chat')], drill: [file('go/drill')] }),
-  Java: () => ({ chat: [...java(), file('java/Client.java')], drill: [...java(), 'Drill'] })
+  Java: () => ({ chat: [...java(), 'Client'], drill: [...java(), 'Drill'] })
 }
 const languages = Object.keys(examples) as (keyof typeof examples)[]
 

@@ -23,7 +23,11 @@ const agent = new Agent({ keepAlive: true, maxFreeSockets: users })
 
 type Connect = (cluster: TestCluster, httpPort: number, uid: string) => Promise<void>
 
-const silent: Connect = (cluster, _, uid) => cluster.client(uid).connect()
+const silent: Connect = async (cluster, _, uid) => {
+  const client = cluster.client(uid)
+  // On a busy machine, an attempt can time out.
+  await client.connect().catch(() => client.connect())
+}
 
 const waiting =
   (waitSeconds: number): Connect =>

@@ -160,14 +160,18 @@ export class UserCallers {
     this.#access = new RecentAnswers(ports.clock.nowMs)
   }
 
-  /** Rejects with BAD_TOKEN, TOKEN_EXPIRED, TOKEN_REVOKED, BANNED, and the errors of the set. */
-  async authenticate(token: string): Promise<KeyCaller> {
+  /**
+   * Rejects with BAD_TOKEN, TOKEN_EXPIRED, TOKEN_REVOKED, BANNED, and the errors of the set.
+   * @param isConnected the call only uses a connection, which a ban or a sign-out would end.
+   */
+  async authenticate(token: string, isConnected: boolean): Promise<KeyCaller> {
     const { tokenKeys, clock, table } = this.#ports
     const claim = verifyToken(tokenKeys.value, token, clock.wallMs())
     if (typeof claim === 'string') throw new RingsetError(claim)
     if (table().table === undefined) throw new RingsetError('NO_TABLE')
     const { uid, issuedAtMs } = claim
-    const refusal = refusalOf(await this.#access.get(uid, () => this.#lookUp(uid)), issuedAtMs)
+    const access = isConnected ? undefined : await this.#access.get(uid, () => this.#lookUp(uid))
+    const refusal = access && refusalOf(access, issuedAtMs)
     if (refusal !== undefined) throw new RingsetError(refusal)
     const caller = this.#byUid.get(uid) ?? new UserCaller(uid, '', this.#ports)
     this.#byUid.set(uid, caller)

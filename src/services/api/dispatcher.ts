@@ -159,10 +159,14 @@ export class Dispatcher {
   }
 
   /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED, NO_TABLE, and as `UserCallers` does. */
-  async authenticate(authorization: string | undefined): Promise<KeyCaller> {
+  async authenticate(authorization: string | undefined, method?: DescMethod): Promise<KeyCaller> {
     const secret = secretOf(authorization)
     if (secret?.startsWith(botKeyPrefix)) return await this.#botCallers.authenticate(secret)
-    if (secret && isToken(secret)) return await this.#userCallers.authenticate(secret)
+    if (secret && isToken(secret)) {
+      const isConnected =
+        method === ServerApi.method.sync && this.#ports.devices.isConnectedWith(secret)
+      return await this.#userCallers.authenticate(secret, isConnected)
+    }
     await this.#options.confirmKeys()
     return this.#callers.authenticate(authorization)
   }
@@ -174,7 +178,7 @@ export class Dispatcher {
     let key: string | undefined
     this.#metrics.count('api_calls_total')
     try {
-      const caller = await this.authenticate(incoming.header('authorization'))
+      const caller = await this.authenticate(incoming.header('authorization'), incoming.method)
       key = caller.key.name
       caller.enter()
       const outcome = await this.#authorize(incoming, caller).finally(() => caller.leave())
@@ -210,7 +214,7 @@ export class Dispatcher {
     const idempotencyKey = incoming.header(idempotencyHeader)
     if (actsAs !== undefined) checkAsUser(actsAs, principal, described, request, idempotencyKey)
     const authorization = incoming.header('authorization')
-    const verify = () => this.authenticate(authorization)
+    const verify = () => this.authenticate(authorization, described)
     // The key may have been revoked while a slow request arrived.
     await verify()
     const origin = { secret: secretOf(authorization)!, connection: incoming.connection, verify }

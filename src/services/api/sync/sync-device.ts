@@ -94,6 +94,10 @@ export class SyncDevice {
     )
   }
 
+  get secret(): string {
+    return this.#parts.secret
+  }
+
   get hasEnded(): boolean {
     const { state } = this.#core
     return state === 'kicked' || state === 'failed' || state === 'closed'
@@ -135,7 +139,7 @@ export class SyncDevice {
   /** Confirms the given events, if the client has all of them. Otherwise it needs a new device. */
   continues(secret: string, since: string | undefined): boolean {
     const { stored } = this.#parts
-    if (this.hasEnded || secret !== this.#parts.secret) return false
+    if (this.hasEnded || secret !== this.secret) return false
     if (since === undefined) return this.#given.size === 0
     const position = decodePosition(stored.secret, since)
     if (position?.issuer !== this.#issuer) return false

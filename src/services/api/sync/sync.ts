@@ -26,7 +26,7 @@ const streamMs = 600_000
 /** The number of calls that the opening of a device counts as. It writes twice. */
 const openingCost = 10
 /** Ticks are frequent for `activeMs` after a message. All devices are visited rarely. */
-const tickMs = { active: 100, idle: 1_000 }
+const tickMs = { active: 100, idle: 5_000 }
 const activeMs = 1_000
 
 /** The connection of a call. */
@@ -116,6 +116,8 @@ export class SyncDevices {
   readonly #store: SessionStore
   readonly #random: Random
   readonly #slots = new Map<string, Slot>()
+  /** The newest device of each token. */
+  readonly #bySecret = new Map<string, SyncDevice>()
   readonly #active = new Set<Slot>()
   #idleTimer: NodeJS.Timeout | undefined
   #activeTimer: NodeJS.Timeout | undefined
@@ -156,6 +158,11 @@ export class SyncDevices {
     }
   }
 
+  /** Whether a gateway has accepted this token, and has not ended its connection since. */
+  isConnectedWith(token: string): boolean {
+    return this.#bySecret.get(token)?.isConnected === true
+  }
+
   close(): void {
     this.#isClosed = true
     for (const slot of this.#slots.values()) {
@@ -172,12 +179,18 @@ export class SyncDevices {
     const finished = Promise.resolve()
     slot = { key, device: undefined, turn: undefined, finished, idleSinceMs: 0, activeUntilMs: 0 }
     this.#slots.set(key, slot)
-    this.#idleTimer ??= setInterval(() => this.#tickAll(), tickMs.idle).unref()
+    const idleMs = Math.min(tickMs.idle, this.#context.config.presence.heartbeatMinMs / 2)
+    this.#idleTimer ??= setInterval(() => this.#tickAll(), idleMs).unref()
     return slot
   }
 
+  #closeDevice({ device }: Slot): void {
+    device?.close()
+    if (device && this.#bySecret.get(device.secret) === device) this.#bySecret.delete(device.secret)
+  }
+
   #remove(slot: Slot): void {
-    slot.device?.close()
+    this.#closeDevice(slot)
     this.#slots.delete(slot.key)
     this.#active.delete(slot)
   }
@@ -217,7 +230,7 @@ export class SyncDevices {
   async #open(slot: Slot, turn: Turn, call: SyncCall): Promise<boolean> {
     const { uid, secret, since } = call
     const deviceId = httpPrefix + call.device
-    slot.device?.close()
+    this.#closeDevice(slot)
     call.charge(openingCost - 1)
     this.#context.metrics.count('sync_opened_total')
     const lifetime = { cleanStart: false, sessionSeconds: sessionSecondsMax }
@@ -237,6 +250,7 @@ export class SyncDevices {
       onChange: () => slot.turn?.wake(),
       onActivity: () => this.#activate(slot)
     })
+    this.#bySecret.set(secret, slot.device)
     slot.device.start()
     return since === undefined || position !== undefined
   }
@@ -279,7 +293,8 @@ export class SyncDevices {
   #tickActive(): void {
     const nowMs = this.#context.clock.nowMs()
     for (const slot of this.#active) {
-      if (nowMs > slot.activeUntilMs) this.#active.delete(slot)
+      const isBusy = slot.turn !== undefined && slot.device?.isCurrent === false
+      if (nowMs > slot.activeUntilMs && !isBusy) this.#active.delete(slot)
       slot.device?.tick()
     }
     if (this.#active.size > 0) return
