@@ -189,6 +189,7 @@ function busy() {
   for (let i = 1; i <= 3; i++) world.append(leader, 'ann', 'bob', i)
   const { env, router } = world.leader('s1')
   env.take()
+  env.flushesIn.length = 0
   env.nowMs = () => ++env.now
   const invented = Array.from({ length: 500 }, (_, i) => ({
     session: p2pSession('ann', `nobody-${i}`),
