@@ -42,6 +42,7 @@ describe('the examples', () => {
       'drill-backend.py',
       'drill-users.mjs',
       'echo-bot.ts',
+      'http',
       'llm-bot.ts',
       'load.ts',
       'order-service.ts',
