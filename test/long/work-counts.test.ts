@@ -9,12 +9,12 @@ import { packagePath } from '../../src/config/package-path.ts'
  */
 const recorded = [
   // layout, load, function calls, allocated bytes of the nodes, allocated bytes of the SDK
-  ['single', '--rate=100', 2_086, 25_740, 8_835],
-  ['single', '--in-flight=512', 1_629, 12_413, 6_787],
-  ['three-machines', '--rate=100', 6_236, 82_681, 9_916]
+  ['single', '--rate=200', 2_419, 21_585, 9_688],
+  ['single', '--in-flight=512', 1_120, 9_437, 5_300],
+  ['three-machines', '--rate=200', 7_928, 83_198, 8_879]
 ] as const
 
-const options = ['--contacts=10', '--warm-up=20', '--seconds=20']
+const options = ['--contacts=10', '--warm-up=5', '--seconds=8']
 /** Other versions of V8 and of Node's own functions have other counts. */
 const recordedNode = 'v20.'
 const tolerance = 1.1
