@@ -59,3 +59,9 @@ describe('a text', () => {
     expect(read(Buffer.from('a\ufffdb'))).toBe('a\ufffdb')
   })
 })
+
+it('reads each of many similar ids correctly, although they share places in the cache', () => {
+  const ids = Array.from({ length: 30_000 }, (_, i) => `u${i.toString(36).padStart(3, '0')}`)
+  const read = (id: string): string => new ByteReader(written(id)).string(limitBytes)
+  expect([...ids, ...ids].map(read)).toEqual([...ids, ...ids])
+})

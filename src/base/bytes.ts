@@ -1,3 +1,4 @@
+import { shortTextIn } from './collections/recent-texts.ts'
 import { RingsetError } from './errors.ts'
 import { platformBytes } from './platform-bytes.ts'
 
@@ -197,9 +198,9 @@ export class ByteWriter {
 export class ByteReader {
   /** Offset of the next byte. Only the reader assigns it. */
   position: number
-  readonly #buffer: Buffer
+  #buffer: Buffer
   #end: number
-  readonly #copyBelowBytes: number
+  #copyBelowBytes: number
 
   /** @param copyBelowBytes shorter byte fields are read as copies instead of views. */
   constructor(buffer: Buffer, start = 0, end = buffer.length, copyBelowBytes = 0) {
@@ -207,6 +208,15 @@ export class ByteReader {
     this.position = start
     this.#end = end
     this.#copyBelowBytes = copyBelowBytes
+  }
+
+  /** Starts again with other bytes. For code that runs for each message and keeps one reader. */
+  over(buffer: Buffer, start: number, end: number, copyBelowBytes = 0): this {
+    this.#buffer = buffer
+    this.position = start
+    this.#end = end
+    this.#copyBelowBytes = copyBelowBytes
+    return this
   }
 
   get remaining(): number {
@@ -314,6 +324,8 @@ export class ByteReader {
     const at = this.position
     if (length > this.#end - at) throw pastEnd()
     this.position = at + length
+    const short = shortTextIn(this.#buffer, at, at + length)
+    if (short !== undefined) return short
     const text = platformBytes.decode(this.#buffer, at, at + length)
     // The decoder replaces invalid bytes by this character, which may also be part of a valid text.
     if (text.includes('\ufffd') && !platformBytes.isUtf8(this.#buffer.subarray(at, at + length))) {

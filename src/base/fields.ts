@@ -185,9 +185,10 @@ export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<
         throw new RingsetError('BAD_PACKET', 'a list is over its limit', { count, limit })
       }
       if (count === 0) return []
-      // Most lists have one item. An empty array would grow to 17 places for it.
-      const values = [item.read(r)]
-      for (let i = 1; i < count; i++) values.push(item.read(r))
+      // Most lists have few items. An empty array would grow to 17 places for them.
+      if (count === 1) return [item.read(r)]
+      const values = new Array<T>(count)
+      for (let i = 0; i < count; i++) values[i] = item.read(r)
       return values
     }
   }

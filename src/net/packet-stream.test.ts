@@ -3,7 +3,7 @@ import { Duplex } from 'node:stream'
 import { describe, expect, it } from 'vitest'
 import { FakeTableKeeper } from '../../test/support/fake-table-keeper.ts'
 import { frameOf } from '../../test/support/raw-peer.ts'
-import { decodeFrame, FrameReader } from '../protocol/packets/frame.ts'
+import { decodeFrame, type Frame, FrameReader } from '../protocol/packets/frame.ts'
 import { type Packet, packet, priorities } from '../protocol/packets/packet.ts'
 import { PacketStream, WriteTurn } from './packet-stream.ts'
 import { SocketTransport } from './transports/socket-transport.ts'
@@ -198,4 +198,24 @@ describe('frames on a full socket', () => {
     fixture.bulk(1)
     expect(await fixture.takeAll()).toEqual([...bulks(1, 4), 'b77', 'b5'])
   })
+})
+
+it('keeps nothing of a lent buffer, however the frames are divided', () => {
+  const bodies = [1, 200, 900, 3].map(size => Buffer.alloc(size, size))
+  const frames = bodies.map(body =>
+    frameOf(packet('SEND', { clientMsgId: 1, session: 's', type: 1, body }))
+  )
+  const bytes = Buffer.concat(frames)
+  for (const pieceBytes of [1, 7, 300, 1_000, bytes.length]) {
+    const received: Packet[] = []
+    const keeper = { ...owner, onFrame: ({ packet: kept }: Frame) => received.push(kept) }
+    const transport = new SocketTransport(new SlowSocket() as unknown as Socket)
+    const stream = new PacketStream(transport, keeper, new WriteTurn(turnEnd), frameLimit)
+    const lent = Buffer.alloc(pieceBytes)
+    for (let at = 0; at < bytes.length; at += pieceBytes) {
+      stream.receivedLent(lent, bytes.copy(lent, 0, at))
+      lent.fill(0xff)
+    }
+    expect(received.map(sent => (sent as Packet<'SEND'>).payload.body)).toEqual(bodies)
+  }
 })

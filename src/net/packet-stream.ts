@@ -272,9 +272,17 @@ export class PacketStream implements TransportOwner {
     this.#readOn()
   }
 
-  #readOn(): void {
+  /** The owner must not stop reading: the reader would keep the buffer. */
+  receivedLent(buffer: Buffer, sizeBytes: number): void {
+    if (this.discarding) return
+    this.owner.onPiece?.(sizeBytes)
+    this.#reader.push(buffer, sizeBytes)
+    this.#readOn(buffer)
+  }
+
+  #readOn(lent?: Buffer): void {
     while (this.#reading && !this.discarding) {
-      const frame = this.#next()
+      const frame = this.#next(lent)
       if (frame !== 'none') {
         if (frame !== undefined) this.owner.onFrame(frame)
         continue
@@ -286,10 +294,11 @@ export class PacketStream implements TransportOwner {
   }
 
   /** Undefined for a frame that is refused. */
-  #next(): Frame | 'none' | undefined {
+  #next(lent: Buffer | undefined): Frame | 'none' | undefined {
     const reader = this.#reader
     try {
-      return reader.next() ? decodeFrame(reader.buffer, reader.start, reader.end) : 'none'
+      if (!reader.next()) return 'none'
+      return decodeFrame(reader.buffer, reader.start, reader.end, reader.buffer === lent)
     } catch (error) {
       if (!(error instanceof RingsetError)) throw error
       if (error.code === 'BAD_FRAME' || error.code === 'FRAME_TOO_LARGE') this.failed(error)

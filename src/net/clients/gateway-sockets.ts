@@ -57,7 +57,9 @@ function open(address: string, secureContext: SecureContext | undefined): Promis
     const onread = {
       buffer: readBuffer,
       callback: (sizeBytes: number): boolean => {
-        transport?.owner.received(platformBytes.copyOf(readBuffer, 0, sizeBytes))
+        const owner = transport?.owner
+        if (owner?.receivedLent) owner.receivedLent(readBuffer, sizeBytes)
+        else owner?.received(platformBytes.copyOf(readBuffer, 0, sizeBytes))
         return true
       }
     }

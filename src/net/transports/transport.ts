@@ -5,6 +5,8 @@ export interface TransportOwner {
   transport: Transport
   /** An empty chunk is a control frame of the transport. */
   received(chunk: Buffer): void
+  /** Like `received`, for the start of a buffer that is overwritten after the call. */
+  receivedLent?(buffer: Buffer, sizeBytes: number): void
   /** The transport accepts data again after it was `full`. */
   drained(): void
   /** The peer violates the protocol of the transport. The owner must close. */

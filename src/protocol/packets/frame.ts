@@ -1,13 +1,4 @@
-import {
-  ByteReader,
-  type ByteWriter,
-  getU16,
-  getU32,
-  getU48,
-  putU16,
-  putU32,
-  putU48
-} from '../../base/bytes.ts'
+import { ByteReader, type ByteWriter, getU16, getU32, getU48, putU32 } from '../../base/bytes.ts'
 import { type ErrorFacts, RingsetError } from '../../base/errors.ts'
 import type { Field } from '../../base/fields.ts'
 import { platformBytes } from '../../base/platform-bytes.ts'
@@ -44,6 +35,12 @@ for (const name of Object.keys(kinds) as KindName[]) {
   kindByNumber[kinds[name].number] = { name, payload: kinds[name].payload as Field<unknown> }
 }
 
+const noBytes = platformBytes.allocate(0)
+const encodedHeader = new Uint8Array(headerBytes)
+const headerView = new DataView(encodedHeader.buffer)
+/** Payloads contain no frames, so one reader is enough. */
+const reader = new ByteReader(noBytes)
+
 /**
  * Appends one frame to `writer` and returns its size in bytes. `clusterTag` and `epoch` are the
  * sender's current ones and replace those of the packet. A deadline over 65,535 ms is sent as
@@ -59,22 +56,25 @@ export function encodeFrame(
   table?: Buffer
 ): number {
   const kind = kinds[packet.kind]
-  const start = writer.claim(headerBytes)
-  const header = writer.target
-  header[start + 4] = frameVersion
-  header[start + 5] = kind.number
-  header[start + 6] = table === undefined ? 0 : flagTable
-  header[start + 7] = (packet.hop << 4) | (packet.priority & 0xf)
-  putU48(header, start + 8, packet.bootId)
-  putU48(header, start + 14, packet.sequence)
-  putU16(header, start + 20, deadlineOf(packet.deadlineMs))
-  header[start + 22] = to
-  header[start + 23] = from
-  putU16(header, start + 24, clusterTag)
-  putU32(header, start + 26, epoch)
-  putU16(header, start + 30, packet.slot)
-  putU32(header, start + 32, packet.slotEpoch)
-  putU32(header, start + 36, packet.term)
+  const start = writer.length
+  const { bootId, sequence } = packet
+  headerView.setUint8(4, frameVersion)
+  headerView.setUint8(5, kind.number)
+  headerView.setUint8(6, table === undefined ? 0 : flagTable)
+  headerView.setUint8(7, (packet.hop << 4) | (packet.priority & 0xf))
+  headerView.setUint16(8, bootId / 2 ** 32)
+  headerView.setUint32(10, bootId)
+  headerView.setUint16(14, sequence / 2 ** 32)
+  headerView.setUint32(16, sequence)
+  headerView.setUint16(20, packet.deadlineMs === 0 ? 0 : deadlineOf(packet.deadlineMs))
+  headerView.setUint8(22, to)
+  headerView.setUint8(23, from)
+  headerView.setUint16(24, clusterTag)
+  headerView.setUint32(26, epoch)
+  headerView.setUint16(30, packet.slot)
+  headerView.setUint32(32, packet.slotEpoch)
+  headerView.setUint32(36, packet.term)
+  writer.raw(encodedHeader)
   if (table !== undefined) {
     writer.u32(table.length)
     writer.raw(table)
@@ -93,8 +93,9 @@ export function encodeFrame(
  * Byte fields are views only if they are at least a quarter of the memory that they would keep
  * alive, else copies: code that stores a message body does not keep a whole socket buffer. The
  * attached table is always a view.
+ * @param isLent the buffer will be overwritten, so all byte fields are copied.
  */
-export function decodeFrame(buffer: Buffer, start: number, end: number): Frame {
+export function decodeFrame(buffer: Buffer, start: number, end: number, isLent = false): Frame {
   if (end - start < headerBytes) throw new RingsetError('BAD_FRAME', 'shorter than a header')
   const version = buffer[start + 4]!
   const flags = buffer[start + 6]!
@@ -123,9 +124,8 @@ export function decodeFrame(buffer: Buffer, start: number, end: number): Frame {
   }
   try {
     // Bytes after the last field are fields of a later version.
-    header.payload = kind.payload.read(
-      new ByteReader(buffer, at, end, buffer.buffer.byteLength >>> 2)
-    )
+    const copyBelowBytes = isLent ? buffer.length : buffer.buffer.byteLength >>> 2
+    header.payload = kind.payload.read(reader.over(buffer, at, end, copyBelowBytes))
   } catch (error) {
     if (!(error instanceof RingsetError)) throw error
     throw refused(error.code, header, to, from, error.message, { ...error.facts, kind: kind.name })
@@ -181,8 +181,6 @@ function refused(
   })
 }
 
-const noBytes = platformBytes.allocate(0)
-
 /**
  * Splits a byte stream into frames: `push` a chunk, then call `next` until it is false; after a
  * true the frame is `buffer[start, end)`. A frame inside one chunk is not copied. For other frames
@@ -196,6 +194,7 @@ export class FrameReader {
   start = 0
   end = 0
   #chunk: Buffer = noBytes
+  #chunkBytes = 0
   #at = 0
   #held: Buffer = noBytes
   #heldBytes = 0
@@ -215,23 +214,25 @@ export class FrameReader {
   }
 
   /** The previous chunk must be consumed. */
-  push(chunk: Buffer): void {
+  push(chunk: Buffer, sizeBytes = chunk.length): void {
+    this.#chunkBytes = sizeBytes
     this.#chunk = chunk
     this.#at = 0
   }
 
   /** Throws FRAME_TOO_LARGE or BAD_FRAME from the length field alone. */
   next(): boolean {
-    const isConsumed = this.#at === this.#chunk.length
+    const isConsumed = this.#at === this.#chunkBytes
     if (!isConsumed && (this.#heldBytes === 0 ? this.#inChunk() : this.#acrossChunks())) return true
     this.buffer = noBytes
     this.#chunk = noBytes
+    this.#chunkBytes = 0
     this.#at = 0
     return false
   }
 
   #inChunk(): boolean {
-    const rest = this.#chunk.length - this.#at
+    const rest = this.#chunkBytes - this.#at
     if (rest >= lengthBytes) {
       const size = this.#checked(this.#chunk, this.#at)
       if (size <= rest) {
@@ -262,7 +263,7 @@ export class FrameReader {
 
   #holdUpTo(totalBytes: number): void {
     const missing = totalBytes - this.#heldBytes
-    const rest = this.#chunk.length - this.#at
+    const rest = this.#chunkBytes - this.#at
     this.#hold(Math.min(missing, rest))
   }
 

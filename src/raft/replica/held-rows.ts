@@ -180,10 +180,8 @@ export class HeldRows implements Rows {
   }
 
   #holdsAny(prefix: string): boolean {
-    for (const rows of [this.#added, this.#changed, this.#writing]) {
-      for (const key of rows?.keys() ?? []) if (key.startsWith(prefix)) return true
-    }
-    return false
+    if (hasPrefix(this.#added, prefix) || hasPrefix(this.#changed, prefix)) return true
+    return this.#writing !== undefined && hasPrefix(this.#writing, prefix)
   }
 
   #takeAdded(): Map<string, Buffer> {
@@ -267,6 +265,11 @@ export class HeldRows implements Rows {
     for (const { read } of readers) read()
     if (this.#readers.length + this.#newReaders.length > 0) this.#wake()
   }
+}
+
+function hasPrefix(rows: ReadonlyMap<string, unknown>, prefix: string): boolean {
+  for (const key of rows.keys()) if (key.startsWith(prefix)) return true
+  return false
 }
 
 function encoded(value: Buffer | LiveRow | undefined): Buffer | undefined {

@@ -1,4 +1,5 @@
 import { Link, LinkedSet } from '../../../base/collections/linked-set.ts'
+import { SmallMap } from '../../../base/collections/small-map.ts'
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { backoffMs } from '../../../base/retry/backoff.ts'
@@ -45,6 +46,8 @@ const searchedMax = 16
 
 type Details = Partial<Pick<Outgoing, 'atMs' | 'key' | 'header'>>
 
+type OnDone = (result: SendResult, item: Outgoing) => void
+
 export class Outgoing extends OrderedMessage implements WheelEntry {
   wakeAtMs = 0
   wakeTick = -1
@@ -58,7 +61,7 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
   readonly atMs: number
   readonly key: string | undefined
   readonly deadlineAtMs: number
-  readonly onDone: (result: SendResult) => void
+  readonly onDone: OnDone
   /** Assigned at the first transmission unless the message has a key. Retries keep it. */
   clientMsgId: number
   /** 0 while it waits for its first transmission. */
@@ -79,7 +82,7 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
     type: number,
     body: Buffer,
     deadlineAtMs: number,
-    onDone: (result: SendResult) => void,
+    onDone: OnDone,
     keyId = 0,
     { atMs = 0, key, header }: Details = {}
   ) {
@@ -126,7 +129,7 @@ export class Outbox {
   readonly #recent = new LinkedSet<Outgoing>()
   #tickAtMs = 0
   readonly #queues = new Map<string, SessionQueue>()
-  readonly #bySequence = new Map<number, Outgoing>()
+  readonly #bySequence = new SmallMap<number, Outgoing>()
   /** Queues that may have a message for its first transmission. */
   readonly #ready = new LinkedSet<SessionQueue>()
   /** Queues that may have a message to send again. */
@@ -205,7 +208,7 @@ export class Outbox {
    */
   add(item: Outgoing): void {
     if (this.#queued >= this.#options.queued) {
-      item.onDone(new RingsetError('OVERLOADED', 'too many messages are waiting to be sent'))
+      item.onDone(new RingsetError('OVERLOADED', 'too many messages are waiting to be sent'), item)
       return
     }
     const queue = this.#queues.get(item.session) ?? this.#newQueue(item.session)
@@ -439,7 +442,8 @@ export class Outbox {
     const queue = this.#queues.get(item.session)
     if (queue === undefined) return
     if (queue.waiting.delete(item.waitingLink)) this.#queued--
-    else if (this.#bySequence.delete(item.sequence)) {
+    else if (this.#bySequence.get(item.sequence) === item) {
+      this.#bySequence.delete(item.sequence)
       this.#unackedBytes -= item.body.length
       queue.window.remove(item, !(result instanceof RingsetError))
       if (queue.window.messages.length > 0) this.#due.add(queue)
@@ -449,7 +453,7 @@ export class Outbox {
     item.sequence = 0
     this.#offer(queue)
     this.#dropIfEmpty(queue, item.session)
-    item.onDone(result)
+    item.onDone(result, item)
   }
 
   /** Limits the number of queues. Ids of a session may have gaps but must not decrease. */

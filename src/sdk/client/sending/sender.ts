@@ -91,13 +91,6 @@ interface SenderOptions {
   readonly isShown: (session: string) => boolean
 }
 
-/** The promise of a call of `send`. */
-interface Caller {
-  readonly resolve: (sent: Sent) => void
-  readonly reject: (error: RingsetError) => void
-  stopWatching: (() => void) | undefined
-}
-
 const sendTimeoutMs = 60_000
 const amendTimeoutMs = 10_000
 
@@ -137,14 +130,20 @@ export class Sender {
   /** Sends the messages of earlier runs before those of this one. */
   restore(values: StoredValues): void {
     for (const unsent of this.#unsent?.restore(values) ?? []) {
-      this.#add(this.#newItem(unsent, Number.POSITIVE_INFINITY, undefined))
+      this.#add(this.#newItem(unsent, Number.POSITIVE_INFINITY))
     }
   }
 
   /** See `Client.send`. @param id for a message without a key. */
   send(request: SendRequest, id?: number): Promise<Sent> {
     return new Promise((resolve, reject) => {
-      this.#send(request, id, { resolve, reject, stopWatching: undefined })
+      const item = this.#itemFor(request, id)
+      item.resolve = resolve
+      item.reject = reject
+      // First, because `#add` may end the message at once.
+      item.stopWatching = request.signal && this.#watch(request.signal, item)
+      this.#unsent?.keep(item)
+      this.#add(item)
     })
   }
 
@@ -208,7 +207,7 @@ export class Sender {
     return this.#options.hasRandomIds ? freshKeyId() : 0
   }
 
-  #send(request: SendRequest, id: number | undefined, caller: Caller): void {
+  #itemFor(request: SendRequest, id: number | undefined): OwnMessage {
     const { session, type, body, key, signal, timeoutMs } = request
     if (this.#ended !== undefined) throw notSent(this.#ended)
     if (signal?.aborted) throw aborted(signal)
@@ -217,12 +216,7 @@ export class Sender {
     const atMs = Math.max(clock.wallMs(), this.#lastAtMs + 0.001)
     this.#lastAtMs = atMs
     const timeout = timeoutMs ?? (this.#unsent ? Number.POSITIVE_INFINITY : sendTimeoutMs)
-    const message = { clientMsgId, key, session, type, body, atMs }
-    const item = this.#newItem(message, clock.nowMs() + timeout, caller)
-    // First, because `#add` may end the message at once.
-    caller.stopWatching = signal && this.#watch(signal, item)
-    this.#unsent?.keep(message)
-    this.#add(item)
+    return this.#newItem({ clientMsgId, key, session, type, body, atMs }, clock.nowMs() + timeout)
   }
 
   /** Cancels the message when the signal aborts. Returns a function that ends this. */
@@ -232,12 +226,11 @@ export class Sender {
     return () => signal.removeEventListener('abort', abort)
   }
 
-  /** @param caller undefined for a message of an earlier run, which may have sent it. */
-  #newItem(message: Unsent, deadlineAtMs: number, caller: Caller | undefined): OwnMessage {
+  #newItem(message: Unsent, deadlineAtMs: number): OwnMessage {
     const { session, type, body, clientMsgId } = message
     const header = contentHeader(session, message)
     const details = header === undefined ? message : { ...message, header }
-    const onDone = (result: SendResult): void => this.#settle(item, result, caller)
+    const onDone = this.#settle
     const item = new OwnMessage(session, type, body, deadlineAtMs, onDone, clientMsgId, details)
     item.onRefused = this.#options.onChange
     return item
@@ -251,34 +244,33 @@ export class Sender {
   }
 
   /** The outcome of a result is `not-done` only when no later run can send the message. */
-  #settle(item: OwnMessage, given: SendResult, caller: Caller | undefined): void {
-    const isInDoubt = given instanceof RingsetError && caller === undefined
+  readonly #settle = (given: SendResult, outgoing: Outgoing): void => {
+    const item = outgoing as OwnMessage
+    const isInDoubt = given instanceof RingsetError && item.resolve === undefined
     const result = isInDoubt ? refusal(given, true) : given
-    if (this.#unsent === undefined) this.#report(item, result, caller)
+    if (this.#unsent === undefined) this.#report(item, result)
     else if (result instanceof RingsetError && this.#keepsInterrupted) {
       this.#interruptedIds.push(item.clientMsgId)
-      this.#report(item, keptForNextRun(result), caller)
-    } else this.#drop(this.#unsent, item, result, caller)
+      this.#report(item, keptForNextRun(result))
+    } else this.#drop(this.#unsent, item, result)
   }
 
-  #drop(kept: UnsentMessages, item: OwnMessage, result: SendResult, caller?: Caller): void {
+  #drop(kept: UnsentMessages, item: OwnMessage, result: SendResult): void {
     const dropped = kept.drop(item.clientMsgId)
     if (!(result instanceof RingsetError) || result.outcome === 'unknown') {
-      this.#report(item, result, caller)
+      this.#report(item, result)
       return
     }
-    void dropped.then(isGone =>
-      this.#report(item, isGone ? result : keptForNextRun(result), caller)
-    )
+    void dropped.then(isGone => this.#report(item, isGone ? result : keptForNextRun(result)))
   }
 
-  #report(item: OwnMessage, result: SendResult, caller: Caller | undefined): void {
+  #report(item: OwnMessage, result: SendResult): void {
     const { session } = item
-    caller?.stopWatching?.()
-    if (result instanceof RingsetError) caller?.reject(result)
-    else if (caller !== undefined) {
+    item.stopWatching?.()
+    if (result instanceof RingsetError) item.reject?.(result)
+    else if (item.resolve !== undefined) {
       this.#options.onSent(session)
-      caller.resolve(sentOf(session, result))
+      item.resolve(sentOf(session, result))
     }
     this.items.settle(item, result, this.#options.isShown(session))
     this.#announce(item, result)

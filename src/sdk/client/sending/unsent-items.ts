@@ -1,6 +1,7 @@
 import { Link, LinkedSet } from '../../../base/collections/linked-set.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
+import type { Sent } from '../api.ts'
 import { Outgoing, type SendResult } from './outbox.ts'
 
 /** Limit of the failed messages that a client keeps. The oldest ones are dropped first. */
@@ -8,8 +9,13 @@ export const failedMax = 100
 /** Up to this number of sessions, their empty lists are kept for the next message. */
 const keptSessions = 1_000
 
-/** A message that conversations show. `UnsentItems` maintains these fields. */
+/** A message that conversations show. */
 export class OwnMessage extends Outgoing {
+  /** Of the promise of `send`. A message of an earlier run has none, and may have been sent. */
+  resolve: ((sent: Sent) => void) | undefined
+  reject: ((error: RingsetError) => void) | undefined
+  stopWatching: (() => void) | undefined
+  // `UnsentItems` maintains the following fields.
   readonly unsentLink: Link<OwnMessage> = new Link(this)
   result: SendResult | undefined
   /** Made when a conversation asks for it. */

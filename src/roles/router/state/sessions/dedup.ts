@@ -1,9 +1,15 @@
-import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { type ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { firstWhere } from '../../../../base/collections/lookup.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
-import { findSender, hasSenderRows, withSender } from './recent-senders.ts'
+import {
+  findSender,
+  hasSenderRows,
+  type SenderEntry,
+  stateReader,
+  withSender
+} from './recent-senders.ts'
 import type { SessionRow, Sessions } from './sessions.ts'
 import { readStreams, type Streams, writeStreams } from './streams.ts'
 
@@ -49,6 +55,7 @@ const scratch = new ByteWriter()
  */
 export class Dedup extends SlotTable<DedupRow> {
   readonly #sessions: Sessions
+  readonly #evicted: SenderEntry[] = []
 
   constructor(catalog: RowCatalog, sessions: Sessions) {
     super(catalog, {
@@ -69,8 +76,8 @@ export class Dedup extends SlotTable<DedupRow> {
    * stream of a back end the uid is empty, and the id of the stream follows.
    */
   get(rows: RowReader, session: SessionRow, sender: string): SenderRecord {
-    const recent = findSender(session.senders, sender)
-    if (recent !== undefined) return decodeState(recent, recordOf(session, sender, noState))
+    const at = findSender(session.senders, sender)
+    if (at > 0) return decodeState(session.senders, at, recordOf(session, sender, noState))
     const mayHaveRow = hasSenderRows(session.senders)
     const row = mayHaveRow ? this.peek(rows, session.slot, rowId(session, sender)) : noState
     return recordOf(session, sender, isBlank(row) ? blankState() : row)
@@ -83,10 +90,14 @@ export class Dedup extends SlotTable<DedupRow> {
     if (!isSmall) this.#overwrite(session, sender, record)
     else if (record.hasOwnRow) this.#overwrite(session, sender, blankState())
     if (!isSmall && record.hasOwnRow) return
-    const state = isSmall ? encodeState(record) : undefined
-    session.senders = withSender(session.senders, sender, state, entry =>
-      this.#overwrite(session, entry.sender, decodeState(entry.state, blankState()))
-    )
+    scratch.reset()
+    if (isSmall) writeDedup(record, scratch)
+    const earlier = session.senders
+    session.senders = withSender(earlier, sender, scratch, this.#evicted)
+    while (this.#evicted.length > 0) {
+      const entry = this.#evicted.shift()!
+      this.#overwrite(session, entry.sender, decodeState(earlier, entry.stateAt, blankState()))
+    }
     this.#sessions.touch(session)
   }
 
@@ -122,11 +133,12 @@ export class Dedup extends SlotTable<DedupRow> {
     const count = ids.length
     const keyed = clientMsgId >= firstKeyId
     const isNewest = count === 0 || clientMsgId > ids[count - 1]!
-    if (isNewest && !keyed && count <= 1 && window <= 1) {
-      // The usual case: the sender has no other open message.
-      row.clientMsgIds = [clientMsgId]
-      row.msgids = [msgid]
-      row.wasFull = true
+    if (isNewest && !keyed && count <= recentIdsMax) {
+      // The usual case: the sender has few open messages.
+      const kept = Math.min(count, Math.max(window - 1, 0))
+      row.clientMsgIds = endingWith(ids, kept, clientMsgId)
+      row.msgids = endingWith(row.msgids, kept, msgid)
+      if (count + 1 >= window) row.wasFull = true
       return
     }
     const at = isNewest ? count : placeOf(ids, clientMsgId)
@@ -179,17 +191,17 @@ function recordOf(session: SessionRow, sender: string, state: SenderState): Send
   }
 }
 
-function encodeState(state: SenderState): string {
-  scratch.reset()
-  writeDedup(state, scratch)
-  return scratch.target.toString('latin1', 0, scratch.length)
+function decodeState<T extends SenderState>(senders: string, stateAt: number, state: T): T {
+  readDedup(state, stateReader(senders, stateAt))
+  return state
 }
 
-function decodeState<T extends SenderState>(text: string, state: T): T {
-  scratch.reset()
-  scratch.latin1(text)
-  readDedup(state, new ByteReader(scratch.target, 0, text.length))
-  return state
+/** The last items of a list, and a further one. `splice` would make room for 16 more. */
+function endingWith(items: readonly number[], kept: number, last: number): number[] {
+  const result = new Array<number>(kept + 1)
+  for (let i = 0; i < kept; i++) result[i] = items[items.length - kept + i]!
+  result[kept] = last
+  return result
 }
 
 function lowest(msgids: readonly number[]): number {

@@ -56,9 +56,11 @@ export function readMessage(rows: RowReader, at: SessionRef, msgid: number): Mes
   return stored && decodeMessage(stored)
 }
 
+const rowReader = new ByteReader(Buffer.alloc(0))
+
 /** Decodes a row that `timelineRow` or `layTimelineRow` has made. */
 export function messageIn(row: Buffer): Message {
-  return messageField.read(new ByteReader(row, 1))
+  return messageField.read(rowReader.over(row, 1, row.length))
 }
 
 /** Overwrites a stored message. Only a recall and a timer do that (I-1). */

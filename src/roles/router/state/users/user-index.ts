@@ -71,7 +71,7 @@ export class UserIndex {
         ...userPage,
         name,
         move: 'copied',
-        extraBytes: row => row.sessions.reduce((sum, { length }) => sum + 40 + length, 0),
+        extraBytes: row => memoryOf(row.sessions),
         blank: key => ({ key, dirty: false, sessions: [] }),
         ...storedAs(userPage.codec)
       })
@@ -219,4 +219,10 @@ export class UserIndex {
   #user(rows: RowReader, slot: number, uid: string): UserRow {
     return this.#users.ofSlot(rows, slot, uid)
   }
+}
+
+function memoryOf(sessions: readonly string[]): number {
+  let bytes = 40 * sessions.length
+  for (let i = 0; i < sessions.length; i++) bytes += sessions[i]!.length
+  return bytes
 }

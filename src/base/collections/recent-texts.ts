@@ -1,0 +1,34 @@
+import { platformBytes } from '../platform-bytes.ts'
+
+/** Ids of users, devices, sessions and sets are mostly shorter. */
+const textBytesMax = 48
+const places = 8_192
+
+/**
+ * Decoded ids, in a direct-mapped cache. A process reads the ids of a message in several packets and
+ * log entries. A text from the cache needs neither memory nor a new hash for look-ups in a `Map`.
+ * A collision costs only the decoding.
+ */
+const texts = new Array<string>(places).fill('')
+
+/** The text of `bytes[start, end)`, if it is short and ASCII. Otherwise undefined. */
+export function shortTextIn(bytes: Buffer, start: number, end: number): string | undefined {
+  const length = end - start
+  if (length > textBytesMax) return undefined
+  let hash = length
+  for (let at = start; at < end; at++) {
+    const byte = bytes[at]!
+    if (byte >= 0x80) return undefined
+    hash = (hash * 37 + byte) & 0xff_ffff
+  }
+  const place = (hash ^ (hash >> 11)) & (places - 1)
+  const cached = texts[place]!
+  if (cached.length === length) {
+    let i = 0
+    while (i < length && cached.charCodeAt(i) === bytes[start + i]) i++
+    if (i === length) return cached
+  }
+  const text = platformBytes.decode(bytes, start, end)
+  texts[place] = text
+  return text
+}
