@@ -16,10 +16,14 @@ import { RecentAnswers } from '../entry/service/recent-answers.ts'
 import { Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 
+export const requestBytes = 1024 * 1024
 /** Limit of the calls of one key that are in progress at one server. */
 export const callsPerKey = 256
 /** The calls of this time may arrive at once. */
 const burstMs = 2_000
+
+/** Gets the size of a request so far, before it is parsed. Throws to refuse the request. */
+export type Meter = (totalBytes: number) => void
 
 /** An API key, the holder of a certificate, or a user of the console. */
 export interface Caller extends Omit<ApiOperator, 'via'> {
@@ -52,7 +56,7 @@ export class KeyCaller implements Caller {
   readonly #config: ClusterConfig
   readonly #clock: Clock
   readonly #rate: Rate
-  readonly #bucket: TokenBucket
+  protected readonly bucket: TokenBucket
   #calls = 0
 
   constructor(key: ApiKey, table: RoutingTable, config: ClusterConfig, clock: Clock) {
@@ -62,7 +66,7 @@ export class KeyCaller implements Caller {
     this.#config = config
     this.#clock = clock
     this.#rate = rateOf(this.callsPerSecond, burstMs)
-    this.#bucket = new TokenBucket(this.#rate, clock.nowMs())
+    this.bucket = new TokenBucket(this.#rate, clock.nowMs())
   }
 
   get callsPerSecond(): number {
@@ -86,16 +90,16 @@ export class KeyCaller implements Caller {
       throw new RingsetError('RATE_LIMITED', `the key has ${callsPerKey} calls in progress`)
     }
     Object.assign(this.#rate, rateOf(this.callsPerSecond, burstMs))
-    if (this.#bucket.take(this.#clock.nowMs()) === 0) {
+    if (this.bucket.take(this.#clock.nowMs()) === 0) {
       const text = `the key may make ${this.callsPerSecond} calls per second`
-      throw new RingsetError('RATE_LIMITED', text, { retryAfterMs: this.#bucket.waitMs })
+      throw new RingsetError('RATE_LIMITED', text, { retryAfterMs: this.bucket.waitMs })
     }
     this.#calls++
   }
 
   /** Later calls wait longer, so a batch may exceed the capacity of the bucket. */
   charge(calls: number): void {
-    this.#bucket.tokens -= calls
+    this.bucket.tokens -= calls
   }
 
   leave(): void {
@@ -130,14 +134,35 @@ export class UserCaller extends KeyCaller {
     )
   }
 
-  /** A call also uses the part of a second that its data takes of the user's budgets. */
-  chargeBytes(sentBytes: number, readBytes: number): void {
-    const { sendBytesPerSecondPerUser, readBytesPerSecondPerUser } = this.#context.config.limits
-    const secondsOf = (bytes: number, perSecond: number) => perSecond && bytes / perSecond
-    const seconds =
-      secondsOf(sentBytes, sendBytesPerSecondPerUser) +
-      secondsOf(readBytes, readBytesPerSecondPerUser)
-    this.charge(Math.max(seconds * this.callsPerSecond - 1, 0))
+  /** A call also uses the part of a second that its answer takes of the user's budget. */
+  chargeAnswer(bytes: number): void {
+    this.charge(this.#callsFor(bytes, this.#context.config.limits.readBytesPerSecondPerUser))
+  }
+
+  /**
+   * Charges the bytes of one request as they arrive, because parsing is the expensive part. The
+   * function throws RATE_LIMITED when the user's requests exceed the budget by more than the
+   * largest one. It then returns the charge, so that one of several large requests succeeds.
+   */
+  meterRequest(): Meter {
+    const perSecond = this.#context.config.limits.sendBytesPerSecondPerUser
+    const debtMax = this.#callsFor(requestBytes, perSecond)
+    let charged = 0
+    return totalBytes => {
+      const due = this.#callsFor(totalBytes, perSecond)
+      if (due === charged) return
+      this.charge(due - charged)
+      charged = due
+      if (this.bucket.tokens >= -debtMax) return
+      this.charge(-charged)
+      const retryAfterMs = Math.max(this.bucket.waitMs, 1_000)
+      throw new RingsetError('RATE_LIMITED', 'the user has sent too many bytes', { retryAfterMs })
+    }
+  }
+
+  /** Beyond the one that each call counts as. */
+  #callsFor(bytes: number, perSecond: number): number {
+    return perSecond && Math.max((bytes / perSecond) * this.callsPerSecond - 1, 0)
   }
 }
 
@@ -149,7 +174,7 @@ interface TokenPorts extends ServiceContext {
   readonly tokenKeys: Current<readonly Buffer[]>
 }
 
-/** Checks connect tokens. A ban or a sign-out counts after 2 s, as at an entry point. */
+/** Checks connect tokens. A ban or a sign-out counts within a second, as at an entry point. */
 export class UserCallers {
   readonly #ports: TokenPorts
   readonly #access: RecentAnswers<UserAccess>

@@ -25,6 +25,7 @@ import {
   Callers,
   isToken,
   type KeyCaller,
+  type Meter,
   operatorCaller,
   secretOf,
   UserCaller,
@@ -35,17 +36,15 @@ import { methods } from './methods/methods.ts'
 import { refuseMistakenUids } from './mistaken-uids.ts'
 import { problemOf } from './problem.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
-import { checkAsUser, ownFieldOf, principalsOf } from './user-rules.ts'
+import { checkAsUser, isAboutOwnData, ownFieldOf, principalsOf } from './user-rules.ts'
 import { binaryOf, type Defaults, jsonOf, requestOfBinary, requestOfJson } from './wire.ts'
-
-export const requestBytes = 1024 * 1024
 
 /** A call, as a transport has received it. */
 export interface Incoming {
   readonly method: DescMethod
   header(name: string): string | undefined
   /** Receives and decodes the request. It is called only for a caller who may use the method. */
-  read(schema: DescMessage, defaults?: Defaults): Promise<object>
+  read(schema: DescMessage, defaults: Defaults, meter: Meter | undefined): Promise<object>
   readonly connection: Origin['connection']
 }
 
@@ -210,7 +209,9 @@ export class Dispatcher {
       throw new RingsetError('SCOPE_MISSING', `${described.name} needs the scope ${needed}`)
     }
     const field = ownFieldOf(described)
-    const request = await incoming.read(described.input, actsAs && field ? { [field]: actsAs } : {})
+    const defaults = actsAs && field ? { [field]: actsAs } : {}
+    const meter = caller instanceof UserCaller ? caller.meterRequest() : undefined
+    const request = await incoming.read(described.input, defaults, meter)
     const idempotencyKey = incoming.header(idempotencyHeader)
     if (actsAs !== undefined) checkAsUser(actsAs, principal, described, request, idempotencyKey)
     const authorization = incoming.header('authorization')
@@ -221,10 +222,8 @@ export class Dispatcher {
     if (!(caller instanceof UserCaller)) {
       return await this.#execute(caller, described, request, idempotencyKey, origin)
     }
-    // Before the work, so that a refused message counts too.
-    caller.chargeBytes(encodePlain(described.input, request).length, 0)
     const answered = await this.#execute(caller, described, request, idempotencyKey, origin)
-    caller.chargeBytes(0, JSON.stringify(answered.answer).length)
+    caller.chargeAnswer(JSON.stringify(answered.answer).length)
     return answered
   }
 
@@ -240,7 +239,8 @@ export class Dispatcher {
     refuseOwn(caller, method, request)
     const { actsAs } = caller
     caller.charge(((actsAs && method.userCost) || (method.cost?.(request) ?? 1)) - 1)
-    if (!method.names(request).every(name => caller.owns(name))) {
+    const isExempt = actsAs !== undefined && isAboutOwnData(described)
+    if (!isExempt && !method.names(request).every(name => caller.owns(name))) {
       const text =
         caller.tenant && `the key may use only names that begin with ${caller.tenant.prefix}`
       throw new RingsetError('OUTSIDE_TENANT', text)

@@ -16,7 +16,8 @@ import type { HttpServerOptions } from '../../net/clients/http-server.ts'
 import { type Problem, ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { grpcPathOf, type Plain } from '../../net/rpc/plain.ts'
 import { ignoreError } from '../../net/transports/socket-transport.ts'
-import { type Dispatcher, requestBytes } from './dispatcher.ts'
+import { requestBytes } from './callers.ts'
+import type { Dispatcher } from './dispatcher.ts'
 import { problemOf, retryAfterOf } from './problem.ts'
 import { reflect, reflectionPaths } from './reflection.ts'
 import { binaryOf, requestOfBinary } from './wire.ts'
@@ -143,9 +144,11 @@ export class GrpcTransport {
     const outcome = await this.#dispatcher.dispatch({
       method,
       header: name => stream.metadata.get(name)[0]?.toString(),
-      read: async (schema, defaults) => {
+      read: async (schema, defaults, meter) => {
         this.#anonymous.delete(stream.getPeer())
-        return requestOfBinary(schema, await firstMessage(stream), defaults)
+        const message = await firstMessage(stream)
+        meter?.(message.length)
+        return requestOfBinary(schema, message, defaults)
       },
       connection: {
         hold: () => {},

@@ -4,7 +4,8 @@ import type { Socket } from 'node:net'
 import { RingsetError } from '../../base/errors.ts'
 import { packagePath } from '../../config/package-path.ts'
 import { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { type Dispatcher, type Outcome, pathOf, requestBytes } from './dispatcher.ts'
+import { type Meter, requestBytes } from './callers.ts'
+import { type Dispatcher, type Outcome, pathOf } from './dispatcher.ts'
 import { problemOf, retryAfterOf } from './problem.ts'
 import { EventStream } from './sync/event-stream.ts'
 import { requestOfJson } from './wire.ts'
@@ -54,7 +55,8 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
         method,
         header,
         connection,
-        read: async (schema, defaults) => requestOfJson(schema, await readBody(request), defaults)
+        read: async (schema, defaults, meter) =>
+          requestOfJson(schema, await readBody(request, meter), defaults)
       })
       respond(response, outcome)
     }
@@ -68,15 +70,24 @@ function queryOf({ url = '', headers }: IncomingMessage): Buffer {
 }
 
 /** Any content type is accepted: a browser cannot send the key without a preflight request. */
-function readBody(request: IncomingMessage): Promise<Buffer> {
+function readBody(request: IncomingMessage, meter: Meter | undefined): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = []
     let bytes = 0
-    request.on('data', (chunk: Buffer) => {
+    const take = (chunk: Buffer): void => {
       bytes += chunk.length
-      if (bytes <= requestBytes) chunks.push(chunk)
-      else if (bytes - chunk.length <= requestBytes) reject(new RingsetError('REQUEST_TOO_LARGE'))
-    })
+      try {
+        if (bytes > requestBytes) throw new RingsetError('REQUEST_TOO_LARGE')
+        meter?.(bytes)
+        chunks.push(chunk)
+      } catch (error) {
+        // The rest is discarded.
+        request.off('data', take)
+        chunks.length = 0
+        reject(error)
+      }
+    }
+    request.on('data', take)
     request.once('end', () => resolve(Buffer.concat(chunks)))
     request.once('close', () => {
       if (!request.complete) reject(new RingsetError('BAD_REQUEST', 'the request is incomplete'))

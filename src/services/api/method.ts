@@ -154,9 +154,9 @@ export function sessionAt(uid: string, { to, group, session }: ConversationField
   return group === undefined ? given : groupSession(group)
 }
 
-/** Whether the conversation is within the tenant of the caller. Throws BAD_SESSION. */
+/** Whether a list may show the conversation to the caller. Throws BAD_SESSION. */
 export function ownsSession({ caller }: Call, session: string): boolean {
-  return namesOfSession(session).every(name => caller.owns(name))
+  return caller.actsAs !== undefined || namesOfSession(session).every(name => caller.owns(name))
 }
 
 /** `names` of a request about one conversation. @param uid may be empty in a group. */

@@ -365,4 +365,32 @@ describe('a call with a token', () => {
     await expect.poll(send, { interval: 1 }).toMatchObject({ code: 'RATE_LIMITED' })
     expect(await new HttpUser('max').post('get-key', {})).toMatchObject({ name: 'max' })
   })
+
+  it('has few large requests parsed, also if they are malformed and arrive together', async () => {
+    const ned = new HttpUser('ned')
+    const junk = { x: 'x'.repeat(900_000) }
+    const answers = await Promise.all(Array.from({ length: 8 }, () => ned.post('sync', junk)))
+    const codes = answers.map(({ code }) => code)
+    expect(codes.filter(code => code !== 'RATE_LIMITED')).toEqual(['BAD_REQUEST'])
+  })
+
+  it('reads and leaves a group of another tenant, but does not write to it', async () => {
+    const group = 'before-isolation'
+    await api.createGroup({ group, owner: 'ora', members: ['acme-pia'] })
+    const { msgid } = await api.sendMessage({ from: 'ora', group, text: 'hello' })
+    const pia = new HttpUser('acme-pia')
+    const { messages } = await pia.call('list-messages', { group })
+    expect(messages.at(-1)).toMatchObject({ text: 'hello' })
+    await expect
+      .poll(() => pia.call('list-conversations', {}))
+      .toMatchObject({ conversations: [{ session: `group/${group}` }] })
+    const answers = [
+      await pia.call('mark-read', { group, msgid }),
+      await pia.call('send-message', { group, text: 'a' }),
+      await pia.call('list-group-members', { group }),
+      await pia.call('leave-group', { group })
+    ]
+    const refused = 'OUTSIDE_TENANT'
+    expect(answers.map(({ code }) => code)).toEqual([undefined, refused, refused, undefined])
+  })
 })

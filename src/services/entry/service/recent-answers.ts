@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache'
 
-/** An answer is used for this time without a new request. */
-const freshMs = 2_000
+/** An answer is used for this time without a new request. A ban counts within a second. */
+const freshMs = 800
 /** While requests fail, an answer is used up to this age. */
 const staleMs = 3_600_000
 /** Limit of the answers; the one that was requested longest ago is forgotten. */

@@ -66,10 +66,10 @@ it('a request whose body arrives after a sign-out is refused', async () => {
   expect(await json(response)).toMatchObject({ code: 'TOKEN_REVOKED' })
 })
 
-it('a sign-out counts after 2 s, and the last answer of a set counts while it is down', async () => {
+it('a sign-out counts within a second, and the last answer of a set counts while it is down', async () => {
   expect([await codeOf('eve'), await codeOf('bob')]).toEqual([undefined, undefined])
   test.notBeforeMs = async uid => (uid === 'eve' ? test.wallMs + 1 : 0)
-  test.nowMs += 2_000
+  test.nowMs += 1_000
   expect(await codeOf('eve')).toBe('TOKEN_REVOKED')
   test.notBeforeMs = () => Promise.reject(new RingsetError('SET_UNAVAILABLE'))
   test.nowMs += 2_000

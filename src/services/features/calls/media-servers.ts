@@ -37,7 +37,7 @@ export class MediaServers {
     return server
   }
 
-  /** Empty if the server works. The result may be two seconds old. */
+  /** Empty if the server works. The result may be a second old. */
   problemOf(id: string): Promise<string> {
     const check = async () => await this.get(id).check()
     return this.#problems.get(id, () =>
