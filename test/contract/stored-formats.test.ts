@@ -475,6 +475,18 @@ routerScript.push(
     ]
   })
 )
+routerScript.push(
+  step('settingsWithLevel', {
+    ...ann,
+    homeSlot: home.slot,
+    session: forum.session,
+    version: 0,
+    patch: { muted: true },
+    notify: 'nothing',
+    hasTask: false
+  }),
+  step('privacyWithLevel', { ...ann, homeSlot: home.slot, version: 1, notify: 'mentions' })
+)
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {

@@ -36,7 +36,14 @@ export class FakeConversation {
     readTo: 0,
     typing: [],
     pinned: [],
-    settings: { muted: false, pinned: false, archived: false, markedUnread: false, clearedTo: 0 },
+    settings: {
+      notify: 'default',
+      muted: false,
+      pinned: false,
+      archived: false,
+      markedUnread: false,
+      clearedTo: 0
+    },
     isRequest: false,
     isBlocked: false,
     timer: undefined,
@@ -66,6 +73,7 @@ export class FakeConversation {
       ...this.snapshot,
       session,
       peer,
+      notify: this.snapshot.settings.muted ? 'mentions' : 'all',
       latest,
       atMs: latest?.atMs ?? 0,
       peerReadTo: 0,

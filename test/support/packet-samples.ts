@@ -39,7 +39,9 @@ const thread = {
   unread: 2,
   mentions: 1,
   following: true,
-  version: 1
+  version: 1,
+  broadcasts: 1,
+  broadcastMentions: 0
 }
 const amended: Message = {
   ...hello,
@@ -238,7 +240,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   SETTINGS: { uid, session, version: 0, patch: { muted: true } },
   SETTINGS_OK: {
     ...readState,
-    settings: { ...defaultConversationSettings, version: 1, muted: true }
+    settings: { ...defaultConversationSettings, version: 1, muted: true, notify: 'nothing' },
+    userLevel: { version: 1, notify: 'mentions' }
   },
   PRIVACY: { uid, version: 0, firstMessage: 'request' },
   PRIVACY_OK: { version: 1, firstMessage: 'request', groupAdds: 'everyone', blocked: ['eve'] },

@@ -4,7 +4,8 @@ import {
   conversationPatch,
   conversationSettings,
   messageStatus,
-  privacy
+  privacy,
+  userLevel
 } from '../../src/protocol/packets/conversation-layouts.ts'
 import {
   groupChange,
@@ -43,6 +44,7 @@ const layouts = {
   messageStatus,
   conversationSettings,
   conversationPatch,
+  userLevel,
   privacy,
   route,
   cursor,

@@ -1,5 +1,6 @@
-import { type Command, Option } from 'commander'
+import { Argument, type Command, Option } from 'commander'
 import { exactDuration } from '../../../src/base/units/units.ts'
+import { type NotifyLevel, notifyLevels } from '../../../src/protocol/push/notify-level.ts'
 import type {
   BasicClient,
   Conversation,
@@ -27,10 +28,13 @@ const setting =
     client.updateSettings(session, patch)
 
 const actions: Readonly<Record<string, readonly [about: string, action: Action]>> = {
-  read: ['mark all messages as read', markAllRead],
+  read: [
+    'mark its messages and followed threads as read',
+    (client, session) => client.markConversationRead(session)
+  ],
   unread: ['mark it as unread', setting({ markedUnread: true })],
-  mute: ['be notified only of mentions', setting({ muted: true })],
-  unmute: ['be notified of all messages', setting({ muted: false })],
+  mute: ['the same as `notify mentions`', setting({ muted: true })],
+  unmute: ['the same as `notify default`', setting({ muted: false })],
   pin: ['list it first', setting({ pinned: true })],
   unpin: ['list it by its newest message', setting({ pinned: false })],
   archive: ['move it to the archive', setting({ archived: true })],
@@ -55,6 +59,7 @@ export function configureConversation(command: Command): void {
       else print(`done: ${verb} ${session}`)
     })
   }
+  configureAttention(command)
   const retention = command
     .command('retention')
     .description('show or set when its new messages disappear')
@@ -63,6 +68,43 @@ export function configureConversation(command: Command): void {
     .option('--max-count <n>', 'newest messages that stay; 0 for no limit', wholeNumber(0, 1e9))
   withCluster(retention, 'ringset conversation retention --as ann --with bob --max-age 7d').action(
     changeRetention
+  )
+}
+
+function configureAttention(command: Command): void {
+  const readAll = command.command('read-all').description('mark all conversations as read')
+  withCluster(withUser(readAll), 'ringset conversation read-all --as ann').action(
+    async (options: UserOptions) => {
+      await withClient(options, client => client.markAllRead())
+      if (options.json) printJson({ uid: options.as, action: 'read-all' })
+      else print('done: read-all')
+    }
+  )
+  const about = '`mentions` includes followed threads'
+  const notify = command.command('notify').description('set what causes badges and notifications')
+  notify.addArgument(new Argument('<level>', about).choices([...notifyLevels, 'default']))
+  withCluster(
+    withConversation(notify),
+    'ringset conversation notify mentions --as ann --group team'
+  ).action(async (level: NotifyLevel | 'default', options: ConversationOptions) => {
+    const session = sessionOf(options)
+    await withClient(options, client => client.updateSettings(session, { notify: level }))
+    if (options.json) printJson({ session, notify: level })
+    else print(`done: notify ${level} ${session}`)
+  })
+  const ofUser = command
+    .command('notify-default')
+    .description("show or set the user's default level")
+  ofUser.addArgument(new Argument('[level]', about).choices(notifyLevels))
+  withCluster(withUser(ofUser), 'ringset conversation notify-default mentions --as ann').action(
+    async (level: NotifyLevel | undefined, options: UserOptions) => {
+      const notify = await withClient(options, async client => {
+        if (level) await client.setNotifyLevel(level)
+        return await client.notifyLevel()
+      })
+      if (options.json) printJson({ uid: options.as, notify })
+      else print(notify)
+    }
   )
 }
 
@@ -143,7 +185,15 @@ async function list(options: UserOptions): Promise<void> {
 function rowOf({ group, peer, latest, settings, ...conversation }: Conversation) {
   const { muted, pinned, archived, markedUnread } = settings
   const { isRequest: request, isBlocked: blocked } = conversation
-  const states = Object.entries({ pinned, muted, archived, unread: markedUnread, request, blocked })
+  const states = Object.entries({
+    pinned,
+    muted,
+    [`notify ${conversation.notify}`]: conversation.notify !== (muted ? 'mentions' : 'all'),
+    archived,
+    unread: markedUnread,
+    request,
+    blocked
+  })
   const preview = latest ? [...`${latest.from}: ${bodyText(latest)}`] : []
   return [
     group ? `group ${group.name}` : peer,
@@ -152,13 +202,6 @@ function rowOf({ group, peer, latest, settings, ...conversation }: Conversation)
     states.flatMap(([name, isSet]) => (isSet ? name : [])).join(', '),
     preview.slice(0, previewLength).join('') + (preview.length > previewLength ? '…' : '')
   ]
-}
-
-async function markAllRead(client: BasicClient, session: string): Promise<void> {
-  const { latest } = await client.history(session, { newest: 1 })
-  await client.updateSettings(session, { markedUnread: false })
-  client.markRead(session, latest)
-  await client.flushReads()
 }
 
 async function changePrivacy(

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { type Weekday, weekdays } from '../../../src/protocol/push/quiet-hours.ts'
 import { Personal } from '../../../src/sdk/client/conversations/personal.ts'
 import { Push } from '../../../src/sdk/client/push/push.ts'
 import type { PushDevice } from '../../../src/sdk/client/push/push-api.ts'
@@ -17,7 +18,11 @@ export function configurePush(command: Command): void {
   ofUser('test', 'send a test notification to these devices').action(test)
   ofUser('quiet', 'show or set the hours without notifications')
     .argument('[hours]', 'such as 22:00-07:00, or off')
-    .option('--time-zone <name>', 'such as Europe/Berlin (default: that of this machine)')
+    .option('--days <list>', 'days that are quiet as a whole, such as sat,sun')
+    .option(
+      '--time-zone <name>',
+      "a fixed one, such as Europe/Berlin (default: this machine's, until the chat page reports another)"
+    )
     .action(quiet)
   const remove = command.command('remove').description('end the subscription of a device')
   remove.argument('<uid>', 'the user').argument('<device>', 'as `list` shows it')
@@ -64,17 +69,29 @@ async function test(uid: string, options: ClusterOptions): Promise<void> {
 async function quiet(
   uid: string,
   given: string | undefined,
-  options: ClusterOptions & { readonly timeZone?: string }
+  options: ClusterOptions & { readonly timeZone?: string; readonly days?: string }
 ): Promise<void> {
   const [, from, to] = /^(\d\d:\d\d)-(\d\d:\d\d)$/.exec(given ?? '') ?? []
   if (given !== undefined && given !== 'off' && !from)
     throw new RingsetError('USAGE', 'give hours such as 22:00-07:00, or off')
+  if (!from && (options.days ?? options.timeZone) !== undefined)
+    throw new RingsetError('USAGE', 'give the hours too; 00:00-00:00 for none')
+  const days = options.days?.split(',') as Weekday[] | undefined
+  if (days?.some(day => !weekdays.includes(day)))
+    throw new RingsetError('USAGE', `give days out of ${weekdays.join(',')}`)
+  const keepsTimeZone = options.timeZone === undefined ? undefined : true
   const { timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone } = options
   const hours = await withEntry(uid, options, async client => {
     const personal = new Personal(client)
-    if (given) await personal.setQuietHours(from && to ? { from, to, timeZone } : undefined)
+    if (given)
+      await personal.setQuietHours(
+        from && to ? { from, to, timeZone, days, keepsTimeZone } : undefined
+      )
     return await personal.quietHours()
   })
   if (options.json) printJson({ hours })
-  else print(hours ? `${hours.from}-${hours.to} ${hours.timeZone}` : 'off')
+  else
+    print(
+      hours ? [`${hours.from}-${hours.to}`, ...(hours.days ?? []), hours.timeZone].join(' ') : 'off'
+    )
 }

@@ -45,6 +45,8 @@ export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>)
   if ((header.notice || header.thread || header.mentionsAll) && kind !== messageKinds.content) {
     throw new RingsetError('BAD_PACKET', 'only content can be a notice or a reply, or mention all')
   }
+  if (header.uncounted && (!header.notice || header.thread))
+    throw new RingsetError('BAD_PACKET', 'only a notice of the main timeline can be uncounted')
   if (header.previewOf && kind !== messageKinds.edit)
     throw new RingsetError('BAD_PACKET', 'only an edit can add a preview')
   if (

@@ -15,6 +15,7 @@ import {
   emoji,
   firstMessage,
   groupAdds,
+  notifyLevel,
   privacy
 } from './conversation-layouts.ts'
 import { kind, request } from './kind.ts'
@@ -30,6 +31,7 @@ const addedUsers = added(optional(users), undefined)
 /**
  * A thread as one member sees it. `latest`, `atMs`: of the newest reply on the routers; 0 for none.
  * `unread`, `mentions`: 0 unless the member follows it. `version`: see THREAD_MARK.
+ * `broadcasts`, `broadcastMentions`: the parts of both counts that the main timeline counts too.
  */
 export const threadState = record(
   {
@@ -41,7 +43,9 @@ export const threadState = record(
     unread: uint(),
     mentions: uint(),
     following: bool(),
-    version: uint()
+    version: uint(),
+    broadcasts: added(uint(), 0),
+    broadcastMentions: added(uint(), 0)
   },
   'threadState'
 )
@@ -69,7 +73,8 @@ export const conversationKinds = {
       uid,
       version: uint(),
       firstMessage: optional(firstMessage),
-      groupAdds: optional(groupAdds)
+      groupAdds: optional(groupAdds),
+      notify: added(optional(notifyLevel), undefined)
     }),
     privacy,
     fromUsers

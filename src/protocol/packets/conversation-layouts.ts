@@ -1,4 +1,15 @@
-import { bool, list, oneOf, optional, record, text, uint, type ValueOf } from '../../base/fields.ts'
+import {
+  added,
+  bool,
+  list,
+  oneOf,
+  optional,
+  record,
+  text,
+  uint,
+  type ValueOf
+} from '../../base/fields.ts'
+import { type NotifyLevel, notifyLevels } from '../push/notify-level.ts'
 
 /** Limits of amendments and settings: see docs/reference/limits.md. */
 export const conversationLimits = {
@@ -76,29 +87,47 @@ export const replySummary = record(
 )
 export type ReplySummary = ValueOf<typeof replySummary>
 
+/** The feature level of the user's default level, and of `all` and `nothing` for a conversation. */
+export const notifyFeatureLevel = 4
+export const notifyLevel = oneOf(notifyLevels)
+
+/** The level of the conversations that have none of their own. `version` rises with each change. */
+export const userLevel = record({ version: uint(), notify: notifyLevel }, 'userLevel')
+export type UserLevel = ValueOf<typeof userLevel>
+
+/** Rows store these fields as a record, so the list must not grow. */
+export const storedSettingsFields = {
+  version: uint(),
+  muted: bool(),
+  pinned: bool(),
+  archived: bool(),
+  markedUnread: bool(),
+  accepted: bool(),
+  blocked: bool(),
+  clearedTo: uint()
+}
+
 /**
  * What a user has set for one conversation. `version`: number of changes so far.
  *
- * - `muted`, `archived`, `markedUnread`: only applications act on them.
+ * - `notify`: only `all` or `nothing`; see `chosenLevel`.
+ * - `muted`: the chosen level is `mentions` or `nothing`.
+ * - `archived`, `markedUnread`: only applications act on them.
  * - `pinned`: the conversation list begins with these conversations.
  * - `accepted`: the conversation is not a request.
  * - `blocked`: the user has blocked the other member. Not for groups.
  * - `clearedTo`: the user does not get the messages up to this msgid any more. It only increases.
  */
 export const conversationSettings = record(
-  {
-    version: uint(),
-    muted: bool(),
-    pinned: bool(),
-    archived: bool(),
-    markedUnread: bool(),
-    accepted: bool(),
-    blocked: bool(),
-    clearedTo: uint()
-  },
+  { ...storedSettingsFields, notify: added(optional(notifyLevel), undefined) },
   'conversationSettings'
 )
 export type ConversationSettings = ValueOf<typeof conversationSettings>
+
+/** `muted` alone stands for `mentions`, as in version 1.1.0. */
+export function chosenLevel(settings: ConversationSettings | undefined): NotifyLevel | 'default' {
+  return settings?.notify ?? (settings?.muted ? 'mentions' : 'default')
+}
 
 export const defaultConversationSettings: ConversationSettings = {
   version: 0,
@@ -111,17 +140,20 @@ export const defaultConversationSettings: ConversationSettings = {
   clearedTo: 0
 }
 
-/** The settings that change. */
+/** Commands store these fields as a record, so the list must not grow. */
+export const storedPatchFields = {
+  muted: optional(bool()),
+  pinned: optional(bool()),
+  archived: optional(bool()),
+  markedUnread: optional(bool()),
+  accepted: optional(bool()),
+  blocked: optional(bool()),
+  clearedTo: optional(uint())
+}
+
+/** The settings that change. `notify` also sets `muted`. `muted` alone removes `notify`. */
 export const conversationPatch = record(
-  {
-    muted: optional(bool()),
-    pinned: optional(bool()),
-    archived: optional(bool()),
-    markedUnread: optional(bool()),
-    accepted: optional(bool()),
-    blocked: optional(bool()),
-    clearedTo: optional(uint())
-  },
+  { ...storedPatchFields, notify: added(optional(notifyLevel), undefined) },
   'conversationPatch'
 )
 export type ConversationPatch = ValueOf<typeof conversationPatch>
@@ -137,13 +169,14 @@ export const firstMessage = oneOf(['allow', 'request'])
  */
 export const groupAdds = oneOf(['everyone', 'contacts', 'none'])
 
-/** Who may contact a user. `version`: number of changes of the two settings. */
+/** Who may contact a user. `version`: number of changes by PRIVACY. */
 export const privacy = record(
   {
     version: uint(),
     firstMessage,
     groupAdds,
-    blocked: list(uid, conversationLimits.blockedUsers)
+    blocked: list(uid, conversationLimits.blockedUsers),
+    userLevel: added(optional(userLevel), undefined)
   },
   'privacy'
 )

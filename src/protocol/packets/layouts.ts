@@ -15,7 +15,7 @@ import {
   type ValueOf
 } from '../../base/fields.ts'
 import { deviceClasses } from '../device-class.ts'
-import { conversationSettings } from './conversation-layouts.ts'
+import { conversationSettings, userLevel } from './conversation-layouts.ts'
 import { groupLimits, groupSummary, msgidRange } from './group-layouts.ts'
 import { cursorCodec, messageCodec, pageCodec, storedMessageCodec } from './message-codecs.ts'
 import { headerField } from './message-header.ts'
@@ -161,7 +161,9 @@ export const readState = record(
     /** True: the other member has begun the session, and the user has not accepted it yet. */
     isRequest: added(optional(bool()), undefined),
     /** Changes when the user's threads in a group change, except by a further reply. */
-    threadsVersion: added(optional(uint()), undefined)
+    threadsVersion: added(optional(uint()), undefined),
+    /** Undefined while the user has set none. */
+    userLevel: added(optional(userLevel), undefined)
   },
   'readState'
 )

@@ -27,7 +27,8 @@ it.each<[string, Partial<MessageHeader>]>([
   ['0f000000000000000000000103070100', { thread: { root: 7, broadcast: true, author: '' } }],
   [`13${'00'.repeat(15)}01020709`, { previewOf: { asOf: 7, editedAtMs: 9 } }],
   [`13${'00'.repeat(16)}010161`, { onBehalfOf: 'a' }],
-  [`13${'00'.repeat(17)}beef`, { unknownFields: Buffer.from('beef', 'hex') }]
+  [`12${'00'.repeat(17)}01`, { uncounted: true }],
+  [`14${'00'.repeat(18)}beef`, { unknownFields: Buffer.from('beef', 'hex') }]
 ])('the header %s keeps its bytes', (hex, fields) => {
   expect(decoded(hex)).toEqual({ ...plainHeader, ...fields })
   expect(hexOf(decoded(hex))).toBe(hex)

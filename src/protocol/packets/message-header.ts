@@ -49,7 +49,7 @@ export const messageKinds = {
 /** Limits of the format: the bytes of a header, and the lengths of its lists. */
 export const headerLimits = { headerBytes: 16_384, mentions: 100, edits: 255 } as const
 
-/** The feature level of the fields that only services send: `previewOf` and `onBehalfOf`. */
+/** The feature level of the fields that only services send: `previewOf` and the later ones. */
 export const serviceFieldsLevel = 4
 
 /** The part of a message that servers read. The body stays opaque. */
@@ -104,6 +104,8 @@ export interface MessageHeader {
    * needs the right to write, and the message counts for that member's storage. From level 4 on.
    */
   readonly onBehalfOf?: string | undefined
+  /** A notice that completes an earlier one, such as the end of a call. From level 4 on. */
+  readonly uncounted?: boolean | undefined
   /** The encoded fields of a newer release. They are kept when the message is encoded again. */
   readonly unknownFields?: Buffer
 }
@@ -125,7 +127,8 @@ const rareFields = {
   indexed: bool(),
   importedAtMs: optional(uint()),
   previewOf: optional(record({ asOf: uint(), editedAtMs: uint() })),
-  onBehalfOf: optional(text(64))
+  onBehalfOf: optional(text(64)),
+  uncounted: bool()
 }
 const rareNames = Object.keys(rareFields) as (keyof typeof rareFields)[]
 
@@ -207,6 +210,11 @@ export function isContent({ header }: { readonly header?: MessageHeader | undefi
 /** Whether only its thread shows a content message. */
 export function isThreadOnly({ header }: { readonly header?: MessageHeader | undefined }): boolean {
   return header?.kind === messageKinds.content && header.thread?.broadcast === false
+}
+
+/** Whether the unread count of the main timeline omits a content message. */
+export function isUncounted(message: { readonly header?: MessageHeader | undefined }): boolean {
+  return message.header?.uncounted === true || isThreadOnly(message)
 }
 
 const amendmentKinds: ReadonlySet<number> = new Set([

@@ -32,7 +32,7 @@ export type NotificationRef = ValueOf<typeof notificationRef>
  * What a device is to show for a conversation.
  * - `subscription`: the JSON of its `Subscription`.
  * - `title`: of a group.
- * - `unread`: of the conversation; only the mentions if it is muted.
+ * - `unread`: of the conversation and its followed threads, as far as its level includes them.
  * - `isWithdrawn`: the message was recalled, or has disappeared.
  * - `content`: the beginning of a text, or a whole body of another type. None if it is not shown.
  */

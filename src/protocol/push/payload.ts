@@ -8,14 +8,14 @@ export interface PushPayload {
   readonly session: string
   readonly msgid: number
   readonly atMs: number
-  /** Unread messages of the conversation; of a muted one, its unread mentions. */
+  /** Unread messages of the conversation and its followed threads that its level includes. */
   readonly unread: number
   /** Of a group that has one. */
   readonly title?: string | undefined
   readonly from?: string | undefined
   /** The name in the sender's profile. */
   readonly fromName?: string | undefined
-  /** The root, if only its thread shows the message. `unread` then includes that thread. */
+  /** The root, if only its thread shows the message. */
   readonly thread?: number | undefined
   /** Of an invitation to a call. `over` comes with `withdrawn`: it was answered or declined. */
   readonly call?: 'ringing' | 'over' | undefined

@@ -1,23 +1,39 @@
-/** The time of each day in which a user gets no notifications. */
+export const weekdays = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'] as const
+export type Weekday = (typeof weekdays)[number]
+
+/** The times in which a user gets no notifications. */
 export interface QuietHours {
-  /** Such as `22:00`. If `to` is earlier, it is on the next day. */
+  /** Such as `22:00`. If `to` is earlier, it is on the next day. If equal, only `days` count. */
   readonly from: string
   readonly to: string
   /** An IANA name, such as `Europe/Berlin`. */
   readonly timeZone: string
+  /** Days that are quiet as a whole, such as `['sat', 'sun']`. */
+  readonly days?: readonly Weekday[] | undefined
+  /** Unless it is set, the chat page replaces `timeZone` by that of the device in use. */
+  readonly keepsTimeZone?: boolean | undefined
 }
 
+const shownParts = {
+  weekday: 'short',
+  hour: '2-digit',
+  minute: '2-digit',
+  hourCycle: 'h23'
+} as const
 /** By time zone. Entry points store canonical names, so there are few. */
 const formats = new Map<string, Intl.DateTimeFormat>()
 
-export function isQuiet({ from, to, timeZone }: QuietHours, atMs: number): boolean {
+export function isQuiet({ from, to, timeZone, days }: QuietHours, atMs: number): boolean {
   try {
     if (!formats.has(timeZone))
-      formats.set(timeZone, new Intl.DateTimeFormat('en-GB', { timeZone, timeStyle: 'short' }))
+      formats.set(timeZone, new Intl.DateTimeFormat('en-GB', { timeZone, ...shownParts }))
   } catch {
     // The zone is newer than this runtime.
     return false
   }
-  const time = formats.get(timeZone)!.format(atMs)
+  const parts = formats.get(timeZone)!.formatToParts(atMs)
+  const { weekday, hour, minute } = Object.fromEntries(parts.map(part => [part.type, part.value]))
+  if (days?.includes(weekday!.toLowerCase() as Weekday)) return true
+  const time = `${hour}:${minute}`
   return from <= to ? from <= time && time < to : from <= time || time < to
 }

@@ -1,8 +1,15 @@
 import { z } from 'zod'
+import { weekdays } from '../push/quiet-hours.ts'
 import { collection, exporters } from './declaration.ts'
 
 const timeOfDay = z.string().regex(/^([01]\d|2[0-3]):[0-5]\d$/)
-export const quietHours = z.object({ from: timeOfDay, to: timeOfDay, timeZone: z.string().max(64) })
+export const quietHours = z.object({
+  from: timeOfDay,
+  to: timeOfDay,
+  timeZone: z.string().max(64),
+  days: z.array(z.enum(weekdays)).max(7).optional(),
+  keepsTimeZone: z.boolean().optional()
+})
 export const savedMessage = z.object({
   session: z.string().max(400),
   msgid: z.int().min(1),

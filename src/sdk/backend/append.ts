@@ -50,6 +50,8 @@ export interface AppendOptions extends MemberPlace {
   readonly type?: 'text' | 'bytes' | 'url'
   /** Sends a system notice: see `Message.isNotice`. */
   readonly notice?: boolean
+  /** The notice completes an earlier one, and does not count as unread. Needs feature level 4. */
+  readonly uncounted?: boolean
   /**
    * Idempotency key: repeated calls with the same key, from any process, append one message.
    * The router remembers the last 255 keys of a user in a session.
@@ -85,6 +87,7 @@ const appendFields = rules.fields({
   body: later,
   type: rules.optional(rules.oneOf(sentTypes)),
   notice: rules.optional(rules.flag),
+  uncounted: rules.optional(rules.flag),
   deviceId: rules.optional(rules.text(hardLimits.deviceIdBytes)),
   clientMsgId: rules.optional(rules.integer(0))
 })
@@ -126,7 +129,9 @@ export class AppendIdentity {
     if (checked.notice !== true) rules.uid(uid, 'append.uid')
     const session = sessionAt(uid, checked, 'append')
     const plain = contentHeader(session, encoded)
-    const header = checked.notice ? { ...(plain ?? plainHeader), notice: true } : plain
+    const { notice, uncounted } = checked
+    const marks = (notice || uncounted) && { notice, ...(uncounted && { uncounted }) }
+    const header = marks ? { ...(plain ?? plainHeader), ...marks } : plain
     const place = { session, uid, ...encoded, header }
     if (key !== undefined) {
       if (deviceId === undefined && clientMsgId === undefined) {

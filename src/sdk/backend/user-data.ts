@@ -192,13 +192,14 @@ async function userJson(
   { privacy, visible, erasure }: PayloadOf<'USER_DATA_OK'>
 ): Promise<UserJson> {
   const user = (await calls.call(uid, 'LOOKUP', { uids: [uid] })).users[0]!
-  const { firstMessage, groupAdds, blocked } = privacy
+  const { firstMessage, groupAdds, blocked, userLevel } = privacy
   return {
     uid,
     visible,
     firstMessage,
     groupAdds,
     blocked,
+    ...(userLevel && { notify: userLevel.notify }),
     ...(await recordsJson(calls, uid)),
     bannedSince: timeOf(user.bannedSinceMs),
     signedOutAt: timeOf(user.notBeforeMs),
@@ -269,7 +270,8 @@ async function conversationsJson(
 
 function conversationJson(uid: string, { session, state, role }: Listed): SessionJson {
   const id = parseSession(session)
-  const { version: _, ...settings } = state?.settings ?? {}
+  const { version: _, notify, ...flags } = state?.settings ?? {}
+  const settings = { ...flags, ...(notify && { notify }) }
   const place =
     id.type === 'group' ? { group: id.routingKey, role: role ?? null } : { with: peerOf(id, uid) }
   return { session, ...place, readTo: state?.readTo ?? 0, settings }

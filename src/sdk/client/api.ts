@@ -4,6 +4,7 @@ import type { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import type { Body } from '../../protocol/content/content-types.ts'
 import type { DeviceClass } from '../../protocol/device-class.ts'
+import type { NotifyLevel } from '../../protocol/push/notify-level.ts'
 import type { GroupEvent, GroupSummary } from './groups/group-api.ts'
 import type { ConversationCalls } from './live/live-api.ts'
 import type {
@@ -82,7 +83,7 @@ export interface Conversation {
   readonly latest: Message | undefined
   /** The time that orders the list; ms since 1970. */
   readonly atMs: number
-  /** Messages of others after `readTo`. */
+  /** Messages of others after `readTo`, except replies that were read in their threads. */
   readonly unread: number
   /** In a group: how many of them mention the user. */
   readonly unreadMentions: number
@@ -92,6 +93,8 @@ export interface Conversation {
   readonly peerReadTo: number
   readonly peerDeliveredTo: number
   readonly settings: ConversationSettings
+  /** The level in force. `notifiedCount` and `notifiedReplies` apply it to the unread counts. */
+  readonly notify: NotifyLevel
   /** The other user has begun the conversation, and this user has not accepted it yet. */
   readonly isRequest: boolean
   /** This user has blocked the other one. */
@@ -109,8 +112,8 @@ export interface ClientEvents {
   message: Delivery
   /**
    * A new message of another user. Among several tabs of a browser, only one emits this event, so
-   * it is the place for sounds and notifications. It omits blocked users, and muted conversations
-   * unless the message mentions this user. Replies in a thread notify only its followers.
+   * it is the place for sounds and notifications. It omits blocked users, and what the level of
+   * the conversation excludes. Replies in a thread notify only its followers.
    */
   notify: Message
   /** All threads that the user follows: once after a listener is added, and after each change. */
@@ -133,7 +136,7 @@ export interface ClientEvents {
   reset: { readonly restored: boolean }
   /** The store has begun to fail, or works again (`error` is undefined). See `storeError`. */
   storage: { readonly error: RingsetError | undefined }
-  /** A message of this client was queued, sent or refused. */
+  /** A message of this client was queued, sent, refused or discarded. */
   outgoing: OutgoingStatus
   /** The user has read a session on any device, or another member has read it. */
   read: Position
@@ -335,6 +338,11 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   readonly editWindowMs: number | undefined
   /** Numbers of the own messages that conversations show as `waiting` and `failed`. */
   readonly unsentCounts: { readonly waiting: number; readonly failed: number }
+  /**
+   * The messages that conversations show as `failed`. With `keepUnsent`, those that were sent by a
+   * `LiveConversation` remain after a restart, until they are sent again or discarded.
+   */
+  readonly failed: readonly OutgoingMessage[]
   /** Messages without an acknowledgement, oldest first, including those of an earlier run. */
   readonly outgoing: readonly OutgoingMessage[]
   /**
@@ -411,7 +419,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
     options?: CallOptions
   ): AsyncIterableIterator<DraftResult>
 
-  /** Gives up an unsent message, also one of an earlier run. False if there is none. */
+  /** Gives up a waiting or failed message, also one of an earlier run. False if there is none. */
   discard(clientMsgId: number): boolean
 
   /**

@@ -1,6 +1,6 @@
 import { callable, oneOf } from '../../protocol/arguments.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
-import { isContent, isThreadOnly } from '../../protocol/packets/message-header.ts'
+import { isContent } from '../../protocol/packets/message-header.ts'
 import { disappearanceIn, expiryIn } from '../../protocol/packets/retention-kinds.ts'
 import type { ClientEvents } from './api.ts'
 import { updateOf } from './conversations/amendments.ts'
@@ -110,8 +110,9 @@ function notifyOf(sources: EventSources, session: string, message: Message): voi
   if (message.header?.importedAtMs || !sources.notifies()) return
   const received = new ReceivedMessage(session, message)
   if (received.from === sources.uid() || received.type === 'break' || received.recalled) return
-  const notify = (): void =>
-    void conversations.notifies(received).then(wanted => wanted && events.emit('notify', received))
-  if (isThreadOnly(message)) sources.threads.notifyIfUnread(received, notify)
-  else notify()
+  const notify = (): void => void events.emit('notify', received)
+  void conversations.notifies(received).then(wanted => {
+    if (wanted === 'ifFollowed') sources.threads.notifyIfUnread(received, notify)
+    else if (wanted) notify()
+  })
 }

@@ -92,7 +92,8 @@ describe.each(platforms)('a client in %s', platform => {
     harness.gateway.visibility = { visible: false, changes: 6 }
     await client.showPresence(true)
     expect(harness.gateway.visibility).toEqual({ visible: true, changes: 7 })
-    expect(shown).toEqual([false, true])
+    // A tick may have read the first state before the change.
+    expect(shown.slice(-2)).toEqual([false, true])
   })
 
   it('reads the newest messages across breaks', async () => {

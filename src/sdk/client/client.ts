@@ -248,6 +248,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     return this.#sender.outgoing
   }
 
+  get failed(): readonly api.OutgoingMessage[] {
+    return this.#sender.failed
+  }
+
   get storeError(): RingsetError | undefined {
     return this.#saved?.error
   }

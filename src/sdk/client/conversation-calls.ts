@@ -3,6 +3,7 @@ import * as rules from '../../protocol/arguments.ts'
 import type { Body } from '../../protocol/content/content-types.ts'
 import type { ConversationPatch } from '../../protocol/packets/conversation-layouts.ts'
 import { isContent } from '../../protocol/packets/message-header.ts'
+import { type NotifyLevel, notifyLevels } from '../../protocol/push/notify-level.ts'
 import { p2pSession } from '../../protocol/session.ts'
 import type { Call } from './calls.ts'
 import { callOptions, requireUid, sessionOf } from './client-arguments.ts'
@@ -39,6 +40,13 @@ export interface ConversationParts {
   readonly sender: Sender
   readonly conversations: Conversations
   readonly live: LiveConversations
+}
+
+const concurrentMarks = 8
+
+async function inBatches<T>(items: readonly T[], mark: (item: T) => Promise<void>): Promise<void> {
+  for (let at = 0; at < items.length; at += concurrentMarks)
+    await Promise.all(items.slice(at, at + concurrentMarks).map(mark))
 }
 
 /** See `ConversationCalls`. `MessengerClient` adds the connection. */
@@ -183,6 +191,42 @@ export abstract class ConversationClient implements ConversationCalls {
     const session = sessionOf(this.uid, to, 'updateSettings.to')
     await this.#change(session, settingsPatch(settings, 'updateSettings.settings'), options)
     return this.parts.conversations.of(session).settings
+  }
+
+  async notifyLevel(options?: CallOptions): Promise<NotifyLevel> {
+    await this.privacy(options)
+    return this.parts.conversations.preferences.userLevel.notify
+  }
+
+  async setNotifyLevel(level: NotifyLevel, options: CallOptions = {}): Promise<void> {
+    const checked = rules.oneOf(notifyLevels)(level, 'setNotifyLevel.level')
+    await this.parts.conversations.preferences.setUserLevel(checked, options)
+  }
+
+  async markConversationRead(to: ConversationId, options: CallOptions = {}): Promise<void> {
+    const session = sessionOf(this.uid, to, 'markConversationRead.to')
+    await this.parts.conversations.readAll(session, options)
+    await this.#readThreads(session, options)
+  }
+
+  async markAllRead(options: CallOptions = {}): Promise<void> {
+    const { conversations } = this.parts
+    for await (const states of conversations.states(options)) {
+      const unread = states.filter(
+        state => !state.isRequest && (state.unread > 0 || state.settings?.markedUnread)
+      )
+      await inBatches(unread, state => conversations.readAll(state.session, options, state))
+    }
+    await this.#readThreads('', options)
+  }
+
+  /** @param session empty for all. */
+  async #readThreads(session: string, options: CallOptions): Promise<void> {
+    const { threads } = await this.parts.call('THREADS', { uid: this.uid, session }, options)
+    await inBatches(
+      threads.filter(({ unread }) => unread > 0),
+      thread => this.markThreadRead(thread.session, thread.root, thread.latest, options)
+    )
   }
 
   async clear(to: ConversationId, options: CallOptions = {}): Promise<void> {

@@ -1,5 +1,6 @@
 import type { RingsetError } from '../../base/errors.ts'
 import type { Content, MessageType } from '../../protocol/content/content-types.ts'
+import type { NotifyLevel } from '../../protocol/push/notify-level.ts'
 
 /** The users who have reacted to a message with one emoji. */
 export interface Reaction {
@@ -13,7 +14,9 @@ export interface Reaction {
 
 /** What a user has set for one conversation. It is the same on all devices of the user. */
 export interface ConversationSettings {
-  /** The client emits `notify` only for mentions. */
+  /** The level that the user has chosen. `Conversation.notify` is the one in force. */
+  readonly notify: NotifyLevel | 'default'
+  /** `notify` is `mentions` or `nothing`. True sets `mentions`, and false `default`. */
   readonly muted: boolean
   /** Applications list the conversation first. */
   readonly pinned: boolean
@@ -90,9 +93,12 @@ export interface FollowedThread {
   readonly latest: number
   readonly atMs: number
   readonly readTo: number
-  /** The replies above `readTo`, and how many of them mention the user. */
+  /** The replies above `readTo` that were not read in the main timeline, and their mentions. */
   readonly unread: number
   readonly mentions: number
+  /** The parts of these two counts that the conversation counts too. */
+  readonly broadcasts: number
+  readonly broadcastMentions: number
 }
 
 export interface MentionPage {

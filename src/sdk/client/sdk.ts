@@ -2,6 +2,12 @@
 export { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 export { RingsetError } from '../../base/errors.ts'
 export { streamAnnouncement } from '../../protocol/calls/call-types.ts'
+export {
+  type NotifyLevel,
+  notifiedCount,
+  notifiedReplies,
+  notifyLevels
+} from '../../protocol/push/notify-level.ts'
 export type { PushPayload } from '../../protocol/push/payload.ts'
 export * from '../../protocol/push/quiet-hours.ts'
 export type * from '../../protocol/records/profile.ts'

@@ -252,6 +252,27 @@ it('an admin takes over the webhooks of a deactivated person, but not of a forme
   ])
 })
 
+it('a webhook mentions members, and names the mentions that reach no one', async () => {
+  const group = 'alerted'
+  await api.createGroup({ group, owner: 'ann', members: ['pager', 'oncall'] })
+  await api.setGroupRole({ group, uids: ['pager'], role: 'admin' })
+  const { url } = await new Bots(await connected('pager')).createWebhook(group, 'Alerts')
+  const unreached = async (text: string) =>
+    (await fetch(url, { method: 'POST', body: JSON.stringify({ text }) })).headers.get(
+      'ringset-not-notified'
+    )
+  expect([await unreached('<!channel> down'), await unreached('<@oncall> <@U123456>')]).toEqual([
+    null,
+    'U123456'
+  ])
+  await api.setGroupRole({ group, uids: ['pager'], role: 'member' })
+  expect(await unreached('<!here> up')).toBe('channel')
+  const oncall = await connected('oncall')
+  await expect
+    .poll(async () => (await oncall.conversations()).items)
+    .toMatchObject([{ unread: 3, unreadMentions: 2 }])
+})
+
 it('a piece or the id of a stream that is reused with other content is refused', async () => {
   const { group, call } = await botIn('repeater')
   const send = async (id: string, index: number, text: string, rest = {}) =>

@@ -105,6 +105,10 @@ it('all devices ring, one wins, and only its pieces pass, in a bounded ring', as
   expect((await bob.texts()).join()).toMatch(
     /^Voice call,Call answered,Call ended after .*,Voice call,Call declined,Voice call,Missed call$/
   )
+  const reader = test.client('bob')
+  await reader.connect()
+  // Three calls of ann, and one of cy.
+  expect((await reader.conversations()).items.map(({ unread }) => unread)).toEqual([3, 1])
   const { stdout } = await new CommandLine(test.directory, test.directory).run(
     'events',
     'list',

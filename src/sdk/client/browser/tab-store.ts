@@ -1,7 +1,7 @@
 import { pause } from '../../../base/wait.ts'
 import { signInKey } from '../connection/sign-in.ts'
 import { readPrefix } from '../conversations/read-marks.ts'
-import { unsentPrefix } from '../sending/unsent.ts'
+import { unsentIdOf } from '../sending/unsent.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'
 
 /** The tabs of a browser that use the same store. */
@@ -58,7 +58,7 @@ export class TabStore implements ClientStore {
     const { areOneDevice, primary } = this.#tabs
     const own = new Map<string, string | undefined>()
     for (const [key, value] of changes) {
-      if (key.startsWith(unsentPrefix)) own.set(this.#ownKey(key), value)
+      if (unsentIdOf(key) !== undefined) own.set(this.#ownKey(key), value)
       else if (isUserKey(key) || (areOneDevice && primary)) own.set(key, value)
     }
     if (own.size > 0) await this.#store.save(own)
@@ -87,7 +87,7 @@ export class TabStore implements ClientStore {
   async unsentIds(): Promise<number[]> {
     const values = await this.peek()
     const keys = [...values.keys()].flatMap(key => ownedKey.exec(key)?.[2] ?? [])
-    return keys.map(key => Number(key.slice(unsentPrefix.length)))
+    return keys.flatMap(key => unsentIdOf(key) ?? [])
   }
 
   async #adoptMessages(values: StoredValues): Promise<Map<string, string>> {

@@ -97,6 +97,9 @@ export class Conversations {
       onState: state => this.update(state),
       onBlockedChange: () => {
         for (const follower of this.#followers.values()) follower(false)
+      },
+      onUserLevel: () => {
+        for (const entry of this.#entries.values()) if (entry.reported) this.#reportChanges(entry)
       }
     })
     this.#marks = new ReadMarks({
@@ -117,6 +120,7 @@ export class Conversations {
   /** The read cursors belong to another cluster. */
   forget(): void {
     this.#marks.forget()
+    this.preferences.forget()
     for (const known of [this.#entries, this.#entriesWithMessage, this.#outdatedEntries])
       known.clear()
   }
@@ -150,6 +154,7 @@ export class Conversations {
     const { limit, after } = conversationRange(range, 'conversations.range')
     const request = ++this.#requests
     const { conversations, next } = await this.#page(limit, after, options)
+    this.preferences.learnLevel(conversations[0]?.state.userLevel)
     const items = conversations.map(listed => {
       const isNew = !this.#entries.has(listed.state.session)
       const entry = this.#entry(listed.state.session)
@@ -202,14 +207,47 @@ export class Conversations {
     return entry.newestMsgid
   }
 
-  /** Whether the user wants to be notified of a message. In doubt the answer is yes. */
-  async notifies({ session, from, content, mentionsAll }: Message): Promise<boolean> {
+  /**
+   * Whether the user wants to be notified of a message. In doubt the answer is yes.
+   * `ifFollowed`: only if it is unread in a thread that the user follows.
+   */
+  async notifies(message: Message): Promise<boolean | 'ifFollowed'> {
+    const { session, from, content, mentionsAll, thread, editedAtMs } = message
     const options = { timeoutMs: notifyTimeoutMs }
     const blocked = isGroup(session) ? this.preferences.loadBlocked(options) : undefined
     await Promise.allSettled([this.readState(session, options), blocked])
-    const isMention = mentionsAll || content.mentions?.includes(this.#options.uid())
-    const isMuted = this.#entries.get(session)?.state.settings?.muted ?? false
-    return !this.preferences.blocked.has(from) && (isMention || !isMuted)
+    const { notify } = this.of(session)
+    if (notify === 'nothing' || this.preferences.blocked.has(from)) return false
+    if (thread?.broadcast === false) return 'ifFollowed'
+    if (notify === 'all' || mentionsAll) return true
+    if (content.mentions?.includes(this.#options.uid())) {
+      if (!editedAtMs) return true
+      // Only the cluster knows whether an edit has added the mention.
+      await this.readNewestMsgid(session, options).catch(() => {})
+      if (this.of(session).unreadMentions > 0) return true
+    }
+    return thread ? 'ifFollowed' : false
+  }
+
+  /** Marks the main timeline as read, and resolves when the cluster has stored that. */
+  async readAll(session: string, options: CallOptions, known?: ReadState): Promise<void> {
+    const { uid, call } = this.#options
+    const read = (msgid: number) => call('READ', { uid: uid(), session, msgid }, options)
+    const state = known ?? (await read(0))
+    this.update(state)
+    if (state.settings?.markedUnread)
+      await this.preferences.changeSettings(session, { markedUnread: false }, options)
+    if (state.readTo < state.latest) this.update(await read(state.latest))
+  }
+
+  /** The states of all conversations, in pages. */
+  async *states(options: CallOptions): AsyncGenerator<ReadState[]> {
+    let after = ''
+    do {
+      const { conversations, next } = await this.#page(pageSize.max, after, options)
+      yield conversations.map(({ state }) => state)
+      after = next
+    } while (after !== '')
   }
 
   /** See `Client.markRead`. @param existing a msgid that is known to exist. */
@@ -387,6 +425,7 @@ export class Conversations {
     const { session, peerReadTo, peerDeliveredTo } = state
     const before = entry.state
     entry.merge(state)
+    this.preferences.learnLevel(state.userLevel)
     if (entry.state.settings?.version !== before.settings?.version) {
       this.preferences.received(entry.state)
     }
@@ -425,6 +464,6 @@ export class Conversations {
   }
 
   #conversationOf(entry: KnownConversation): Conversation {
-    return entry.conversation(this.#options.uid(), this.#readTo(entry), this.preferences.blocked)
+    return entry.conversation(this.#options.uid(), this.#readTo(entry), this.preferences)
   }
 }

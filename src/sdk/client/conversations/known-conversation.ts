@@ -1,4 +1,7 @@
-import { defaultConversationSettings } from '../../../protocol/packets/conversation-layouts.ts'
+import {
+  chosenLevel,
+  defaultConversationSettings
+} from '../../../protocol/packets/conversation-layouts.ts'
 import type { Message, ReadState } from '../../../protocol/packets/layouts.ts'
 import {
   isContent,
@@ -6,12 +9,14 @@ import {
   isThreadOnly,
   messageKinds
 } from '../../../protocol/packets/message-header.ts'
+import { levelInForce } from '../../../protocol/push/notify-level.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
 import type { Conversation } from '../api.ts'
 import type { GroupSummary } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf, summaryAfter } from '../groups/group-state.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
 import { amended, statusOf } from './amendments.ts'
+import type { Preferences } from './preferences.ts'
 import { removedBy } from './retention.ts'
 
 /** Above this number of messages that were counted here, the cluster's count is read again. */
@@ -52,8 +57,11 @@ export class KnownConversation {
   /** A notice can overtake an older answer. */
   merge(state: ReadState): void {
     const known = this.state
-    const isNewer =
-      state.readTo > known.readTo || (state.readTo === known.readTo && state.latest >= known.latest)
+    const lead =
+      state.readTo - known.readTo ||
+      state.latest - known.latest ||
+      (state.threadsVersion ?? 0) - (known.threadsVersion ?? 0)
+    const isNewer = lead >= 0
     const laterVersion = (state.settings?.version ?? 0) - (known.settings?.version ?? 0)
     const newest = (laterVersion === 0 ? isNewer : laterVersion > 0) ? state : known
     this.state = {
@@ -86,7 +94,10 @@ export class KnownConversation {
     }
     if (!isContent(message)) {
       this.message &&= amended(this.message, message, uid)
-      const isCounted = header?.kind !== messageKinds.recall || this.#dropMention(header.target)
+      // A recalled broadcast leaves its thread, where the user may have read it.
+      const isCounted =
+        header?.kind !== messageKinds.recall ||
+        (this.#dropMention(header.target) && !header.thread?.broadcast)
       // The messages of an erased user are no longer unread.
       const isUnread = isErasure(message) && msgid > latest && header!.target > this.state.readTo
       return follows && isCounted && !isUnread && !(event && changesMembership(event, uid))
@@ -96,12 +107,14 @@ export class KnownConversation {
       if (isGroup(session)) this.sentTo = msgid
       // An answer accepts a request.
       if (this.state.isRequest) this.state = { ...this.state, isRequest: false }
-    } else if (msgid > latest && this.#newer.length < newerMax) {
+    } else if (msgid > latest && this.#newer.length < newerMax && !header?.uncounted) {
       this.#newer.push({
         msgid,
         mentionBy: header?.mentionsAll || header?.mentions.includes(uid) ? from : undefined
       })
     }
+    // An edited message has the mentions of its edit, which do not count.
+    if (msgid > latest && header?.status?.editedAtMs && isGroup(session)) return false
     // Only the cluster knows whether a first message is a request.
     return follows && latest > 0 && this.#newer.length < newerMax
   }
@@ -114,11 +127,16 @@ export class KnownConversation {
   }
 
   /** @param readTo includes a cursor that the cluster has not confirmed yet. */
-  conversation(uid: string, readTo: number, blockedUsers: ReadonlySet<string>): Conversation {
+  conversation(
+    uid: string,
+    readTo: number,
+    preferences: Pick<Preferences, 'blocked' | 'userLevel'>
+  ): Conversation {
+    const { blocked: blockedUsers, userLevel } = preferences
     const { state, message, group } = this
     const { session, peerReadTo, peerDeliveredTo, isRequest = false } = state
-    const { version, accepted, blocked, ...settings } =
-      state.settings ?? defaultConversationSettings
+    const { version, accepted, blocked, ...stored } = state.settings ?? defaultConversationSettings
+    const settings = { ...stored, notify: chosenLevel(state.settings) }
     // Edits and events may follow the newest message.
     const hasNewest = message !== undefined && this.latestMsgid >= state.latest
     const hasReadAll = readTo >= state.latest || (hasNewest && readTo >= message.msgid)
@@ -134,6 +152,7 @@ export class KnownConversation {
       peerReadTo,
       peerDeliveredTo,
       settings,
+      notify: levelInForce(settings.notify, userLevel.notify, isGroup(session)),
       isRequest,
       peer: peerOf(parseSession(session), uid) ?? '',
       latest: isVisible ? new ReceivedMessage(session, message) : undefined,

@@ -1,7 +1,11 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { fields, flag, integer, oneOf, optional } from '../../../protocol/arguments.ts'
-import type { ConversationPatch } from '../../../protocol/packets/conversation-layouts.ts'
+import type {
+  ConversationPatch,
+  UserLevel
+} from '../../../protocol/packets/conversation-layouts.ts'
 import type { ReadState } from '../../../protocol/packets/layouts.ts'
+import { type NotifyLevel, notifyLevels } from '../../../protocol/push/notify-level.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
 import type { Call, CallAnswer } from '../calls.ts'
 import type { CallOptions, Privacy } from '../message-api.ts'
@@ -13,15 +17,29 @@ interface PreferencesOptions {
   readonly versionOf: (session: string) => number
   readonly onState: (state: ReadState) => void
   readonly onBlockedChange: () => void
+  readonly onUserLevel: () => void
 }
 
-export const settingsPatch = fields({
+const givenSettings = fields({
+  notify: optional(oneOf([...notifyLevels, 'default'] as const)),
   muted: optional(flag),
   pinned: optional(flag),
   archived: optional(flag),
   markedUnread: optional(flag),
   clearedTo: optional(integer(0))
 })
+
+export function settingsPatch(given: unknown, name: string): ConversationPatch {
+  const { notify, ...patch } = givenSettings(given, name)
+  if (notify === undefined) return patch
+  const muted = notify === 'mentions' || notify === 'nothing'
+  // Clusters of 1.1.0 know these two levels as `muted`.
+  return notify === 'default' || notify === 'mentions'
+    ? { ...patch, muted }
+    : { ...patch, muted, notify }
+}
+
+const firstLevel: UserLevel = { version: 0, notify: 'all' }
 const privacyPatch = fields({
   firstMessage: optional(oneOf(['allow', 'request'] as const)),
   groupAdds: optional(oneOf(['everyone', 'contacts', 'none'] as const))
@@ -33,6 +51,8 @@ const attemptsMax = 8
 export class Preferences {
   /** Complete after `loadBlocked`. Each change creates a new set. */
   blocked: ReadonlySet<string> = new Set()
+  /** Each state of a conversation has it. */
+  userLevel = firstLevel
   readonly #options: PreferencesOptions
   #blockedRead: Promise<unknown> | undefined
   #privacyVersion = 0
@@ -43,15 +63,17 @@ export class Preferences {
 
   async changeSettings(session: string, patch: ConversationPatch, options: CallOptions) {
     const { uid, call, versionOf, onState } = this.#options
-    const { clearedTo = 0, ...flags } = patch
+    const { clearedTo = 0, notify, ...flags } = patch
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const request = { uid: uid(), session, version: versionOf(session), patch }
       const state = await call('SETTINGS', request, options)
       onState(state)
       const isCleared = (state.settings?.clearedTo ?? 0) >= Math.min(clearedTo, state.latest)
-      if (isCleared && hasValues(state.settings, flags)) return
+      const hasLevel = flags.muted === undefined || state.settings?.notify === notify
+      if (isCleared && hasLevel && hasValues(state.settings, flags)) return
     }
-    throw new RingsetError('OVERLOADED')
+    // A node of 1.1.0 ignores the level.
+    throw new RingsetError(notify ? 'FEATURE_DISABLED' : 'OVERLOADED')
   }
 
   /** An empty patch only reads. */
@@ -64,6 +86,28 @@ export class Preferences {
       if (hasValues(stored, patch)) return { firstMessage, groupAdds }
     }
     throw new RingsetError('OVERLOADED')
+  }
+
+  async setUserLevel(notify: NotifyLevel, options: CallOptions): Promise<void> {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const request = { uid: this.#options.uid(), version: this.#privacyVersion, notify }
+      const stored = await this.#options.call('PRIVACY', request, options)
+      this.#learn(stored)
+      if (stored.userLevel?.notify === notify) return
+    }
+    throw new RingsetError('FEATURE_DISABLED')
+  }
+
+  /** Answers and notices may arrive in any order. */
+  learnLevel(level: UserLevel | undefined): void {
+    if (level === undefined || level.version <= this.userLevel.version) return
+    this.userLevel = level
+    this.#options.onUserLevel()
+  }
+
+  /** The level belongs to another cluster. */
+  forget(): void {
+    this.userLevel = firstLevel
   }
 
   /** Reads the blocked users unless they are known. */
@@ -92,6 +136,7 @@ export class Preferences {
 
   #learn(stored: CallAnswer<'PRIVACY'>): Privacy {
     this.#privacyVersion = stored.version
+    this.learnLevel(stored.userLevel)
     this.blocked = new Set(stored.blocked)
     this.#options.onBlockedChange()
     return stored

@@ -41,7 +41,8 @@ export class ThreadList {
   /** The cluster's state of a session. Clearing a conversation also clears its threads. */
   stated({ session, threadsVersion, settings }: ReadState): void {
     const version = threadsVersion && threadsVersion + (settings?.clearedTo ?? 0)
-    if (!version || version === this.#versions.get(session)) return
+    if (!version) return
+    if (version === this.#versions.get(session) && !this.#mayHaveBroadcasts(session)) return
     this.#versions.set(session, version)
     this.refresh(session)
   }
@@ -49,6 +50,18 @@ export class ThreadList {
   received(session: string, message: Message): void {
     this.#arrivals?.push([session, message])
     if (message.header) this.#refreshAffected(session, message.header)
+    // Sending moves the read cursor of the main timeline without a notice.
+    const isOwn = this.#threads.length > 0 && message.from === this.#uid()
+    if (isOwn && this.#hasBroadcasts(session)) this.refresh(session)
+  }
+
+  /** They become read with the main timeline. */
+  #hasBroadcasts(session: string): boolean {
+    return this.#threads.some(thread => thread.session === session && thread.broadcasts > 0)
+  }
+
+  #mayHaveBroadcasts(session: string): boolean {
+    return this.#arrivals !== undefined || this.#hasBroadcasts(session)
   }
 
   #refreshAffected(session: string, header: MessageHeader): void {

@@ -1,5 +1,6 @@
 import type { RingsetError } from '../../../base/errors.ts'
 import type { Body, Content, MessageType } from '../../../protocol/content/content-types.ts'
+import type { NotifyLevel } from '../../../protocol/push/notify-level.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember } from '../groups/group-api.ts'
 import type {
   CallOptions,
@@ -341,13 +342,31 @@ export interface ConversationCalls {
 
   /**
    * Changes the user's own settings of a conversation, on all devices. Returns all of them.
-   * @throws NOT_MEMBER, TOO_MANY_SETTINGS
+   * @throws NOT_MEMBER, TOO_MANY_SETTINGS, FEATURE_DISABLED
    */
   updateSettings(
     to: ConversationId,
     settings: Patch<ConversationSettings>,
     options?: CallOptions
   ): Promise<ConversationSettings>
+
+  /** The level of the conversations whose setting `notify` is `default`. At first it is `all`. */
+  notifyLevel(options?: CallOptions): Promise<NotifyLevel>
+
+  /**
+   * Changes it on all devices. With `mentions`, conversations of two still have the level `all`.
+   * @throws FEATURE_DISABLED
+   */
+  setNotifyLevel(level: NotifyLevel, options?: CallOptions): Promise<void>
+
+  /**
+   * Marks the present messages of a conversation and of its followed threads as read.
+   * @throws NOT_MEMBER
+   */
+  markConversationRead(to: ConversationId, options?: CallOptions): Promise<void>
+
+  /** The same for all conversations except requests. `timeoutMs` applies to each step. */
+  markAllRead(options?: CallOptions): Promise<void>
 
   /**
    * Hides all present messages of a conversation from this user, on all devices.

@@ -200,7 +200,7 @@ class Live implements LiveConversation {
     }
     const request = sendArguments(uid(), this.session, reply || body, options)
     // With a random id, a failed message can be sent again without a duplicate.
-    const sent = sender.send(request, freshKeyId())
+    const sent = sender.send({ ...request, outlastsFailure: true }, freshKeyId())
     sent.catch(() => {})
     this.opened?.typing.sent()
     return sent

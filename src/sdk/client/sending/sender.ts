@@ -72,6 +72,8 @@ interface SendRequest {
   readonly key: string | undefined
   readonly signal: AbortSignal | undefined
   readonly timeoutMs: number | undefined
+  /** See `Unsent`. */
+  readonly outlastsFailure?: boolean | undefined
 }
 
 interface SenderOptions {
@@ -97,7 +99,9 @@ const amendTimeoutMs = 10_000
 /** Sends the messages of the application, and keeps those of earlier runs. */
 export class Sender {
   readonly outbox: Outbox
-  readonly items = new UnsentItems()
+  readonly items = new UnsentItems(item => {
+    if (item.outlastsFailure) this.#unsent?.dropFailed(item.clientMsgId)
+  })
   readonly #options: SenderOptions
   readonly #unsent: UnsentMessages | undefined
   /** Times are unique, so that restored messages keep their order. */
@@ -120,17 +124,29 @@ export class Sender {
       .map(item => new UnsentView(item))
   }
 
-  /** Number of unsent messages of this client, together with those of these ids. */
+  get failed(): OutgoingMessage[] {
+    return this.items.failed.map(item => new UnsentView(item))
+  }
+
+  /** Number of its waiting messages and of those with these ids, except its failed ones. */
   countUnsent(storedIds: readonly number[]): number {
     const ids = this.#waiting().map(({ clientMsgId }) => clientMsgId)
     if (!this.#options.hasRandomIds) return ids.length
-    return new Set([...ids, ...this.#interruptedIds, ...storedIds]).size
+    const failed = new Set(this.items.failed.map(({ clientMsgId }) => clientMsgId))
+    const others = storedIds.filter(id => !failed.has(id))
+    return new Set([...ids, ...this.#interruptedIds, ...others]).size
   }
 
   /** Sends the messages of earlier runs before those of this one. */
   restore(values: StoredValues): void {
     for (const unsent of this.#unsent?.restore(values) ?? []) {
-      this.#add(this.#newItem(unsent, Number.POSITIVE_INFINITY))
+      const item = this.#newItem(unsent, Number.POSITIVE_INFINITY)
+      item.outlastsFailure = unsent.outlastsFailure
+      if (unsent.failure === undefined) this.#add(item)
+      else {
+        this.items.add(item)
+        this.#report(item, unsent.failure)
+      }
     }
   }
 
@@ -140,6 +156,7 @@ export class Sender {
       const item = this.#itemFor(request, id)
       item.resolve = resolve
       item.reject = reject
+      item.outlastsFailure = request.outlastsFailure
       // First, because `#add` may end the message at once.
       item.stopWatching = request.signal && this.#watch(request.signal, item)
       this.#unsent?.keep(item)
@@ -171,22 +188,34 @@ export class Sender {
   /** Sends a failed message again, with its id if that is not a counted one. */
   resend(failed: OwnMessage): void {
     if (this.#ended !== undefined) return
-    const { session, type, body, key, clientMsgId } = failed
+    const { session, type, body, key, clientMsgId, outlastsFailure } = failed
     this.items.remove(failed)
-    const request = { session, type, body, key, signal: undefined, timeoutMs: undefined }
+    const request = {
+      session,
+      type,
+      body,
+      key,
+      outlastsFailure,
+      signal: undefined,
+      timeoutMs: undefined
+    }
     this.send(request, clientMsgId >= firstKeyId ? clientMsgId : undefined).catch(() => {})
   }
 
   discard(clientMsgId: number): boolean {
-    const item = this.#waiting().find(outgoing => outgoing.clientMsgId === clientMsgId)
+    const item = [...this.#waiting(), ...this.items.failed].find(
+      outgoing => outgoing.clientMsgId === clientMsgId
+    )
     if (item !== undefined) this.giveUp(item)
     return item !== undefined
   }
 
   /** Forgets a message that waits or has failed. */
   giveUp(item: OwnMessage): void {
+    const discarded = new RingsetError('CANCELLED', 'the message was discarded')
     this.items.remove(item)
-    this.outbox.cancel(item, new RingsetError('CANCELLED', 'the message was discarded'))
+    if (item.result instanceof RingsetError) this.#announce(item, discarded)
+    else this.outbox.cancel(item, discarded)
   }
 
   /**
@@ -256,12 +285,17 @@ export class Sender {
   }
 
   #drop(kept: UnsentMessages, item: OwnMessage, result: SendResult): void {
-    const dropped = kept.drop(item.clientMsgId)
+    const stays = result instanceof RingsetError && item.outlastsFailure && item.unsentLink.isListed
+    const dropped = stays ? kept.keepFailed(item, result) : kept.drop(item.clientMsgId)
     if (!(result instanceof RingsetError) || result.outcome === 'unknown') {
       this.#report(item, result)
       return
     }
-    void dropped.then(isGone => this.#report(item, isGone ? result : keptForNextRun(result)))
+    void dropped.then(isGone => {
+      // The user has discarded it meanwhile.
+      if (stays && !item.unsentLink.isListed) kept.dropFailed(item.clientMsgId)
+      this.#report(item, isGone ? result : keptForNextRun(result))
+    })
   }
 
   #report(item: OwnMessage, result: SendResult): void {

@@ -5,7 +5,7 @@ import type { Sent } from '../api.ts'
 import { Outgoing, type SendResult } from './outbox.ts'
 
 /** Limit of the failed messages that a client keeps. The oldest ones are dropped first. */
-export const failedMax = 100
+export const failedMax = 1_000
 /** Up to this number of sessions, their empty lists are kept for the next message. */
 const keptSessions = 1_000
 
@@ -18,6 +18,8 @@ export class OwnMessage extends Outgoing {
   // `UnsentItems` maintains the following fields.
   readonly unsentLink: Link<OwnMessage> = new Link(this)
   result: SendResult | undefined
+  /** See `Unsent`. */
+  outlastsFailure: boolean | undefined
   /** Made when a conversation asks for it. */
   item: UnsentItem | undefined
 }
@@ -34,7 +36,16 @@ export interface UnsentItem {
 export class UnsentItems {
   readonly #sessions = new Map<string, LinkedSet<OwnMessage>>()
   readonly #failed = new Set<OwnMessage>()
+  readonly #onFailedRemoved: (outgoing: OwnMessage) => void
   #waiting = 0
+
+  constructor(onFailedRemoved: (outgoing: OwnMessage) => void) {
+    this.#onFailedRemoved = onFailedRemoved
+  }
+
+  get failed(): OwnMessage[] {
+    return [...this.#failed]
+  }
 
   get counts(): { readonly waiting: number; readonly failed: number } {
     return { waiting: this.#waiting, failed: this.#failed.size }
@@ -89,9 +100,9 @@ export class UnsentItems {
     const messages = this.#sessions.get(outgoing.session)
     if (!messages?.delete(outgoing.unsentLink)) return
     if (outgoing.result === undefined) this.#waiting--
-    else this.#failed.delete(outgoing)
     if (messages.isEmpty && this.#sessions.size > keptSessions)
       this.#sessions.delete(outgoing.session)
+    if (this.#failed.delete(outgoing)) this.#onFailedRemoved(outgoing)
   }
 
   #messagesOf(session: string): OwnMessage[] {

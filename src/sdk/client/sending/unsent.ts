@@ -1,3 +1,5 @@
+import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../../base/errors.ts'
 import { platformBytes } from '../../../base/platform-bytes.ts'
 import { messageTypes } from '../../../protocol/content/message-check.ts'
 import type { SavedState } from '../store/saved-state.ts'
@@ -5,9 +7,24 @@ import type { StoredValues } from '../store/store.ts'
 import type { Outgoing } from './outbox.ts'
 
 /** A message that was sent by an earlier run, or before `connect`. */
-export type Unsent = Pick<Outgoing, 'clientMsgId' | 'key' | 'session' | 'type' | 'body' | 'atMs'>
+export type Unsent = Pick<
+  Outgoing,
+  'clientMsgId' | 'key' | 'session' | 'type' | 'body' | 'atMs'
+> & {
+  /** A conversation has sent it, so it is also kept after a failure. */
+  readonly outlastsFailure?: boolean | undefined
+  readonly failure?: RingsetError | undefined
+}
 
-export const unsentPrefix = 'unsent/'
+const unsentPrefix = 'unsent/'
+/** Clients of 1.1.0 ignore these keys, and so do not send the messages again. */
+const failedPrefix = 'failed/'
+
+/** The id of the message that a key of the store names. Undefined for other keys. */
+export function unsentIdOf(key: string): number | undefined {
+  const prefix = [unsentPrefix, failedPrefix].find(prefix => key.startsWith(prefix))
+  return prefix === undefined ? undefined : Number(key.slice(prefix.length))
+}
 
 /** Keeps unsent messages in the store. Each has an id that is unique among all devices. */
 export class UnsentMessages {
@@ -21,8 +38,9 @@ export class UnsentMessages {
   restore(values: StoredValues): Unsent[] {
     const found: Unsent[] = []
     for (const [key, value] of values) {
-      if (!key.startsWith(unsentPrefix)) continue
-      const message = decode(Number(key.slice(unsentPrefix.length)), value)
+      const clientMsgId = unsentIdOf(key)
+      if (clientMsgId === undefined) continue
+      const message = decode(clientMsgId, value)
       if (message === undefined) this.#saved.set(key, undefined)
       else found.push(message)
     }
@@ -30,10 +48,18 @@ export class UnsentMessages {
   }
 
   /** While the store fails, the message would be lost with this run. */
-  keep({ clientMsgId, key, session, type, body, atMs }: Unsent): void {
-    const text = isBinary(type) ? binaryText(body) : platformBytes.decode(body)
-    const value = JSON.stringify({ key, session, type, text, atMs })
-    this.#saved.save({ [`${unsentPrefix}${clientMsgId}`]: value }).catch(() => {})
+  keep(message: Unsent): void {
+    this.#saved.save({ [`${unsentPrefix}${message.clientMsgId}`]: encode(message) }).catch(() => {})
+  }
+
+  /** Like `drop`, but later runs have the message as a failed one. */
+  keepFailed(message: Unsent, { code, message: text }: RingsetError): Promise<boolean> {
+    this.#saved.set(`${failedPrefix}${message.clientMsgId}`, encode(message, { code, text }))
+    return this.drop(message.clientMsgId)
+  }
+
+  dropFailed(clientMsgId: number): void {
+    this.#saved.remove(`${failedPrefix}${clientMsgId}`).catch(() => {})
   }
 
   /** Resolves with false if a later run may still send the message. */
@@ -45,15 +71,29 @@ export class UnsentMessages {
   }
 }
 
+interface StoredMessage extends Omit<Unsent, 'clientMsgId' | 'body' | 'failure'> {
+  readonly text: string
+  readonly error?: { readonly code: ErrorCode; readonly text: string } | undefined
+}
+
+function encode(message: Unsent, error?: StoredMessage['error']): string {
+  const { key, session, type, body, atMs, outlastsFailure } = message
+  const text = isBinary(type) ? binaryText(body) : platformBytes.decode(body)
+  const stored: StoredMessage = { key, session, type, text, atMs, outlastsFailure, error }
+  return JSON.stringify(stored)
+}
+
 function decode(clientMsgId: number, value: string): Unsent | undefined {
   try {
-    const { key, session, type, text, atMs } = JSON.parse(value) as Omit<Unsent, 'body'> & {
-      readonly text: string
-    }
+    const { key, session, type, text, atMs, outlastsFailure, error }: StoredMessage =
+      JSON.parse(value)
+    // A later release may have stored the code.
+    const failure =
+      error && new RingsetError(error.code in errorCodes ? error.code : 'INTERNAL', error.text)
     const body = isBinary(type)
       ? platformBytes.view(Uint8Array.from(text, character => character.charCodeAt(0)))
       : platformBytes.encode(text)
-    return { clientMsgId, key, session, type, body, atMs }
+    return { clientMsgId, key, session, type, body, atMs, outlastsFailure, failure }
   } catch {
     return undefined
   }

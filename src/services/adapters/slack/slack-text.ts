@@ -11,6 +11,8 @@ export interface SlackNames {
   channel?(id: string): string | undefined
   /** Gets the type of each block or element that is left out. */
   onUnknown?(type: string): void
+  /** Gets each mention outside code: `@` and the id of a user, or one such as `!channel`. */
+  onMention?(target: string): void
 }
 
 export type JsonFields = Readonly<Record<string, unknown>>
@@ -201,11 +203,11 @@ class Converter {
           `:${asText(one.name)}:${one.skin_tone ? `:skin-tone-${asText(one.skin_tone)}:` : ''}`
         )
       case 'user':
-        return this.#reference(`@${asText(one.user_id)}`)
+        return this.#mention(`@${asText(one.user_id)}`)
       case 'channel':
         return this.#reference(`#${asText(one.channel_id)}`)
       case 'broadcast':
-        return `@${asText(one.range)}`
+        return this.#mention(`!${asText(one.range)}`)
       case 'usergroup':
         return this.#reference(`!subteam^${asText(one.usergroup_id)}`)
       case 'date':
@@ -248,7 +250,7 @@ class Converter {
       .replace(
         /`[^`\n]+`|<(?:[@#!]|[a-z][a-z\d+.-]{1,31}:)[^<>\n]*>|https?:\/\/[^\s<>*]+/g,
         found => {
-          kept.push(found[0] === '<' ? this.#reference(found.slice(1, -1)) : this.literal(found))
+          kept.push(found[0] === '<' ? this.#mention(found.slice(1, -1)) : this.literal(found))
           return '\0'
         }
       )
@@ -257,6 +259,12 @@ class Converter {
       .replace(/^(?:&gt;){1,3} ?/gm, '> ')
     let next = 0
     return this.#plain(rest).replaceAll('\0', () => kept[next++]!)
+  }
+
+  #mention(inner: string): string {
+    const [target = ''] = unescaped(inner).split('|')
+    if (/^(?:@.|!(?:here|channel|everyone)$)/.test(target)) this.#names.onMention?.(target)
+    return this.#reference(inner)
   }
 
   #reference(inner: string): string {

@@ -166,7 +166,12 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
     },
     async ({ params, request, reply }) => {
       const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
-      await webhooks.post(params.group, params.secret, body)
+      const unreached = await webhooks.post(params.group, params.secret, body)
+      // Programs compare the body with `ok`.
+      if (unreached.length > 0) {
+        const names = unreached.map(name => encodeURIComponent(name.slice(0, 64).toWellFormed()))
+        reply.header('ringset-not-notified', names.join(', '))
+      }
       return reply.type('text/plain').send('ok')
     }
   )

@@ -102,8 +102,11 @@ export class IncomingWebhooks {
     await this.#webhooks.delete(group, id)
   }
 
-  /** @param request is parsed only for a valid address. */
-  async post(encodedGroup: string, secret: string, request: Buffer): Promise<void> {
+  /**
+   * @param request is parsed only for a valid address.
+   * @returns the mentions that notify no one. The message is stored without them.
+   */
+  async post(encodedGroup: string, secret: string, request: Buffer): Promise<string[]> {
     const { asUser, config, table } = this.#context
     const group = Buffer.from(encodedGroup, 'base64url').toString()
     const secretHash = hashOfApiKey(secret)
@@ -121,7 +124,7 @@ export class IncomingWebhooks {
       )
     }
     const session = groupSession(group)
-    const text = await this.#parser.parse(
+    const { text, ...wanted } = await this.#parser.parse(
       createdBy,
       'slackPostText',
       request,
@@ -129,7 +132,32 @@ export class IncomingWebhooks {
     )
     const isKnown = hasLevel(table().table, serviceFieldsLevel)
     if (!isKnown) await asUser(manager).check(session, text)
-    await asUser(uid).append({ session, body: text }, isKnown ? { onBehalfOf: manager } : undefined)
+    const found = await Promise.all(wanted.mentions.map(name => this.#member(group, name, manager)))
+    const mentions = found.filter(member => member !== undefined)
+    const unreached = wanted.mentions.filter((_, i) => found[i] === undefined)
+    const append = (mentionsAll: true | undefined) =>
+      asUser(uid).append(
+        { session, body: { text, mentions, mentionsAll } },
+        isKnown ? { onBehalfOf: manager } : undefined
+      )
+    if (wanted.mentionsAll) {
+      if (await append(true).catch(ignoring('NOT_ADMIN'))) return unreached
+      unreached.push('channel')
+    }
+    await append(undefined)
+    return unreached
+  }
+
+  /** The member with this handle, or else this uid. An alert must not fail because of a mention. */
+  async #member(group: string, name: string, viewer: string): Promise<string | undefined> {
+    const { asUser, directory } = this.#context
+    const uid = (await directory.resolve(name, viewer).catch(() => undefined))?.uid ?? name
+    const role =
+      isUid(uid) &&
+      (await asUser(uid)
+        .roleIn(group)
+        .catch(() => undefined))
+    return role ? uid : undefined
   }
 
   /** In the slot of the group, so that the two stay in one set (ADR 207). */

@@ -9,6 +9,8 @@ interface Notice {
   readonly uid: string
   readonly key: string
   readonly body: Content
+  /** The call counts as unread by its first notice. */
+  readonly uncounted?: boolean
 }
 
 const unanswered: Partial<Record<EndReason, string>> = {
@@ -52,5 +54,6 @@ export function noticesOf(call: StoredCall): Notice[] {
   // make the caller a contact, so the caller also reports that the call was declined.
   const sender = callee === undefined ? '' : from
   const step = reason === 'missed' || reason === 'busy' ? 'missed' : 'ended'
-  return [...notices, notice(step, sender, text, { reason, durationMs })]
+  const last = notice(step, sender, text, { reason, durationMs })
+  return [...notices, { ...last, uncounted: notices.length > 0 }]
 }

@@ -1,10 +1,12 @@
 import { ignoring, isFinalRefusal, RingsetError } from '../../../base/errors.ts'
 import { callLimits, streamAnnouncement } from '../../../protocol/calls/call-types.ts'
+import { serviceFieldsLevel } from '../../../protocol/packets/message-header.ts'
 import {
   callRecords,
   type StoredCall,
   type StoredMember
 } from '../../../protocol/records/call-records.ts'
+import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import type { Caller } from '../../entry/service/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
@@ -153,13 +155,14 @@ export class CallStore {
 
   async #announce(
     { kind, id, owner }: CallTarget,
-    notice: ReturnType<typeof noticesOf>[number]
+    { uncounted: isLast = false, ...notice }: ReturnType<typeof noticesOf>[number]
   ): Promise<void> {
-    const { asBackend } = this.#context
+    const { asBackend, table } = this.#context
+    const uncounted = isLast && hasLevel(table().table, serviceFieldsLevel)
     try {
       if (kind === 'stream')
         await asBackend().publish({ ...notice, room: owner, body: streamAnnouncement })
-      else await asBackend().append({ ...notice, session: id, notice: true })
+      else await asBackend().append({ ...notice, session: id, notice: true, uncounted })
     } catch (error) {
       // The conversation may accept no more messages, for example after a block.
       if (!isFinalRefusal(error)) throw error

@@ -159,8 +159,8 @@ export class TeamLinks {
   }
 }
 
-/** Reserved to prevent impersonation of the service and conflicts with the `@all` mention. */
-const reservedNames = ['ringset', 'all']
+/** Reserved to prevent impersonation of the service and conflicts with mentions of all. */
+const reservedNames = ['ringset', 'all', 'channel', 'here', 'everyone']
 
 const taken = () => new RingsetError('ACCOUNT_EXISTS', 'this user name is taken')
 

@@ -111,7 +111,17 @@ describe('a page', () => {
 })
 
 describe('a post', () => {
-  const textOf = (payload: unknown) => slackPostText(Buffer.from(JSON.stringify(payload)), 2 ** 20)
+  const postOf = (payload: unknown) => slackPostText(Buffer.from(JSON.stringify(payload)), 2 ** 20)
+  const textOf = async (payload: unknown) => (await postOf(payload)).text
+
+  it.for([
+    [{ text: '<!channel> <@ann>' }, ['ann'], true],
+    [{ attachments: [{ text: '<!here|here>' }] }, [], true],
+    [{ blocks: [{ type: 'broadcast', range: 'everyone' }] }, [], true],
+    [{ text: '`<!channel>` ```<@U1234567> <!here>``` @channel <!date^1^x>' }, [], false]
+  ] as const)('has the mentions outside code: %j', async ([payload, mentions, mentionsAll]) => {
+    expect(await postOf(payload)).toMatchObject({ mentions, mentionsAll })
+  })
 
   it('is cut before its conversion, and nested quotes do not multiply it', async () => {
     let block: object = { text: 'a\n'.repeat(80_000), type: 'text' }

@@ -4,12 +4,23 @@ import { parseSlackJson } from '../../adapters/slack/slack-json.ts'
 import { asFields, cutToBytes, slackMessageText } from '../../adapters/slack/slack-text.ts'
 
 /** For each of `text`, `blocks` and `attachments`. Slack cuts a text at the same length. */
-export const postLimits = { characters: 40_000, values: 5_000, depth: 32 } as const
+export const postLimits = { characters: 40_000, values: 5_000, depth: 32, mentions: 20 } as const
+/** Upper bounds of what mentions add to the text of a structured message. */
+const structureBytes = 64
+const mentionBytes = 66
+
+export interface SlackPost {
+  readonly text: string
+  /** Handles or uids. */
+  readonly mentions: readonly string[]
+  readonly mentionsAll: boolean
+}
 
 /** The Markdown for the request of an incoming webhook. Rejects with BAD_REQUEST. */
-export async function slackPostText(request: Buffer, limitBytes: number): Promise<string> {
+export async function slackPostText(request: Buffer, limitBytes: number): Promise<SlackPost> {
   const { text, blocks, attachments, mrkdwn } = asFields(payloadOf(request.toString()))
   const parts = { text: bounded(text), blocks: bounded(blocks), attachments: bounded(attachments) }
+  const targets = new Set<string>()
   const converted = slackMessageText(
     {
       text: parts.text.value,
@@ -17,7 +28,7 @@ export async function slackPostText(request: Buffer, limitBytes: number): Promis
       attachments: parts.attachments.value,
       mrkdwn
     },
-    { emoji: await slackEmoji() }
+    { emoji: await slackEmoji(), onMention: target => targets.add(target) }
   )
   if (converted === '')
     throw new RingsetError(
@@ -25,7 +36,14 @@ export async function slackPostText(request: Buffer, limitBytes: number): Promis
       'the message has no `text`, `attachments` or `blocks` with a text'
     )
   const isCut = Object.values(parts).some(part => part.isCut)
-  return cutToBytes(isCut ? `${converted} […]` : converted, limitBytes)
+  const users = [...targets].filter(target => target[0] === '@')
+  const mentions = users.slice(0, postLimits.mentions).map(target => target.slice(1))
+  const reservedBytes = targets.size && structureBytes + mentionBytes * mentions.length
+  return {
+    text: cutToBytes(isCut ? `${converted} […]` : converted, limitBytes - reservedBytes),
+    mentions,
+    mentionsAll: targets.size > users.length
+  }
 }
 
 function payloadOf(body: string): unknown {

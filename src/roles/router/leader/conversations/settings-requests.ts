@@ -3,7 +3,7 @@ import { RingsetError } from '../../../../base/errors.ts'
 import { transferEndpoint } from '../../../../protocol/endpoint.ts'
 import type { KindName, PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
-import { checkUid, parseSession, peerOf } from '../../../../protocol/session.ts'
+import { checkUid, p2pSession, parseSession, peerOf } from '../../../../protocol/session.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
 import { privacyOf, readStateFor, sessionRowOf, userOf } from './user-views.ts'
@@ -37,7 +37,13 @@ export function commandOf(
   { kind, payload, slot, slotEpoch }: SettingsRequest
 ): (writer: ByteWriter) => void {
   const owned = { slot, slotEpoch }
-  if (kind === 'PRIVACY') return writer => writeCommand(writer, 'privacy', { ...owned, ...payload })
+  if (kind === 'PRIVACY') {
+    const { uid, notify } = payload
+    const command = { ...owned, ...payload }
+    if (notify === undefined) return writer => writeCommand(writer, 'privacy', command)
+    const homeSlot = sessionRowOf(parts, p2pSession(uid, uid)).slot
+    return writer => writeCommand(writer, 'privacyWithLevel', { ...command, homeSlot, notify })
+  }
   if (kind === 'RESTRICT')
     return writer => writeCommand(writer, 'restrict', { ...owned, ...payload })
   const { uid, session, patch } = payload
@@ -45,9 +51,13 @@ export function commandOf(
   if (state === undefined) throw new RingsetError('NOT_MEMBER')
   const clearedTo = patch.clearedTo && Math.min(patch.clearedTo, state.latest)
   const homeSlot = sessionRowOf(parts, session).slot
-  const command = { ...owned, ...payload, homeSlot, patch: { ...patch, clearedTo } }
-  const restricts = patch.blocked !== undefined || patch.clearedTo !== undefined
-  const name = restricts ? 'settingsWithTask' : 'settings'
+  const { notify } = patch
+  const muted = notify === undefined ? patch.muted : notify !== 'all'
+  const command = { ...owned, ...payload, homeSlot, patch: { ...patch, muted, clearedTo } }
+  const hasTask = patch.blocked !== undefined || patch.clearedTo !== undefined
+  if (notify === 'all' || notify === 'nothing')
+    return writer => writeCommand(writer, 'settingsWithLevel', { ...command, notify, hasTask })
+  const name = hasTask ? 'settingsWithTask' : 'settings'
   return writer => writeCommand(writer, name, command)
 }
 

@@ -43,8 +43,8 @@ export function isBlocked(parts: RouterParts, uid: string, session: string, peer
 
 export function privacyOf(parts: RouterParts, uid: string): Privacy {
   const row = parts.machine.settings.privacy(parts.rows, userOf(parts, uid))
-  const { version, firstMessage, groupAdds, blocked } = row
-  return { version, firstMessage, groupAdds, blocked }
+  const { version, firstMessage, groupAdds, blocked, userLevel } = row
+  return { version, firstMessage, groupAdds, blocked, ...(userLevel && { userLevel }) }
 }
 
 /** Works in the set of the user, and in the home of the session. */
@@ -96,28 +96,34 @@ export function readStateFor(
 
 /**
  * The read state with the settings of a user of this set, and their effects. Its counts omit the
- * messages of erased users, and those that have disappeared.
+ * messages of erased users, those that have disappeared, and broadcasts that were read in threads.
  */
 export function shownState(parts: RouterParts, uid: string, participant: Participant): ReadState {
   const { machine, rows } = parts
   const { row } = participant
-  const threadsVersion = threadsOf(parts, participant)?.version
+  const threads = threadsOf(parts, participant)
+  const threadsVersion = threads?.version
   const stored = readStateOf(participant)
   if (threadsVersion) stored.threadsVersion = threadsVersion
+  const read =
+    threadsVersion && stored.unread > 0 ? threads.readBroadcasts(stored.readTo) : undefined
+  if (read && participant.isPresent) stored.unread = Math.max(stored.unread - read.size, 0)
   const state = stored.unread === 0 ? stored : withoutErased(parts, row, uid, stored)
   const user = userOf(parts, uid)
   const privacy = machine.settings.privacy(rows, user)
-  const { settingsCount, firstMessage, requestsSinceMs, blocked } = privacy
+  const { settingsCount, firstMessage, requestsSinceMs, blocked, userLevel } = privacy
+  if (userLevel) state.userLevel = userLevel
   const hasMentions = (state.mentions ?? 0) > 0
   if (settingsCount === 0 && firstMessage === 'allow' && !hasMentions) return state
   const settings = machine.settings.of(rows, user, state.session)
   const mayBeRequest = firstMessage === 'request' && settings?.accepted !== true
+  const mentions = hasMentions && participant.mentions()!.filter(msgid => !read?.has(msgid))
   const isRead =
     settings !== undefined && (settings.blocked || settings.clearedTo >= row.state.preview)
   return {
     ...state,
     ...(isRead && { unread: 0 }),
-    ...(hasMentions && { mentions: countMentions(parts, row, participant.mentions()!, blocked) }),
+    ...(mentions && { mentions: countMentions(parts, row, mentions, blocked) }),
     ...(settings && { settings }),
     ...(mayBeRequest && isUnanswered(parts, row, uid, requestsSinceMs) && { isRequest: true })
   }

@@ -86,6 +86,21 @@ describe('a thread', () => {
     })
   })
 
+  it.for(['main timeline', 'thread', 'own reply'])(
+    'has a broadcast that is read by the %s',
+    place => {
+      const world = new ThreadWorld()
+      const msgid = world.reply(bob, { broadcast: true, mentions: [ann] })
+      const counts = () => ({ ...world.listed(ann)!.state, thread: world.mark(ann, {}) })
+      const thread = { unread: 1, mentions: 1, broadcasts: 1, broadcastMentions: 1 }
+      expect(counts()).toMatchObject({ unread: 1, mentions: 1, thread })
+      if (place === 'thread') world.mark(ann, { readTo: msgid })
+      else if (place === 'own reply') world.reply(ann)
+      else world.get(ann, 'READ', { uid: ann, session: world.session, msgid })
+      expect(counts()).toMatchObject({ unread: 0, mentions: 0, thread: { unread: 0, mentions: 0 } })
+    }
+  )
+
   it('is followed by its author, by senders, by mentioned members and by choice', () => {
     const world = new ThreadWorld()
     const unread = () => [ann, bob, cid, local].map(uid => world.unread(uid))
@@ -173,4 +188,16 @@ it('a reply does not name the author of an archived root, in reads and in pushes
   views.add(newcomer, [route({ connId: 1 })])
   const pushed = views.all().find(({ gateways }) => gateways.length > 0)!
   expect(pushed.pages[0]!.messages).toEqual([reply('')])
+})
+
+it('an uncounted notice is not unread, also after the earlier ones have disappeared', () => {
+  const world = new ThreadWorld()
+  const policy = { maxAgeMs: 1_000, maxCount: 0 }
+  world.get(world.name, 'RETENTION', { uid: ann, session: world.session, version: 0, policy })
+  world.caller = 'client/a'
+  for (const uncounted of [false, true])
+    world.send(ann, 'a', { ...plainHeader, notice: true, uncounted })
+  expect(world.listed(cid)!.state.unread).toBe(2)
+  world.pass(4_000)
+  expect(world.listed(cid)!.state.unread).toBe(1)
 })

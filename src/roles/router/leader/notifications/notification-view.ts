@@ -2,6 +2,7 @@ import { callStepOf } from '../../../../protocol/calls/call-messages.ts'
 import { callLimits } from '../../../../protocol/calls/call-types.ts'
 import { messageTypes } from '../../../../protocol/content/message-check.ts'
 import { isRecalled } from '../../../../protocol/content/stored-message.ts'
+import { chosenLevel } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { Message, ReadState } from '../../../../protocol/packets/layouts.ts'
 import { isContent, isThreadOnly } from '../../../../protocol/packets/message-header.ts'
 import {
@@ -9,13 +10,23 @@ import {
   type NotificationRef,
   notificationLimits
 } from '../../../../protocol/push/notification-kinds.ts'
+import {
+  levelInForce,
+  type NotifyLevel,
+  notifiedCount,
+  notifiedReplies
+} from '../../../../protocol/push/notify-level.ts'
 import type { Subscription } from '../../../../protocol/records/device-records.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
-import type { FollowedThreads, ThreadProgress } from '../../state/threads/followed-threads.ts'
+import {
+  countsOf,
+  type FollowedThreads,
+  type ThreadProgress
+} from '../../state/threads/followed-threads.ts'
 import type { RouterParts } from '../admission.ts'
 import {
   blocks,
@@ -40,8 +51,10 @@ export class NotificationView {
   readonly #state: ReadState
   readonly #mentions: readonly number[]
   readonly #threads: FollowedThreads | undefined
+  readonly #level: NotifyLevel
   /** The user has read or cleared the messages up to this one. */
   readonly #seenTo: number
+  readonly #readInThreads: ReadonlySet<number> | undefined
 
   /** Undefined for a request, a blocked user, and a group that the user has left. */
   static of(parts: RouterParts, uid: string, session: string): NotificationView | undefined {
@@ -61,6 +74,9 @@ export class NotificationView {
     this.#threads = state.threadsVersion ? threadsOf(parts, participant) : undefined
     // A user who writes has seen the earlier messages.
     this.#seenTo = Math.max(state.readTo, state.settings?.clearedTo ?? 0, participant.sentTo)
+    this.#readInThreads = this.#threads?.readBroadcasts(this.#seenTo)
+    const ofUser = state.userLevel?.notify ?? 'all'
+    this.#level = levelInForce(chosenLevel(state.settings), ofUser, isGroup(state.session))
   }
 
   get latest(): number {
@@ -69,6 +85,7 @@ export class NotificationView {
 
   /** The message to show of those from a msgid on: the newest mention, or else the newest one. */
   newsFrom(from: number): number | undefined {
+    if (this.#level === 'nothing') return undefined
     const oldest = Math.max(from, this.#seenTo + 1)
     const sinceMs = this.#parts.env.wallMs() - newsAgeMs
     const isNews = (msgid: number): boolean => (this.#wanted(msgid)?.atMs ?? 0) > sinceMs
@@ -79,14 +96,18 @@ export class NotificationView {
         .slice(-examinedMessagesMax)
         .findLast(isNews)
     const { machine, rows } = this.#parts
+    // At the level `all`, the main timeline has the broadcasts.
     const hasReplies =
-      this.#threads && machine.groups.threads.countOmitted(rows, this.#row, from, this.latest) > 0
+      this.#threads &&
+      (this.#level === 'mentions' ||
+        machine.groups.threads.countOmitted(rows, this.#row, from, this.latest) > 0)
     const threads = hasReplies ? this.#threads.all().filter(({ latest }) => latest >= from) : []
     const mention = newestOf([...this.#mentions, ...threads.flatMap(thread => thread.mentions())])
-    if (mention !== undefined || this.#state.settings?.muted) return mention
+    if (mention !== undefined) return mention
     const reply = newestOf(
       threads.flatMap(thread => thread.unreadReplies.map(reply => reply.msgid))
     )
+    if (this.#level === 'mentions') return reply
     const { preview } = this.#row.state
     const last = Math.max(oldest, preview - examinedMessagesMax + 1, reply ?? 0)
     for (let msgid = preview; msgid >= last; msgid--) if (isNews(msgid)) return msgid
@@ -110,13 +131,13 @@ export class NotificationView {
     mayShowText: boolean
   ): Notification | undefined {
     const { machine, rows, env } = this.#parts
-    const { session, settings, unread, mentions = 0 } = this.#state
+    const { session } = this.#state
     const isWithdrawn = this.isWithdrawn(msgid)
     if (!isWithdrawn && isInQuietHours(this.#parts, this.#uid)) return undefined
     const stored = isWithdrawn ? undefined : this.#wanted(msgid)
     const thread = stored && this.#threadOf(stored)
     const isMention = stored !== undefined && (thread?.mentions() ?? this.#mentions).includes(msgid)
-    if (!isWithdrawn && (stored === undefined || (settings?.muted && !isMention))) return undefined
+    if (!isWithdrawn && !(stored && this.#isInLevel(stored, isMention))) return undefined
     const shown = stored && messageViewOf(this.#parts, this.#row, this.#uid).show(stored)
     return {
       uid: this.#uid,
@@ -129,13 +150,25 @@ export class NotificationView {
       from: stored?.from ?? '',
       atMs: Math.floor(stored?.atMs ?? env.wallMs()),
       title: rulesOf(session).title({ groups: machine.groups, rows, group: this.#row }),
-      unread: settings?.muted
-        ? mentions + (thread?.mentions().length ?? 0)
-        : unread + (thread?.unread() ?? 0),
+      unread: this.#count(),
       thread: thread?.root,
       call: this.#ringingOf(readMessage(rows, this.#row, msgid)),
       content: shown && mayShowText && subscription.showsText ? contentOf(shown) : undefined
     }
+  }
+
+  #isInLevel({ header }: Message, isMention: boolean): boolean {
+    if (this.#level !== 'mentions') return this.#level === 'all'
+    return isMention || (!!header?.thread && !!this.#threads?.of(header.thread.root).following)
+  }
+
+  #count(): number {
+    const { unread, mentions: unreadMentions = 0 } = this.#state
+    const notify = this.#level
+    return (this.#threads?.all() ?? []).reduce(
+      (sum, thread) => sum + notifiedReplies(notify, countsOf(thread)),
+      notifiedCount({ notify, unread, unreadMentions })
+    )
   }
 
   /** Undefined unless the message is an invitation to a call of two. */
@@ -156,7 +189,8 @@ export class NotificationView {
   }
 
   #isUnread(message: Message): boolean {
-    if (!isThreadOnly(message)) return message.msgid > this.#seenTo
+    if (!isThreadOnly(message))
+      return message.msgid > this.#seenTo && !this.#readInThreads?.has(message.msgid)
     const { following = false, readTo = 0 } = this.#threadOf(message) ?? {}
     return following && message.msgid > Math.max(readTo, this.#state.settings?.clearedTo ?? 0)
   }

@@ -318,6 +318,33 @@ describe('a group', () => {
     expect(world.notifications()).toMatchObject([{ isMention: true }])
   })
 
+  it.for([
+    ['all', undefined, ['plain', 'reply', 'broadcast', 'mention']],
+    ['mentions', undefined, ['reply', 'broadcast', 'mention']],
+    ['nothing', undefined, []],
+    ['nothing', 'mentions', ['reply', 'broadcast', 'mention']],
+    ['mentions', 'all', ['plain', 'reply', 'broadcast', 'mention']],
+    ['all', 'nothing', []]
+  ] as const)('follows the default %s and the own level %s', ([ofUser, notify, expected]) => {
+    const { world, ann, bob } = group(1)
+    const root = world.send(bob, team, 'question') as number
+    world.call('PRIVACY', { uid: bob, version: 0, notify: ofUser })
+    if (notify) world.change(bob, team, { notify })
+    world.move(bob, 's1')
+    world.subscribe(bob)
+    const shown = Object.entries({
+      plain: {},
+      reply: { thread: { root, broadcast: false, author: '' } },
+      broadcast: { thread: { root, broadcast: true, author: '' } },
+      mention: { mentions: [bob] }
+    }).flatMap(([text, fields]) => {
+      const message = world.message(ann, team, text)
+      world.call('APPEND', { ...message, header: { ...message.header, ...fields } })
+      return world.notifications().map(({ content, unread }) => [`${content?.body}`, unread])
+    })
+    expect(shown).toEqual(expected.map((text, i) => [text, i + 1]))
+  })
+
   it('shows nothing in the quiet hours of the user', () => {
     const { world, ann, bob } = group(1)
     const counts = [['06:00', '18:00'] as const, ['18:00', '06:00'] as const].map(([from, to]) => {

@@ -139,12 +139,13 @@ export class Requests {
       case 'RESTRICT':
         this.#onSettings(from, received)
         break
-      case 'PRIVACY':
+      case 'PRIVACY': {
+        const { firstMessage, groupAdds, notify } = received.payload
         // Without a change it is a read.
-        if ((received.payload.firstMessage ?? received.payload.groupAdds) === undefined)
-          return false
+        if ((firstMessage ?? groupAdds ?? notify) === undefined) return false
         this.#onSettings(from, received)
         break
+      }
       case 'RETENTION':
         // Without a policy it is a read.
         if (received.payload.policy === undefined) return false
@@ -174,7 +175,8 @@ export class Requests {
     // Logic clients send requests here directly.
     checkMessage(payload)
     checkGroupFields(payload)
-    const isOfService = payload.header?.previewOf ?? payload.header?.onBehalfOf
+    const { header } = payload
+    const isOfService = header && (header.previewOf ?? header.onBehalfOf ?? header.uncounted)
     if (isOfService && !hasLevel(this.#with.parts.env.table().table, serviceFieldsLevel)) {
       throw new RingsetError('FEATURE_DISABLED')
     }

@@ -1,6 +1,7 @@
 import { eraMessages } from '../../../../protocol/eras.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Cursor, Page, Position, ReadState } from '../../../../protocol/packets/layouts.ts'
+import { p2pSession } from '../../../../protocol/session.ts'
 import { isInShare, wholeShare } from '../../../../protocol/share.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { listedParticipant, shownState, userOf } from '../conversations/user-views.ts'
@@ -156,7 +157,8 @@ export class DeviceSync {
       // A former member learns nothing about later messages.
       if (participant === undefined || !(participant.isPresent || sessions!.has(session))) continue
       const state = shownState(this.#ports.parts, uid, participant)
-      if (participant.isInformed || state.settings !== undefined) found.reads.push(state)
+      const hasOwnChange = state.settings || (state.userLevel && session === p2pSession(uid, uid))
+      if (participant.isInformed || hasOwnChange) found.reads.push(state)
       // Also for a reported session: this part may end before it is compared.
       const { latest } = participant
       if (latest !== (reported.get(session) ?? 0)) found.heads.push({ session, msgid: latest })

@@ -9,7 +9,7 @@ import {
   isAmendment,
   isContent,
   isErasure,
-  isThreadOnly,
+  isUncounted,
   messageKinds,
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
@@ -249,7 +249,7 @@ function applyToPins(amended: AmendedRow, { msgid, header }: Message, viewers: n
 /** An erasure also recalls messages that were never unread: edits, and withheld ones. */
 function addErased(amended: AmendedRow, session: string, target: Message | undefined): void {
   if (target === undefined || !isRecalled(target) || target.header!.withheld === true) return
-  if (isThreadOnly(target)) return
+  if (isUncounted(target)) return
   amended.erased = withErased(amended.erased, target.msgid, recipientsOf(session, target.from))
 }
 

@@ -1,17 +1,20 @@
-import { bool, list, struct, uint } from '../../../../base/fields.ts'
+import { bool, list, record, struct, uint } from '../../../../base/fields.ts'
 import { eraMessages } from '../../../../protocol/eras.ts'
 import {
   type ConversationPatch,
   type ConversationSettings,
   conversationLimits,
-  conversationSettings,
   defaultConversationSettings,
   firstMessage,
   groupAdds,
-  type Privacy
+  notifyLevel,
+  type Privacy,
+  storedSettingsFields,
+  userLevel
 } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { uid } from '../../../../protocol/packets/layouts.ts'
+import type { NotifyLevel } from '../../../../protocol/push/notify-level.ts'
 import { parseSession, peerOf } from '../../../../protocol/session.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
@@ -51,6 +54,7 @@ const privacyFields = struct({
   settingsCount: uint(),
   blockerCount: uint()
 })
+const storedSettings = record(storedSettingsFields)
 const noUsers: string[] = []
 
 /** Devices and restrictions may have versions of settings that were lost with an earlier era. */
@@ -81,9 +85,17 @@ export class UserSettings {
         blocked: noUsers,
         requestsSinceMs: 0,
         settingsCount: 0,
-        blockerCount: 0
+        blockerCount: 0,
+        userLevel: undefined
       }),
-      ...storedAs(privacyFields)
+      read: (row, reader) => {
+        Object.assign(row, privacyFields.read(reader))
+        if (reader.remaining > 0) row.userLevel = userLevel.read(reader)
+      },
+      write: (row, writer) => {
+        privacyFields.write(writer, row)
+        if (row.userLevel) userLevel.write(writer, row.userLevel)
+      }
     })
     this.#settings = new SlotTable<SettingsRow>(catalog, {
       name: 'settings',
@@ -91,7 +103,14 @@ export class UserSettings {
       move: 'copied',
       extraBytes: () => 100,
       blank: key => ({ key, dirty: false, settings: defaultConversationSettings }),
-      ...storedAs(struct({ settings: conversationSettings }))
+      read: (row, reader) => {
+        row.settings = storedSettings.read(reader)
+        if (reader.remaining > 0) row.settings.notify = notifyLevel.read(reader)
+      },
+      write: ({ settings }, writer) => {
+        storedSettings.write(writer, settings)
+        if (settings.notify) notifyLevel.write(writer, settings.notify)
+      }
     })
     this.#restrictions = new SlotTable<RestrictionRow>(catalog, {
       name: 'restriction',
@@ -138,6 +157,12 @@ export class UserSettings {
     this.#privacy.touch(Object.assign(row, { version: row.version + 1, firstMessage, groupAdds }))
   }
 
+  setUserLevel(rows: RowReader, { slot, uid }: UserRef, notify: NotifyLevel, era: number): void {
+    const row = this.#privacy.ofSlot(rows, slot, uid)
+    row.userLevel = { version: nextVersion(row.userLevel?.version ?? 0, era), notify }
+    this.#privacy.touch(row)
+  }
+
   /**
    * Also a change to the present values raises the version: an earlier request may still arrive.
    * @returns `stale` if `version` is not the current one, `full` at a limit.
@@ -157,6 +182,7 @@ export class UserSettings {
     const clearedTo = Math.max(before.clearedTo, patch.clearedTo ?? 0)
     const next = nextVersion(version, era)
     const after = { ...before, ...Object.fromEntries(given), clearedTo, version: next }
+    if (patch.muted !== undefined && patch.notify === undefined) delete after.notify
     const isFirst = version === 0
     if (isFirst && privacy.settingsCount >= conversationLimits.settings) return 'full'
     if (after.blocked !== before.blocked) {

@@ -124,11 +124,16 @@ export const erasureCommands = {
   finishErasure: ownerCommand({
     number: 115,
     layout: struct(ofErasure),
-    apply({ access, erasures, journal, records, settings }, { slot, uid, beginsAtMs }, entry) {
+    apply(
+      { access, eras, erasures, journal, records, settings },
+      { slot, uid, beginsAtMs },
+      entry
+    ) {
       const { rows, wallMs } = entry
       const user = { slot, uid }
       if (erasures.of(rows, user)?.beginsAtMs !== beginsAtMs) return done
-      const { version } = settings.privacy(rows, user)
+      const { version, userLevel } = settings.privacy(rows, user)
+      if (userLevel) settings.setUserLevel(rows, user, 'all', eras.get(rows, slot))
       const privacy = { uid, version, firstMessage: 'allow', groupAdds: 'everyone' } as const
       settings.changePrivacy(rows, slot, privacy, wallMs)
       const { changes } = access.visibility(rows, slot, uid)

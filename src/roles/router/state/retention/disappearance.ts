@@ -6,6 +6,7 @@ import {
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
 import { type Disappearance, hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
+import { isGroup } from '../../../../protocol/session.ts'
 import type { AppliedEntry } from '../commands/command.ts'
 import { blankStatus, recipientsOf, voided, withoutContent } from '../conversations/amendments.ts'
 import { countErased, withErased } from '../erasure/erased-runs.ts'
@@ -59,6 +60,8 @@ export function applyDisappearance(
     amendments.expire(rows, row, msgid)
     groups.threads.remove(rows, row, message)
     if (header?.withheld === true || countErased(erased, msgid, msgid) > 0) continue
+    // In a group, it was omitted from the count only until now.
+    if (header?.uncounted && !isGroup(row.session)) continue
     runs = withErased(runs, ordinalOf(message)!, recipientsOf(row.session, from))
   }
   retention.timers.putStubs(rows, row, runs)

@@ -50,7 +50,8 @@ function countPeer(
     const found = firstMessage(rows, slot, session, reached + 1, to)
     if (found === undefined) return { count, reached: to }
     const message = decodeMessage(found.row)
-    const isCounted = isContent(message) && message.header?.withheld !== true
+    const { withheld, uncounted } = message.header ?? {}
+    const isCounted = isContent(message) && !withheld && !uncounted
     if (isCounted && positionOf(session, message.from) === 1 - position) count++
     reached = found.msgid
   }

@@ -35,7 +35,7 @@ export function countMessage(
   if (header?.withheld === true) return 0
   state.preview = msgid
   state.atMs = atMs
-  if (member === undefined) return 0
+  if (member === undefined || header?.uncounted) return 0
   member.sent++
   const isAnswer = member.sent === 1 && state.members[1 - position]!.sent > 0
   return isAnswer ? 1 << (1 - position) : 0

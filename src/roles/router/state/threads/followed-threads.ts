@@ -2,6 +2,7 @@ import type { ThreadState } from '../../../../protocol/packets/conversation-kind
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { UserRef } from '../conversations/user-settings.ts'
 import { isPresent, lastInterval, type Member, mayRead } from '../groups/member.ts'
+import { GroupParticipant } from '../participants/group-participant.ts'
 import type { ReadProgress } from '../participants/participant.ts'
 import type { RouterState } from '../router-state.ts'
 import type { RowReader } from '../rows/row-table.ts'
@@ -9,7 +10,7 @@ import type { SessionRow } from '../sessions/sessions.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 import { readMessage } from '../sessions/timelines.ts'
 import type { ThreadMark } from './threads.ts'
-import { type Reply, threadLimits } from './threads.ts'
+import { allMembers, type Reply, threadLimits } from './threads.ts'
 
 /** How far a member has read one thread. */
 export interface ThreadProgress extends Omit<ReadProgress, 'sentTo'> {
@@ -19,6 +20,20 @@ export interface ThreadProgress extends Omit<ReadProgress, 'sentTo'> {
   /** Empty unless the member follows the thread. */
   readonly unreadReplies: readonly Reply[]
   mentions(): readonly number[]
+  /** The msgids of the unread replies that the main timeline counts too. */
+  readonly broadcasts: ReadonlySet<number>
+}
+
+const msgidOf = ({ msgid }: { readonly msgid: number }): number => msgid
+
+export function countsOf(thread: ThreadProgress) {
+  const mentions = thread.mentions()
+  return {
+    unread: thread.unread(),
+    mentions: mentions.length,
+    broadcasts: thread.broadcasts.size,
+    broadcastMentions: mentions.filter(msgid => thread.broadcasts.has(msgid)).length
+  }
 }
 
 /** The threads of one member of a group, in the member's set. Valid until the next entry. */
@@ -81,18 +96,25 @@ export class FollowedThreads {
       ? replies.findLast(reply => reply.from === member.uid)?.msgid
       : involved?.seenTo
     const readTo = Math.max(mark?.readTo ?? 0, seenTo ?? 0, lastInterval(member).from)
-    const unreadReplies = following ? replies.filter(({ msgid }) => msgid > readTo) : []
+    const later = following ? replies.filter(({ msgid }) => msgid > readTo) : []
+    const broadcasts = new Set(groups.threads.broadcastsAmong(rows, row, later).map(msgidOf))
+    const mainReadTo =
+      broadcasts.size > 0 ? GroupParticipant.of(this.#state, rows, row, this.#user)!.readTo : 0
+    const unreadReplies = later.filter(({ msgid }) => msgid > mainReadTo || !broadcasts.has(msgid))
     return {
       root,
       following,
       readTo,
       unreadReplies,
+      broadcasts: new Set([...broadcasts].filter(msgid => msgid > mainReadTo)),
       version: mark?.version ?? 0,
       latest: replies.at(-1)?.msgid ?? 0,
       unread: () => unreadReplies.length,
       mentions: () => {
         const listed = new Set(
-          groups.threads.mentions.get(rows, row, member.uid).map(mention => mention.msgid)
+          [member.uid, allMembers]
+            .flatMap(id => groups.threads.mentions.get(rows, row, id))
+            .map(msgidOf)
         )
         return unreadReplies
           .filter(({ msgid, from }) => listed.has(msgid) && !blocked.includes(from))
@@ -101,10 +123,26 @@ export class FollowedThreads {
     }
   }
 
+  /** The broadcasts after a msgid that the member has read in their threads. */
+  readBroadcasts(after: number): Set<number> {
+    const { threads } = this.#state.groups
+    const cursors = new Map<number, number>()
+    for (const { root, readTo } of this.#marks) if (readTo > after) cursors.set(root, readTo)
+    for (const { root, seenTo } of this.#involvements) {
+      if (seenTo > after) cursors.set(root, cursors.get(root) ?? 0)
+    }
+    const read = [...cursors].flatMap(([root, markedTo]) => {
+      const replies = threads.replies.get(this.#rows, this.#row, root)
+      const sentTo = replies.findLast(({ from }) => from === this.#user.uid)?.msgid ?? 0
+      return replies.filter(({ msgid }) => msgid > after && msgid <= Math.max(markedTo, sentTo))
+    })
+    return new Set(threads.broadcastsAmong(this.#rows, this.#row, read).map(msgidOf))
+  }
+
   stateOf(thread: ThreadProgress): ThreadState {
     const { root, latest, readTo, following, version } = thread
     const atMs = readMessage(this.#rows, this.#row, latest)?.atMs ?? 0
-    const counts = { unread: thread.unread(), mentions: thread.mentions().length }
+    const counts = countsOf(thread)
     return { session: this.#row.session, root, latest, atMs, readTo, following, version, ...counts }
   }
 

@@ -29,7 +29,9 @@ export function contentRefusal(
   const { groups, rows, group } = at
   const member = groups.member(rows, group, from)
   if (header?.mentionsAll && !isBackEnd && member?.role === 'member') {
-    if (groups.info(rows, group).settings.alerting === 'admins') return 'NOT_ADMIN'
+    const manager = header.onBehalfOf ? groups.member(rows, group, header.onBehalfOf) : undefined
+    const isOfAdmin = manager !== undefined && manager.role !== 'member'
+    if (!isOfAdmin && groups.info(rows, group).settings.alerting === 'admins') return 'NOT_ADMIN'
   }
   if (header?.thread === undefined) return undefined
   const isReadable = ({ msgid }: Reply): boolean => member === undefined || mayRead(member, msgid)
@@ -54,6 +56,7 @@ export function applyToThreads(at: GroupRows, message: Message): readonly string
   if (header.kind === messageKinds.recall && threads.hasAny(rows, group)) {
     threads.withdraw(rows, group, readMessage(rows, group, header.target))
   }
+  if (header.uncounted) threads.omit(rows, group, msgid)
   if (!isContent(message) || !(header.thread || header.indexed || header.mentionsAll)) return []
   const isMember = (uid: string): boolean => isPresent(groups.member(rows, group, uid))
   const mentioned = [...new Set(header.mentions)].filter(uid => uid !== from && isMember(uid))

@@ -1,7 +1,7 @@
 import { bool, struct, uint, type ValueOf } from '../../../../base/fields.ts'
 import { isRecalled } from '../../../../protocol/content/stored-message.ts'
 import { type Message, uid } from '../../../../protocol/packets/layouts.ts'
-import { isThreadOnly } from '../../../../protocol/packets/message-header.ts'
+import { isThreadOnly, isUncounted } from '../../../../protocol/packets/message-header.ts'
 import { ListTable } from '../rows/list-table.ts'
 import type { RowCatalog } from '../rows/row-kind.ts'
 import type { RowReader } from '../rows/row-table.ts'
@@ -79,7 +79,7 @@ export class Threads {
     return this.#blocks.get(rows, group, allMembers).length > 0
   }
 
-  /** The number of replies from `first` to `last` that the main timeline omits. */
+  /** The number of messages from `first` to `last` that the main timeline does not count. */
   countOmitted(rows: RowReader, group: SessionRef, first: number, last: number): number {
     let sum = 0
     for (const { number, count } of this.#blocks.get(rows, group, allMembers)) {
@@ -89,6 +89,18 @@ export class Threads {
       }
     }
     return sum
+  }
+
+  /** Those of the replies that the main timeline shows too. */
+  broadcastsAmong(rows: RowReader, group: SessionRef, replies: readonly Reply[]): Reply[] {
+    const numbers = new Set(replies.map(({ msgid }) => blockOf(msgid)))
+    const omitted = new Set([...numbers].flatMap(number => this.#omitted.get(rows, group, number)))
+    return replies.filter(({ msgid }) => !omitted.has(msgid))
+  }
+
+  /** Omits an `uncounted` notice from the unread count. */
+  omit(rows: RowReader, group: SessionRef, msgid: number): void {
+    this.#setOmitted(rows, group, msgid, true)
   }
 
   add(rows: RowReader, group: SessionRef, message: Message): void {
@@ -115,7 +127,7 @@ export class Threads {
   /** A message of any kind has expired or disappeared, or is deleted with its copy. */
   remove(rows: RowReader, group: SessionRef, message: Message | undefined): void {
     this.withdraw(rows, group, message)
-    if (message === undefined || !isThreadOnly(message)) return
+    if (message === undefined || !isUncounted(message)) return
     const isDeleted = !this.hasAny(rows, group)
     this.#setOmitted(rows, group, message.msgid, false)
     if (isDeleted) this.#blocks.update(rows, group, allMembers, () => [])
