@@ -219,3 +219,10 @@ export function withPace(command: Command, initial = `${movesAtOnce}`): void {
   const rate = 'limit of moves started per second, such as 3 or 0.5, for a busy cluster'
   command.option('--per-second <n>', rate, perSecond)
 }
+
+/** The beginning of a day, in the local time zone. */
+export function dayStartMs(text: string): number {
+  const day = new Date(`${text}T00:00`)
+  if (day.toLocaleDateString('sv-SE') === text) return Math.max(day.getTime(), 0)
+  throw new InvalidArgumentError('expected a date such as 2026-03-01')
+}

@@ -257,7 +257,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   THREAD_MARK: { uid, session: thread.session, root: 7, readTo: 290, version: 0, following: true },
   THREAD_MARK_OK: thread,
   THREADS: { uid, session: '' },
-  THREADS_OK: { threads: [thread] },
+  THREADS_OK: { threads: [thread], examined: 12 },
   MENTIONS: { uid, skip: 0 },
   MENTIONS_OK: { results: [{ session: thread.session, message: amended }], next: 30 },
   RETENTION: { uid, session, version: 0, policy: { maxAgeMs: 86_400_000, maxCount: 0 } },
@@ -401,6 +401,22 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     next: `${atMs}/300/${session}`,
     isPartial: false,
     costBytes: 640
+  },
+  SEARCH_OPEN: {
+    uid,
+    words: 'lunch',
+    sessions: [thread.session, 'group/trips'],
+    limit: 20,
+    after: '',
+    from: uid,
+    hasFiles: true
+  },
+  SEARCH_OPEN_OK: {
+    results: [{ session: thread.session, message: amended }],
+    next: '',
+    isPartial: false,
+    costBytes: 640,
+    others: ['group/trips']
   },
   USER_DATA: { uid, groups: false, skip: 0, limit: 100 },
   USER_DATA_OK: {

@@ -1,6 +1,6 @@
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
-import { wholeNumber, withCluster } from '../../options.ts'
+import { dayStartMs, wholeNumber, withCluster } from '../../options.ts'
 import {
   changeLine,
   inOrder,
@@ -18,6 +18,7 @@ import {
 
 interface HistoryOptions extends ConversationOptions {
   readonly from?: number
+  readonly since?: number
   readonly limit: number
 }
 
@@ -28,6 +29,11 @@ export function configureHistory(command: Command): void {
       'first message (default: the newest --limit messages)',
       wholeNumber(1, Number.MAX_SAFE_INTEGER)
     )
+    .addOption(
+      new Option('--since <date>', 'begin with this day, as YYYY-MM-DD')
+        .argParser(dayStartMs)
+        .conflicts('from')
+    )
     .option('--limit <n>', 'maximum number of messages', wholeNumber(1, 1000), 50)
   withCluster(command, 'ringset history --as ann --with bob --limit 20')
   command.action((options: HistoryOptions) => history(options))
@@ -35,8 +41,9 @@ export function configureHistory(command: Command): void {
 
 async function history(options: HistoryOptions): Promise<void> {
   const session = sessionOf(options)
-  const { from, limit } = options
-  const range = from === undefined ? { newest: limit } : { from, limit }
+  const { from, since: sinceMs, limit } = options
+  const start = from === undefined ? sinceMs !== undefined && { sinceMs } : { from }
+  const range = start ? { ...start, limit } : { newest: limit }
   const page = await withClient(options, client => client.history(session, range))
   const { first, latest, messages, stale } = page
   if (options.json) printJson(messages.map(messageJson))

@@ -61,8 +61,8 @@ export function configureSend(command: Command): void {
 async function send(text: string | undefined, options: SendOptions): Promise<void> {
   const session = sessionOf(options)
   const { file: paths = [], thread, broadcast, mentionAll: mentionsAll } = options
-  if ((thread || mentionsAll) && options.group === undefined)
-    throw new RingsetError('USAGE', '--thread and --mention-all need --group')
+  if ((broadcast || mentionsAll) && options.group === undefined)
+    throw new RingsetError('USAGE', '--broadcast and --mention-all need --group')
   if (text === undefined && paths.length === 0)
     throw new RingsetError('USAGE', 'give a text or --file <path>')
   checkPaths(paths)

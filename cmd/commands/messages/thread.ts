@@ -1,14 +1,21 @@
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
-import { groupSession, parseSession } from '../../../src/protocol/session.ts'
+import { parseSession, peerOf } from '../../../src/protocol/session.ts'
 import type { Message } from '../../../src/sdk/client/api.ts'
 import { withCluster, withExample } from '../../options.ts'
 import { messageJson, messageLine } from '../../output/message-text.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { msgidArgument, type UserOptions, withClient, withUser } from '../users/user-options.ts'
+import {
+  type ConversationOptions,
+  msgidArgument,
+  sessionOf,
+  type UserOptions,
+  withClient,
+  withConversation,
+  withUser
+} from '../users/user-options.ts'
 
-interface ThreadOptions extends UserOptions {
-  readonly group: string
+interface ThreadOptions extends ConversationOptions {
   readonly markRead?: boolean
 }
 
@@ -18,9 +25,11 @@ export function configureThread(command: Command): void {
   withCluster(withUser(listing), 'ringset thread list --as ann').action(list)
   const ofThread = (verb: string, about: string): Command =>
     withCluster(
-      withUser(command.command(verb).description(about))
-        .argument('<msgid>', 'the root of the thread', msgidArgument)
-        .requiredOption('--group <name>', 'name of the group'),
+      withConversation(command.command(verb).description(about)).argument(
+        '<msgid>',
+        'the root of the thread',
+        msgidArgument
+      ),
       `ringset thread ${verb} 7 --as ann --group team`
     )
   ofThread('show', 'print a message and the replies to it')
@@ -31,7 +40,7 @@ export function configureThread(command: Command): void {
     ['unfollow', 'stop following a thread']
   ] as const) {
     ofThread(verb, about).action(async (root: number, options: ThreadOptions) => {
-      const session = groupSession(options.group)
+      const session = sessionOf(options)
       const following = verb === 'follow'
       await withClient(options, client => client.follow(session, root, following))
       if (options.json) printJson({ session, root, following })
@@ -42,19 +51,21 @@ export function configureThread(command: Command): void {
 
 async function list(options: UserOptions): Promise<void> {
   const threads = await withClient(options, client => client.threads())
+  const placeOf = (id: ReturnType<typeof parseSession>): string =>
+    id.type === 'group' ? id.routingKey : `with ${peerOf(id, options.as)}`
   const rows = threads.map(thread => [
-    clean(parseSession(thread.session).routingKey),
+    clean(placeOf(parseSession(thread.session))),
     `#${thread.root}`,
     `${thread.unread}`,
     `${thread.mentions}`
   ])
   if (options.json) printJson(threads)
   else if (threads.length === 0) note(`${options.as} follows no thread`)
-  else print(tableLines(['group', 'root', 'unread', 'mentions'], rows).join('\n'))
+  else print(tableLines(['conversation', 'root', 'unread', 'mentions'], rows).join('\n'))
 }
 
 async function show(root: number, options: ThreadOptions): Promise<void> {
-  const session = groupSession(options.group)
+  const session = sessionOf(options)
   const messages: Message[] = []
   await withClient(options, async client => {
     for (let after = 0; ; after = messages.at(-1)!.msgid) {

@@ -1,9 +1,10 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { searchLimits } from '../../../src/protocol/packets/user-data-kinds.ts'
 import { parseSession, peerOf } from '../../../src/protocol/session.ts'
 import type { Message } from '../../../src/sdk/client/api.ts'
-import { wholeNumber, withCluster } from '../../options.ts'
+import { Team } from '../../../src/sdk/client/directory/team.ts'
+import { dayStartMs, wholeNumber, withCluster } from '../../options.ts'
 import { bodyText, messageJson } from '../../output/message-text.ts'
 import { clean, note, paint, print, printJson } from '../../output/terminal.ts'
 import { type ConversationOptions, sessionOf, withClient, withUser } from './user-options.ts'
@@ -11,6 +12,7 @@ import { type ConversationOptions, sessionOf, withClient, withUser } from './use
 interface SearchOptions extends ConversationOptions {
   readonly limit: number
   readonly from?: string
+  readonly openGroups?: boolean
   readonly files?: boolean
   readonly since?: number
   readonly before?: number
@@ -21,6 +23,7 @@ export function configureSearch(command: Command): void {
     .argument('[words...]', 'a message must contain all of them')
     .addOption(new Option('--with <uid>', 'only the conversation with a user').conflicts('group'))
     .option('--group <name>', 'only a group')
+    .option('--open-groups', 'also the open groups that the user has not joined')
     .option('--from <uid>', 'only the messages of a user')
     .option('--files', 'only messages with files')
     .option('--since <date>', 'only from this day on, as YYYY-MM-DD', dayStartMs)
@@ -34,13 +37,6 @@ export function configureSearch(command: Command): void {
   command.action((words: string[], options: SearchOptions) => search(words.join(' '), options))
 }
 
-/** In the local time zone. */
-function dayStartMs(text: string): number {
-  const day = new Date(`${text}T00:00`)
-  if (day.toLocaleDateString('sv-SE') === text) return Math.max(day.getTime(), 0)
-  throw new InvalidArgumentError('expected a date such as 2026-03-01')
-}
-
 async function search(words: string, options: SearchOptions): Promise<void> {
   const session = (options.with ?? options.group) === undefined ? undefined : sessionOf(options)
   const { from, files: hasFiles, since: sinceMs, before: beforeMs } = options
@@ -48,10 +44,13 @@ async function search(words: string, options: SearchOptions): Promise<void> {
   let after: string | undefined
   let isPartial = false
   await withClient(options, async client => {
+    const open = options.openGroups ? await new Team(client).otherGroups() : undefined
+    isPartial = open?.isPartial ?? false
     do {
       const limit = Math.min(options.limit - messages.length, searchLimits.results)
       const page = await client.search(words, {
         in: session,
+        openGroups: open?.groups.map(({ name }) => name),
         from,
         hasFiles,
         sinceMs,
@@ -70,7 +69,8 @@ async function search(words: string, options: SearchOptions): Promise<void> {
     const more = after === undefined ? '' : '; a higher --limit may find older ones'
     note(`${counted(messages.length, 'message')}${more}`)
   }
-  if (isPartial) note('the archive or its index is not complete, so older messages may be missing')
+  if (isPartial)
+    note('the archive, its index or a set is not available, so messages may be missing')
 }
 
 /** `2026-03-01 12:03 [team] #7 ann: hello`, or `[with bob]` for a conversation of two. */

@@ -50,7 +50,7 @@ export interface Content {
   readonly mentions?: readonly string[] | undefined
   /** The msgid of the message of the same conversation that this one answers. */
   readonly replyTo?: number | undefined
-  /** In a group: the msgid of the root of a thread. Only that thread then shows the message. */
+  /** The msgid of the root of a thread. Only that thread then shows the message. */
   readonly thread?: number | undefined
   /** With `thread`: the main timeline shows the reply too. */
   readonly broadcast?: boolean | undefined

@@ -150,7 +150,7 @@ function decodeContent(body: Uint8Array): Content | undefined {
   }
 }
 
-/** The header repeats what routers need: the files, and in a group the mentions and the thread. */
+/** The header repeats what routers need: the files, the thread, and in a group the mentions. */
 export function contentHeader(session: string, encoded: Encoded): MessageHeader | undefined {
   if (encoded.type !== messageTypes.structured) return undefined
   const {
@@ -161,10 +161,12 @@ export function contentHeader(session: string, encoded: Encoded): MessageHeader 
     mentionsAll
   } = decodeBody(encoded).content
   const thread = root && { root, broadcast, author: '' }
-  const parts = definedEntries({ mentions, thread, mentionsAll })
-  const header =
-    parts.length > 0 && isGroup(session)
-      ? { ...plainHeader, ...Object.fromEntries(parts) }
-      : undefined
+  // Between two users, a broadcast is a message of the main timeline that answers the root.
+  const parts = definedEntries(
+    isGroup(session)
+      ? { mentions, thread, mentionsAll }
+      : { thread: broadcast ? undefined : thread }
+  )
+  const header = parts.length > 0 ? { ...plainHeader, ...Object.fromEntries(parts) } : undefined
   return files?.length ? { ...(header ?? plainHeader), files: fileIdsOf(files) } : header
 }

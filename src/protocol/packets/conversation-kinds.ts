@@ -128,12 +128,18 @@ export const conversationKinds = {
     threadState,
     fromUsers
   ),
-  /** The threads that the user follows in a group, or in all groups if `session` is empty. */
+  /**
+   * The threads that the user follows in a session, or in all if `session` is empty. `examined`:
+   * the number of sessions, for the budget of the user.
+   */
   ...request(
     'THREADS',
     126,
     struct({ uid, session }),
-    struct({ threads: list(threadState, conversationLimits.listedThreads) }),
+    struct({
+      threads: list(threadState, conversationLimits.listedThreads),
+      examined: added(uint(), 0)
+    }),
     fromUsers
   ),
   /**

@@ -21,6 +21,8 @@ export const searchLimits = {
   queryBytes: 256,
   /** Messages in one answer. */
   results: 100,
+  /** Open groups in one request. */
+  openGroups: 100,
   /** Words are found in this part of a text, in UTF-16 code units. */
   textLength: 16_384
 } as const
@@ -78,6 +80,31 @@ export const userDataKinds = {
       next: place,
       isPartial: bool(),
       costBytes: uint()
+    }),
+    fromUsers
+  ),
+  /**
+   * Like SEARCH, in those of these groups whose home is one set, and whose past the user could read
+   * by joining. `others`: the groups of other sets.
+   */
+  ...request(
+    'SEARCH_OPEN',
+    178,
+    struct({
+      uid,
+      words: text(searchLimits.queryBytes),
+      sessions: list(session, searchLimits.openGroups),
+      limit: uintTo(searchLimits.results),
+      after: place,
+      from: optional(uid),
+      hasFiles: optional(bool())
+    }),
+    struct({
+      results: list(record({ session, message }), searchLimits.results),
+      next: place,
+      isPartial: bool(),
+      costBytes: uint(),
+      others: list(session, searchLimits.openGroups)
     }),
     fromUsers
   ),

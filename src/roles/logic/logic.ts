@@ -114,6 +114,7 @@ export class Logic implements Role {
     try {
       if (request.kind === 'HISTORY_READ') this.#readHistory(from, request)
       else if (request.kind === 'APPEND') this.#append(from, request)
+      else if (request.kind === 'SEARCH_OPEN') this.#searchOpenGroups(from, request)
       else if (request.kind === 'READ_BY') this.#findReaders(from, request)
       else if (request.kind === 'GROUP_INFO' || request.kind === 'GROUP_MEMBERS') {
         this.#readGroup(from, request)
@@ -233,6 +234,22 @@ export class Logic implements Role {
       onDone: result =>
         onDone(asksCopy && result instanceof RingsetError ? outageError(setId) : result)
     })
+  }
+
+  /** Asks the first of the groups' homes that is not down. */
+  #searchOpenGroups(from: EndpointId, request: Packet<'SEARCH_OPEN'>): void {
+    const { payload } = request
+    const view = this.#env.table()
+    const slot = payload.sessions
+      .map(session => view.slotOf(parseSession(session).routingKey))
+      .find(home => !this.#route.isDown(view.owner(home)?.setId ?? ''))
+    if (slot !== undefined) {
+      this.#route.request({ slot }, 'SEARCH_OPEN', payload, this.#answering(from, request))
+      return
+    }
+    const isPartial = payload.sessions.length > 0
+    const nothing = { results: [], next: '', isPartial, costBytes: 0, others: [] }
+    this.#env.send(from, answer(request, 'SEARCH_OPEN_OK', nothing))
   }
 
   #findReaders(from: EndpointId, request: Packet<'READ_BY'>): void {

@@ -352,7 +352,7 @@ export class BackendCalls {
   async search(
     uid: string,
     words: string,
-    range: SearchRange = {},
+    range: Omit<SearchRange, 'openGroups'> = {},
     prefix?: string
   ): Promise<SearchPage> {
     if (prefix !== undefined) rules.text(32)(prefix, 'search.prefix')

@@ -176,6 +176,8 @@ export type HistoryRange =
   | { readonly before: number; readonly limit?: number | undefined }
   /** The oldest messages from this msgid on. */
   | { readonly from: number; readonly limit?: number | undefined }
+  /** The oldest messages from this time on. It needs about 20 requests for a million messages. */
+  | { readonly sinceMs: number; readonly limit?: number | undefined }
 
 /** Messages of a session, oldest first. None that the user may read is missing between them. */
 export interface History {

@@ -148,6 +148,7 @@ const rangeFields = fields({
   newest: optional(integer(1, 1_000)),
   before: optional(msgid),
   from: optional(msgid),
+  sinceMs: optional(integer(0)),
   limit
 })
 
@@ -158,11 +159,12 @@ export const conversationRange = fields({
 
 /** The checked range of `history`. `before` is infinite for the newest messages. */
 export function historyRange(range: unknown) {
-  const { newest, before, from, limit: count } = rangeFields(range, 'history.range')
-  if ([newest, before, from].filter(given => given !== undefined).length > 1) {
-    throw invalid('history.range', 'one of `newest`, `before` and `from`', range)
+  const { newest, before, from, sinceMs, limit: count } = rangeFields(range, 'history.range')
+  if ([newest, before, from, sinceMs].filter(given => given !== undefined).length > 1) {
+    throw invalid('history.range', 'one of `newest`, `before`, `from` and `sinceMs`', range)
   }
   if (from !== undefined) return { from, limit: count }
+  if (sinceMs !== undefined) return { sinceMs, limit: count }
   return { before: before ?? Number.MAX_SAFE_INTEGER, limit: newest ?? count }
 }
 

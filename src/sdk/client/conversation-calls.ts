@@ -11,7 +11,7 @@ import { type AmendmentKind, emojiRule, encodeAmendment } from './conversations/
 import type { Conversations } from './conversations/conversations.ts'
 import { settingsPatch } from './conversations/preferences.ts'
 import { exchangeRetention } from './conversations/retention.ts'
-import { type ReadResults, searchMessages } from './conversations/search.ts'
+import { searchMessages, withOpenGroups } from './conversations/search.ts'
 import { type GroupCall, GroupHandle } from './groups/group.ts'
 import type { Group } from './groups/group-api.ts'
 import type { ConversationCalls, LiveConversation } from './live/live-api.ts'
@@ -178,9 +178,13 @@ export abstract class ConversationClient implements ConversationCalls {
     return messages.map(message => new ReceivedMessage(session, message))
   }
 
-  search(words: string, range: SearchRange = {}, options: CallOptions = {}): Promise<SearchPage> {
-    const read: ReadResults = request => this.parts.call('SEARCH', request, options)
-    return searchMessages(read, this.uid, words, range)
+  async search(
+    words: string,
+    range: SearchRange = {},
+    options: CallOptions = {}
+  ): Promise<SearchPage> {
+    const read = withOpenGroups(this.parts.call, range, options)
+    return await searchMessages(read, this.uid, words, range)
   }
 
   async updateSettings(

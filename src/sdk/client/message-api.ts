@@ -111,6 +111,11 @@ export interface MentionPage {
 export interface SearchRange {
   /** Default: all conversations of the user. */
   readonly in?: ConversationId | undefined
+  /**
+   * Up to 1,000 names of open groups, as `Team.groups` lists them. Each is searched too, if the
+   * user could read its earlier messages by joining it.
+   */
+  readonly openGroups?: readonly string[] | undefined
   /** Only the messages of this uid. With it or with `hasFiles`, the words may be empty. */
   readonly from?: string | undefined
   /** Only messages with files. */
@@ -130,7 +135,7 @@ export interface SearchPage {
   readonly messages: readonly Message[]
   /** Undefined at the end. */
   readonly next: string | undefined
-  /** The archive was not available, so older messages may be missing. */
+  /** The archive or the home of an open group was not available, so messages may be missing. */
   readonly partial: boolean
 }
 

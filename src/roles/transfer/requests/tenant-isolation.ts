@@ -36,6 +36,13 @@ export function withinTenant(
   if (received.kind === 'WATCH') {
     return { ...received, payload: { uids: received.payload.uids.filter(isOwn) } }
   }
+  if (received.kind === 'SEARCH_OPEN') {
+    const sessions = received.payload.sessions.filter(session => {
+      const parts = readSession(session)
+      return parts?.type === 'group' && isOwn(parts.routingKey)
+    })
+    return { ...received, payload: { ...received.payload, sessions } }
+  }
   if (received.kind === 'GROUP_CHANGE') {
     const { action, uids } = received.payload.change
     if (action === 'leave') return received

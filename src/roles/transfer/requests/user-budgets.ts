@@ -25,9 +25,8 @@ export function answerCostBytes(request: Packet, payload: Packet['payload']): nu
   if ('hasOlder' in payload) return pageCostBytes(payload.page)
   if ('threads' in payload) {
     const isOfAll = request.kind === 'THREADS' && request.payload.session === ''
-    return (
-      (isOfAll ? groupCostBytes : messageCostBytes) + examinedCostBytes * payload.threads.length
-    )
+    const count = payload.threads.length + payload.examined
+    return (isOfAll ? groupCostBytes : messageCostBytes) + examinedCostBytes * count
   }
   if ('members' in payload) return messageCostBytes + examinedCostBytes * payload.members.length
   if ('messages' in payload) return pageCostBytes(payload as Page)

@@ -4,7 +4,7 @@ import { breakMessage, eraMessages } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent, messageKinds, plainHeader } from '../../../protocol/packets/message-header.ts'
 import { disappearance } from '../../../protocol/packets/retention-kinds.ts'
-import { pageBefore, pageFrom, type Range, type ReadPage } from './page-before.ts'
+import { msgidAt, pageBefore, pageFrom, type Range, type ReadPage } from './page-before.ts'
 
 const text = (msgid: number): Message => {
   const sender = { from: 'a', deviceId: 'd', clientMsgId: msgid }
@@ -139,4 +139,21 @@ describe('the newest messages of a session', () => {
       }
     }
   })
+})
+
+it('a time leads to its first message, also after imported events and across a break', async () => {
+  const event = {
+    ...text(1),
+    atMs: 9_000,
+    header: { ...plainHeader, kind: messageKinds.membership }
+  }
+  const timed = (message: Message, at: number) => ({ ...message, atMs: 10 * (at + 1) })
+  const later = texts(eraMessages + 1, eraMessages + 40)
+  const messages = [...texts(2, 60), breakMessage(1, 60, 0), ...later].map(timed)
+  const read = session([event, ...messages])
+  for (const { msgid, atMs } of messages.filter(isContent)) {
+    const { messages: found } = await pageFrom(read, await msgidAt(read, atMs - 5), 1, isContent)
+    expect(found.find(isContent)!.msgid).toBe(msgid)
+  }
+  expect(await msgidAt(read, 10_000)).toBe(eraMessages + 41)
 })

@@ -1,6 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { isBreak, lastBefore } from '../../../protocol/eras.ts'
 import type { HistoryPage, Message } from '../../../protocol/packets/layouts.ts'
+import { isContent } from '../../../protocol/packets/message-header.ts'
 import { type Disappearance, disappearanceIn } from '../../../protocol/packets/retention-kinds.ts'
 
 /** Reads one page from `from`. It may have fewer messages than `limit` when they are large. */
@@ -109,6 +110,29 @@ export async function pageFrom(
     range.stale ||= page.stale
     range.latest = Math.max(range.latest, readableUpTo(page, page.latest))
   }
+}
+
+/** The messages that one step of `msgidAt` reads. */
+const probeMessages = 8
+
+/**
+ * The msgid from which the messages have this time or a later one, by a binary search. Content
+ * decides where there is some: the first events of an imported group are newer than its messages.
+ */
+export async function msgidAt(read: ReadPage, atMs: number): Promise<number> {
+  const { first, latest } = await read(Number.MAX_SAFE_INTEGER, 1)
+  let low = Math.max(first, 1)
+  for (let high = latest + 1; low < high; ) {
+    const middle = low + Math.floor((high - low) / 2)
+    const { messages } = await read(middle, probeMessages)
+    const contents = messages.filter(isContent)
+    const older = (contents.length > 0 ? contents : messages).findLast(
+      message => message.atMs < atMs
+    )
+    if (older === undefined) high = middle
+    else low = older.msgid + 1
+  }
+  return low
 }
 
 function emptyRange(page: HistoryPage) {

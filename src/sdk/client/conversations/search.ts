@@ -1,8 +1,11 @@
 import * as rules from '../../../protocol/arguments.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { searchLimits } from '../../../protocol/packets/user-data-kinds.ts'
+import { compare, parsePlace, placeText } from '../../../protocol/search/position.ts'
+import { groupSession } from '../../../protocol/session.ts'
+import type { Call } from '../calls.ts'
 import { sessionOf } from '../client-arguments.ts'
-import type { Message, SearchPage, SearchRange } from '../message-api.ts'
+import type { CallOptions, Message, SearchPage, SearchRange } from '../message-api.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
 
 export type ReadResults = (request: PayloadOf<'SEARCH'>) => Promise<PayloadOf<'SEARCH_OK'>>
@@ -13,6 +16,7 @@ const requestsMax = 20
 const time = rules.integer(0, 1e14 - 1)
 const rangeFields = rules.fields({
   in: (value: unknown) => value,
+  openGroups: (value: unknown) => value,
   from: rules.optional(rules.uid),
   hasFiles: rules.optional(rules.flag),
   sinceMs: rules.optional(time, 0),
@@ -20,6 +24,66 @@ const rangeFields = rules.fields({
   limit: rules.optional(rules.integer(1, searchLimits.results), 20),
   after: rules.optional(rules.text(440), '')
 })
+
+/** The own conversations are searched also if the homes of open groups do not answer. */
+const openTimeoutMs = 5_000
+const openGroupsMax = 1_000
+const groupNames = rules.optional(rules.list(rules.text(256), 0, openGroupsMax), [])
+
+type Answer = PayloadOf<'SEARCH_OK'>
+
+/** Reads the results of the user's conversations together with those of `range.openGroups`. */
+export function withOpenGroups(call: Call, range: SearchRange, options: CallOptions): ReadResults {
+  const names = groupNames(range?.openGroups, 'search.range.openGroups')
+  const openOptions = {
+    ...options,
+    timeoutMs: Math.min(options.timeoutMs ?? Infinity, openTimeoutMs)
+  }
+  const readOpen = async (request: PayloadOf<'SEARCH'>, all: string[]): Promise<Answer[]> => {
+    const { uid, words, limit, after, from, hasFiles } = request
+    const answers: Answer[] = []
+    const missing = { results: [], next: '', isPartial: true, costBytes: 0, others: [] }
+    for (let rest = all; rest.length > 0; ) {
+      const sessions = rest.slice(0, searchLimits.openGroups)
+      const query = { uid, words, sessions, limit, after, from, hasFiles }
+      const answer = await call('SEARCH_OPEN', query, openOptions).catch(() => undefined)
+      if (!answer || answer.others.length >= sessions.length) return [...answers, missing]
+      answers.push(answer)
+      rest = [...rest.slice(sessions.length), ...answer.others]
+    }
+    return answers
+  }
+  return async request => {
+    const sessions = names.map(name => groupSession(name))
+    const wanted = sessions.filter(session => [session, ''].includes(request.session))
+    if (wanted.length === 0) return await call('SEARCH', request, options)
+    const [own, open] = await Promise.all([
+      call('SEARCH', request, options),
+      readOpen(request, wanted)
+    ])
+    return merged([own, ...open], request.limit)
+  }
+}
+
+/** One page from several. It ends where the first of them ends. */
+function merged(answers: readonly Answer[], limit: number): Answer {
+  const [end] = answers.flatMap(({ next }) => parsePlace(next) ?? []).sort(compare)
+  const placed = answers
+    .flatMap(({ results }) => results)
+    .map(result => ({ ...result, atMs: result.message.atMs, msgid: result.message.msgid }))
+  // A former member finds a message in both ways. The later answer has its present text.
+  const all = [...new Map(placed.map(result => [placeText(result), result])).values()]
+    .filter(result => !end || compare(result, end) <= 0)
+    .sort(compare)
+  const next = all.length > limit ? all[limit - 1] : end
+  const isPartial = answers.some(answer => answer.isPartial)
+  return {
+    results: all.slice(0, limit),
+    next: next ? placeText(next) : '',
+    isPartial,
+    costBytes: 0
+  }
+}
 
 /** See `Client.search`. */
 export async function searchMessages(

@@ -1,5 +1,5 @@
 import type { OpenGroup } from '../../../protocol/records/profile.ts'
-import type { EntryClient } from '../api.ts'
+import type { CallOptions, EntryClient } from '../api.ts'
 
 /** A link with which up to `limit` people create their own accounts. */
 export interface TeamLink {
@@ -20,10 +20,11 @@ export interface PersonalLink {
 
 /** A slow mail server takes several steps of 8 s. */
 const inviteMs = 60_000
+const groupPagesMax = 10
 
 /**
  * Open groups and invitations: see docs/build/features.md. Calls reject as `request`. All except
- * `groups` need `OwnProfile.mayInvite`, and otherwise reject with FORBIDDEN.
+ * `groups` and `otherGroups` need `OwnProfile.mayInvite`, and otherwise reject with FORBIDDEN.
  */
 export class Team {
   readonly #client: Pick<EntryClient, 'request'>
@@ -38,9 +39,24 @@ export class Team {
    */
   groups(
     text?: string,
-    after?: string
+    after?: string,
+    options?: CallOptions
   ): Promise<{ groups: OpenGroup[]; next?: string; isPartial: boolean }> {
-    return this.#client.request('POST', 'find-groups', { body: { text, after }, idempotent: true })
+    return this.#client.request('POST', 'find-groups', { ...options, body: { text, after }, idempotent: true })
+  }
+
+  /** The open groups that the user has not joined, among the first 500. */
+  async otherGroups(options?: CallOptions): Promise<{ groups: OpenGroup[]; isPartial: boolean }> {
+    const all = { groups: [] as OpenGroup[], isPartial: false }
+    let after: string | undefined
+    for (let pages = 0; pages < groupPagesMax; pages++) {
+      const page = await this.groups(undefined, after, options)
+      all.groups.push(...page.groups.filter(({ isMember }) => !isMember))
+      all.isPartial ||= page.isPartial
+      after = page.next
+      if (after === undefined) return all
+    }
+    return { ...all, isPartial: true }
   }
 
   /**

@@ -1,7 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { isBreak } from '../../../protocol/eras.ts'
 import type { Message as ProtocolMessage } from '../../../protocol/packets/layouts.ts'
-import { isContent } from '../../../protocol/packets/message-header.ts'
+import { isContent, isThreadOnly } from '../../../protocol/packets/message-header.ts'
 import { policyIn } from '../../../protocol/packets/retention-kinds.ts'
 import type { Conversation } from '../api.ts'
 import { groupEventOf } from '../groups/group-state.ts'
@@ -76,7 +76,9 @@ export class Items {
   #plainItem({ key, message }: TimelineMessage, around: Surroundings): MessageItem {
     const { msgid, from } = message
     const { peerReadTo, peerDeliveredTo } = around.conversation
-    const reached = msgid <= peerReadTo ? 'read' : msgid <= peerDeliveredTo ? 'delivered' : 'sent'
+    // The read cursor of a thread is private.
+    const isRead = msgid <= peerReadTo && !isThreadOnly(message)
+    const reached = isRead ? 'read' : msgid <= peerDeliveredTo ? 'delivered' : 'sent'
     const state = from === around.uid ? reached : 'sent'
     const fromBlocked = around.blocked.has(from)
     let item = this.#plain.get(message) ?? newItem(key, message, around)

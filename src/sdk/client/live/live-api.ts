@@ -225,8 +225,8 @@ export interface ConversationCalls {
   conversation(to: ConversationId): LiveConversation
 
   /**
-   * A thread of a group: its items are the root and the replies. `send` replies with a text or with
-   * content. `markRead`, `unread` and `readTo` concern the thread, and all else its group.
+   * A thread: its items are the root and the replies. `send` replies with a text or with
+   * content. `markRead`, `unread` and `readTo` concern the thread, and all else its session.
    * @example
    * ```ts
    * await client.thread({ group: 'team' }, 7).send({ text: 'Agreed', broadcast: true })

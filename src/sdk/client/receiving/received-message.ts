@@ -6,7 +6,7 @@ import type { Message as ProtocolMessage } from '../../../protocol/packets/layou
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import type { Content, Delivery, History, MessageType, Reaction } from '../api.ts'
 import { statusOf } from '../conversations/amendments.ts'
-import { pageBefore, pageFrom, type ReadPage } from '../conversations/page-before.ts'
+import { msgidAt, pageBefore, pageFrom, type ReadPage } from '../conversations/page-before.ts'
 import { groupEventOf } from '../groups/group-state.ts'
 
 /** A body as applications see it. A plain text is decoded only on request. */
@@ -87,7 +87,8 @@ export class ReceivedMessage extends DecodedBody implements Delivery {
 
 type HistoryRange = { readonly limit: number } & (
   | { readonly from: number }
-  | { readonly from?: undefined; readonly before: number }
+  | { readonly from?: undefined; readonly sinceMs: number }
+  | { readonly from?: undefined; readonly sinceMs?: undefined; readonly before: number }
 )
 
 /** See `Client.history`. */
@@ -96,9 +97,13 @@ export async function readHistory(
   read: ReadPage,
   range: HistoryRange
 ): Promise<History> {
-  const { first, latest, stale, messages } = await (range.from === undefined
-    ? pageBefore(read, range.before, range.limit, isContent)
-    : pageFrom(read, range.from, range.limit, isContent))
+  const readRange = async () => {
+    const { limit } = range
+    if (range.from !== undefined) return await pageFrom(read, range.from, limit, isContent)
+    if (range.sinceMs === undefined) return await pageBefore(read, range.before, limit, isContent)
+    return await pageFrom(read, await msgidAt(read, range.sinceMs), limit, isContent)
+  }
+  const { first, latest, stale, messages } = await readRange()
   return {
     first,
     latest,

@@ -1,7 +1,6 @@
 import { decodeMessage, encodeMessage } from '../../../protocol/content/stored-message.ts'
 import { breakAt } from '../../../protocol/eras.ts'
 import { messageKinds } from '../../../protocol/packets/message-header.ts'
-import { isGroup } from '../../../protocol/session.ts'
 import type {
   ArchivedPage,
   ArchiveQuery,
@@ -105,9 +104,9 @@ export async function readHistory(snapshot: Snapshot, query: ArchiveQuery): Prom
 
 /** The replies to the first of these messages, and the messages that they cover. */
 async function repliesTo({ sql }: Snapshot, session: string, roots: readonly number[]) {
-  if (!isGroup(session)) return { replies: [], covered: roots }
-  const replies = await sql<{ root: number; msgid: number; from: string }>(
-    `SELECT root, msgid, sender AS "from" FROM replies JOIN messages USING (conversation, msgid)
+  const replies = await sql<{ root: number; msgid: number; from: string; withheld: boolean }>(
+    `SELECT root, msgid, sender AS "from", withheld
+     FROM replies JOIN messages USING (conversation, msgid)
      WHERE conversation = $1 AND root = ANY ($2::bigint[]) AND NOT recalled
      ORDER BY root, msgid LIMIT ${pageRepliesMax}`,
     [session, roots]

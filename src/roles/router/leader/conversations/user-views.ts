@@ -12,6 +12,7 @@ import { viewerBit } from '../../state/conversations/amendments.ts'
 import { MessageView } from '../../state/conversations/message-view.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
 import { countErased, type ErasedRun } from '../../state/erasure/erased-runs.ts'
+import type { Member } from '../../state/groups/member.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import { readStateOf } from '../../state/participants/participant.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
@@ -19,6 +20,7 @@ import { ordinalAt } from '../../state/sessions/ordinals.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import { FollowedThreads } from '../../state/threads/followed-threads.ts'
+import { mayHaveReplies, pairMember } from '../../state/threads/pair-threads.ts'
 import type { RouterParts } from '../admission.ts'
 
 /* What one user sees of a conversation, given the user's settings. */
@@ -73,15 +75,15 @@ export function listedParticipant(
   return participant?.isListed ? participant : undefined
 }
 
-/** Of a user of this set. Undefined for a conversation of two. */
+/** Of a user of this set. Undefined for a conversation of two that has had no reply. */
 export function threadsOf(
   parts: RouterParts,
-  { row, member }: Participant
+  { row, member }: Participant,
+  uid: string
 ): FollowedThreads | undefined {
-  return (
-    member &&
-    new FollowedThreads(parts.machine, parts.rows, row, member, userOf(parts, member.uid).slot)
-  )
+  if (!member && !mayHaveReplies(row)) return undefined
+  const { slot } = userOf(parts, uid)
+  return new FollowedThreads(parts.machine, parts.rows, row, member ?? pairMember(uid), slot)
 }
 
 /** The read state of a user of this set; undefined if the conversation is not one of the user's. */
@@ -101,7 +103,7 @@ export function readStateFor(
 export function shownState(parts: RouterParts, uid: string, participant: Participant): ReadState {
   const { machine, rows } = parts
   const { row } = participant
-  const threads = threadsOf(parts, participant)
+  const threads = threadsOf(parts, participant, uid)
   const threadsVersion = threads?.version
   const stored = readStateOf(participant)
   if (threadsVersion) stored.threadsVersion = threadsVersion
@@ -125,7 +127,11 @@ export function shownState(parts: RouterParts, uid: string, participant: Partici
     ...(isRead && { unread: 0 }),
     ...(mentions && { mentions: countMentions(parts, row, mentions, blocked) }),
     ...(settings && { settings }),
-    ...(mayBeRequest && isUnanswered(parts, row, uid, requestsSinceMs) && { isRequest: true })
+    ...(mayBeRequest &&
+      isUnanswered(parts, row, uid, requestsSinceMs) && {
+        isRequest: true,
+        threadsVersion: undefined
+      })
   }
 }
 
@@ -182,8 +188,16 @@ function isUnanswered(
   return oldest !== undefined && decodeMessage(oldest.row).atMs >= sinceMs
 }
 
-/** Works in the set of the user, and in the home of the session. */
-export function messageViewOf(parts: RouterParts, row: SessionRow, uid: string): MessageView {
+/**
+ * Works in the set of the user, and in the home of the session.
+ * @param visitor replaces the user's entry in the roster.
+ */
+export function messageViewOf(
+  parts: RouterParts,
+  row: SessionRow,
+  uid: string,
+  visitor?: Member
+): MessageView {
   const { machine, rows } = parts
   const { session } = row
   const user = userOf(parts, uid)
@@ -191,10 +205,13 @@ export function messageViewOf(parts: RouterParts, row: SessionRow, uid: string):
     machine.ownership.state(rows, user.slot) === 'owned'
       ? machine.settings.of(rows, user, session)
       : machine.settings.restriction(rows, row.slot, session, uid)
-  const member = rulesOf(session).member({ groups: machine.groups, rows, group: row }, uid)
+  const member =
+    visitor ?? rulesOf(session).member({ groups: machine.groups, rows, group: row }, uid)
   const reader = { uid, member, clearedTo: restriction?.clearedTo ?? 0 }
   const { threads } = machine.groups
-  const hasThreads = isGroup(session) && threads.hasAny(rows, row)
-  const repliesTo = hasThreads ? (root: number) => threads.replies.peek(rows, row, root) : undefined
+  const hasThreads = (isGroup(session) || mayHaveReplies(row)) && threads.hasAny(rows, row)
+  const repliesTo = hasThreads
+    ? (root: number) => threads.repliesFor(rows, row, root, uid)
+    : undefined
   return new MessageView(machine.amendments, rows, row, reader, repliesTo)
 }

@@ -11,9 +11,13 @@ import {
   messageBytes
 } from '../../../../protocol/packets/message-header.ts'
 import { isGroup } from '../../../../protocol/session.ts'
+import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
 import { isPresent, placeholderFor, wasMemberAt } from '../../state/groups/member.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
+import { FollowedThreads } from '../../state/threads/followed-threads.ts'
+import { pairMember, pairThreadsLevel } from '../../state/threads/pair-threads.ts'
 import { allMembers } from '../../state/threads/threads.ts'
 import type { RouterParts } from '../admission.ts'
 import {
@@ -22,6 +26,7 @@ import {
   messageViewOf,
   participantOf,
   sessionRowOf,
+  shownState,
   threadsOf,
   userOf
 } from '../conversations/user-views.ts'
@@ -37,13 +42,16 @@ const pageMentions = 30
 /** The list of mentions ends after this number. */
 const listedMentionsMax = 1_000
 
-/** Throws BAD_PACKET for a reply or a mention of all that cannot be stored. */
-export function checkGroupFields(sent: PayloadOf<'APPEND'>): void {
+/** Throws BAD_PACKET or FEATURE_DISABLED for a reply or a mention of all that cannot be stored. */
+export function checkGroupFields({ env }: RouterParts, sent: PayloadOf<'APPEND'>): void {
   if (sent.header === undefined) return
   const { thread, mentionsAll } = sent.header
   if (!thread && !mentionsAll) return
-  if (!isGroup(sent.session))
-    throw new RingsetError('BAD_PACKET', 'only groups have threads and @all')
+  if (!isGroup(sent.session)) {
+    if (mentionsAll || thread?.broadcast)
+      throw new RingsetError('BAD_PACKET', 'only groups have broadcasts and @all')
+    if (!hasLevel(env.table().table, pairThreadsLevel)) throw new RingsetError('FEATURE_DISABLED')
+  }
   if (mentionsAll && isThreadOnly(sent)) {
     throw new RingsetError('BAD_PACKET', 'only a message of the main timeline can mention all')
   }
@@ -66,7 +74,7 @@ export function readThread(
   const { uid, session, root } = request
   const row = sessionRowOf(parts, session)
   const view = messageViewOf(parts, row, uid)
-  if (view.reader.member === undefined) done('NOT_MEMBER')
+  if (participantOf(parts, row, uid) === undefined) done(rulesOf(session).strangerError)
   else if (!isInArchive(parts, row, root)) readPage(parts, request, view, limitBytes, done)
   else {
     readOneArchived(parts, session, root, found => {
@@ -91,8 +99,9 @@ function readPage(
     done('NOT_MEMBER')
     return
   }
-  const { row, latest } = participant
-  const threads = threadsOf(parts, participant)!
+  const { row, latest, member = pairMember(uid) } = participant
+  const { slot } = userOf(parts, uid)
+  const threads = new FollowedThreads(parts.machine, parts.rows, row, member, slot)
   const state = threads.stateOf(threads.of(root))
   const all = [root, ...index.replies(root).map(reply => reply.msgid)].filter(
     id => index.mayRead(id) && (id >= row.first || isInArchive(parts, row, id))
@@ -157,7 +166,7 @@ function readMessages(
   })
 }
 
-/** Answers THREADS: those with unread replies first, then the newest. One group is one step. */
+/** Answers THREADS: those with unread replies first, then the newest. One session is one step. */
 export function* listThreads(
   parts: RouterParts,
   { uid, session }: PayloadOf<'THREADS'>
@@ -165,15 +174,19 @@ export function* listThreads(
   const found: ThreadState[] = []
   const best = (): ThreadState[] =>
     found.sort((a, b) => Math.sign(b.unread) - Math.sign(a.unread) || b.atMs - a.atMs)
-  for (const group of session === '' ? groupsOf(parts, uid) : [session]) {
-    const participant = listedParticipant(parts, uid, group)
-    const threads = participant && threadsOf(parts, participant)
-    if (threads) found.push(...threads.all().map(thread => threads.stateOf(thread)))
+  const { slot } = userOf(parts, uid)
+  let examined = 0
+  for (const id of session ? [session] : parts.machine.users.sessions(parts.rows, slot, uid)) {
+    examined++
+    const participant = listedParticipant(parts, uid, id)
+    const threads = participant && threadsOf(parts, participant, uid)
+    const isRequest = threads && !isGroup(id) && shownState(parts, uid, participant).isRequest
+    if (threads && !isRequest) found.push(...threads.all().map(thread => threads.stateOf(thread)))
     if (found.length > conversationLimits.listedThreads)
       best().splice(conversationLimits.listedThreads)
     yield
   }
-  return { threads: best() }
+  return { threads: best(), examined }
 }
 
 function groupsOf(parts: RouterParts, uid: string): Iterable<string> {

@@ -4,6 +4,7 @@ import { route } from '../../../../../test/support/router-entries.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import {
   isContent,
+  type MessageHeader,
   messageKinds,
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
@@ -154,6 +155,67 @@ describe('a thread', () => {
     world.pass(4_000)
     expect(world.page(cid)).toMatchObject({ msgids: [root], replies: undefined })
     expect([world.unread(ann), world.listed(cid)!.state.unread]).toEqual([[0], 1])
+  })
+})
+
+describe('a thread between two users', () => {
+  const session = p2pSession(ann, bob)
+  class PairWorld extends ThreadWorld {
+    override readonly session = session
+    #ids = 5_000
+
+    override send(uid: string, text = '', header?: MessageHeader) {
+      if (this.session !== session) return super.send(uid, text, header)
+      const message = { session, uid, deviceId: 'phone', clientMsgId: ++this.#ids, type: 0, header }
+      const body = Buffer.from(text)
+      const answer = this.request(this.homeKey(session), 'APPEND', { ...message, body })
+      return typeof answer === 'string' ? answer : answer.msgid
+    }
+
+    /** `ann` has written the root, after one other message. */
+    begin(): this {
+      this.send(ann, 'hello')
+      this.send(ann, 'root')
+      return this
+    }
+  }
+
+  it('is followed by both, and leaves the main timeline as it is', () => {
+    const world = new PairWorld().begin()
+    const replies = [world.reply(ann), world.reply(ann)]
+    expect([world.unread(ann), world.unread(bob)]).toEqual([[0], [2]])
+    expect(world.listed(bob)).toMatchObject({ state: { unread: 2 }, message: { msgid: root } })
+    world.recall(ann, replies[0]!)
+    for (const uid of [ann, bob])
+      expect(world.page(uid)).toMatchObject({ msgids: [root, replies[1]], replies: { count: 1 } })
+    world.send(ann, 'later')
+    expect(world.get(bob, 'READ', { uid: bob, session, msgid: root + 1 }).unread).toBe(1)
+    expect(world.mark(bob, { readTo: replies[1]! }).unread).toBe(0)
+    expect([world.reply(bob, { to: 99 }), world.reply(bob, { broadcast: true })]).toEqual([
+      'MESSAGE_NOT_FOUND',
+      'BAD_PACKET'
+    ])
+    expect(() => world.page(cid)).toThrow('FORBIDDEN')
+  })
+
+  it('shows a withheld reply only to its sender', () => {
+    const world = new PairWorld().begin()
+    const patch = { clearedTo: 0, blocked: true }
+    world.get(bob, 'SETTINGS', { uid: bob, session, version: 0, patch })
+    world.get(ann, 'RESTRICT', { uid: bob, session, version: 1, ...patch })
+    const reply = world.reply(ann)
+    expect(world.page(ann)).toMatchObject({ msgids: [root, reply], replies: { count: 1 } })
+    expect(world.page(bob)).toMatchObject({ msgids: [root], replies: undefined })
+    expect(world.unread(bob)).toEqual([])
+  })
+
+  it('is listed only after the request is accepted', () => {
+    const world = new PairWorld()
+    world.get(bob, 'PRIVACY', { uid: bob, version: 0, firstMessage: 'request' })
+    world.begin().reply(ann)
+    expect(world.unread(bob)).toEqual([])
+    world.get(bob, 'SETTINGS', { uid: bob, session, version: 0, patch: { accepted: true } })
+    expect(world.unread(bob)).toEqual([1])
   })
 })
 

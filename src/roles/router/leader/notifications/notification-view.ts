@@ -71,7 +71,7 @@ export class NotificationView {
     this.#row = participant.row
     this.#mentions = participant.mentions() ?? []
     this.#state = state
-    this.#threads = state.threadsVersion ? threadsOf(parts, participant) : undefined
+    this.#threads = state.threadsVersion ? threadsOf(parts, participant, uid) : undefined
     // A user who writes has seen the earlier messages.
     this.#seenTo = Math.max(state.readTo, state.settings?.clearedTo ?? 0, participant.sentTo)
     this.#readInThreads = this.#threads?.readBroadcasts(this.#seenTo)

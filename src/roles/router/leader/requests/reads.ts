@@ -30,7 +30,7 @@ import { ArchivedTargets } from '../retention/archived-targets.ts'
 import { checkRetention, retentionOf } from '../retention/policy-requests.ts'
 import type { StorageQuota } from '../retention/storage-quota.ts'
 import { storageOf } from '../retention/storage-quota.ts'
-import { checkSearch, search } from '../search/search.ts'
+import { checkOpenSearch, checkSearch, search, searchOpenGroups } from '../search/search.ts'
 import type { Wait } from '../search/searched-session.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 import type { SyncPorts } from '../sync/device-sync.ts'
@@ -63,6 +63,7 @@ const readKinds = [
   'GROUP_MEMBERS',
   'GROUP_READERS',
   'SEARCH',
+  'SEARCH_OPEN',
   'USER_DATA',
   'NAMES',
   'RECORDS_FIND',
@@ -75,6 +76,7 @@ const longKinds = [
   'SYNC',
   'CONVERSATIONS',
   'SEARCH',
+  'SEARCH_OPEN',
   'NAMES',
   'RECORDS_FIND',
   'RECORDS_READ'
@@ -354,6 +356,8 @@ export class Reads {
     if (request.kind === 'MENTIONS')
       return listMentions(this.#parts, request.payload, this.#limits.pageBytes)
     if (request.kind === 'NAMES') return slotNames(this.#parts, request.payload)
+    if (request.kind === 'SEARCH_OPEN')
+      return searchOpenGroups(this.#parts, request.payload, this.#limits.pageBytes)
     return search(this.#parts, request.payload, this.#limits.pageBytes)
   }
 
@@ -392,6 +396,10 @@ export class Reads {
         const { slot } = request.payload
         return { code: this.#admission.refusal(request, slot), slot }
       }
+      case 'SEARCH_OPEN':
+        checkUid(request.payload.uid)
+        checkOpenSearch(request.payload)
+        return { code: this.#admission.refusal(request, request.slot), slot: request.slot }
       case 'RECORDS_FIND': {
         const code = this.#parts.env.table().epoch === 0 ? 'NO_TABLE' : this.#admission.leadership()
         return { code, slot: request.slot }

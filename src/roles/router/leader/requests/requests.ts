@@ -174,7 +174,7 @@ export class Requests {
     if (payload.body.length > limits.bodyBytes) throw new RingsetError('BODY_TOO_LARGE')
     // Logic clients send requests here directly.
     checkMessage(payload)
-    checkGroupFields(payload)
+    checkGroupFields(this.#with.parts, payload)
     const { header } = payload
     const isOfService = header && (header.previewOf ?? header.onBehalfOf ?? header.uncounted)
     if (isOfService && !hasLevel(this.#with.parts.env.table().table, serviceFieldsLevel)) {

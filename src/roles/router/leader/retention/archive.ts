@@ -1,4 +1,5 @@
 import type { MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
+import type { SearchPosition } from '../../../../protocol/search/position.ts'
 import type { Withdrawal } from '../../state/retention/archive-commands.ts'
 import type { Reply } from '../../state/threads/threads.ts'
 import type { ArchivePosition } from './archive-position.ts'
@@ -21,18 +22,11 @@ export interface ArchivedPage {
   /** All amendments of these messages, ascending for each of them. */
   readonly amendments: readonly Buffer[]
   /** The replies to these messages, ascending. A search omits them. */
-  readonly replies?: readonly (Reply & { readonly root: number })[]
+  readonly replies?: readonly (Reply & { readonly root: number; readonly withheld?: boolean })[]
   /** The last message of the session in the archive, if that belongs to this cluster. */
   readonly newest?: number | undefined
   /** The ranges have no further messages. */
   readonly isComplete: boolean
-}
-
-/** Where a message stands in the results of a search: the newest first, then by session. */
-export interface SearchPosition {
-  readonly atMs: number
-  readonly session: string
-  readonly msgid: number
 }
 
 export interface CandidateQuery {

@@ -69,7 +69,7 @@ export class ArchivedMessages {
   }
 
   viewOf(reader: Reader): MessageView {
-    const repliesTo = this.#replies && ((root: number) => this.repliesTo(root))
+    const repliesTo = this.#replies && ((root: number) => this.repliesTo(root, reader.uid))
     return new MessageView(this.amendments, this.rows, this.row, reader, repliesTo)
   }
 
@@ -109,14 +109,17 @@ export class ArchivedMessages {
   }
 
   /** Those in the archive and those on the routers, ascending. */
-  repliesTo(root: number): Reply[] {
+  repliesTo(root: number, uid: string): Reply[] {
     const { machine, rows } = this.#parts
     return [
       ...(this.#replies ?? []).filter(
         reply =>
-          reply.root === root && reply.msgid < this.row.first && !this.#hasLateRecall(reply.msgid)
+          reply.root === root &&
+          reply.msgid < this.row.first &&
+          (!reply.withheld || reply.from === uid) &&
+          !this.#hasLateRecall(reply.msgid)
       ),
-      ...machine.groups.threads.replies.peek(rows, this.row, root)
+      ...machine.groups.threads.repliesFor(rows, this.row, root, uid)
     ]
   }
 

@@ -81,7 +81,7 @@ export class ArchivedTargets {
     if (sent.header?.thread === undefined) return undefined
     const member = this.#parts.machine.groups.member(this.#parts.rows, found.row, sent.uid)
     const reply = found
-      .repliesTo(root.msgid)
+      .repliesTo(root.msgid, sent.uid)
       .find(({ msgid }) => member === undefined || mayRead(member, msgid))
     return reply && { ...root, msgid: reply.msgid, header: undefined }
   }

@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest'
 import { far, GroupWorld, near } from '../../../../../test/support/group-world.ts'
+import { blankChange } from '../../../../protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
-import { p2pSession } from '../../../../protocol/session.ts'
+import { groupSession, p2pSession } from '../../../../protocol/session.ts'
+import type { Call } from '../../../../sdk/client/calls.ts'
+import { searchMessages, withOpenGroups } from '../../../../sdk/client/conversations/search.ts'
 
 const [ann, cid] = near
 const [bob] = far
@@ -66,4 +70,60 @@ test('follows edits, recalls, memberships, blocks and cleared messages', () => {
   send(world, cid, bob, 'note withheld')
   expect(found(world, bob, 'note')).toEqual(['note kept'])
   expect(found(world, cid, 'note')).toHaveLength(3)
+})
+
+test('shows of an open group only what the user could read by joining it', async () => {
+  const world = new GroupWorld()
+  const [other] = far.slice(1) as [string]
+  const second = { uid: ann, session: groupSession(other) }
+  const open = { joining: 'open', history: 'all' } as const
+  world.change(ann, 'create', { settings: open })
+  world.get(other, 'GROUP_CHANGE', {
+    ...second,
+    id: 1,
+    change: { ...blankChange, action: 'create', settings: open }
+  })
+  for (let i = 0; i < 3; i++) {
+    world.send(ann, `plan g${i}`)
+    const fields = { deviceId: 'd', clientMsgId: ++ids, type: 0, header: undefined }
+    world.get(other, 'APPEND', { ...second, ...fields, body: Buffer.from(`plan o${i}`) })
+    send(world, cid, bob, `plan c${i}`)
+  }
+  const call = (async (kind: 'SEARCH_OPEN', request: PayloadOf<'SEARCH_OPEN'>) =>
+    world.get(
+      world.homeKey(request.sessions?.[0] ?? groupSession(bob)),
+      kind,
+      request
+    )) as unknown as Call
+  const foundBy = async (limit: number, openGroups = [world.name, other, 'missing']) => {
+    const texts: string[] = []
+    let after: string | undefined
+    do {
+      const range = { openGroups, limit, after }
+      const page = await searchMessages(withOpenGroups(call, range, {}), bob, 'plan', range)
+      expect(page.partial).toBe(false)
+      texts.push(...page.messages.map(({ text }) => text.slice(5)))
+      after = page.next
+    } while (after)
+    return texts.join(' ')
+  }
+  for (const limit of [1, 4, 100]) expect(await foundBy(limit)).toBe('c2 o2 g2 c1 o1 g1 c0 o0 g0')
+
+  const inGroup = async () => (await foundBy(100, [world.name])).includes('g')
+  for (const settings of [
+    { history: 'joined' },
+    { joining: 'approval' },
+    { joining: 'closed' },
+    { status: 'archived' }
+  ] as const) {
+    expect(world.change(ann, 'update', { settings })).toBe('changed')
+    expect(await inGroup()).toBe(false)
+    world.change(ann, 'update', { settings: { status: 'active' } })
+    world.change(ann, 'update', { settings: open })
+  }
+  world.change(bob, 'join')
+  expect(await foundBy(100, [world.name])).toBe('c2 g2 c1 g1 c0 g0')
+  world.change(ann, 'remove', { uids: [bob] })
+  world.send(ann, 'plan secret')
+  expect(await foundBy(100, [world.name])).not.toContain('secret')
 })

@@ -6,23 +6,25 @@ import {
   messageBytes,
   messageKinds
 } from '../../../../protocol/packets/message-header.ts'
-import { SearchQuery } from '../../../../protocol/search/words.ts'
-import { namesOfSession, parseSession } from '../../../../protocol/session.ts'
-import { unlessWithheld } from '../../state/conversations/message-view.ts'
-import type { RouterParts } from '../admission.ts'
-import { userOf } from '../conversations/user-views.ts'
-import type { Archive, Candidates, SearchPosition } from '../retention/archive.ts'
-import { lacksErasure } from '../retention/archived-messages.ts'
 import {
   compare,
-  costOfRead,
   parsePlace,
   placeText,
-  SearchedSession,
-  type Wait
-} from './searched-session.ts'
+  type SearchPosition
+} from '../../../../protocol/search/position.ts'
+import { SearchQuery } from '../../../../protocol/search/words.ts'
+import { isGroup, namesOfSession, parseSession } from '../../../../protocol/session.ts'
+import { unlessWithheld } from '../../state/conversations/message-view.ts'
+import { visitorOf } from '../../state/groups/group-rules.ts'
+import type { RouterParts } from '../admission.ts'
+import { sessionRowOf, userOf } from '../conversations/user-views.ts'
+import type { Archive, Candidates } from '../retention/archive.ts'
+import { lacksErasure } from '../retention/archived-messages.ts'
+import { costOfRead, SearchedSession, type Wait } from './searched-session.ts'
 
 type Request = PayloadOf<'SEARCH'>
+type OpenRequest = PayloadOf<'SEARCH_OPEN'>
+type Query = Request | OpenRequest
 type Answer = PayloadOf<'SEARCH_OK'>
 
 /** If the archive lacks more of the user's messages, its index is not used. */
@@ -33,6 +35,8 @@ const queriesMax = 20
 const spareCandidates = 5
 /** The work of a query, in bytes of the user's budget. */
 const queryCostBytes = 64 * 1024
+/** The work to decide whether a user could join a group. */
+const groupCostBytes = 128
 /** Bytes of the user's budget for a unit of `SearchQuery.takeWork`. */
 const textCostShare = 1 / 8
 /** A page ends after this much work: about 5,000 short messages. */
@@ -44,6 +48,14 @@ export function checkSearch({ uid, words, session, after, ...filters }: Request)
   parsePlace(after)
   const parts = session === '' ? undefined : parseSession(session)
   if (parts?.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
+}
+
+/** Throws BAD_SEARCH and BAD_SESSION. */
+export function checkOpenSearch({ words, sessions, after, ...filters }: OpenRequest): void {
+  new SearchQuery(words, filters)
+  parsePlace(after)
+  for (const session of sessions) parseSession(session)
+  if (!sessions.every(isGroup)) throw new RingsetError('BAD_SESSION')
 }
 
 /** One page of results. It gets the messages in their order, as the user sees them. */
@@ -59,7 +71,7 @@ class Results {
   #sizeBytes = 0
   #workBytes = 0
 
-  constructor({ words, limit, ...filters }: Request, limitBytes: number) {
+  constructor({ words, limit, ...filters }: Query, limitBytes: number) {
     this.query = new SearchQuery(words, filters)
     this.#limit = Math.max(limit, 1)
     this.#limitBytes = limitBytes
@@ -108,7 +120,7 @@ export function* search(
   limitBytes: number
 ): Generator<Wait | undefined, Answer> {
   const { uid, session, prefix } = request
-  const { archive, machine, rows } = parts
+  const { machine, rows } = parts
   const ids = session ? [session] : machine.users.sessions(rows, userOf(parts, uid).slot, uid)
   const sessions: SearchedSession[] = []
   for (const id of ids) {
@@ -116,6 +128,46 @@ export function* search(
     if (prefix && !namesOfSession(id).every(name => name.startsWith(prefix))) continue
     sessions.push(new SearchedSession(parts, uid, id))
   }
+  return yield* searchIn(parts, sessions, request, limitBytes)
+}
+
+/** Answers SEARCH_OPEN in the home of some of its groups (ADR 236). */
+export function* searchOpenGroups(
+  parts: RouterParts,
+  request: OpenRequest,
+  limitBytes: number
+): Generator<Wait | undefined, PayloadOf<'SEARCH_OPEN_OK'>> {
+  const { env, machine, rows } = parts
+  const { uid } = request
+  const sessions: SearchedSession[] = []
+  const others: string[] = []
+  for (const session of new Set(request.sessions)) {
+    yield
+    const slot = env.table().slotOf(parseSession(session).routingKey)
+    if (machine.ownership.state(rows, slot) !== 'owned') {
+      others.push(session)
+      continue
+    }
+    const group = sessionRowOf(parts, session)
+    const at = { groups: machine.groups, rows, group }
+    const visitor = visitorOf(at, uid, group.latest, env.wallMs())
+    if (visitor) sessions.push(new SearchedSession(parts, uid, session, visitor))
+  }
+  const answer =
+    sessions.length > 0
+      ? yield* searchIn(parts, sessions, request, limitBytes)
+      : { results: [], next: '', isPartial: false, costBytes: 0 }
+  const costBytes = answer.costBytes + request.sessions.length * groupCostBytes
+  return { ...answer, costBytes, others }
+}
+
+function* searchIn(
+  parts: RouterParts,
+  sessions: readonly SearchedSession[],
+  request: Query,
+  limitBytes: number
+): Generator<Wait | undefined, Answer> {
+  const { archive } = parts
   const results = new Results(request, limitBytes)
   const after = parsePlace(request.after)
   const found = archive && (yield* askArchive(archive, request, sessions, results))
@@ -134,7 +186,7 @@ export function* search(
 /** Undefined if the archive has failed. */
 function* askArchive(
   archive: Archive,
-  { uid, limit, after }: Request,
+  { uid, limit, after }: Query,
   sessions: readonly SearchedSession[],
   results: Results
 ): Generator<Wait, Candidates | undefined> {

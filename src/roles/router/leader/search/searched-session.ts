@@ -1,13 +1,14 @@
-import { RingsetError } from '../../../../base/errors.ts'
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
+import { compare, type SearchPosition } from '../../../../protocol/search/position.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
+import { type Member, readableRanges } from '../../state/groups/member.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { messageViewOf, participantOf, sessionRowOf } from '../conversations/user-views.ts'
-import type { ArchivedPage, SearchPosition } from '../retention/archive.ts'
+import type { ArchivedPage } from '../retention/archive.ts'
 import {
   ArchivedMessages,
   mayLackAmendment,
@@ -25,23 +26,7 @@ const bodyCostShare = 1 / 32
 export const costOfRead = (message: Message | undefined): number =>
   readCostBytes + (message?.body.length ?? 0) * bodyCostShare
 
-export function compare(a: SearchPosition, b: SearchPosition): number {
-  if (a.atMs !== b.atMs) return b.atMs - a.atMs
-  return a.session === b.session ? b.msgid - a.msgid : a.session < b.session ? -1 : 1
-}
-
-export const placeText = ({ atMs, msgid, session }: SearchPosition): string =>
-  `${atMs}/${msgid}/${session}`
-
-/** Undefined for the empty text, which is the beginning. Throws BAD_SEARCH. */
-export function parsePlace(text: string): SearchPosition | undefined {
-  if (text === '') return undefined
-  const found = /^(\d{1,14})\/(\d{1,16})\/([^\0]+)$/s.exec(text)
-  if (found === null) throw new RingsetError('BAD_SEARCH', 'the position is not from a search')
-  return { atMs: Number(found[1]), msgid: Number(found[2]), session: found[3]! }
-}
-
-/** The copy of a session in the set of a user who searches. It reads from the newest message. */
+/** A session as the user who searches may read it. It reads from the newest message. */
 export class SearchedSession {
   readonly row: SessionRow
   readonly view: MessageView
@@ -53,16 +38,20 @@ export class SearchedSession {
   /** Of the session when the search began. */
   readonly #first: number
 
-  constructor(parts: RouterParts, uid: string, session: string) {
+  /** @param visitor what the user would be after joining the group. */
+  constructor(parts: RouterParts, uid: string, session: string, visitor?: Member) {
     this.#parts = parts
     this.row = sessionRowOf(parts, session)
     this.#first = this.row.first
-    this.view = messageViewOf(parts, this.row, uid)
+    this.view = messageViewOf(parts, this.row, uid, visitor)
     const { clearedTo } = this.view.reader
     const { retention } = parts.machine
     const hasBase = retention.hasBase(parts.rows, this.row)
     const readableFrom = hasBase ? retention.base(parts.rows, this.row).readableFrom : 1
-    this.ranges = (participantOf(parts, this.row, uid)?.readable ?? [])
+    const readable = visitor
+      ? readableRanges(visitor)
+      : participantOf(parts, this.row, uid)?.readable
+    this.ranges = (readable ?? [])
       .map(({ from, to }) => ({
         from: Math.max(from, clearedTo + 1, readableFrom),
         to: Math.min(to, this.row.latest)

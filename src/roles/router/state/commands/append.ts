@@ -304,14 +304,16 @@ function judge(
   if ((flags & blocksPeerFlag) !== 0 && kind !== messageKinds.recall) return 'USER_BLOCKED'
   if ((flags & toDeactivatedFlag) !== 0) return 'USER_DEACTIVATED'
   if ((flags & overQuotaFlag) !== 0) return 'STORAGE_QUOTA_EXCEEDED'
-  const hasGroupHeader = sent.headerEnd > sent.kindStart && isGroup(row.session)
-  if (!isAmendment(kind) && !hasGroupHeader) return undefined
+  if (!isAmendment(kind) && sent.headerEnd === sent.kindStart) return undefined
   const message = messageIn(layTimelineRow(0, wallMs, 0, sent))
   const isBackEnd = (flags & backEndFlag) !== 0
   if (isAmendment(kind)) {
     return judgeAmendment(state, rows, row, message, { isBackEnd, editWindowMs }, archived)
   }
   const at = { groups: state.groups, rows, group: row }
+  if (!isGroup(row.session)) {
+    return message.header?.thread && contentRefusal(at, message, isBackEnd, archived?.target)
+  }
   const { onBehalfOf } = message.header!
   const refusal =
     (onBehalfOf === undefined ? undefined : postRefusal(at, onBehalfOf, kind, wallMs)) ??

@@ -16,7 +16,8 @@ import { scheduleNewest } from '../retention/schedule.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { firstMessage, kindOf, messageIn, putMessage, readMessage } from '../sessions/timelines.ts'
-import { applyToThreads } from '../threads/thread-rules.ts'
+import { involvedBy } from '../threads/pair-threads.ts'
+import { applyToPairThreads, applyToThreads } from '../threads/thread-rules.ts'
 import type { AppliedEntry } from './command.ts'
 
 /*
@@ -38,13 +39,15 @@ export function applyMessage(
   stored: Buffer
 ): void {
   const decoded = messageIn(stored)
-  storeMessage(state, entry, row, msgid, stored, isContent(decoded))
+  const isPlain = isContent(decoded) && decoded.header?.thread === undefined
+  storeMessage(state, entry, row, msgid, stored, isPlain)
   publishMessage(state, entry, row, localMembers, msgid, decoded)
 }
 
 /**
  * The first step: writes the rows that depend only on the message. Readers do not see them yet. A
  * slot move runs this step before the seal, and may repeat it.
+ * @param isPlain it is known to be content outside of threads.
  */
 export function storeMessage(
   state: RouterState,
@@ -52,11 +55,11 @@ export function storeMessage(
   row: SessionRow,
   msgid: number,
   stored: Buffer,
-  isContent = false
+  isPlain = false
 ): void {
   const { rows } = entry
   putMessage(rows, row.slot, row.session, msgid, stored)
-  if (isContent) return
+  if (isPlain) return
   const message = stored.subarray(1)
   if (state.storedBytes.isCounting(rows) && kindOf(message) === messageKinds.recall) {
     freeRecalled(state, entry, row, decodeMessage(message).header!)
@@ -72,9 +75,25 @@ function changeEarlier(
   message: Buffer
 ): void {
   const kind = kindOf(message)
+  if (!isGroup(row.session)) changePairThreads(state, entry, row, message)
   if (kind === messageKinds.disappearance) {
     applyDisappearance(state, entry, row, disappearanceIn(decodeMessage(message))!)
   } else if (kind !== messageKinds.content) state.amendments.apply(entry.rows, row, message)
+}
+
+/** A copy of a conversation of two may skip the second step, so its threads belong to the first. */
+function changePairThreads(
+  { groups }: RouterState,
+  { rows }: AppliedEntry,
+  row: SessionRow,
+  encoded: Buffer
+): void {
+  const kind = kindOf(encoded)
+  if (kind !== messageKinds.content && kind !== messageKinds.recall) return
+  const message = decodeMessage(encoded)
+  if (message.header?.thread === undefined) return
+  if (kind === messageKinds.content) applyToPairThreads({ groups, rows, group: row }, message)
+  else groups.threads.withdraw(rows, row, readMessage(rows, row, message.header.target))
 }
 
 /** The bodies of a message and of its edits are about to be erased. */
@@ -107,7 +126,10 @@ export function publishMessage(
 ): void {
   advanceSession(state, entry, row, msgid)
   if (isGroup(row.session)) changeGroup(state, entry, row, message)
-  else state.members.index(entry.rows, row, localMembers, entry.space)
+  else {
+    state.members.index(entry.rows, row, localMembers, entry.space)
+    if (message.header?.thread) reportInvolved(state, entry, row, involvedBy(row.session, message))
+  }
   state.count(row, message)
   if (state.storedBytes.isCounting(entry.rows)) state.storedBytes.add(entry, message)
   if (message.header?.kind !== messageKinds.expiry) scheduleNewest(state, entry, row)
@@ -131,6 +153,17 @@ export function publishStored(
   }
 }
 
+function reportInvolved(
+  state: RouterState,
+  { rows, space }: AppliedEntry,
+  row: SessionRow,
+  uids: readonly string[]
+): void {
+  for (const uid of uids) {
+    if (state.ownership.state(rows, slotOfKey(uid, space)) !== 'none') state.ownChanged(row, uid)
+  }
+}
+
 function changeGroup(
   state: RouterState,
   entry: AppliedEntry,
@@ -139,9 +172,7 @@ function changeGroup(
 ): void {
   const { rows, space } = entry
   const at = { groups: state.groups, rows, group: row }
-  for (const uid of applyToThreads(at, decoded)) {
-    if (state.ownership.state(rows, slotOfKey(uid, space)) !== 'none') state.ownChanged(row, uid)
-  }
+  reportInvolved(state, entry, row, applyToThreads(at, decoded))
   const uids = applyToGroup(at, decoded, space)
   if (uids?.length === 0) return
   state.rosterChanged(entry, row, uids)

@@ -9,6 +9,7 @@ import {
 } from '../../../../protocol/packets/group-layouts.ts'
 import { name, type ReadState, session, uid } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
+import { isGroup } from '../../../../protocol/session.ts'
 import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import { introductionId } from '../groups/group-copies.ts'
 import type { GroupRows } from '../groups/group-events.ts'
@@ -23,6 +24,7 @@ import { emptyState } from '../sessions/session-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { getMessage } from '../sessions/timelines.ts'
 import { FollowedThreads } from '../threads/followed-threads.ts'
+import { pairMember } from '../threads/pair-threads.ts'
 import { appendOwnMessage, beginEra } from './append.ts'
 import { acceptsIntroductions, introduceMember } from './apply-message.ts'
 import { type AppliedEntry, command, commandError, owned, ownerCommand } from './command.ts'
@@ -152,10 +154,13 @@ export const groupCommands = {
     }),
     apply(state, change, { rows }) {
       const row = state.sessions.get(rows, change.homeSlot, change.session)
-      const member = state.groups.member(rows, row, change.uid)
+      const isPair = !isGroup(row.session)
+      const member = isPair ? pairMember(change.uid) : state.groups.member(rows, row, change.uid)
       if (member === undefined) return commandError('NOT_MEMBER')
       const threads = new FollowedThreads(state, rows, row, member, change.slot)
-      if (threads.mark(change)) state.ownChanged(row, change.uid)
+      // Replicas below `pairThreadsLevel` store no mark, and such a cluster has no reply of two.
+      const mayMark = !isPair || state.groups.threads.hasAny(rows, row)
+      if (mayMark && threads.mark(change)) state.ownChanged(row, change.uid)
       return threads.stateOf(threads.of(change.root))
     }
   }),

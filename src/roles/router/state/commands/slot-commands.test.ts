@@ -11,6 +11,7 @@ import {
 import { oneSetTable } from '../../../../../test/support/router-table.ts'
 import { encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
+import { plainHeader } from '../../../../protocol/packets/message-header.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 import { writeCommand } from '../commands.ts'
 import { RouterMachine } from '../router-machine.ts'
@@ -89,7 +90,7 @@ function arriving() {
   const latest = (): number => machine.sessions.get(rows, slot, session).latest
   const state = () => machine.sessions.get(rows, slot, session).state
   const gaps = (): string[] => [...machine.gaps.all(rows).keys()]
-  return { rows, appended, apply, lookedFor, latest, state, gaps }
+  return { rows, appended, machine, apply, lookedFor, latest, state, gaps }
 }
 
 describe('a session that arrives with its slot', () => {
@@ -170,4 +171,16 @@ describe('a member who moves to the home of a session that is new to them', () =
     apply(command, command)
     expect(appended).toEqual([2])
   })
+})
+
+it('a copy that takes its counts from the old set has the threads of its messages', () => {
+  const { rows, machine, apply } = arriving()
+  const header = { ...plainHeader, thread: { root: 1, broadcast: false, author: '' } }
+  const reply = { slot, session, msgid: 2, message: encodeMessage({ ...message(2), header }) }
+  const replies: CommandWriter = writer =>
+    writeCommand(writer, 'importMessages', { ...head, messages: [reply] })
+  apply(messages(1, 1), replies, replies, sessions(2))
+  const { threads } = machine.groups
+  expect(threads.replies.get(rows, { slot, session }, 1)).toEqual([{ msgid: 2, from: 'ann' }])
+  expect(threads.involvements.get(rows, { slot, session }, 'bob')).toMatchObject([{ root: 1 }])
 })

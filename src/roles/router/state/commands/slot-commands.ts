@@ -29,6 +29,8 @@ import { membersIn } from '../sessions/members.ts'
 import { takeCounts, takeMembers } from '../sessions/session-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { getMessage, kindOf, readMessage, timelineRow } from '../sessions/timelines.ts'
+import { mayHaveReplies } from '../threads/pair-threads.ts'
+import { dropFromPairThreads, forgetPairThreads } from '../threads/thread-rules.ts'
 import { appendBreak } from './append.ts'
 import { advanceSession, applyMessage, publishStored, storeMessage } from './apply-message.ts'
 import { type AppliedEntry, type Command, command, sizedMessage } from './command.ts'
@@ -311,8 +313,9 @@ function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: Sl
       if (row.latest > 0) break
       state.retention.timers.putStubs(entry.rows, row, [])
       const msgid = numberOf(name.id.slice(slash + 1))
-      if (isGroup(row.session))
-        state.groups.threads.remove(entry.rows, row, readMessage(entry.rows, row, msgid))
+      const message = readMessage(entry.rows, row, msgid)
+      if (isGroup(row.session)) state.groups.threads.remove(entry.rows, row, message)
+      else dropFromPairThreads({ groups: state.groups, rows: entry.rows, group: row }, message)
       state.amendments.drop(entry.rows, row, msgid)
       replaceRow(state, entry, name, undefined)
       break
@@ -341,7 +344,7 @@ function dropSession(
   if (isGroup(row.session)) {
     state.groups.clear(rows, row)
     state.listener.membersChanged?.(row, undefined)
-  }
+  } else if (mayHaveReplies(row)) forgetPairThreads({ groups: state.groups, rows, group: row })
   dropBase(state, rows, row)
   state.sessions.clear(row)
 }

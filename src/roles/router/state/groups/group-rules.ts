@@ -102,6 +102,31 @@ export function exclusionOf(
   return excludedUntilMs > wallMs ? 'MEMBER_MUTED' : undefined
 }
 
+/**
+ * What a user would be after joining now. Undefined unless the user could join without a code or an
+ * approval, and could then read all earlier messages.
+ */
+export function visitorOf(
+  at: GroupRows,
+  uid: string,
+  latest: number,
+  wallMs: number
+): Member | undefined {
+  const { settings, version, dissolved } = at.groups.info(at.rows, at.group)
+  const { joining, history, status } = settings
+  const isOpen = joining === 'open' && history === 'all' && status === 'active'
+  if (!isOpen || version === 0 || dissolved || exclusionOf(at, uid, wallMs)) return undefined
+  return {
+    uid,
+    role: 'member',
+    mutedUntilMs: 0,
+    removed: false,
+    changedAtMs: wallMs,
+    historyTo: latest,
+    intervals: [{ from: latest, to: endless }]
+  }
+}
+
 /** Updates the rows of users who are not members, before the event of a change is applied. */
 export function updateOutsiders(
   { groups, rows, group }: GroupRows,

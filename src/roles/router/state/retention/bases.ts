@@ -15,7 +15,7 @@ import type { RouterState } from '../router-state.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import { countMessage, takeCounts, takeMembers } from '../sessions/session-state.ts'
 import { newState, type SessionRow } from '../sessions/sessions.ts'
-import { firstMessage, getMessage, timelineKey } from '../sessions/timelines.ts'
+import { firstMessage, readMessage, timelineKey } from '../sessions/timelines.ts'
 import { readInvolvements, writeInvolvements } from '../threads/thread-rules.ts'
 
 /*
@@ -102,7 +102,7 @@ export function encodeBase(
     .filter(({ sentTo }) => sentTo > 0)
   const writer = new ByteWriter(256)
   sentBase.write(writer, { ...base, state: { ...base.state, members }, roster, senders })
-  if (isGroup(row.session)) writeInvolvements({ ...at, group: row }, row.first, writer)
+  writeInvolvements({ ...at, group: row }, row.first, writer)
   return writer.finish()
 }
 
@@ -124,7 +124,9 @@ export function installBase(
   // A slot move may have stored further messages, which are not visible yet.
   const { slot, session } = row
   for (let msgid = row.latest + 1; msgid < first; msgid++) {
-    if (getMessage(rows, slot, session, msgid) === undefined) break
+    const stored = readMessage(rows, row, msgid)
+    if (stored === undefined) break
+    groups.threads.remove(rows, row, stored)
     state.amendments.drop(rows, row, msgid)
     rows.delete(timelineKey(slot, session, msgid))
   }
@@ -136,7 +138,10 @@ export function installBase(
   takeMembers(row, sent.state, 0, state.members.owned(rows, row.session, space))
   row.latest = first - 1
   countAsSeen(state, rows, row)
-  if (!isGroup(row.session)) return
+  if (!isGroup(row.session)) {
+    readInvolvements({ groups, rows, group: row }, reader)
+    return
+  }
   for (const at of [baseGroup(state, rows, row), { groups, rows, group: row }]) {
     groups.clear(rows, at.group)
     for (const part of roster) applyRosterPart(at, part)

@@ -2,6 +2,7 @@ import { isBreak, ordinalOf } from '../../../../protocol/eras.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import {
   isContent,
+  isUncounted,
   messageKinds,
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
@@ -61,7 +62,7 @@ export function applyDisappearance(
     groups.threads.remove(rows, row, message)
     if (header?.withheld === true || countErased(erased, msgid, msgid) > 0) continue
     // In a group, it was omitted from the count only until now.
-    if (header?.uncounted && !isGroup(row.session)) continue
+    if (isUncounted(message) && !isGroup(row.session)) continue
     runs = withErased(runs, ordinalOf(message)!, recipientsOf(row.session, from))
   }
   retention.timers.putStubs(rows, row, runs)

@@ -1,5 +1,5 @@
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
-import { isContent } from '../../../../protocol/packets/message-header.ts'
+import { isContent, isUncounted } from '../../../../protocol/packets/message-header.ts'
 import { positionOf } from '../../../../protocol/session.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import type { SessionRow } from './sessions.ts'
@@ -50,8 +50,7 @@ function countPeer(
     const found = firstMessage(rows, slot, session, reached + 1, to)
     if (found === undefined) return { count, reached: to }
     const message = decodeMessage(found.row)
-    const { withheld, uncounted } = message.header ?? {}
-    const isCounted = isContent(message) && !withheld && !uncounted
+    const isCounted = isContent(message) && !message.header?.withheld && !isUncounted(message)
     if (isCounted && positionOf(session, message.from) === 1 - position) count++
     reached = found.msgid
   }

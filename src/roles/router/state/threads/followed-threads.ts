@@ -36,7 +36,7 @@ export function countsOf(thread: ThreadProgress) {
   }
 }
 
-/** The threads of one member of a group, in the member's set. Valid until the next entry. */
+/** The threads of one member of a conversation, in the member's set. Valid until the next entry. */
 export class FollowedThreads {
   readonly #state: RouterState
   readonly #rows: RowReader
@@ -85,8 +85,8 @@ export class FollowedThreads {
     const isChosen = mark?.following === true
     const following =
       isPresent(member) && (isChosen || (involved?.last ?? 0) > (mark?.chosenAt ?? 0))
-    const replies = groups.threads.replies
-      .get(rows, row, root)
+    const replies = groups.threads
+      .repliesFor(rows, row, root, member.uid, 'get')
       .filter(
         ({ msgid }) =>
           msgid >= row.first && msgid <= row.latest && msgid > clearedTo && mayRead(member, msgid)

@@ -14,10 +14,11 @@ import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 import type { GroupRows } from '../groups/group-events.ts'
 import { isPresent, mayRead } from '../groups/member.ts'
 import { readMessage } from '../sessions/timelines.ts'
+import { involvedBy, pairOf } from './pair-threads.ts'
 import { allMembers, involvement, type Reply, threadLimits } from './threads.ts'
 
 /**
- * Why a member cannot send this content to a group.
+ * Why a member cannot send this content.
  * @param archivedRoot the root of its thread, if the leader has read that from the archive.
  */
 export function contentRefusal(
@@ -35,12 +36,13 @@ export function contentRefusal(
   }
   if (header?.thread === undefined) return undefined
   const isReadable = ({ msgid }: Reply): boolean => member === undefined || mayRead(member, msgid)
-  const replies = groups.threads.replies.get(rows, group, header.thread.root)
+  const replies = groups.threads.repliesFor(rows, group, header.thread.root, from, 'get')
   // A thread continues without its root, also for members who have joined after it.
   if (!replies.some(isReadable)) {
     const root = archivedRoot ?? readMessage(rows, group, header.thread.root)
     const isRoot = root && isContent(root) && !isBreak(root) && !root.header?.thread
     if (!isRoot || !isReadable(root) || hasDisappeared(root)) return 'MESSAGE_NOT_FOUND'
+    if (root.header?.withheld && root.from !== from) return 'MESSAGE_NOT_FOUND'
   }
   return replies.length < conversationLimits.replies ? undefined : 'TOO_MANY_REPLIES'
 }
@@ -75,6 +77,26 @@ export function applyToThreads(at: GroupRows, message: Message): readonly string
   return [...new Set([author, from, ...mentioned])].filter(
     uid => isMember(uid) && involve(at, uid, message, author)
   )
+}
+
+/** Applies a reply in a conversation of two. Both members follow its thread. */
+export function applyToPairThreads(at: GroupRows, reply: Message): void {
+  at.groups.threads.add(at.rows, at.group, reply)
+  for (const uid of involvedBy(at.group.session, reply)) involve(at, uid, reply, uid)
+}
+
+/** Deletes the rows that a message has added to a conversation of two, whose copy is deleted. */
+export function dropFromPairThreads(
+  { groups, rows, group }: GroupRows,
+  message: Message | undefined
+): void {
+  if (message?.header?.thread === undefined) return
+  groups.threads.remove(rows, group, message)
+  forgetPairThreads({ groups, rows, group })
+}
+
+export function forgetPairThreads({ groups, rows, group }: GroupRows): void {
+  for (const uid of [allMembers, ...pairOf(group.session)]) groups.threads.forget(rows, group, uid)
 }
 
 /** False if the reply changes nothing for this member. */
@@ -112,9 +134,9 @@ export function writeInvolvements(
   first: number,
   writer: ByteWriter
 ): void {
-  const members = [...groups.members(rows, group)]
-    .filter(isPresent)
-    .map(({ uid }) => ({ uid, all: groups.threads.involvements.peek(rows, group, uid) }))
+  const present = [...groups.members(rows, group)].filter(isPresent).map(({ uid }) => uid)
+  const members = [...present, ...pairOf(group.session)]
+    .map(uid => ({ uid, all: groups.threads.involvements.peek(rows, group, uid) }))
     .filter(({ all }) => all.length > 0)
   if (members.length === 0) return
   const share = Math.ceil(sentInvolvementsMax / members.length)

@@ -2,6 +2,7 @@ import { bool, struct, uint, type ValueOf } from '../../../../base/fields.ts'
 import { isRecalled } from '../../../../protocol/content/stored-message.ts'
 import { type Message, uid } from '../../../../protocol/packets/layouts.ts'
 import { isThreadOnly, isUncounted } from '../../../../protocol/packets/message-header.ts'
+import { isGroup } from '../../../../protocol/session.ts'
 import { ListTable } from '../rows/list-table.ts'
 import type { RowCatalog } from '../rows/row-kind.ts'
 import type { RowReader } from '../rows/row-table.ts'
@@ -44,12 +45,16 @@ const block = struct({ number: uint(), count: uint() })
 const blockSize = 2_048
 const blockOf = (msgid: number): number => Math.floor(msgid / blockSize)
 
+/** Only its sender has a withheld reply. */
+const listOf = ({ from, header }: Message): string | number =>
+  header!.withheld ? `${header!.thread!.root}/${from}` : header!.thread!.root
+
 /** In place of a uid: the entry concerns all members. */
 export const allMembers = ''
 
 /**
- * The threads and the mentions of groups (ADR 193). Each copy derives them from its timeline; only
- * `marks` belongs to the slot of a user. A repeated message has no effect.
+ * The threads and the mentions of conversations (ADR 193). Each copy derives them from its
+ * timeline; only `marks` belongs to the slot of a user. A repeated message has no effect.
  */
 export class Threads {
   /** By root, ascending. Without recalled ones. */
@@ -79,6 +84,21 @@ export class Threads {
     return this.#blocks.get(rows, group, allMembers).length > 0
   }
 
+  /** The replies to a message, with the withheld ones of this user. Ascending. */
+  repliesFor(
+    rows: RowReader,
+    at: SessionRef,
+    root: number,
+    uid: string,
+    read: 'get' | 'peek' = 'peek'
+  ): readonly Reply[] {
+    const shared = this.replies[read](rows, at, root)
+    const withheld = isGroup(at.session) ? [] : this.replies.peek(rows, at, `${root}/${uid}`)
+    return withheld.length === 0
+      ? shared
+      : [...shared, ...withheld].sort((a, b) => a.msgid - b.msgid)
+  }
+
   /** The number of messages from `first` to `last` that the main timeline does not count. */
   countOmitted(rows: RowReader, group: SessionRef, first: number, last: number): number {
     let sum = 0
@@ -104,11 +124,11 @@ export class Threads {
   }
 
   add(rows: RowReader, group: SessionRef, message: Message): void {
-    const { msgid, from, header } = message
+    const { msgid, from } = message
     this.#setOmitted(rows, group, msgid, isThreadOnly(message))
     this.withdraw(rows, group, message)
     if (isRecalled(message)) return
-    this.replies.update(rows, group, header!.thread!.root, replies =>
+    this.replies.update(rows, group, listOf(message), replies =>
       replies.toSpliced(replies.findLastIndex(reply => reply.msgid < msgid) + 1, 0, { msgid, from })
     )
   }
@@ -117,10 +137,9 @@ export class Threads {
    * A message of any kind was recalled. It keeps its ordinal, so it is still counted as omitted.
    */
   withdraw(rows: RowReader, group: SessionRef, message: Message | undefined): void {
-    const root = message?.header?.thread?.root
-    if (root === undefined) return
-    this.replies.update(rows, group, root, all =>
-      all.filter(mention => mention.msgid !== message!.msgid)
+    if (message?.header?.thread === undefined) return
+    this.replies.update(rows, group, listOf(message), all =>
+      all.filter(reply => reply.msgid !== message.msgid)
     )
   }
 

@@ -317,7 +317,7 @@ export type Content = Message$1<"ringset.api.v1.Content"> & {
   files: Attachment[];
 
   /**
-   * In a group: the msgid of the root of a thread. Only that thread then shows the message.
+   * The msgid of the root of a thread. Only that thread then shows the message.
    *
    * @generated from field: optional uint64 thread = 8;
    */
