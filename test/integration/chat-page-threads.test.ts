@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net'
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import type { BasicClient } from '../../src/sdk/client/api.ts'
+import { Personal } from '../../src/sdk/client/conversations/personal.ts'
 import { launchBrowser, openSettings } from '../support/browser.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -38,7 +39,7 @@ beforeAll(async () => {
   await ann.page.goto(url)
   bob = await visit(browser, url, problems, { isPhone: true })
   await Promise.all([ann.signIn('ann'), bob.signIn('bob')])
-  laptop = cluster.client('ann')
+  laptop = cluster.client('ann', { entry: url })
   await laptop.connect()
   await laptop.group('lake').create({ members: ['bob'] })
   await Promise.all([ann.go('group/lake'), bob.go('group/lake')])
@@ -128,12 +129,62 @@ it('quiet hours are stored for the user', async () => {
   await ann.page.getByRole('switch', { name: 'Quiet hours' }).click()
   await ann.page.getByLabel('Until').fill('08:30')
   const stored = ann.page.waitForResponse('**/quiet-hours')
+  await ann.page.getByLabel('Sat', { exact: true }).check()
   await ann.choose('Save')
   expect(await (await stored).json()).toEqual({
-    hours: { from: '22:00', to: '08:30', timeZone: 'UTC' }
+    hours: { from: '22:00', to: '08:30', timeZone: 'UTC', days: ['sat'] }
   })
   await ann.picture('quiet-hours')
   await ann.choose('Close')
+})
+
+it('a quote and a file outlast a reload, and the quiet hours follow the time zone', async () => {
+  const personal = new Personal(laptop)
+  await personal.setQuietHours({ from: '22:00', to: '07:00', timeZone: 'Asia/Tokyo' })
+  await ann.go('group/lake')
+  await ann.act('Where shall', 'Reply')
+  await ann.field.fill('Ask @tom')
+  // The upload cannot finish before the reload.
+  await ann.page.route('**/v1/files**', route => route.abort())
+  const file = { name: 'map.txt', mimeType: 'text/plain', buffer: Buffer.from('north') }
+  await ann.page.locator('input[type=file]').setInputFiles(file)
+  const isKept = `caches.keys().then(names => caches.open(names.find(name => name.endsWith(' ann'))))
+    .then(cache => cache.keys()).then(keys => keys.some(({ url }) => url.includes('?file')))`
+  await poll(() => ann.page.evaluate(isKept)).toBe(true)
+  await ann.page.reload()
+  await ann.page.unroute('**/v1/files**')
+  await ann.page.locator('.composer .subject', { hasText: 'Where shall we go?' }).waitFor()
+  await ann.sees('map.txt')
+  await ann.page.reload()
+  await ann.sees('map.txt')
+  await ann.choose('Send')
+  await ann.sees('Not notified: @tom')
+  await poll(
+    async () => (await laptop.history({ group: 'lake' })).messages.at(-1)!.content
+  ).toMatchObject({
+    text: 'Ask @tom',
+    replyTo: expect.any(Number),
+    files: [{ name: 'map.txt', sizeBytes: 5 }]
+  })
+  await poll(async () => (await personal.quietHours())!.timeZone).toBe('UTC')
+  await ann.go('bob')
+})
+
+it('a message that was written offline and then refused stays until it is deleted', async () => {
+  await bob.go('group/lake')
+  await bob.field.waitFor()
+  await bob.page.context().setOffline(true)
+  await laptop.group('lake').update({ posting: 'admins' })
+  await bob.write('From the train')
+  await bob.go('ann')
+  await bob.page.context().setOffline(false)
+  await bob.page.getByText('A message was not sent.').waitFor()
+  await bob.page.reload()
+  await bob.go('')
+  await bob.listed(/lake.*Not sent: From the train/).waitFor()
+  await bob.choose('Show', 'Delete')
+  await bob.go('')
+  await bob.listed(/lake.*Ask/).waitFor()
 })
 
 it('an error names its cause, and "Today" ends at midnight', async () => {

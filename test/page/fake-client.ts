@@ -12,6 +12,11 @@ import type {
 import { FakeConversation } from './fake-conversation.ts'
 import { addSamples } from './samples.ts'
 
+export {
+  notifiedCount,
+  notifiedReplies,
+  notifyLevels
+} from '../../src/protocol/push/notify-level.ts'
 export { Account, Onboarding } from '../../src/sdk/client/accounts/accounts.ts'
 export { Directory } from '../../src/sdk/client/directory/directory.ts'
 export { Files } from '../../src/sdk/client/files/files.ts'
@@ -87,6 +92,18 @@ export class FakeClient {
     const count = (state: string) =>
       items.filter(item => (item as MessageItem).state === state).length
     return { waiting: count('waiting'), failed: count('failed') }
+  }
+
+  get failed() {
+    return [...this.#conversations.values()].flatMap(({ session, messages }) =>
+      messages.filter(({ state }) => state === 'failed').map(item => ({ ...item, session }))
+    )
+  }
+
+  async history(session: string, { from }: { from: number }) {
+    return {
+      messages: this.conversation({ session }).messages.filter(({ msgid }) => msgid === from)
+    }
   }
 
   group(name: string) {

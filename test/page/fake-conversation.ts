@@ -58,7 +58,13 @@ export class FakeConversation {
     this.#host = host
     this.session = session
     this.peer = kind === 'p2p' ? names.find(name => name !== host.uid) : undefined
-    this.group = this.peer ? undefined : { name: names[0]!, info: async () => this.snapshot.group }
+    this.group = this.peer
+      ? undefined
+      : {
+          name: names[0]!,
+          info: async () => this.snapshot.group,
+          members: async () => this.snapshot.members
+        }
   }
 
   get messages(): MessageItem[] {
@@ -151,6 +157,7 @@ export class FakeConversation {
 
   discard(key: string): void {
     this.change({ items: this.snapshot.items.filter(item => item.key !== key) })
+    this.#host.emit('outgoing', {} as never)
   }
 
   markRead(readTo = this.snapshot.loadedTo): void {

@@ -18,8 +18,31 @@ export function forgetQuietHours(chat: Chat): void {
   known.delete(chat)
 }
 
-/** After a failure, the previous hours apply. */
 export async function isQuietNow(chat: Chat): Promise<boolean> {
+  const hours = await quietHoursOf(chat)
+  return hours !== undefined && isQuiet(hours, Date.now())
+}
+
+/** The user is at this device, so the quiet hours take its time zone. */
+export async function followTimeZone(chat: Chat): Promise<void> {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions()
+  const differs = (hours: QuietHours | undefined): hours is QuietHours =>
+    hours !== undefined && !hours.keepsTimeZone && canonical(hours.timeZone) !== canonical(timeZone)
+  if (!differs(await quietHoursOf(chat))) return
+  const personal = new Personal(chat.client)
+  // Another device may have changed the hours since they were read.
+  const hours = await personal.quietHours()
+  if (differs(hours)) await personal.setQuietHours({ ...hours, timeZone })
+  forgetQuietHours(chat)
+}
+
+/** Runtimes have different names for some zones. */
+function canonical(timeZone: string): string {
+  return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone
+}
+
+/** After a failure, the previous hours apply. */
+function quietHoursOf(chat: Chat): Promise<QuietHours | undefined> {
   const before = known.get(chat)
   if (!before || Date.now() - before.atMs > keptMs) {
     const hours = new Personal(chat.client)
@@ -27,8 +50,7 @@ export async function isQuietNow(chat: Chat): Promise<boolean> {
       .catch(() => before?.hours)
     known.set(chat, { hours, atMs: Date.now() })
   }
-  const hours = await known.get(chat)!.hours
-  return hours !== undefined && isQuiet(hours, Date.now())
+  return known.get(chat)!.hours
 }
 
 /** Plays the tone for an unread message, unless the user looks at its place. */

@@ -157,7 +157,7 @@ export class Notifications {
       thread,
       sender: from && nameOf(from),
       group: place.kind === 'group' ? listed?.group?.title || place.name : undefined,
-      unread: (listed?.settings.muted ? listed.unreadMentions : listed?.unread) ?? 1,
+      unread: listed ? this.#chat.countsOf(listed).notified : 1,
       isMention: message.mentionsAll || !!content.mentions?.includes(uid),
       content: showsText ? content : undefined
     })
@@ -172,7 +172,10 @@ export class Notifications {
     const progress = thread
       ? threads.peek().find(other => other.session === session && other.root === thread)
       : conversations.of(session)
-    return uid === this.#chat.uid && msgid <= (progress?.readTo ?? -1)
+    // A broadcast may have been read in its thread.
+    const listed = thread ? undefined : conversations.of(session)
+    const emptyTo = listed?.unread === 0 && listed.latest?.thread ? listed.latest.msgid : -1
+    return uid === this.#chat.uid && msgid <= Math.max(progress?.readTo ?? -1, emptyTo)
   }
 }
 

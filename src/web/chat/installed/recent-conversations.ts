@@ -7,7 +7,6 @@ import type {
   MessageItem
 } from 'ringset/client'
 import type { Chat } from '../model/chat.ts'
-import { unreadOf } from '../model/conversation-list.ts'
 import type { OpenConversation } from '../model/open-conversation.ts'
 import { type UserStore, updateBadge } from './user-store.ts'
 
@@ -44,7 +43,8 @@ export function keepRecentConversations(chat: Chat, store: UserStore): () => voi
     effect(() => {
       if (!conversations.loaded.value) return
       const list = conversations.items.value
-      saves.add('list', () => saveList(store, list, chat.contacts.blocked.peek()))
+      void chat.threads.value
+      saves.add('list', () => saveList(store, list, chat))
     }),
     effect(() => {
       const open = chat.open.value
@@ -99,14 +99,15 @@ function isAtEnd({ snapshot, live }: OpenConversation): boolean {
 async function saveList(
   store: UserStore,
   list: readonly Conversation[],
-  blocked: ReadonlySet<string>
+  chat: Chat
 ): Promise<void> {
+  const blocked = chat.contacts.blocked.peek()
   const listed = list.slice(0, kept.listed).map(({ latest, ...conversation }) => ({
     ...conversation,
     latest: latest && !blocked.has(latest.from) ? previewOf(latest) : undefined
   }))
   const counts = list
-    .map(conversation => [conversation.session, unreadOf([conversation])])
+    .map(conversation => [conversation.session, chat.countsOf(conversation).notified])
     .filter(([, count]) => count)
   await Promise.all([store.set('list', listed), store.set('unread', Object.fromEntries(counts))])
   await updateBadge()

@@ -6,7 +6,7 @@ export const pageUrl = new URL('./', location.href).href
 /** The number changes with the format of the values. */
 const prefix = `ringset user ${pageUrl} 1 `
 
-/** Unread messages by session. Of a muted conversation only the mentions count. */
+/** Unread messages by session. Only those count that the level of a conversation includes. */
 export type UnreadCounts = Readonly<Record<string, number>>
 
 /**
@@ -48,6 +48,14 @@ export class UserStore {
 
   async set(key: string, value: unknown): Promise<void> {
     await this.#cache.put(addressOf(key), Response.json(value))
+  }
+
+  async getBytes(key: string): Promise<ArrayBuffer | undefined> {
+    return await (await this.#cache.match(addressOf(key)))?.arrayBuffer()
+  }
+
+  async setBytes(key: string, bytes: Blob): Promise<void> {
+    await this.#cache.put(addressOf(key), new Response(bytes))
   }
 
   async delete(key: string): Promise<void> {

@@ -44,6 +44,7 @@ const english = {
       edit: 'Edit your last message',
       newLine: 'New line',
       cancel: 'Cancel a reply or an edit',
+      readAll: 'Mark all as read',
       settings: 'Settings',
       list: 'This list'
     }
@@ -115,6 +116,7 @@ const chinese: typeof english = {
       edit: '编辑你的上一条消息',
       newLine: '换行',
       cancel: '取消回复或编辑',
+      readAll: '全部标为已读',
       settings: '设置',
       list: '显示此列表'
     }

@@ -117,6 +117,9 @@ export const english = {
     sending: (n: number) =>
       `Connected again. Sending ${n === 1 ? 'one message' : count(n, 'message')}…`,
     tryNow: 'Try now',
+    notSent: (n: number) =>
+      n === 1 ? 'A message was not sent.' : `${number(n)} messages were not sent.`,
+    showNotSent: 'Show',
     changeWaits: 'This change is sent later. Keep the page open.',
     ended: (name: string) => `${name} is disconnected`,
     useHere: 'Use here',
@@ -144,6 +147,10 @@ export const english = {
     muted: 'muted',
     pinned: 'pinned',
     draft: 'Draft',
+    failed: 'Not sent',
+    threadIn: (title: string) => `Thread · ${title}`,
+    markAllRead: 'Mark all as read',
+    allRead: 'Everything is marked as read',
     dissolved: 'Dissolved',
     formerStates: {
       left: 'You have left',
@@ -220,6 +227,8 @@ export const english = {
     unmute: 'Unmute',
     pin: 'Pin to the top',
     unpin: 'Unpin from the top',
+    notifications: 'Notifications',
+    markRead: 'Mark as read',
     markUnread: 'Mark as unread',
     archive: 'Archive',
     unarchive: 'Unarchive',
@@ -240,6 +249,7 @@ export const english = {
 
   composer: {
     commands: 'Commands',
+    notifiesAll: 'Notify all members',
     label: (name: string) => `Message to ${name}`,
     placeholder: 'Write a message',
     send: 'Send',
@@ -315,6 +325,7 @@ export const english = {
     attach: 'Attach files',
     drop: 'Drop files to attach them',
     uploads: 'Uploads',
+    notKept: 'The upload was interrupted. Remove this file, and attach it again.',
     asFile: 'Use original file',
     original: 'May contain its location',
     keepsLocation: 'Its location cannot be removed.',

@@ -11,10 +11,26 @@ const english = {
   unfollow: 'Unfollow',
   broadcast: 'Also send to the group',
   all: {
-    allowed: '@all notifies all members.',
-    forbidden: '@all notifies no one: only admins may use it here.',
-    inThread: '@all notifies no one, unless you also send this to the group.'
+    allowed: (name: string) => `${name} notifies all members, also those who are away.`,
+    forbidden: (name: string) => `${name} notifies no one: only admins may use it here.`,
+    inThread: (name: string) => `${name} notifies no one, unless you also send this to the group.`
   },
+  editNotifiesNoOne: 'A mention that an edit adds notifies no one.',
+  outside: (people: string, count: number) =>
+    `${people} ${count === 1 ? 'is' : 'are'} not in this group.`,
+  adminAdds: 'Only admins can add people.',
+  addOutsiders: 'Add to the group',
+  notifyOf: 'Notify me of',
+  levels: { all: 'All messages', mentions: 'Mentions and followed threads', nothing: 'Nothing' },
+  userLevels: {
+    all: 'All messages',
+    mentions: 'Direct messages, mentions and followed threads',
+    nothing: 'Nothing'
+  },
+  defaultLevel: (level: string) => `My default (${level})`,
+  levelHint: 'This applies to badges, sounds and notifications on all your devices.',
+  userLevelHint:
+    'This applies to badges, sounds and notifications on all your devices. Each conversation can have its own choice.',
   empty: {
     threads: 'Threads that you write in or follow appear here.',
     mentions: 'Messages that mention you appear here.',
@@ -29,6 +45,8 @@ const english = {
   quietSaved: 'Quiet hours saved',
   from: 'From',
   to: 'Until',
+  quietDays: 'Quiet all day on',
+  zoneFollows: 'It follows the device that you use.',
   quietHint: (zone: string) =>
     `No sounds or notifications on any of your devices. Time zone: ${zone}.`
 }
@@ -44,10 +62,20 @@ const chinese: typeof english = {
   unfollow: '取消关注',
   broadcast: '同时发送到群组',
   all: {
-    allowed: '@all 会通知所有成员。',
-    forbidden: '@all 不会通知任何人：此群组仅管理员可以使用。',
-    inThread: '只有同时发送到群组，@all 才会通知成员。'
+    allowed: name => `${name} 会通知所有成员，包括不在线的成员。`,
+    forbidden: name => `${name} 不会通知任何人：此群组仅管理员可以使用。`,
+    inThread: name => `只有同时发送到群组，${name} 才会通知成员。`
   },
+  editNotifiesNoOne: '编辑时新增的提及不会通知对方。',
+  outside: people => `${people} 不在此群组中。`,
+  adminAdds: '仅管理员可以添加成员。',
+  addOutsiders: '添加到群组',
+  notifyOf: '通知范围',
+  levels: { all: '所有消息', mentions: '提及和关注的话题', nothing: '不通知' },
+  userLevels: { all: '所有消息', mentions: '私聊、提及和关注的话题', nothing: '不通知' },
+  defaultLevel: level => `使用默认设置（${level}）`,
+  levelHint: '此设置适用于你所有设备上的角标、提示音和通知。',
+  userLevelHint: '此设置适用于你所有设备上的角标、提示音和通知。每个会话也可以单独设置。',
   empty: {
     threads: '你参与或关注的话题会显示在这里。',
     mentions: '提及你的消息会显示在这里。',
@@ -62,6 +90,8 @@ const chinese: typeof english = {
   quietSaved: '免打扰时段已保存',
   from: '开始',
   to: '结束',
+  quietDays: '全天免打扰',
+  zoneFollows: '时区会跟随你正在使用的设备。',
   quietHint: zone => `此时段内，你的所有设备都不会发出提示音或通知。时区：${zone}。`
 }
 

@@ -96,6 +96,12 @@ export class Account {
     return this.storesNothing || chat.client.storeError !== undefined
   }
 
+  /** Like `wouldLoseMessages`, also for drafts and refused messages. */
+  get wouldLoseWork(): boolean {
+    const hasWork = this.storesNothing && this.#current!.chat.drafts.marks.value.size > 0
+    return hasWork || this.wouldLoseMessages
+  }
+
   async offer(): Promise<SignInOffer> {
     const offer = await this.#request<SignInOffer>('GET', 'v1/sign-in')
     this.#isDemo = offer.method === 'demo'

@@ -1,4 +1,4 @@
-import { RingsetError } from 'ringset/client'
+import { type Attachment, RingsetError } from 'ringset/client'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { FakeClient } from '../../../../test/page/fake-client.ts'
 import { loadLanguage } from '../language/language.ts'
@@ -8,12 +8,13 @@ import { draftsInMemory } from './draft.ts'
 import { Uploads } from './files/uploads.ts'
 import { findConversations } from './finder.ts'
 import type { OpenConversation } from './open-conversation.ts'
+import { keepUploads } from './unsent/kept-uploads.ts'
 
 await loadLanguage('en', [])
 
-function chatOfAnn(place: Destination = { kind: 'user', name: 'bob' }) {
+function chatOfAnn(place: Destination = { kind: 'user', name: 'bob' }, drafts = draftsInMemory()) {
   const fake = new FakeClient({ user: 'ann' })
-  const chat = new Chat(fake.asClient(), 'ann', draftsInMemory())
+  const chat = new Chat(fake.asClient(), 'ann', drafts)
   onTestFinished(() => chat.stop())
   chat.openPlace(place)
   const open = chat.open.value as OpenConversation
@@ -89,7 +90,88 @@ describe('the chat of a user', () => {
     vi.spyOn(open, 'mayAlert', 'get').mockReturnValue(false)
     vi.spyOn(chat.people, 'find').mockResolvedValue()
     await write('@all urgent')
-    expect(chat.notices.current.value?.text).toBe('Not notified: @all')
+    await expect.poll(() => open.unreached.value).toEqual({ names: ['all'], outsiders: [] })
+  })
+
+  it.each(['all', 'channel', 'Here', 'everyone', '所有人'])('mentions all with @%s', async name => {
+    const { open, live, write } = chatOfAnn({ kind: 'group', name: 'lake' })
+    vi.spyOn(open, 'mayAlert', 'get').mockReturnValue(true)
+    await write(`@${name} lunch`)
+    await write(`\`@${name}\``)
+    expect(live.messages.map(({ content }) => content.mentionsAll)).toEqual([true, undefined])
+  })
+
+  it('names a mention of an outsider or of no one, also if it knows all members', async () => {
+    const { fake, chat, open, live, write } = chatOfAnn({ kind: 'group', name: 'lake' })
+    for (const uid of ['ann', 'bob'])
+      chat.people.learn({ uid, name: uid, handle: uid, status: '', pictureId: '' })
+    live.change({ members: [{ uid: 'ann' }, { uid: 'bob' }] as never })
+    vi.spyOn(chat.people.directory, 'resolve').mockImplementation(async handle => {
+      if (handle === 'tom') return fake.profiles.get('u9')!
+      throw new RingsetError('USER_UNKNOWN')
+    })
+    fake.addProfile('u9', 'Tom', 'tom')
+    await write('@bob @tom @tmo')
+    await expect
+      .poll(() => open.unreached.value)
+      .toEqual({ names: ['tom', 'tmo'], outsiders: ['u9'] })
+  })
+
+  it('keeps a quote, and edits that are in progress or wait, for the next start', async () => {
+    const drafts = draftsInMemory()
+    const { open, live, write, fake } = chatOfAnn(undefined, drafts)
+    vi.spyOn(open.live, 'edit').mockReturnValue(new Promise(() => {}))
+    open.subject.value = { action: 'reply', item: live.add('bob', 'secret question') }
+    open.draft.text = 'answer'
+    open.beginEdit(live.add('ann', 'first'))
+    void write('waits')
+    expect(open.draft.text).toBe('answer')
+    open.beginEdit(live.add('ann', 'second'))
+    open.draft.text = 'in progress'
+    expect(drafts.sessions().map(drafts.draftOf).join()).not.toContain('secret')
+    fake.setState('connected')
+    const next = new Chat(fake.asClient(), 'ann', drafts)
+    onTestFinished(() => next.stop())
+    next.openPlace({ kind: 'user', name: 'bob' })
+    const again = next.open.value as OpenConversation
+    for (const texts of [
+      ['first', 'waits'],
+      ['second', 'in progress'],
+      ['secret question', 'answer']
+    ]) {
+      await expect.poll(() => [again.subject.value?.item.text, again.draft.text]).toEqual(texts)
+      again.endSubject()
+    }
+    expect(drafts.sessions()).toEqual(['p2p/ann/bob'])
+  })
+
+  it('sends a waiting file once, also if another tab has restored it', async () => {
+    const drafts = { ...draftsInMemory(), isPersistent: true }
+    const { fake, live } = chatOfAnn()
+    const tabOf = (upload: () => Promise<Attachment>) => {
+      const uploads = new Uploads(fake.asClient(), async () => ({ upload, discard: vi.fn() }))
+      onTestFinished(keepUploads(uploads, drafts, 'ann'))
+      return uploads
+    }
+    let finish = (_: Attachment): void => {}
+    const second = new Promise<Attachment>(resolve => {
+      finish = resolve
+    })
+    const first = tabOf(vi.fn().mockResolvedValueOnce({ id: 'a' }).mockReturnValue(second))
+    first.attach(live.session, [new File([], 'a'), new File([], 'b')])
+    first.send(live.session, { text: 'the plan' })
+    await expect.poll(() => first.waiting.value[0]!.uploads[0]!.result.value).toBeDefined()
+    const other = tabOf(vi.fn())
+    const lost = await vi.waitUntil(() =>
+      other.waiting.value[0]?.uploads.find(({ failure }) => failure.value)
+    )
+    other.remove(lost)
+    finish({ id: 'b' } as Attachment)
+    await expect.poll(() => first.waiting.value).toEqual([])
+    expect(live.messages.map(({ content }) => content)).toEqual([
+      { text: 'the plan', files: [{ id: 'a' }] }
+    ])
+    expect(drafts.sessions()).toEqual([])
   })
 
   it('does not label a person who has written as invited', () => {
@@ -149,18 +231,18 @@ describe('the chat of a user', () => {
     open.beginEdit(live.add('ann', 'old'))
     await write('new')
     expect([open.draft.text, chat.notices.current.value?.isFailure]).toEqual(['new', true])
-    open.subject.value = undefined
+    open.endSubject()
     expect(open.draft.text).toBe('draft')
   })
 
-  it('lets an edit wait for the connection, and says so', () => {
+  it('lets an edit wait for the connection, and says so', async () => {
     const { fake, chat, open, live, write } = chatOfAnn()
     const edit = vi.spyOn(open.live, 'edit').mockReturnValue(new Promise(() => {}))
     fake.setState('connecting')
     open.beginEdit(live.add('ann', 'old'))
     void write('new')
     expect(chat.notices.current.value?.text).toMatch(/sent later/)
-    expect(edit.mock.calls[0]![2]?.timeoutMs).toBeGreaterThan(60_000)
+    await expect.poll(() => edit.mock.calls[0]?.[2]?.timeoutMs).toBeGreaterThan(60_000)
   })
 
   it('moves a refused message back into the draft', async () => {

@@ -1,10 +1,16 @@
 import { batch, computed, effect, type ReadonlySignal, signal, untracked } from '@preact/signals'
-import type { BasicClient, FollowedThread, Message } from 'ringset/client'
+import {
+  type BasicClient,
+  type Conversation,
+  type FollowedThread,
+  type Message,
+  notifiedReplies
+} from 'ringset/client'
 import { Connection } from './connection.ts'
 import { Contacts } from './contacts.ts'
-import { ConversationList } from './conversation-list.ts'
+import { ConversationList, unreadOf } from './conversation-list.ts'
 import { type Destination, sessionOf } from './destination.ts'
-import { Draft, type DraftStore } from './draft.ts'
+import { Draft, type DraftStore, placeKey, sessionOfKey } from './draft.ts'
 import { Uploads } from './files/uploads.ts'
 import { Finder } from './finder.ts'
 import { JoinRequests } from './join-requests.ts'
@@ -14,6 +20,8 @@ import { OpenConversation } from './open-conversation.ts'
 import { OpenRoom } from './open-room.ts'
 import { people } from './people/names.ts'
 import { People } from './people/people.ts'
+import { keepUploads } from './unsent/kept-uploads.ts'
+import { UnsentWork } from './unsent/unsent-work.ts'
 
 /** Users whose presence is watched: those of the newest conversations. */
 const maxWatched = 100
@@ -30,29 +38,23 @@ export class Chat {
   readonly people: People
   readonly notices = new Notices()
   readonly threads = signal<readonly FollowedThread[]>([])
-  /** Of a muted group, only the mentions. */
-  readonly unreadReplies = computed(() =>
-    this.threads.value.reduce(
-      (sum, thread) =>
-        sum +
-        (this.conversations.of(thread.session)?.settings.muted ? thread.mentions : thread.unread),
-      0
-    )
-  )
+  /** The unread replies that the levels include, and that `conversations.unread` does not. */
+  readonly unreadReplies = computed(() => this.#notifiedReplies(this.threads.value))
+  /** The number in the title of the page. */
+  readonly unread = computed(() => this.conversations.unread.value + this.unreadReplies.value)
   readonly rooms = signal<readonly OpenRoom[]>([])
   readonly open = signal<OpenConversation | OpenRoom | undefined>(undefined)
   /** The newest message of another user, for screen readers. */
   readonly incoming = signal<Message | undefined>(undefined)
   /** The size of the largest message that the cluster accepts. */
   readonly bodyLimitBytes: ReadonlySignal<number>
-  readonly drafts: DraftStore
+  readonly drafts: UnsentWork
   readonly uploads: Uploads
   readonly joinRequests: JoinRequests
   readonly #effects: (() => void)[]
   #place: Destination | undefined
 
   constructor(client: BasicClient, uid: string, drafts: DraftStore) {
-    this.drafts = drafts
     this.uid = uid
     this.client = client
     this.connection = new Connection(client)
@@ -63,6 +65,7 @@ export class Chat {
     this.finder = new Finder(this.conversations, this.people, uid)
     this.joinRequests = new JoinRequests(client, this.conversations)
     this.uploads = new Uploads(client, () => import('./files/uploader.ts'))
+    this.drafts = new UnsentWork(drafts, client, this.uploads)
     this.bodyLimitBytes = computed(() => {
       // Each connection states the limit.
       void this.connection.status.value
@@ -82,6 +85,7 @@ export class Chat {
     client.on('reset', () => this.#reload())
     this.#effects = [
       this.connection.stop,
+      ...(drafts.isPersistent ? [keepUploads(this.uploads, drafts, uid)] : []),
       () => this.people.stop(),
       effect(() => {
         if (this.connection.status.value.state !== 'connected') return
@@ -105,12 +109,32 @@ export class Chat {
     return isConnected ? this.contacts.online.value.get(uid) : undefined
   }
 
-  /** The conversations with a user that have a draft but no message, so the cluster lacks them. */
+  /** The unread messages of a conversation and of its followed threads, each counted once. */
+  countsOf(conversation: Conversation): Record<'unread' | 'mentions' | 'notified', number> {
+    const threads = this.threads.value.filter(({ session }) => session === conversation.session)
+    const counts = { unread: conversation.unread, mentions: conversation.unreadMentions }
+    for (const { unread, mentions, broadcasts, broadcastMentions } of threads) {
+      counts.unread += unread - broadcasts
+      counts.mentions += mentions - broadcastMentions
+    }
+    return { ...counts, notified: unreadOf([conversation]) + this.#notifiedReplies(threads) }
+  }
+
+  /** The keys of the places with unsent work that the list lacks: threads and new conversations. */
   draftSessions(): string[] {
     const { conversations, drafts } = this
     if (!conversations.loaded.value) return []
-    const isNew = (session: string) => session.startsWith('p2p/') && !conversations.of(session)
-    return drafts.sessions().filter(session => isNew(session) && drafts.draftOf(session).trim())
+    return [...drafts.marks.value.keys()].filter(key =>
+      key === sessionOfKey(key) ? !conversations.of(key) : !drafts.shown.value.includes(key)
+    )
+  }
+
+  #notifiedReplies(threads: readonly FollowedThread[]): number {
+    const levelOf = (session: string) => this.conversations.of(session)?.notify ?? 'all'
+    return threads.reduce(
+      (sum, thread) => sum + notifiedReplies(levelOf(thread.session), thread),
+      0
+    )
   }
 
   /** Opens nothing if the place has an invalid name. */
@@ -127,7 +151,7 @@ export class Chat {
       return
     }
     const { thread } = place
-    const draft = new Draft(this.drafts, thread ? `${session}/${thread}` : session)
+    const draft = new Draft(this.drafts, placeKey(session, thread))
     this.open.value =
       place.kind === 'room'
         ? this.#enterRoom(place.name, draft)
@@ -168,11 +192,11 @@ export class Chat {
     const isFollowed = this.threads.value.some(
       other => other.session === session && other.root === thread?.root
     )
-    if (from === this.uid || this.contacts.blocked.value.has(from)) return false
-    if (mentionsAll || content.mentions?.includes(this.uid)) return true
-    return (
-      !this.conversations.of(session)?.settings.muted && (isFollowed || thread?.broadcast !== false)
-    )
+    const notify = this.conversations.of(session)?.notify ?? 'all'
+    if (from === this.uid || this.contacts.blocked.value.has(from) || notify === 'nothing')
+      return false
+    if (isFollowed || mentionsAll || content.mentions?.includes(this.uid)) return true
+    return notify === 'all' && thread?.broadcast !== false
   }
 
   /** The cluster was restored or replaced, and may lack messages that the page shows. */

@@ -5,6 +5,7 @@ import { ModelCluster, stateOf } from '../../../../test/support/model-cluster.ts
 import { isLongRun } from '../../../../test/support/sample.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import { Chat } from './chat.ts'
+import { draftsInMemory } from './draft.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -21,7 +22,7 @@ class Scene {
   constructor(seed: number, conversations: number) {
     this.cluster = new ModelCluster(seed)
     this.addPeers(conversations)
-    this.chat = new Chat(this.cluster.createClient(), 'ann')
+    this.chat = new Chat(this.cluster.createClient(), 'ann', draftsInMemory())
     this.chat.client.connect({ timeoutMs: 2 ** 30 }).catch(() => {})
   }
 
@@ -143,7 +144,7 @@ describe('what the page shows', () => {
     cluster.write('Maria Rossi')
     await pass(10)
     for (let i = 0; i < 1_300; i++) cluster.write(`user${i}`)
-    const chat = new Chat(cluster.createClient(), 'ann')
+    const chat = new Chat(cluster.createClient(), 'ann', draftsInMemory())
     const { client, conversations, finder } = chat
     onTestFinished(() => {
       finder.text = ''

@@ -1,5 +1,5 @@
 import { batch, computed, signal } from '@preact/signals'
-import type { BasicClient, Conversation } from 'ringset/client'
+import { type BasicClient, type Conversation, notifiedCount } from 'ringset/client'
 
 const pageSize = { first: 50, later: 200 }
 /** This number of conversations is read without a request of the user, to count unread messages. */
@@ -53,7 +53,11 @@ export class ConversationList {
 
   /** Shows the list of an earlier run until the first page is read. */
   showStored(items: readonly Conversation[]): void {
-    this.#stored.value = items
+    // Version 1.1.0 has stored no level.
+    this.#stored.value = items.map(item => ({
+      ...item,
+      notify: item.notify ?? (item.settings.muted ? 'mentions' : 'all')
+    }))
   }
 
   /** Reads the first pages if they are missing, or continues after a failure. */
@@ -114,12 +118,12 @@ export class ConversationList {
   }
 }
 
-/** Of a muted conversation only the mentions count, and nothing of a request. */
+/** The unread messages that the levels of the conversations include. Requests have none. */
 export function unreadOf(conversations: readonly Conversation[]): number {
   let sum = 0
-  for (const { unread, unreadMentions, settings, isRequest } of conversations) {
-    if (!isRequest)
-      sum += Math.max(settings.muted ? unreadMentions : unread, +settings.markedUnread)
+  for (const conversation of conversations) {
+    const { isRequest, settings } = conversation
+    if (!isRequest) sum += Math.max(notifiedCount(conversation), +settings.markedUnread)
   }
   return sum
 }

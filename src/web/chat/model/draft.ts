@@ -6,6 +6,26 @@ export interface DraftStore {
   saveDraft(session: string, text: string): void
   /** The conversations that have a draft. */
   sessions(): string[]
+  /** The values outlast the page. */
+  readonly isPersistent?: boolean | undefined
+}
+
+/** Names a main timeline or a thread, each of which has its own draft. */
+export function placeKey(session: string, root: number | undefined): string {
+  return root ? `${session}/${root}` : session
+}
+
+export function sessionOfKey(key: string): string {
+  return key.split('/', key.startsWith('p2p/') ? 3 : 2).join('/')
+}
+
+/** Undefined if the value is missing or malformed. */
+export function storedJson<T>(store: DraftStore, key: string): T | undefined {
+  try {
+    return JSON.parse(store.draftOf(key)) ?? undefined
+  } catch {
+    return undefined
+  }
 }
 
 /** Drafts that end with the page. */

@@ -11,12 +11,14 @@ import { t } from '../language/language.ts'
 import { mentionsIn, unknownMentions } from '../text/markdown.ts'
 import type { Connection } from './connection.ts'
 import type { Destination } from './destination.ts'
-import { Draft, draftsInMemory } from './draft.ts'
+import { type Draft, placeKey } from './draft.ts'
 import { PageError } from './explanation.ts'
 import type { Uploads } from './files/uploads.ts'
 import { requestPreview } from './link-previews.ts'
 import type { Notices } from './notices.ts'
-import { loadNames, mentionNames, nameOf, people } from './people/names.ts'
+import { loadNames, mentionNames, nameOf, namesOfAll, people } from './people/names.ts'
+import { KeptSubject, type Subject } from './unsent/subject.ts'
+import { editKey, type UnsentWork } from './unsent/unsent-work.ts'
 
 /** A message counts as recent for this time after its arrival. */
 const recentMs = 1_000
@@ -26,10 +28,13 @@ const lookUpTimeoutMs = 5_000
 /** Edits, reactions and pins wait for a connection for this time. */
 const amendTimeoutMs = 3_600_000
 
-/** The message that the text in the composer answers or replaces. */
-type Subject =
-  | { readonly action: 'reply'; readonly item: MessageItem }
-  | { readonly action: 'edit'; readonly item: MessageItem; readonly draft: Draft }
+/** Mentions that have notified no one. */
+export interface Unreached {
+  /** As they were written, without the `@`. */
+  readonly names: readonly string[]
+  /** The uids of those among them who are not members. */
+  readonly outsiders: readonly string[]
+}
 
 type Stored = Pick<ConversationSnapshot, 'items' | 'group'>
 
@@ -40,7 +45,12 @@ export class OpenConversation {
   /** Undefined in a group. `live.peer` is known only after the client has signed in. */
   readonly peer: string | undefined
   readonly snapshot: Signal<ConversationSnapshot>
-  readonly subject = signal<Subject | undefined>(undefined)
+  /** See `placeKey`. */
+  readonly key: string
+  /** `endSubject` removes it. */
+  readonly subject: Signal<Subject | undefined>
+  /** Of the last message or edit. */
+  readonly unreached = signal<Unreached | undefined>(undefined)
   /** Whether the main timeline also shows the next reply in a thread. */
   readonly broadcast = signal(false)
   /** The message to which the view scrolls next. */
@@ -60,6 +70,8 @@ export class OpenConversation {
   })
   readonly mayPin = computed(() => !this.live.group || this.isAdmin.value)
   readonly #draft: Draft
+  readonly #work: UnsentWork
+  readonly #subject: KeptSubject
   readonly #client: BasicClient
   readonly #notices: Notices
   readonly #uploads: Uploads
@@ -71,6 +83,7 @@ export class OpenConversation {
   /** The message to show once the first range is read. */
   #linked: number | undefined
   #isLookingUp = false
+  #isClosed = false
   /** The newest msgid that this page has marked as read. */
   #seenTo = 0
   /** The first msgid of each recent change that has brought messages of others. */
@@ -85,6 +98,7 @@ export class OpenConversation {
       readonly notices: Notices
       readonly connection: Connection
       readonly uploads: Uploads
+      readonly drafts: UnsentWork
     }
   ) {
     this.live = live
@@ -94,11 +108,23 @@ export class OpenConversation {
     this.#notices = chat.notices
     this.#uploads = chat.uploads
     this.#connection = chat.connection
+    this.#work = chat.drafts
+    this.key = placeKey(live.session, live.root)
+    const hide = chat.drafts.show(this.key)
+    this.#subject = new KeptSubject(this.key, chat)
+    this.subject = this.#subject.current
+    const broadcastKey = `broadcast ${this.key}`
+    this.broadcast.value = chat.drafts.draftOf(broadcastKey) !== ''
     void live.open()
     this.snapshot = signal(live.snapshot)
     const members = computed(() => this.snapshot.value.members)
     const needsMembers = computed(() => this.isActive.value && this.draft.text.includes('@'))
     this.#stops = [
+      hide,
+      () => this.#subject.stop(),
+      effect(() => {
+        if (live.root) chat.drafts.saveDraft(broadcastKey, this.broadcast.value ? 'yes' : '')
+      }),
       live.on('change', snapshot => this.#onChange(snapshot)),
       effect(() => {
         if (!live.group || !needsMembers.value || live.snapshot.members) return
@@ -122,7 +148,7 @@ export class OpenConversation {
   get hasFiles(): boolean {
     const subject = this.subject.value
     if (subject?.action === 'edit') return !!subject.item.content.files?.length
-    return this.#uploads.attachedTo(this.live.session).length > 0
+    return this.#uploads.attachedTo(this.key).length > 0
   }
 
   /** False while a mute or the settings of the group forbid it. */
@@ -148,9 +174,33 @@ export class OpenConversation {
   }
 
   beginEdit(item: MessageItem): void {
-    const draft = new Draft(draftsInMemory(), '')
-    draft.text = item.text
-    this.subject.value = { action: 'edit', item, draft }
+    this.#subject.beginEdit(item)
+  }
+
+  endSubject(): void {
+    this.#subject.end()
+  }
+
+  /** The names of all members in a text. The handle of a member has priority. */
+  namesOfAllIn(text: string): string[] {
+    if (!this.live.group || !text.includes('@')) return []
+    const taken = this.#mentionable()
+    return mentionsIn(
+      text,
+      namesOfAll.filter(name => !taken.has(name))
+    )
+  }
+
+  /** Whether the edit in the composer adds a mention, which notifies no one. */
+  get editAddsMention(): boolean {
+    const subject = this.subject.value
+    if (subject?.action !== 'edit') return false
+    const mentioned = (text: string) => [
+      ...(this.#mentionsIn(text) ?? []),
+      ...this.namesOfAllIn(text)
+    ]
+    const before = mentioned(subject.item.text)
+    return mentioned(subject.draft.text).some(name => !before.includes(name))
   }
 
   async sendDraft(): Promise<void> {
@@ -165,27 +215,12 @@ export class OpenConversation {
       if (!isFound || text !== this.draft.message.peek()) return
     }
     this.#lookedUp = ''
+    this.unreached.value = undefined
     const mentions = this.#mentionsIn(text)
-    if (subject?.action === 'edit') {
-      const { msgid, content } = subject.item
-      this.subject.value = undefined
-      if (text === content.text) return
-      const edit = (options: CallOptions) =>
-        this.live.edit(msgid!, { ...content, text, mentions }, options)
-      if (!(await this.#notices.attempt(() => this.amend(edit)))) this.subject.value ??= subject
-      else {
-        this.#noteUnreached(text, content)
-        requestPreview(
-          this.#client,
-          { session: this.live.session, msgid: msgid! },
-          { ...content, text }
-        )
-      }
-      return
-    }
+    if (subject?.action === 'edit') return await this.#sendEdit(subject, { text, mentions })
     const { session, root: thread } = this.live
     const broadcast = this.broadcast.peek() || undefined
-    const mentionsAll = (this.mayAlert && mentionsIn(text, ['all']).length > 0) || undefined
+    const mentionsAll = (this.mayAlert && this.namesOfAllIn(text).length > 0) || undefined
     const parts = {
       mentions,
       replyTo: subject?.item.msgid,
@@ -202,26 +237,64 @@ export class OpenConversation {
           .catch(() => {})
       this.broadcast.value = false
       this.#draft.text = ''
-      this.subject.value = undefined
-      this.#noteUnreached(text, parts)
+      this.endSubject()
+      void this.#noteUnreached(text, parts)
     })
   }
 
-  /** Names those whom a text mentions without an effect. An edit notifies no one. */
-  #noteUnreached(text: string, reached: Pick<Content, 'mentions' | 'mentionsAll'>): void {
-    if (!this.live.group) return
-    const others = people
-      .value!.knownUids()
-      .filter(uid => uid !== people.value!.own.peek()?.uid && !reached.mentions?.includes(uid))
-    const handles = others.map(uid => people.value!.known(uid)!.handle)
-    const names = mentionsIn(text, reached.mentionsAll ? handles : [...handles, 'all'])
-    if (names.length > 0) this.#notices.inform(t.notNotified(`@${names.join(', @')}`))
+  async #sendEdit(subject: Subject, edited: Pick<Content, 'text' | 'mentions'>): Promise<void> {
+    const { session } = this.live
+    const msgid = subject.item.msgid!
+    const send = async (options: CallOptions): Promise<void> => {
+      const { content } = await this.#subject.itemOf(subject, options)
+      if (edited.text === content.text) return
+      await this.live.edit(msgid, { ...content, ...edited }, options)
+      void this.#noteUnreached(edited.text, content, content.text)
+      requestPreview(this.#client, { session, msgid }, { ...content, ...edited })
+    }
+    const key = editKey(this.key, msgid)
+    const submitted = this.#work.submitEdit(key, () =>
+      this.#notices.attempt(() => this.amend(send))
+    )
+    this.subject.value = undefined
+    await submitted
+  }
+
+  /** @param before the text that an edit has replaced. Its mentions are not reported again. */
+  async #noteUnreached(
+    text: string,
+    reached: Pick<Content, 'mentions' | 'mentionsAll'>,
+    before = ''
+  ): Promise<void> {
+    const { live } = this
+    const directory = people.peek()
+    if (!live.group || !text.includes('@') || !directory) return
+    const known = () => new Map([...mentionNames(directory.knownUids()), ...this.#mentionable()])
+    const unknown = () => unknownMentions(text, [...namesOfAll, ...known().keys()])
+    const [listed] = await Promise.all([
+      live.snapshot.members ?? live.group.members({ timeoutMs: amendTimeoutMs }).catch(() => {}),
+      ...unknown().map(handle => directory.find(handle).catch(() => {}))
+    ])
+    const byName = known()
+    const isOutsider = (uid: string) => !!listed && !listed.some(member => member.uid === uid)
+    const isReached = (uid: string) =>
+      uid === this.#client.uid || (!!reached.mentions?.includes(uid) && !isOutsider(uid))
+    const missed = mentionsIn(text, [...byName.keys()]).filter(
+      name => !isReached(byName.get(name)!)
+    )
+    const all = [...missed, ...(reached.mentionsAll ? [] : this.namesOfAllIn(text)), ...unknown()]
+    const earlier = mentionsIn(before, all)
+    const names = all.filter(name => !earlier.includes(name))
+    if (names.length === 0) return
+    const outsiders = [...new Set(names.flatMap(name => byName.get(name) ?? []))].filter(isOutsider)
+    if (this.#isClosed) this.#notices.inform(t.notNotified(`@${names.join(', @')}`))
+    else this.unreached.value = { names, outsiders }
   }
 
   /** Moves the text and the files of a failed message back into the composer. */
   restore({ key, text, content }: MessageItem): void {
     this.addToDraft(text)
-    this.#uploads.attachAgain(this.live.session, content.files ?? [])
+    this.#uploads.attachAgain(this.key, content.files ?? [])
     this.live.discard(key)
   }
 
@@ -280,6 +353,7 @@ export class OpenConversation {
   }
 
   close(): void {
+    this.#isClosed = true
     for (const stop of this.#stops) stop()
     this.live.close()
   }
@@ -304,7 +378,7 @@ export class OpenConversation {
   #unknownMentions(text: string): string[] {
     if (!this.live.group || !text.includes('@')) return []
     const hasAll = this.live.snapshot.members?.every(({ uid }) => people.value?.known(uid))
-    return hasAll ? [] : unknownMentions(text, ['all', ...this.#mentionable().keys()])
+    return hasAll ? [] : unknownMentions(text, [...namesOfAll, ...this.#mentionable().keys()])
   }
 
   async #lookUp(handles: readonly string[]): Promise<void> {

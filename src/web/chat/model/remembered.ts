@@ -66,7 +66,8 @@ export class Remembered {
       saveDraft: (session, text) => {
         this.#local.set(key, { ...read(), [session]: text || undefined })
       },
-      sessions: () => Object.keys(read())
+      sessions: () => Object.keys(read()),
+      isPersistent: true
     }
   }
 

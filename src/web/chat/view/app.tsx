@@ -15,6 +15,7 @@ import { Overlays } from './overlays/overlay.tsx'
 import {
   beginAddresses,
   claimAddress,
+  isAttentive,
   leaveConversation,
   placeInAddress,
   replaceAddress
@@ -56,7 +57,7 @@ function Messenger({ account, chat }: SectionProps) {
   // `useSignalEffect` would leave the previous composer in place until the next frame.
   useLayoutEffect(() => placeInAddress.subscribe(() => followAddress(chat)), [chat])
   useSignalEffect(() => {
-    const unread = chat.conversations.unread.value + chat.unreadReplies.value
+    const unread = chat.unread.value
     const more = chat.conversations.isComplete.value ? '' : '+'
     document.title = unread > 0 ? `(${unread}${more}) ringset` : 'ringset'
     return () => {
@@ -72,6 +73,11 @@ function Messenger({ account, chat }: SectionProps) {
           ),
     [chat]
   )
+  useSignalEffect(() => {
+    if (!isAttentive.value || chat.connection.status.value.state !== 'connected') return
+    // The next look at the page tries again.
+    import('../installed/alerts.ts').then(alerts => alerts.followTimeZone(chat)).catch(() => {})
+  })
   useShortcuts({ account, chat })
   const open = chat.open.value
   const View = open?.kind === 'conversation' && open.live.root ? ThreadView : Conversation

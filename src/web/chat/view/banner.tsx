@@ -2,9 +2,11 @@ import { useLayoutEffect } from 'preact/hooks'
 import { t } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
 import type { Chat } from '../model/chat.ts'
+import { placeOfSession } from '../model/destination.ts'
 import { Rings } from './icons.tsx'
+import { goTo } from './page-state.ts'
 
-/** Visible from an interruption of the connection until all messages are sent. */
+/** Visible from an interruption of the connection until each message is sent or seen to fail. */
 export function Banner({ account, chat }: { readonly account: Account; readonly chat: Chat }) {
   useLayoutEffect(() => {
     const probe = (): void => void chat.connection.probe()
@@ -14,8 +16,21 @@ export function Banner({ account, chat }: { readonly account: Account; readonly 
   const interruption = chat.connection.interruption.value
   const waiting = chat.connection.waiting.value
   const lost = account.wouldLoseMessages ? t.connection.lostKeepOpen : t.connection.lost
+  const failures = chat.drafts.unseenFailures.value
   return (
-    <div class="banner" role="status" data-shown={interruption !== undefined}>
+    <div class="banner" role="status" data-shown={!!interruption || failures.length > 0}>
+      {!interruption && failures.length > 0 && (
+        <p>
+          {t.connection.notSent(failures.length)}
+          <button
+            type="button"
+            class="text-button"
+            onClick={() => goTo(placeOfSession(chat.uid, failures[0]!))}
+          >
+            {t.connection.showNotSent}
+          </button>
+        </p>
+      )}
       {interruption && (
         <p>
           <Rings class={interruption} />

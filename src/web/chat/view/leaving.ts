@@ -5,7 +5,7 @@ const reloadIntervalMs = 60_000
 /** Protects a session that the browser does not store. */
 export function guardLeaving(account: Account): void {
   window.addEventListener('beforeunload', event => {
-    if (account.wouldLoseMessages) event.preventDefault()
+    if (account.wouldLoseWork) event.preventDefault()
   })
   // The back button would show the cached page, still signed in, to the next person.
   window.addEventListener('pagehide', () => account.leave())

@@ -1,5 +1,6 @@
 import { useLayoutEffect } from 'preact/hooks'
-import { unreadOf } from '../model/conversation-list.ts'
+import { t } from '../language/language.ts'
+import type { Chat } from '../model/chat.ts'
 import { placeOf } from '../model/destination.ts'
 import { lazyDialog } from './lazy.tsx'
 import { showOverlay } from './overlays/overlay.tsx'
@@ -32,12 +33,17 @@ function actionOf(event: KeyboardEvent, props: SectionProps): (() => void) | und
   const hasControl = event.ctrlKey || event.metaKey
   const step = { ArrowUp: -1, ArrowDown: 1 }[key]
   if (altKey && !hasControl && step) return () => openNeighbour(props, step, shiftKey)
+  if (key === 'Escape' && shiftKey && !altKey && !hasControl) return () => markAllRead(props.chat)
   if (altKey || !hasControl) return undefined
   if (key === ',') return () => showSettings(props)
   if (key === '/') return () => showSettings(props, 'shortcuts')
   if (!shiftKey) return key.toLowerCase() === 'k' ? focusFinder : undefined
   if (key.toLowerCase() !== 'f') return undefined
   return () => showOverlay(<SearchDialog chat={props.chat} words="" />)
+}
+
+export function markAllRead({ client, notices }: Chat): void {
+  void notices.attempt(() => client.markAllRead(), t.list.allRead)
 }
 
 function focusFinder(): void {
@@ -64,6 +70,6 @@ function openNeighbour({ chat }: SectionProps, step: number, onlyUnread: boolean
     ({ session }) => open?.kind === 'conversation' && session === open.live.session
   )
   const others = [...listed.slice(at + 1), ...listed.slice(0, Math.max(at, 0))]
-  const next = others.find(other => !onlyUnread || unreadOf([other]) > 0)
+  const next = others.find(other => !onlyUnread || chat.countsOf(other).notified > 0)
   if (next) goTo(placeOf(next))
 }

@@ -39,7 +39,7 @@ export async function upload(client: BasicClient, upload: Upload): Promise<Attac
 
 /** Replaces the upload of a photo by that of its unchanged file. */
 export function chooseOriginal(uploads: Uploads, photo: Upload): void {
-  const original = Object.assign(new Upload(photo.session, photo.file, {}), { isOriginal: true })
+  const original = Object.assign(new Upload(photo.place, photo.file, {}), { isOriginal: true })
   const replaced = (all: readonly Upload[]) =>
     all.map(upload => (upload === photo ? original : upload))
   const { attached, waiting } = uploads

@@ -1,6 +1,7 @@
-import { signal } from '@preact/signals'
+import { batch, signal } from '@preact/signals'
 import type { Attachment, BasicClient, Content, FileLimits, MediaDetails } from 'ringset/client'
 import { t } from '../../language/language.ts'
+import { placeKey, sessionOfKey } from '../draft.ts'
 import { explanation, isOutage, PageError } from '../explanation.ts'
 
 /** The limit of the cluster. */
@@ -10,12 +11,17 @@ const retryMs = 30_000
 
 /** A file that the user has chosen for a message. */
 export class Upload {
+  readonly id = crypto.getRandomValues(new Uint32Array(2)).join('-')
+  /** See `placeKey`. */
+  readonly place: string
   readonly session: string
   readonly file: File
   /** What the page knows beforehand, as of a recording. */
   readonly details: MediaDetails
   /** A photo that is sent as a file, with its metadata. */
-  readonly isOriginal?: boolean
+  readonly isOriginal?: boolean | undefined
+  /** It is from an earlier start of the page. Its file is empty if the bytes were not kept. */
+  readonly isRestored?: boolean
   readonly sentBytes = signal(0)
   readonly thumbnail = signal<Blob | undefined>(undefined)
   readonly result = signal<Attachment | undefined>(undefined)
@@ -23,8 +29,9 @@ export class Upload {
   readonly cancellation = new AbortController()
   retryTimer: ReturnType<typeof setTimeout> | undefined
 
-  constructor(session: string, file: File, details: MediaDetails) {
-    this.session = session
+  constructor(place: string, file: File, details: MediaDetails) {
+    this.place = place
+    this.session = sessionOfKey(place)
     this.file = file
     this.details = details
   }
@@ -50,6 +57,7 @@ export class Uploads {
   /** The files of messages that the user is still writing. */
   readonly attached = signal<readonly Upload[]>([])
   readonly waiting = signal<readonly WaitingMessage[]>([])
+  isSentElsewhere: (message: WaitingMessage) => boolean = () => false
   readonly #client: BasicClient
   readonly #loadUploader: LoadUploader
 
@@ -67,23 +75,29 @@ export class Uploads {
     }
   }
 
-  attachedTo(session: string): Upload[] {
-    return this.attached.value.filter(upload => upload.session === session)
+  attachedTo(place: string): Upload[] {
+    return this.attached.value.filter(upload => upload.place === place)
+  }
+
+  waitingIn(place: string): WaitingMessage[] {
+    return this.waiting.value.filter(
+      ({ session, content }) => placeKey(session, content.thread) === place
+    )
   }
 
   /** Begins to upload the files. Throws a `PageError` if a message cannot have all of them. */
-  attach(session: string, files: readonly File[], details: MediaDetails = {}): void {
-    const room = Math.max(0, maxFiles - this.attachedTo(session).length)
-    const added = files.slice(0, room).map(file => new Upload(session, file, details))
+  attach(place: string, files: readonly File[], details: MediaDetails = {}): void {
+    const room = Math.max(0, maxFiles - this.attachedTo(place).length)
+    const added = files.slice(0, room).map(file => new Upload(place, file, details))
     this.attached.value = [...this.attached.peek(), ...added]
     for (const upload of added) void this.begin(upload)
     if (files.length > room) throw new PageError(t.files.tooMany(maxFiles))
   }
 
   /** Attaches the stored files of a message that the cluster has refused. */
-  attachAgain(session: string, files: readonly Attachment[]): void {
+  attachAgain(place: string, files: readonly Attachment[]): void {
     const added = files.map(stored => {
-      const upload = new Upload(session, new File([], stored.name), stored)
+      const upload = new Upload(place, new File([], stored.name), stored)
       upload.result.value = stored
       return upload
     })
@@ -98,16 +112,21 @@ export class Uploads {
     upload.failure.value = undefined
     upload.sentBytes.value = 0
     try {
-      const uploader = await this.#loadUploader().catch(() => {
-        throw new PageError(t.common.notLoaded)
-      })
-      upload.result.value = await uploader.upload(this.#client, upload)
+      upload.result.value = upload.result.peek() ?? (await this.#upload(upload))
     } catch (error) {
       upload.failure.value = explanation(error)
       const mayPass = isOutage(error) || upload.failure.peek() === t.common.notLoaded
       if (mayPass) upload.retryTimer = setTimeout(() => this.begin(upload), retryMs)
     }
     this.#sendComplete()
+  }
+
+  async #upload(upload: Upload): Promise<Attachment> {
+    if (upload.isRestored && upload.file.size === 0) throw new PageError(t.files.notKept)
+    const uploader = await this.#loadUploader().catch(() => {
+      throw new PageError(t.common.notLoaded)
+    })
+    return await uploader.upload(this.#client, upload)
   }
 
   /** Repeats the uploads that an outage has ended. */
@@ -121,9 +140,11 @@ export class Uploads {
 
   /** Sends the content with the attached files, as soon as they are stored. */
   send(session: string, content: Content): void {
-    const uploads = this.attachedTo(session)
-    this.attached.value = this.attached.peek().filter(upload => !uploads.includes(upload))
-    this.waiting.value = [...this.waiting.peek(), { session, content, uploads }]
+    const uploads = this.attachedTo(placeKey(session, content.thread))
+    batch(() => {
+      this.attached.value = this.attached.peek().filter(upload => !uploads.includes(upload))
+      this.waiting.value = [...this.waiting.peek(), { session, content, uploads }]
+    })
     this.#sendComplete()
   }
 
@@ -159,7 +180,9 @@ export class Uploads {
       const { session, content, uploads } = message
       const files = uploads.map(({ result }) => result.peek())
       if (!files.every(file => file !== undefined)) continue
+      const isSent = this.isSentElsewhere(message)
       this.waiting.value = this.waiting.peek().filter(other => other !== message)
+      if (isSent) continue
       // The item of the message shows a failure.
       this.#client
         .conversation({ session })

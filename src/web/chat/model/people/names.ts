@@ -58,3 +58,6 @@ export const loadedMax = 1_000
 export function loadNames(uids: readonly string[]): void {
   for (const uid of uids.slice(0, loadedMax)) profileOf(uid)
 }
+
+/** What may follow the `@` in a mention of all members. */
+export const namesOfAll = ['all', 'channel', 'here', 'everyone', '所有人', '全体成员']

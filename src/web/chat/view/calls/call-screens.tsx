@@ -82,7 +82,7 @@ function Cards({ children }: { readonly children: ComponentChildren }) {
 function Incoming({ chat, model, info }: { chat: Chat; model: CallModel; info: CallInfo }) {
   const texts = callTexts()
   useEffect(() => {
-    const isMuted = chat.conversations.of(info.place)?.settings.muted
+    const isMuted = (chat.conversations.of(info.place)?.notify ?? 'all') !== 'all'
     const ringing = isQuietNow(chat).then(isQuiet =>
       isQuiet || isMuted ? undefined : repeatTones([660, 880, 660, 880], 0.25)
     )

@@ -5,7 +5,7 @@ import type { SlashCommand } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { Draft } from '../../model/draft.ts'
-import { loadedMax, mentionOf, searchedNames } from '../../model/people/names.ts'
+import { loadedMax, mentionOf, namesOfAll, searchedNames } from '../../model/people/names.ts'
 import { bestMatches, completionAt } from '../../text/completion.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { EmojiButton } from '../emoji/emoji-button.tsx'
@@ -24,6 +24,8 @@ interface ComposerProps {
   readonly onSend: () => unknown
   /** The users who can be mentioned. */
   readonly names?: readonly string[] | undefined
+  /** The user may mention all members. */
+  readonly offersAll?: boolean
   /** The conversation whose bots offer commands. */
   readonly session?: string
   /** What the text answers or replaces. The field takes the focus when it changes. */
@@ -137,7 +139,7 @@ function TooLong({ sizeBytes, limitBytes }: Record<'sizeBytes' | 'limitBytes', n
 interface Choice {
   readonly text: string
   readonly uid: string
-  /** Only commands have one. */
+  /** Users have none. */
   readonly description?: string
 }
 
@@ -155,6 +157,11 @@ function useCommands({ chat, session, draft }: ComposerProps, typed: string): Ch
   return commands
     .map(({ name, bot, description }) => ({ text: `/${name}`, uid: bot, description }))
     .filter(({ text }) => typed !== '' && text !== typed && text.startsWith(typed))
+}
+
+function choicesOfAll(typed: string): Choice[] {
+  const name = namesOfAll.find(name => name.startsWith(typed.toLowerCase()))
+  return name ? [{ uid: '', text: `@${name}`, description: t.composer.notifiesAll }] : []
 }
 
 function ChoiceLabel({ text, uid, description }: Choice) {
@@ -179,7 +186,10 @@ function useCompletion(props: ComposerProps, insert: (text: string, start: numbe
   const matches = typing ? bestMatches(names, searchedNames, typing.typed) : []
   const commands = useCommands(props, text.slice(0, caret.value))
   const shown = typing
-    ? matches.slice(0, maxCompletions).map(uid => ({ uid, text: `@${mentionOf(uid)}` }))
+    ? [
+        ...matches.slice(0, maxCompletions).map(uid => ({ uid, text: `@${mentionOf(uid)}` })),
+        ...(props.offersAll ? choicesOfAll(typing.typed) : [])
+      ]
     : commands.slice(0, maxCompletions)
   const index = Math.min(selected.value, shown.length - 1)
   const moveCaret = (position: number): void => {
@@ -220,7 +230,7 @@ function useCompletion(props: ComposerProps, insert: (text: string, start: numbe
           onMouseDown={event => event.preventDefault()}
           onClick={() => choose(choice)}
         >
-          <Avatar name={choice.uid} />
+          {choice.uid ? <Avatar name={choice.uid} /> : <Avatar name="@" kind="group" />}
           <ChoiceLabel {...choice} />
         </button>
       ))}

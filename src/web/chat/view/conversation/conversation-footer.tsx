@@ -22,6 +22,10 @@ const DraftNotes = lazy(
   async () => (await import('../personal/draft-notes.tsx')).DraftNotes,
   () => null
 )
+const KeptDraft = lazy(
+  async () => (await import('../personal/draft-notes.tsx')).KeptDraft,
+  () => null
+)
 const Recorder = lazy(async () => (await import('../files/recorder.tsx')).Recorder)
 const OutsiderNote = lazy(async () => (await import('./outsider-note.tsx')).OutsiderNote)
 /** A page that was loaded by plain HTTP gets no microphone. */
@@ -41,10 +45,19 @@ export function ConversationFooter({ chat, open }: ConversationProps) {
     const timer = setTimeout(() => setRenderedAtMs(Date.now()), delayMs)
     return () => clearTimeout(timer)
   }, [mutedUntilMs])
-  if (group && (group.dissolved || group.state !== 'member'))
-    return <OutsiderNote chat={chat} open={open} group={group} />
+  const isOutsider = group && (group.dissolved || group.state !== 'member')
   const obstacle = open.live.group ? groupObstacle(open) : userObstacle(chat, open)
-  return obstacle ? <ObstacleNote chat={chat} {...obstacle} /> : <Writing chat={chat} open={open} />
+  if (!isOutsider && !obstacle) return <Writing chat={chat} open={open} />
+  return (
+    <>
+      {chat.drafts.marks.value.has(open.key) && <KeptDraft chat={chat} open={open} />}
+      {isOutsider ? (
+        <OutsiderNote chat={chat} open={open} group={group} />
+      ) : (
+        <ObstacleNote chat={chat} {...obstacle!} />
+      )}
+    </>
+  )
 }
 
 function userObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined {
@@ -86,7 +99,7 @@ function Writing({ chat, open }: ConversationProps) {
     [members]
   )
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.key === 'Escape') open.subject.value = undefined
+    if (event.key === 'Escape') open.endSubject()
     if (event.key !== 'ArrowUp' || draft.text !== '' || subject) return
     const newest = items.findLast(
       (item): item is MessageItem => item.kind === 'message' && item.own
@@ -98,10 +111,8 @@ function Writing({ chat, open }: ConversationProps) {
   const { uploads, notices } = chat
   const [isRecording, setRecording] = useState(false)
   const takesFiles = uploads.limits.value?.enabled !== false && subject?.action !== 'edit'
-  const hasUploads = [...uploads.attached.value, ...uploads.waiting.value].some(
-    ({ session }) => session === live.session
-  )
-  const attach = (files: File[]) => notices.attempt(() => uploads.attach(live.session, files))
+  const hasUploads = uploads.attachedTo(open.key).length + uploads.waitingIn(open.key).length > 0
+  const attach = (files: File[]) => notices.attempt(() => uploads.attach(open.key, files))
   if (isRecording) return <Recorder chat={chat} open={open} onEnd={() => setRecording(false)} />
   return (
     <Composer
@@ -113,6 +124,7 @@ function Writing({ chat, open }: ConversationProps) {
       draft={draft}
       limitBytes={chat.bodyLimitBytes.value}
       names={names}
+      offersAll={!!live.group && open.mayAlert && subject?.action !== 'edit'}
       session={live.session}
       subject={subject}
       onSend={() => open.sendDraft()}
@@ -125,8 +137,8 @@ function Writing({ chat, open }: ConversationProps) {
         </p>
       )}
       <Subject chat={chat} open={open} />
-      {subject?.action !== 'edit' && (live.root || /@all/i.test(draft.text)) && (
-        <DraftNotes open={open} />
+      {!!(live.root || open.unreached.value || (live.group && draft.text.includes('@'))) && (
+        <DraftNotes chat={chat} open={open} />
       )}
       {hasUploads && <UploadList uploads={uploads} open={open} />}
     </Composer>
@@ -142,9 +154,6 @@ function RecordButton({ onClick }: { readonly onClick: () => void }) {
 /** The message that the text answers or replaces. */
 function Subject({ open }: ConversationProps) {
   const subject = open.subject.value
-  const cancel = (): void => {
-    open.subject.value = undefined
-  }
   if (!subject) return null
   return (
     <div class="subject">
@@ -157,7 +166,7 @@ function Subject({ open }: ConversationProps) {
         </b>
         <span dir="auto">{previewOf(subject.item)}</span>
       </p>
-      <IconButton icon={CloseIcon} label={t.common.cancel} onClick={cancel} />
+      <IconButton icon={CloseIcon} label={t.common.cancel} onClick={() => open.endSubject()} />
     </div>
   )
 }

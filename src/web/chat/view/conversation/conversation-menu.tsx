@@ -13,6 +13,8 @@ const RetentionDialog = lazyDialog(
   async () => (await import('../overlays/retention-dialog.tsx')).RetentionDialog
 )
 
+const LevelDialog = lazyDialog(async () => (await import('../personal/levels.tsx')).LevelDialog)
+
 interface Target {
   readonly session: string
   /** Empty or undefined for a group. */
@@ -43,18 +45,30 @@ function settingsOf(chat: Chat, { session, settings }: Target): MenuEntries {
   const search = (hasFiles: boolean) => () =>
     showOverlay(<SearchDialog chat={chat} words="" range={{ in: session, hasFiles }} />)
   const clear = () => chat.client.clear(session)
+  const listed = chat.conversations.of(session)
+  const isUnread = listed && (settings.markedUnread || chat.countsOf(listed).unread > 0)
   return [
-    {
+    (muted || listed?.notify !== 'nothing') && {
       label: muted ? texts.unmute : texts.mute,
       icon: muted ? icons.BellIcon : icons.MutedIcon,
       run: () => update({ muted: !muted })
+    },
+    {
+      label: texts.notifications,
+      icon: icons.SettingsIcon,
+      run: () => showOverlay(<LevelDialog chat={chat} session={session} />)
     },
     {
       label: pinned ? texts.unpin : texts.pin,
       icon: icons.PinIcon,
       run: () => update({ pinned: !pinned })
     },
-    {
+    isUnread && {
+      label: texts.markRead,
+      icon: icons.CheckIcon,
+      run: () => chat.client.markConversationRead(session)
+    },
+    !settings.markedUnread && {
       label: texts.markUnread,
       icon: icons.MessageIcon,
       run: () => closeAndUpdate({ markedUnread: true })

@@ -36,7 +36,7 @@ export function Recorder({ chat, open, onEnd }: RecorderProps) {
       })
       if (!recording || outcome.current === 'delete') return
       const { file, durationMs } = recording
-      chat.uploads.attach(open.live.session, [file], { voice: true, durationMs })
+      chat.uploads.attach(open.key, [file], { voice: true, durationMs })
       if (outcome.current === 'send') await open.sendDraft()
     })
     return () => stop.abort()

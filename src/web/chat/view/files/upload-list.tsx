@@ -18,7 +18,6 @@ interface UploadListProps {
 
 /** Above the field: sent messages that wait for their files, then the files of the next message. */
 export function UploadList({ uploads, open }: UploadListProps) {
-  const { session } = open.live
   const listOf = (files: readonly Upload[]) => (
     <ul aria-label={t.files.uploads}>
       {files.map(upload => (
@@ -26,21 +25,19 @@ export function UploadList({ uploads, open }: UploadListProps) {
       ))}
     </ul>
   )
-  const attached = uploads.attachedTo(session)
+  const attached = uploads.attachedTo(open.key)
   return (
     <div class="uploads">
-      {uploads.waiting.value
-        .filter(message => message.session === session)
-        .map(({ content, uploads: files }) => (
-          <div class="waiting-message" key={content}>
-            <p class="hint">
-              <b>{t.files.waiting}</b>
-              {content.text && ' · '}
-              <bdi>{content.text.slice(0, 200)}</bdi>
-            </p>
-            {listOf(files)}
-          </div>
-        ))}
+      {uploads.waitingIn(open.key).map(({ content, uploads: files }) => (
+        <div class="waiting-message" key={content}>
+          <p class="hint">
+            <b>{t.files.waiting}</b>
+            {content.text && ' · '}
+            <bdi>{content.text.slice(0, 200)}</bdi>
+          </p>
+          {listOf(files)}
+        </div>
+      ))}
       {attached.length > 0 && listOf(attached)}
     </div>
   )

@@ -2,7 +2,14 @@ import type { ComponentChildren } from 'preact'
 import type { MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { filesText } from '../../model/files/file-kind.ts'
-import { handleOf, labelOf, loadNames, mentionNames, nameOf } from '../../model/people/names.ts'
+import {
+  handleOf,
+  labelOf,
+  loadNames,
+  mentionNames,
+  nameOf,
+  namesOfAll
+} from '../../model/people/names.ts'
 import { callText } from '../../text/call-text.ts'
 import {
   type Block,
@@ -54,7 +61,8 @@ export function MessageText({ text, mentions = [], mentionsAll, uid, isWhole }: 
   if (isOnlyEmoji(text)) return <span class="large-emoji">{text}</span>
   loadNames(mentions)
   const users = { own: uid, byName: mentionNames(mentions) }
-  if (mentionsAll) users.byName.set('all', '')
+  for (const name of mentionsAll ? namesOfAll : [])
+    if (!users.byName.has(name)) users.byName.set(name, '')
   const nodesOf = (text: string) =>
     parseMarkdown(text, [...users.byName.keys()]).map(block => blockNode(block, users))
   if (isWhole || !isLong(text)) return nodesOf(text)

@@ -1,13 +1,17 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { QuietHours } from 'ringset/client'
-import { Personal } from 'ringset/client'
+import { Personal, weekdays } from 'ringset/client'
 import { forgetQuietHours, playTone, silentKey } from '../../installed/alerts.ts'
-import { t } from '../../language/language.ts'
+import { language, t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
 import { localValues } from '../../model/browser-storage.ts'
 import type { Chat } from '../../model/chat.ts'
 import { SwitchField } from '../overlays/fields.tsx'
 import './personal.css'
+
+/** @param index 0 for Monday, which 1 January 2024 was. */
+const dayName = (index: number): string =>
+  new Date(2024, 0, 1 + index).toLocaleDateString(language.value, { weekday: 'short' })
 
 /** The sound belongs to this browser, and the quiet hours to the user. */
 export function AlertSettings({ chat }: { readonly chat: Chat }) {
@@ -22,7 +26,11 @@ export function AlertSettings({ chat }: { readonly chat: Chat }) {
   const { timeZone } = new Intl.DateTimeFormat().resolvedOptions()
   const change = (times: Omit<QuietHours, 'timeZone'> | undefined) =>
     chat.notices.attempt(async () => {
-      const hours = times && { ...times, timeZone }
+      const before = stored?.hours
+      const zone = before?.keepsTimeZone
+        ? { timeZone: before.timeZone, keepsTimeZone: true }
+        : { timeZone }
+      const hours = times && { ...times, ...zone }
       await personal.setQuietHours(hours)
       forgetQuietHours(chat)
       setStored({ hours })
@@ -35,7 +43,8 @@ export function AlertSettings({ chat }: { readonly chat: Chat }) {
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const form = new FormData(event.currentTarget as HTMLFormElement)
-    void change({ from: `${form.get('from')}`, to: `${form.get('to')}` }).then(
+    const days = weekdays.filter(day => form.has(day))
+    void change({ from: `${form.get('from')}`, to: `${form.get('to')}`, days }).then(
       isDone => isDone && chat.notices.inform(texts.quietSaved)
     )
   }
@@ -58,10 +67,21 @@ export function AlertSettings({ chat }: { readonly chat: Chat }) {
               <input type="time" name={name} defaultValue={hours[name]} required />
             </label>
           ))}
+          <fieldset class="options days">
+            <legend>{texts.quietDays}</legend>
+            {weekdays.map((day, index) => (
+              <label key={day}>
+                <input type="checkbox" name={day} defaultChecked={hours.days?.includes(day)} />
+                {dayName(index)}
+              </label>
+            ))}
+          </fieldset>
           <button type="submit" class="secondary">
             {t.common.save}
           </button>
-          <p class="hint">{texts.quietHint(hours.timeZone)}</p>
+          <p class="hint">
+            {texts.quietHint(hours.timeZone)} {!hours.keepsTimeZone && texts.zoneFollows}
+          </p>
         </form>
       )}
     </>

@@ -1,20 +1,27 @@
+import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
-import { mentionsIn } from '../../text/markdown.ts'
+import { labelOf } from '../../model/people/names.ts'
+import { namesText } from '../../text/event-text.ts'
+import { copyText } from '../clipboard.ts'
+import type { ConversationProps } from '../conversation/conversation-props.ts'
+import { IconButton } from '../icon-button.tsx'
+import { CloseIcon } from '../icons.tsx'
 import './personal.css'
-import type { OpenConversation } from '../../model/open-conversation.ts'
-
-interface DraftProps {
-  readonly open: OpenConversation
-}
 
 /** What the draft does besides its text. */
-export function DraftNotes({ open }: DraftProps) {
+export function DraftNotes({ chat, open }: ConversationProps) {
   const texts = personalTexts()
   const { live, broadcast, draft } = open
   const obstacle = live.root && !broadcast.value ? 'inThread' : 'forbidden'
+  const isEdit = open.subject.value?.action === 'edit'
+  const [name] = isEdit ? [] : open.namesOfAllIn(draft.text)
+  const note = name
+    ? texts.all[open.mayAlert ? 'allowed' : obstacle](`@${name}`)
+    : open.editAddsMention && texts.editNotifiesNoOne
   return (
     <>
-      {live.root && (
+      <UnreachedNote chat={chat} open={open} />
+      {live.root && !isEdit && (
         <label class="subject broadcast">
           <input
             type="checkbox"
@@ -26,11 +33,73 @@ export function DraftNotes({ open }: DraftProps) {
           {texts.broadcast}
         </label>
       )}
-      {live.group && mentionsIn(draft.text, ['all']).length > 0 && (
+      {note && (
         <p class="subject draft-note" role="status">
-          {texts.all[open.mayAlert ? 'allowed' : obstacle]}
+          {note}
         </p>
       )}
     </>
+  )
+}
+
+/** Names whom the last message has not notified, and offers to add those outside the group. */
+function UnreachedNote({ chat, open }: ConversationProps) {
+  const texts = personalTexts()
+  const unreached = open.unreached.value
+  if (!unreached) return null
+  const { names, outsiders } = unreached
+  const mayAdd = open.isAdmin.value || open.snapshot.value.group?.adding === 'members'
+  const people = namesText(outsiders.map(labelOf))
+  const close = (): void => {
+    open.unreached.value = undefined
+  }
+  const add = async (): Promise<void> => {
+    if (await chat.notices.attempt(() => open.live.group!.add(outsiders))) close()
+  }
+  return (
+    <div class="subject unreached">
+      <p role="status">
+        {t.notNotified(`@${names.join(', @')}`)}
+        {outsiders.length > 0 && ` · ${texts.outside(people, outsiders.length)}`}
+        {outsiders.length > 0 && !mayAdd && ` ${texts.adminAdds}`}
+      </p>
+      {outsiders.length > 0 && mayAdd && (
+        <button type="button" class="text-button" onClick={add}>
+          {texts.addOutsiders}
+        </button>
+      )}
+      <IconButton icon={CloseIcon} label={t.common.close} onClick={close} />
+    </div>
+  )
+}
+
+/** The draft of a place in which the user cannot write now. */
+export function KeptDraft({ chat, open }: ConversationProps) {
+  const { draft, key } = open
+  const files = chat.uploads.attachedTo(key)
+  const waiting = chat.uploads.waitingIn(key)
+  const text = [...waiting.map(({ content }) => content.text), draft.text].join('\n').trim()
+  const uploads = [...files, ...waiting.flatMap(message => message.uploads)]
+  const remove = (): void => {
+    for (const upload of uploads) chat.uploads.remove(upload)
+    draft.text = ''
+    open.endSubject()
+  }
+  if (text === '' && uploads.length === 0) return null
+  return (
+    <div class="obstacle kept-draft">
+      <p dir="auto">
+        <b>{t.list.draft}:</b>{' '}
+        {[text, ...uploads.map(({ file }) => file.name)].filter(Boolean).join(' · ')}
+      </p>
+      {text !== '' && (
+        <button type="button" class="text-button" onClick={() => copyText(chat.notices, text)}>
+          {t.messageMenu.copy}
+        </button>
+      )}
+      <button type="button" class="text-button" onClick={remove}>
+        {t.common.delete}
+      </button>
+    </div>
   )
 }

@@ -8,12 +8,14 @@ import type { Chat } from '../../model/chat.ts'
 import { PageError } from '../../model/explanation.ts'
 import { SwitchField } from '../overlays/fields.tsx'
 import { AlertSettings } from '../personal/alert-settings.tsx'
+import { UserLevel } from '../personal/levels.tsx'
 import type { SectionProps } from './section-props.ts'
 
 export function Notifications(props: SectionProps) {
   return (
     <div class="fields">
       <BrowserNotifications {...props} />
+      <UserLevel chat={props.chat} />
       <AlertSettings chat={props.chat} />
     </div>
   )

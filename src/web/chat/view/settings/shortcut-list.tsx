@@ -16,6 +16,7 @@ const keys: Record<
   edit: ['↑'],
   newLine: ['Shift', 'Enter'],
   cancel: ['Esc'],
+  readAll: ['Shift', 'Esc'],
   settings: [control, ','],
   list: [control, '/']
 }

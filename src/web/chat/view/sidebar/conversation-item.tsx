@@ -1,15 +1,18 @@
+import { useComputed } from '@preact/signals'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { Conversation } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { placeOf, placeOfSession, titleOf } from '../../model/destination.ts'
+import { sessionOfKey } from '../../model/draft.ts'
 import type { OpenRoom } from '../../model/open-room.ts'
 import { nameOf } from '../../model/people/names.ts'
+import type { UnsentMark } from '../../model/unsent/unsent-work.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { showConversationMenu } from '../conversation/conversation-menu.tsx'
 import { roomStatus } from '../conversation/room-status.ts'
 import { agoText } from '../format.ts'
-import { MutedIcon, PeopleIcon, PinIcon } from '../icons.tsx'
+import { EditIcon, MutedIcon, PeopleIcon, PinIcon } from '../icons.tsx'
 import { previewOf } from '../message/message-text.tsx'
 import { addressOf } from '../page-state.ts'
 
@@ -26,7 +29,11 @@ export function ConversationItem({ chat, conversation }: ConversationItemProps) 
   useLayoutEffect(() => {
     if (isOpen) item.current!.scrollIntoView({ block: 'nearest' })
   }, [isOpen])
-  const draft = isOpen || conversation.unread > 0 ? '' : chat.drafts.draftOf(session).trim()
+  const mark = useComputed(() => {
+    const found = chat.drafts.marks.value.get(session)
+    return found?.kind === 'draft' && chat.drafts.shown.value.includes(session) ? undefined : found
+  }).value
+  const showsMark = mark?.kind === 'failed' || conversation.unread === 0
   const requests = chat.joinRequests.of(conversation)
   const place = placeOf(conversation)
   const title = titleOf(conversation)
@@ -46,6 +53,11 @@ export function ConversationItem({ chat, conversation }: ConversationItemProps) 
             {peer ? <Name uid={peer} /> : title}
           </span>
           {chat.isOnline(peer) && <span class="for-screen-readers">{t.conversation.online}</span>}
+          {mark && !showsMark && (
+            <span class="mark" role="img" aria-label={t.list.draft}>
+              <EditIcon />
+            </span>
+          )}
           {settings.muted && (
             <span class="mark" role="img" aria-label={t.list.muted}>
               <MutedIcon />
@@ -59,10 +71,10 @@ export function ConversationItem({ chat, conversation }: ConversationItemProps) 
           {atMs > 0 && <time>{agoText(atMs, Date.now())}</time>}
         </span>
         <span class="line">
-          {draft === '' ? (
-            <Preview chat={chat} conversation={conversation} />
+          {mark && showsMark ? (
+            <DraftPreview {...mark} />
           ) : (
-            <DraftPreview text={draft} />
+            <Preview chat={chat} conversation={conversation} />
           )}
           {requests > 0 && (
             <span
@@ -74,7 +86,7 @@ export function ConversationItem({ chat, conversation }: ConversationItemProps) 
               <PeopleIcon />
             </span>
           )}
-          <Badges conversation={conversation} />
+          <Badges chat={chat} conversation={conversation} />
         </span>
       </a>
     </li>
@@ -104,10 +116,10 @@ function Preview({ chat, conversation: { session, latest, group } }: Conversatio
   )
 }
 
-function DraftPreview({ text }: { readonly text: string }) {
+function DraftPreview({ kind, text }: UnsentMark) {
   return (
     <>
-      <span class="preview-sender draft">{t.list.draft}:</span>
+      <span class={`preview-sender ${kind}`}>{t.list[kind]}:</span>
       <span class="preview" dir="auto">
         {text.slice(0, 200)}
       </span>
@@ -115,17 +127,22 @@ function DraftPreview({ text }: { readonly text: string }) {
   )
 }
 
-function Badges({ conversation }: { readonly conversation: Conversation }) {
-  const { unread, unreadMentions, settings } = conversation
+function Badges({ chat, conversation }: ConversationItemProps) {
+  const { unread, notify, settings } = conversation
+  const { mentions } = chat.countsOf(conversation)
   return (
     <>
-      {unreadMentions > 0 && (
-        <span class="badge" role="img" aria-label={t.list.mentions(unreadMentions)}>
+      {mentions > 0 && (
+        <span
+          class={notify === 'nothing' ? 'badge quiet' : 'badge'}
+          role="img"
+          aria-label={t.list.mentions(mentions)}
+        >
           @
         </span>
       )}
       {(unread > 0 || settings.markedUnread) && (
-        <span class={`badge ${unread === 0 ? 'dot' : settings.muted ? 'quiet' : ''}`}>
+        <span class={`badge ${unread === 0 ? 'dot' : notify === 'all' ? '' : 'quiet'}`}>
           {unread > 99 ? '99+' : unread || ''}
           <span class="for-screen-readers"> {t.list.unread}</span>
         </span>
@@ -134,27 +151,34 @@ function Badges({ conversation }: { readonly conversation: Conversation }) {
   )
 }
 
-/** A conversation that has only a draft. */
-export function DraftItem({ chat, session }: { readonly chat: Chat; readonly session: string }) {
-  const place = placeOfSession(chat.uid, session)
-  const open = chat.open.value
-  const isOpen = open?.kind === 'conversation' && open.live.session === session
+/** A thread with unsent work, or a conversation that has nothing else. */
+export function DraftItem({ chat, placeKey }: { readonly chat: Chat; readonly placeKey: string }) {
+  const place = placeOfSession(chat.uid, placeKey)
+  const session = sessionOfKey(placeKey)
+  const listed = chat.conversations.of(session)
+  const isUser = place.kind === 'user'
+  const title = listed ? titleOf(listed) : isUser ? nameOf(place.name) : place.name
+  const mark = chat.drafts.marks.value.get(placeKey)
   return (
     <li>
       <a
         class="conversation-item"
         href={addressOf(place)}
-        aria-current={isOpen ? 'page' : undefined}
+        aria-current={chat.drafts.shown.value.includes(placeKey) ? 'page' : undefined}
       >
-        <Avatar name={place.name} />
+        <Avatar name={isUser ? place.name : title} kind={place.kind} />
         <span class="line">
           <span class="name" dir="auto">
-            <Name uid={place.name} />
+            {placeKey !== session ? (
+              t.list.threadIn(title)
+            ) : isUser ? (
+              <Name uid={place.name} />
+            ) : (
+              title
+            )}
           </span>
         </span>
-        <span class="line">
-          <DraftPreview text={isOpen ? open.draft.text : chat.drafts.draftOf(session)} />
-        </span>
+        <span class="line">{mark && <DraftPreview {...mark} />}</span>
       </a>
     </li>
   )

@@ -1,3 +1,4 @@
+import { useComputed } from '@preact/signals'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { p2pSession } from 'ringset/client'
 import { t } from '../../language/language.ts'
@@ -13,6 +14,7 @@ import { IconButton } from '../icon-button.tsx'
 import {
   ArchiveIcon,
   BackIcon,
+  CheckIcon,
   MessageIcon,
   PeopleIcon,
   PlusIcon,
@@ -27,7 +29,7 @@ import { showOverlay } from '../overlays/overlay.tsx'
 import { addressOf, goTo, hasKeyboard, placeInAddress, signInQuery } from '../page-state.ts'
 import type { SectionProps } from '../settings/section-props.ts'
 import { showSettings } from '../settings/settings.tsx'
-import { SearchDialog } from '../shortcuts.tsx'
+import { markAllRead, SearchDialog } from '../shortcuts.tsx'
 import { FirstSteps, teamSteps } from '../team/first-steps.tsx'
 import { ConversationItem, DraftItem, RoomItem } from './conversation-item.tsx'
 
@@ -208,17 +210,17 @@ function Conversations({ chat }: { readonly chat: Chat }) {
   const name = finder.name.value
   const olderUnread = finder.olderUnread.value
   const isMainList = name === '' && finder.folder.value === 'chats'
-  // Drafts are no signals. The list shows their changes when another conversation is opened.
-  void chat.open.value
-  const drafted = isMainList ? chat.draftSessions() : []
+  // As one text, so that typing does not render the list again.
+  const keys = useComputed(() => chat.draftSessions().join('\n')).value
+  const drafted = isMainList && keys !== '' ? keys.split('\n') : []
   return (
     <nav aria-label={t.list.title}>
       {name === '' && <Folders chat={chat} />}
       <ul class={name === '' ? undefined : 'found'} onKeyDown={moveFocus}>
         {isMainList &&
           chat.rooms.value.map(open => <RoomItem key={open.room.name} chat={chat} open={open} />)}
-        {drafted.map(session => (
-          <DraftItem key={session} chat={chat} session={session} />
+        {drafted.map(key => (
+          <DraftItem key={key} chat={chat} placeKey={key} />
         ))}
         {finder.shown.value.map(conversation => (
           <ConversationItem key={conversation.session} chat={chat} conversation={conversation} />
@@ -242,7 +244,24 @@ function Conversations({ chat }: { readonly chat: Chat }) {
         </button>
       )}
       <Hint chat={chat} />
+      {isMainList && <MarkAllRead chat={chat} />}
     </nav>
+  )
+}
+
+/** It stays at the bottom of the list, so that no conversation moves when it appears. */
+function MarkAllRead({ chat }: { readonly chat: Chat }) {
+  const hasUnread =
+    chat.threads.value.some(({ unread }) => unread > 0) ||
+    chat.conversations.items.value.some(
+      ({ unread, settings, isRequest }) => !isRequest && (unread > 0 || settings.markedUnread)
+    )
+  if (!hasUnread) return null
+  return (
+    <button type="button" class="secondary read-all" onClick={() => markAllRead(chat)}>
+      <CheckIcon />
+      {t.list.markAllRead}
+    </button>
   )
 }
 

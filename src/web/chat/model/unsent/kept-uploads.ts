@@ -1,0 +1,125 @@
+import { batch, effect } from '@preact/signals'
+import type { Attachment, Content, MediaDetails } from 'ringset/client'
+import type { UserStore } from '../../installed/user-store.ts'
+import { type DraftStore, storedJson } from '../draft.ts'
+import { Upload, type Uploads, type WaitingMessage } from '../files/uploads.ts'
+
+/** A larger file outlasts the page only if its upload has finished. */
+const keptFileBytes = 100 * 1024 * 1024
+const prefix = 'file '
+
+interface KeptUpload {
+  readonly place: string
+  readonly name: string
+  readonly type: string
+  readonly details: MediaDetails
+  readonly isOriginal: boolean | undefined
+  readonly result: Attachment | undefined
+  /** Of a message that waits for it. `id`: of its first file. */
+  readonly message: { readonly id: string; readonly content: Content } | undefined
+}
+
+/**
+ * Keeps the files of unsent messages for the next start of the page: their descriptions with the
+ * drafts, and their bytes in the `UserStore`, if the browser has one.
+ * @returns a function that ends it
+ */
+export function keepUploads(uploads: Uploads, store: DraftStore, uid: string): () => void {
+  let written = new Map<string, string>()
+  let isStopped = false
+  const stop = effect(() => {
+    const kept = new Map<string, string>()
+    const keep = (upload: Upload, message?: WaitingMessage): void => {
+      const key = prefix + upload.id
+      const text = JSON.stringify(describe(upload, message))
+      kept.set(key, text)
+      if (text !== written.get(key)) store.saveDraft(key, text)
+      const { file } = upload
+      if (written.has(key) || upload.isRestored || file.size === 0) return
+      if (file.size <= keptFileBytes) void withFiles(uid, files => files.setBytes(key, file))
+    }
+    for (const upload of uploads.attached.value) keep(upload)
+    for (const message of uploads.waiting.value)
+      for (const upload of message.uploads) keep(upload, message)
+    for (const key of written.keys()) {
+      if (kept.has(key)) continue
+      store.saveDraft(key, '')
+      void withFiles(uid, files => files.delete(key))
+    }
+    written = kept
+  })
+  // Each tab that is opened meanwhile has the message too. The first one to finish sends it.
+  uploads.isSentElsewhere = ({ uploads: [first] }) => store.draftOf(prefix + first!.id) === ''
+  const keys = store.sessions().filter(key => key.startsWith(prefix))
+  void Promise.all(keys.map(key => read(store, uid, key))).then(found => {
+    const present = found.filter(entry => entry !== undefined)
+    if (!isStopped)
+      restore(
+        uploads,
+        present.filter(({ upload }) => store.draftOf(prefix + upload.id))
+      )
+  })
+  return () => {
+    isStopped = true
+    stop()
+  }
+}
+
+function describe(upload: Upload, waiting: WaitingMessage | undefined): KeptUpload {
+  const { place, file, details, isOriginal } = upload
+  const message = waiting && { id: waiting.uploads[0]!.id, content: waiting.content }
+  const result = upload.result.value
+  return { place, name: file.name, type: file.type, details, isOriginal, result, message }
+}
+
+/** Operations run in their order, so that a deletion follows the write of its file. */
+let lastOperation: Promise<unknown> = Promise.resolve()
+
+function withFiles<T>(uid: string, use: (files: UserStore) => Promise<T>): Promise<T | undefined> {
+  const result = lastOperation
+    .then(async () => {
+      const { UserStore } = await import('../../installed/user-store.ts')
+      const files = await UserStore.find(uid)
+      return files && (await use(files))
+    })
+    // The storage is full, or the page was loaded by plain HTTP.
+    .catch(() => undefined)
+  lastOperation = result
+  return result
+}
+
+type Found = Pick<KeptUpload, 'message'> & { readonly upload: Upload }
+
+async function read(store: DraftStore, uid: string, key: string): Promise<Found | undefined> {
+  const bytes = await withFiles(uid, files => files.getBytes(key))
+  const kept = storedJson<KeptUpload>(store, key)
+  if (typeof kept?.place !== 'string') return undefined
+  const { place, name, type, details, isOriginal, result, message } = kept
+  const file = new File(bytes ? [bytes] : [], name, { type })
+  const upload = Object.assign(new Upload(place, file, details), {
+    id: key.slice(prefix.length),
+    isOriginal,
+    isRestored: true
+  })
+  // With its bytes it is uploaded again, because the cluster deletes files that no message has.
+  if (!bytes) upload.result.value = result
+  return { upload, message }
+}
+
+function restore(uploads: Uploads, found: readonly Found[]): void {
+  const waiting = [...new Set(found.flatMap(({ message }) => message?.id ?? []))].map(id => {
+    const files = found.filter(({ message }) => message?.id === id)
+    const { upload, message } = files[0]!
+    return {
+      session: upload.session,
+      content: message!.content,
+      uploads: files.map(file => file.upload)
+    }
+  })
+  batch(() => {
+    const attached = found.filter(({ message }) => !message).map(({ upload }) => upload)
+    uploads.attached.value = [...attached, ...uploads.attached.peek()]
+    uploads.waiting.value = [...waiting, ...uploads.waiting.peek()]
+  })
+  for (const { upload } of found) void uploads.begin(upload)
+}

@@ -1,0 +1,117 @@
+import { effect, signal, untracked } from '@preact/signals'
+import type { BasicClient, MessageItem } from 'ringset/client'
+import { t } from '../../language/language.ts'
+import type { Connection } from '../connection.ts'
+import { Draft, sessionOfKey, storedJson } from '../draft.ts'
+import { PageError } from '../explanation.ts'
+import { editKey, type UnsentWork } from './unsent-work.ts'
+
+export type Quoted = Pick<
+  MessageItem,
+  'msgid' | 'from' | 'type' | 'text' | 'content' | 'recalled' | 'recalledBy'
+>
+
+/** The message that the text in the composer answers or replaces. */
+export type Subject =
+  | { readonly action: 'reply'; readonly item: Quoted }
+  | { readonly action: 'edit'; readonly item: Quoted; readonly draft: Draft }
+
+interface Surroundings {
+  readonly client: BasicClient
+  readonly connection: Connection
+  readonly drafts: UnsentWork
+}
+
+/** Stands for a message until it is read. The text of another user is never stored with a draft. */
+const unread = {
+  type: 'text',
+  text: '…',
+  content: { text: '…' },
+  recalled: false,
+  recalledBy: undefined
+} as const
+
+/**
+ * The subject of one composer, which stays until it is sent or cancelled. One that another has
+ * replaced returns afterwards.
+ */
+export class KeptSubject {
+  readonly current = signal<Subject | undefined>(undefined)
+  readonly #place: string
+  readonly #replyKey: string
+  readonly #with: Surroundings
+  readonly #stops: (() => void)[]
+
+  constructor(place: string, surroundings: Surroundings) {
+    const { drafts, connection } = surroundings
+    this.#place = place
+    this.#replyKey = `reply ${place}`
+    this.#with = surroundings
+    this.#stops = [
+      effect(() => {
+        const subject = this.current.value
+        if (subject === undefined) this.#resume()
+        else if (subject.action === 'reply') {
+          const { msgid, from } = subject.item
+          drafts.saveDraft(this.#replyKey, JSON.stringify({ msgid, from }))
+        }
+      }),
+      effect(() => {
+        const subject = this.current.value
+        if (subject?.item.content !== unread.content) return
+        if (connection.status.value.state !== 'connected') return
+        untracked(() => this.itemOf(subject)).then(
+          item => {
+            if (this.current.peek() === subject) this.current.value = { ...subject, item }
+          },
+          // The next connection tries again.
+          () => {}
+        )
+      })
+    ]
+  }
+
+  beginEdit(item: Quoted): void {
+    const { drafts } = this.#with
+    const key = editKey(this.#place, item.msgid!)
+    const before = this.current.peek()
+    const draft = new Draft(drafts, key)
+    this.current.value = { action: 'edit', item, draft }
+    draft.text ||= item.text
+    drafts.withdrawEdit(key)
+    if (before?.action === 'edit' && before.item.msgid !== item.msgid) {
+      if (before.draft.text === before.item.text) before.draft.text = ''
+    }
+  }
+
+  /** Deletes the text of an edit, or the quote of a reply. */
+  end(): void {
+    const subject = this.current.peek()
+    if (subject?.action === 'edit') subject.draft.text = ''
+    else this.#with.drafts.saveDraft(this.#replyKey, '')
+    this.current.value = undefined
+  }
+
+  /** Reads the message if the subject was restored without it. */
+  async itemOf({ item }: Subject, options = {}): Promise<Quoted> {
+    if (item.content !== unread.content) return item
+    const range = { from: item.msgid!, limit: 1 }
+    const { messages } = await this.#with.client.history(sessionOfKey(this.#place), range, options)
+    if (messages[0]?.msgid !== item.msgid) throw new PageError(t.message.originalMissing)
+    return messages[0]!
+  }
+
+  stop(): void {
+    for (const stop of this.#stops) stop()
+  }
+
+  #resume(): void {
+    const { drafts, client } = this.#with
+    const msgid = drafts.editIn(this.#place)
+    const reply = storedJson<Pick<Quoted, 'msgid' | 'from'>>(drafts, this.#replyKey)
+    if (msgid !== undefined) {
+      const draft = new Draft(drafts, editKey(this.#place, msgid))
+      this.current.value = { action: 'edit', item: { ...unread, msgid, from: client.uid }, draft }
+    } else if (reply?.msgid) this.current.value = { action: 'reply', item: { ...unread, ...reply } }
+  }
+}

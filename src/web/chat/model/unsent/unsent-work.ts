@@ -1,0 +1,139 @@
+import { computed, type ReadonlySignal, signal } from '@preact/signals'
+import type { BasicClient, OutgoingMessage } from 'ringset/client'
+import { type DraftStore, placeKey } from '../draft.ts'
+import type { Uploads } from '../files/uploads.ts'
+
+/** What the list shows for a place with work that is not sent. */
+export interface UnsentMark {
+  readonly kind: 'draft' | 'failed'
+  readonly text: string
+}
+
+/** A draft or an edit in progress, and its place. */
+const textKey = /^(?:edit (\d+) )?((?:p2p|group)\/.+)$/s
+
+export const editKey = (place: string, msgid: number): string => `edit ${msgid} ${place}`
+
+/** Stores the drafts, and knows all places that have a draft, files or a refused message. */
+export class UnsentWork implements DraftStore {
+  readonly isPersistent: boolean | undefined
+  /** By the key of the place. */
+  readonly marks: ReadonlySignal<ReadonlyMap<string, UnsentMark>>
+  /** The keys of the places that the page shows. */
+  readonly shown = signal<readonly string[]>([])
+  /** The places of the refused messages that the user has not seen since the page was loaded. */
+  readonly unseenFailures = computed(() =>
+    this.#failed.value.filter(message => !this.#seen.value.has(message.atMs)).map(placeOf)
+  )
+  readonly #store: DraftStore
+  readonly #texts = signal<ReadonlyMap<string, string>>(new Map())
+  readonly #failed = signal<readonly OutgoingMessage[]>([])
+  /** The times of messages are unique. */
+  readonly #seen = signal<ReadonlySet<number>>(new Set())
+  /** The keys of the edits that wait for the cluster. */
+  readonly #submitted = signal<readonly string[]>([])
+
+  constructor(store: DraftStore, client: BasicClient, uploads: Uploads) {
+    this.#store = store
+    this.isPersistent = store.isPersistent
+    this.marks = computed(() => {
+      const marks = new Map<string, UnsentMark>()
+      for (const { place, file } of uploads.attached.value)
+        marks.set(place, { kind: 'draft', text: file.name })
+      for (const [key, text] of this.#texts.value) {
+        if (text.trim() && !this.#submitted.value.includes(key))
+          marks.set(textKey.exec(key)![2]!, { kind: 'draft', text })
+      }
+      for (const { content, uploads: files } of uploads.waiting.value) {
+        const failed = files.find(({ failure }) => failure.value)
+        if (failed)
+          marks.set(failed.place, { kind: 'failed', text: content.text || failed.file.name })
+      }
+      for (const message of this.#failed.value) {
+        const text = message.text || (message.content.files?.[0]?.name ?? '')
+        marks.set(placeOf(message), { kind: 'failed', text })
+      }
+      return marks
+    })
+    const readFailed = (): void => {
+      if (client.unsentCounts.failed + this.#failed.peek().length === 0) return
+      this.#failed.value = client.failed
+      this.#noteSeen()
+    }
+    client.on('outgoing', readFailed)
+    readFailed()
+    this.#readTexts()
+  }
+
+  draftOf(key: string): string {
+    return this.#store.draftOf(key)
+  }
+
+  saveDraft(key: string, text: string): void {
+    this.#store.saveDraft(key, text)
+    if (!textKey.test(key)) return
+    const texts = new Map(this.#texts.peek())
+    if (text === '') texts.delete(key)
+    else texts.set(key, text)
+    this.#texts.value = texts
+  }
+
+  sessions(): string[] {
+    return this.#store.sessions()
+  }
+
+  /** The page shows a place until the returned function is called. */
+  show(place: string): () => void {
+    this.shown.value = [...this.shown.peek(), place]
+    this.#noteSeen()
+    // Another tab may have changed them.
+    this.#readTexts()
+    return () => {
+      const shown = this.shown.peek()
+      this.shown.value = shown.toSpliced(shown.indexOf(place), 1)
+    }
+  }
+
+  /** The msgid of an edit that is in progress, or was refused. */
+  editIn(place: string): number | undefined {
+    for (const key of this.#texts.value.keys()) {
+      const [, msgid, own] = textKey.exec(key)!
+      if (msgid && own === place && !this.#submitted.value.includes(key)) return Number(msgid)
+    }
+    return undefined
+  }
+
+  /** The text of the edit stays until `send` has resolved with true. */
+  async submitEdit(key: string, send: () => Promise<boolean>): Promise<void> {
+    const text = this.draftOf(key)
+    this.#submitted.value = [...this.#submitted.peek(), key]
+    // The user may have begun another edit of this message meanwhile.
+    if ((await send()) && this.draftOf(key) === text) this.saveDraft(key, '')
+    this.withdrawEdit(key)
+  }
+
+  /** The edit is in progress again. */
+  withdrawEdit(key: string): void {
+    this.#submitted.value = this.#submitted.peek().filter(other => other !== key)
+  }
+
+  #readTexts(): void {
+    const keys = this.#store.sessions().filter(key => textKey.test(key))
+    this.#texts.value = new Map(keys.map(key => [key, this.#store.draftOf(key)]))
+  }
+
+  #noteSeen(): void {
+    const isSeen = (message: OutgoingMessage): boolean =>
+      this.#seen.peek().has(message.atMs) || this.shown.peek().includes(placeOf(message))
+    this.#seen.value = new Set(
+      this.#failed
+        .peek()
+        .filter(isSeen)
+        .map(({ atMs }) => atMs)
+    )
+  }
+}
+
+function placeOf({ session, content }: OutgoingMessage): string {
+  return placeKey(session, content.thread)
+}
