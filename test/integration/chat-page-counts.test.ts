@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
 import { type NotifyLevel, notifyLevels } from '../../src/protocol/push/notify-level.ts'
 import { groupSession, isGroup, p2pSession } from '../../src/protocol/session.ts'
@@ -93,8 +93,8 @@ let ofUser: NotifyLevel = 'all'
 const devices = [new Device(), new Device()]
 const seed = Number(process.env.RINGSET_SEED ?? (isLongRun ? Date.now() : 1))
 const random = new Prng(seed)
-const below = (limit: number): number => Math.floor(random.next() * limit)
-const pick = <T>(items: readonly T[]): T => items[below(items.length)]!
+const below = (limit: number): number => random.below(limit)
+const pick = <T>(items: readonly T[]): T => items[below(Math.max(items.length, 1))]!
 
 beforeAll(async () => {
   await loadLanguage('en', [])
@@ -109,7 +109,7 @@ beforeAll(async () => {
     await others[0].group(name).create({ members, alerting: 'members' })
   const sessions = [groupSession(near[2]), groupSession(far[2]), p2pSession(ann, far[0])]
   places = sessions.map(session => new Place(session))
-  await expect.poll(async () => (await reader.conversations()).items).toHaveLength(2)
+  await vi.waitUntil(async () => (await reader.conversations()).items.length === 2, 20_000)
   for (const device of devices) await device.start()
   for (const place of places) await post(place, others[1])
 })
@@ -121,8 +121,8 @@ afterAll(async () => {
 async function post(place: Place, from: BasicClient): Promise<void> {
   const isOfGroup = isGroup(place.session)
   const roots = place.posts.filter(({ root }) => root === undefined).slice(-3)
-  const root = isOfGroup && below(3) > 0 ? pick(roots)?.msgid : undefined
-  const broadcast = root !== undefined && below(2) === 0
+  const root = below(3) > 0 ? pick(roots)?.msgid : undefined
+  const broadcast = isOfGroup && root !== undefined && below(2) === 0
   const isInMain = root === undefined || broadcast
   const mentions = isOfGroup && below(4) === 0 ? [ann] : []
   const mentionsAll = isOfGroup && isInMain && below(8) === 0

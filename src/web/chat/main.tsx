@@ -2,6 +2,7 @@ import { effect } from '@preact/signals'
 import { render } from 'preact'
 import { createClient } from 'ringset/client'
 import { runAsApp, selectNotifiedUser } from './installed/installed-app.ts'
+import { UserStore } from './installed/user-store.ts'
 import { language, languages, loadLanguage } from './language/language.ts'
 import { Account } from './model/account.ts'
 import { localValues, preferenceKeys, tabValues } from './model/browser-storage.ts'
@@ -26,7 +27,7 @@ import './style/settings.css'
 const { content } = document.querySelector<HTMLMetaElement>('meta[name="ringset-entry"]')!
 const entry = new URL(content.replace(/\/?$/, '/'), location.href).href
 
-const remembered = new Remembered(entry, localValues, tabValues)
+const remembered = new Remembered(entry, localValues, tabValues, UserStore.find)
 selectNotifiedUser(remembered)
 const account = new Account({ entry, remembered, createClient })
 if (!asksForSignIn() && !arrival.value && nextPage() === undefined) account.resume()

@@ -146,11 +146,11 @@ describe('the chat of a user', () => {
   })
 
   it('sends a waiting file once, also if another tab has restored it', async () => {
-    const drafts = { ...draftsInMemory(), isPersistent: true }
+    const drafts = { ...draftsInMemory(), openFiles: async () => undefined }
     const { fake, live } = chatOfAnn()
     const tabOf = (upload: () => Promise<Attachment>) => {
       const uploads = new Uploads(fake.asClient(), async () => ({ upload, discard: vi.fn() }))
-      onTestFinished(keepUploads(uploads, drafts, 'ann'))
+      onTestFinished(keepUploads(uploads, drafts))
       return uploads
     }
     let finish = (_: Attachment): void => {}

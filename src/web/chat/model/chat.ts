@@ -85,7 +85,7 @@ export class Chat {
     client.on('reset', () => this.#reload())
     this.#effects = [
       this.connection.stop,
-      ...(drafts.isPersistent ? [keepUploads(this.uploads, drafts, uid)] : []),
+      ...(drafts.openFiles ? [keepUploads(this.uploads, drafts)] : []),
       () => this.people.stop(),
       effect(() => {
         if (this.connection.status.value.state !== 'connected') return

@@ -6,8 +6,15 @@ export interface DraftStore {
   saveDraft(session: string, text: string): void
   /** The conversations that have a draft. */
   sessions(): string[]
-  /** The values outlast the page. */
-  readonly isPersistent?: boolean | undefined
+  /** Defined if the values outlast the page. Resolves with undefined if files do not. */
+  readonly openFiles?: (() => Promise<FileStore | undefined>) | undefined
+}
+
+/** Keeps the bytes of the files of drafts. */
+export interface FileStore {
+  getBytes(key: string): Promise<ArrayBuffer | undefined>
+  setBytes(key: string, bytes: Blob): Promise<void>
+  delete(key: string): Promise<void>
 }
 
 /** Names a main timeline or a thread, each of which has its own draft. */

@@ -1,5 +1,5 @@
 import type { BrowserStorage } from './browser-storage.ts'
-import type { DraftStore } from './draft.ts'
+import type { DraftStore, FileStore } from './draft.ts'
 
 export interface User {
   /** The name of the sign-in. */
@@ -16,12 +16,19 @@ export interface User {
 export class Remembered {
   readonly #local: BrowserStorage
   readonly #tab: BrowserStorage
+  readonly #filesOf: (uid: string) => Promise<FileStore | undefined>
   readonly #usersKey: string
   readonly #userKey: string
   readonly #draftsPrefix: string
 
   /** @param entry URL of the entry point. One origin may serve several clusters. */
-  constructor(entry: string, local: BrowserStorage, tab: BrowserStorage) {
+  constructor(
+    entry: string,
+    local: BrowserStorage,
+    tab: BrowserStorage,
+    filesOf: (uid: string) => Promise<FileStore | undefined> = async () => undefined
+  ) {
+    this.#filesOf = filesOf
     this.#local = local
     this.#tab = tab
     this.#usersKey = `ringset users ${entry}`
@@ -67,7 +74,7 @@ export class Remembered {
         this.#local.set(key, { ...read(), [session]: text || undefined })
       },
       sessions: () => Object.keys(read()),
-      isPersistent: true
+      openFiles: () => this.#filesOf(uid)
     }
   }
 

@@ -1,7 +1,6 @@
 import { batch, effect } from '@preact/signals'
 import type { Attachment, Content, MediaDetails } from 'ringset/client'
-import type { UserStore } from '../../installed/user-store.ts'
-import { type DraftStore, storedJson } from '../draft.ts'
+import { type DraftStore, type FileStore, storedJson } from '../draft.ts'
 import { Upload, type Uploads, type WaitingMessage } from '../files/uploads.ts'
 
 /** A larger file outlasts the page only if its upload has finished. */
@@ -21,10 +20,10 @@ interface KeptUpload {
 
 /**
  * Keeps the files of unsent messages for the next start of the page: their descriptions with the
- * drafts, and their bytes in the `UserStore`, if the browser has one.
+ * drafts, and their bytes in the `FileStore`, if the browser has one.
  * @returns a function that ends it
  */
-export function keepUploads(uploads: Uploads, store: DraftStore, uid: string): () => void {
+export function keepUploads(uploads: Uploads, store: DraftStore): () => void {
   let written = new Map<string, string>()
   let isStopped = false
   const stop = effect(() => {
@@ -36,7 +35,7 @@ export function keepUploads(uploads: Uploads, store: DraftStore, uid: string): (
       if (text !== written.get(key)) store.saveDraft(key, text)
       const { file } = upload
       if (written.has(key) || upload.isRestored || file.size === 0) return
-      if (file.size <= keptFileBytes) void withFiles(uid, files => files.setBytes(key, file))
+      if (file.size <= keptFileBytes) void withFiles(store, files => files.setBytes(key, file))
     }
     for (const upload of uploads.attached.value) keep(upload)
     for (const message of uploads.waiting.value)
@@ -44,14 +43,14 @@ export function keepUploads(uploads: Uploads, store: DraftStore, uid: string): (
     for (const key of written.keys()) {
       if (kept.has(key)) continue
       store.saveDraft(key, '')
-      void withFiles(uid, files => files.delete(key))
+      void withFiles(store, files => files.delete(key))
     }
     written = kept
   })
   // Each tab that is opened meanwhile has the message too. The first one to finish sends it.
   uploads.isSentElsewhere = ({ uploads: [first] }) => store.draftOf(prefix + first!.id) === ''
   const keys = store.sessions().filter(key => key.startsWith(prefix))
-  void Promise.all(keys.map(key => read(store, uid, key))).then(found => {
+  void Promise.all(keys.map(key => read(store, key))).then(found => {
     const present = found.filter(entry => entry !== undefined)
     if (!isStopped)
       restore(
@@ -75,11 +74,13 @@ function describe(upload: Upload, waiting: WaitingMessage | undefined): KeptUplo
 /** Operations run in their order, so that a deletion follows the write of its file. */
 let lastOperation: Promise<unknown> = Promise.resolve()
 
-function withFiles<T>(uid: string, use: (files: UserStore) => Promise<T>): Promise<T | undefined> {
+function withFiles<T>(
+  store: DraftStore,
+  use: (files: FileStore) => Promise<T>
+): Promise<T | undefined> {
   const result = lastOperation
     .then(async () => {
-      const { UserStore } = await import('../../installed/user-store.ts')
-      const files = await UserStore.find(uid)
+      const files = await store.openFiles?.()
       return files && (await use(files))
     })
     // The storage is full, or the page was loaded by plain HTTP.
@@ -90,8 +91,8 @@ function withFiles<T>(uid: string, use: (files: UserStore) => Promise<T>): Promi
 
 type Found = Pick<KeptUpload, 'message'> & { readonly upload: Upload }
 
-async function read(store: DraftStore, uid: string, key: string): Promise<Found | undefined> {
-  const bytes = await withFiles(uid, files => files.getBytes(key))
+async function read(store: DraftStore, key: string): Promise<Found | undefined> {
+  const bytes = await withFiles(store, files => files.getBytes(key))
   const kept = storedJson<KeptUpload>(store, key)
   if (typeof kept?.place !== 'string') return undefined
   const { place, name, type, details, isOriginal, result, message } = kept

@@ -16,7 +16,6 @@ export const editKey = (place: string, msgid: number): string => `edit ${msgid} 
 
 /** Stores the drafts, and knows all places that have a draft, files or a refused message. */
 export class UnsentWork implements DraftStore {
-  readonly isPersistent: boolean | undefined
   /** By the key of the place. */
   readonly marks: ReadonlySignal<ReadonlyMap<string, UnsentMark>>
   /** The keys of the places that the page shows. */
@@ -35,7 +34,6 @@ export class UnsentWork implements DraftStore {
 
   constructor(store: DraftStore, client: BasicClient, uploads: Uploads) {
     this.#store = store
-    this.isPersistent = store.isPersistent
     this.marks = computed(() => {
       const marks = new Map<string, UnsentMark>()
       for (const { place, file } of uploads.attached.value)
