@@ -2,6 +2,7 @@ import { parse } from 'yaml'
 import { z } from 'zod'
 import { RingsetError } from '../base/errors.ts'
 import { parseJson } from '../base/parse-json.ts'
+import { sizeUnits, timeUnits, type Units } from '../base/units/units.ts'
 import type { Setting } from '../protocol/table/table.ts'
 import { checkValue, fieldName } from './checked-yaml.ts'
 import { nearest } from './nearest.ts'
@@ -47,6 +48,19 @@ export function descriptionOf(name: string): string {
     /\[([^\]]*)\]\([^)]*\)/g,
     '$1'
   )
+}
+
+const shownUnits: Readonly<Record<string, readonly [Units, readonly string[]]>> = {
+  milliseconds: [timeUnits, ['d', 'h', 'min', 's', 'ms']],
+  bytes: [sizeUnits, ['TiB', 'TB', 'GiB', 'GB', 'MiB', 'MB', 'KiB', 'kB', 'B']]
+}
+
+/** As `settingOfYaml` accepts it. A time or a size is in the largest unit that divides it. */
+export function writtenValue(name: string, value: unknown): string {
+  const [units, names] = shownUnits[`${fields.get(name)?.schema.meta()?.unit}`] ?? []
+  if (!units || typeof value !== 'number' || value === 0) return JSON.stringify(value ?? null)
+  const unit = names!.find(unit => value % units[unit]! === 0)!
+  return `${value / units[unit]!} ${unit}`
 }
 
 /** Like `settingOf`, for a value as in the file. */

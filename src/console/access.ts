@@ -114,7 +114,7 @@ export class Operators {
     }
     const operator = await checked
     if (operator.role === 'administrator') return operator
-    throw new RingsetError('FORBIDDEN', 'a viewer cannot change the cluster')
+    throw new RingsetError('FORBIDDEN', 'a read-only administrator cannot change the cluster')
   }
 
   /** Rejects with SIGN_IN_TOO_OLD. */
@@ -141,10 +141,7 @@ export class Operators {
       const { uid } = caller
       const role = await this.#callers.roleOf(caller)
       if (role === 'none') {
-        throw new RingsetError(
-          'FORBIDDEN',
-          `the user ${uid} is neither an administrator nor a viewer`
-        )
+        throw new RingsetError('FORBIDDEN', `the user ${uid} is not an administrator`)
       }
       const isOpaque = this.#config.entry.signIn === 'oidc'
       const name =

@@ -1,5 +1,6 @@
 import type { StartConsole } from '../node/services/entry-points.ts'
 import type { Finding } from '../operations/doctor/finding.ts'
+import { SettingsOperator } from '../operations/operators/settings-operator.ts'
 import { TraceOperator } from '../operations/operators/trace-operator.ts'
 import { Operators } from './access.ts'
 import { Alerts } from './alerts.ts'
@@ -34,13 +35,20 @@ const doctorMs = 10_000
  * Starts the server of the web console in a node with an entry point: see docs/operate/console.md.
  */
 export async function startConsole(options: PlaceOptions): ReturnType<StartConsole> {
-  const server = new ConsoleService(new ConsoleHost(options))
+  const host = new ConsoleHost(options)
+  const server = new ConsoleService(host)
   const { config } = options.parts
   return {
     addRoutes: (app, callers) => {
       const operators = new Operators(options.parts, callers, options.directory)
       return addConsoleRoutes(app, { config, callers, operators, calls: server.calls() })
     },
+    changeSettings: (uid, title, values) =>
+      host.audited(uid, title, () =>
+        host.withControl(async control => {
+          await new SettingsOperator(control).set(values, `${uid}, on the chat page`)
+        })
+      ),
     close: async () => server.close()
   }
 }

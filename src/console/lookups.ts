@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { within } from '../base/wait.ts'
-import { descriptionOf } from '../config/settings.ts'
+import { descriptionOf, writtenValue } from '../config/settings.ts'
 import { SettingsOperator } from '../operations/operators/settings-operator.ts'
 import { checkUid, groupSession, parseSession, peerOf } from '../protocol/session.ts'
 import type { Directory } from '../services/foundation/directory/directory.ts'
@@ -15,6 +15,7 @@ import type {
 import type { ConsoleHost } from './console-host.ts'
 import type { Observer } from './observer.ts'
 import { withoutSecrets } from './overview.ts'
+import { titleOfSetting } from './setting-titles.ts'
 
 // These functions copy named fields only. The answers of the cluster also have message bodies,
 // invitation codes and the hashes of keys.
@@ -165,12 +166,14 @@ export async function settingsFacts(
     operator.get(),
     operator.history().catch(() => undefined)
   ])
-  const shown = (value: unknown): string => withoutSecrets(JSON.stringify(value))
+  const shown = (name: string, value: unknown): string => withoutSecrets(writtenValue(name, value))
   const history = versions?.map(async ({ version, atMs, comment, values }, i) => {
     const before = versions[i + 1]?.values ?? {}
     const changes = Object.keys({ ...before, ...values })
       .filter(name => !isDeepStrictEqual(values[name], before[name]))
-      .map(name => (name in values ? `${name} = ${shown(values[name])}` : `${name} as in the file`))
+      .map(name =>
+        name in values ? `${name} = ${shown(name, values[name])}` : `${name} as in the file`
+      )
     return { version, atMs, comment: await withNames(place, comment), changes }
   })
   return {
@@ -178,9 +181,10 @@ export async function settingsFacts(
     settings: settings.map(({ name, value, fileValue, overridden }) => {
       return {
         name,
+        title: titleOfSetting(name) ?? name,
         about: descriptionOf(name),
-        value: shown(value),
-        fileValue: overridden ? shown(fileValue) : null
+        value: shown(name, value),
+        fileValue: overridden ? shown(name, fileValue) : null
       }
     }),
     history: history ? await Promise.all(history) : null

@@ -12,7 +12,10 @@ export interface GroupSettings {
   readonly description: string
   /** Who may join without an invitation: no user (default), any after approval, or any. */
   readonly joining: 'closed' | 'approval' | 'open'
-  /** What a new member may read: the messages from the join on (default), or all. */
+  /**
+   * What a new member may read: the messages from the join on, or all. The default is `all` for a
+   * group that is created as `open`, and otherwise `joined`.
+   */
   readonly history: 'joined' | 'all'
   /** Who may send messages. Default: `members`. */
   readonly posting: 'members' | 'admins'

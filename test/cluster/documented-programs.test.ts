@@ -119,6 +119,14 @@ it("the README's program prints its results and ends", async () => {
   expect(stdout).toMatch(/^sent 1$.*msgid: 1,.*set: 's[12]'/ms)
 })
 
+it('the first program is plain JavaScript', async () => {
+  const { text } = found.find(({ heading }) => heading === 'A first program')!
+  const program = text.replace('http://127.0.0.1:7080', entry).replaceAll("'ann'", "'ann-3'")
+  const words = ['--input-type=module', '-e', program]
+  const { stdout } = await run(process.execPath, words, { cwd: root, timeout: 30_000 })
+  expect(stdout).toContain('message 1 of 1')
+})
+
 it('they run to their end', async () => {
   const inNode = files.filter((_, i) => programs[i]!.heading !== 'Browsers')
   const runner = join(folder, 'all.ts')

@@ -239,8 +239,8 @@ describe('the chat page as an app', () => {
   it('forwards a picture, whose copy outlasts the original', async () => {
     await ann.act('The new colours', 'Forward', 'general')
     await ann.listed(/general.*Picture/).waitFor()
-    await ann.act('The new colours', 'Recall', 'Recall')
-    await bob.sees('This message was recalled')
+    await ann.act('The new colours', 'Delete', 'Delete')
+    await bob.sees('This message was deleted')
     await bob.go('group/general')
     await bob.sees('Forwarded from ann')
     const width = `document.querySelector('.frame img')?.naturalWidth`

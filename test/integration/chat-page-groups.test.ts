@@ -125,7 +125,7 @@ describe('four people on the chat page', () => {
     await ann.act('tent', 'More reactions', '🔥')
     await bob.act('Saturday', 'Pin')
     await dan.write('wrong group')
-    await ann.act('wrong group', 'Recall', 'Recall')
+    await ann.act('wrong group', 'Delete', 'Delete')
     await bob.go('group/general')
     await bob.write('The south road is closed')
     await bob.act('south road', 'Forward', 'Weekend at the lake')
@@ -272,8 +272,8 @@ describe('four people on the chat page', () => {
     await bob.sees('ann made you the owner')
     await ann.choose('Leave the group', 'Leave')
     await ann.sees('You have left this group')
-    await bob.choose('Members and settings', 'Dissolve the group', 'Dissolve')
-    await cleo.sees('This group was dissolved')
+    await bob.choose('Members and settings', 'Delete the group', 'Delete')
+    await cleo.sees('This group was deleted')
   })
 
   it('talk in a room', async () => {

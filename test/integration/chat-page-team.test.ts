@@ -51,7 +51,8 @@ it('the console changes keys, settings, roles and groups, and records no secret'
   await submit(admin, 'Continue', { Value: '1' })
   await shows(admin, /Warning: this deletes .* after a grace period/)
   await admin.choose('Confirm')
-  await row(/retention.maxCount 1 changed/).waitFor()
+  await row(/Messages kept per conversation retention.maxCount 1 changed/).waitFor()
+  await row(/Largest file files.maxBytes 256 MiB/).waitFor()
   await inspect(admin, 'settings')
 
   await follow(admin, 'People')

@@ -26,7 +26,7 @@ describe('the sign-in to the console', { timeout: 60_000 }, () => {
     await page.getByLabel('User name').fill('ann')
     await page.getByLabel('Password').fill(password)
     await press(page, 'Sign in')
-    await see(page, 'ann, viewer')
+    await see(page, 'ann, read-only administrator')
     expect(await page.getByRole('button', { name: 'Back up' }).count()).toBe(0)
 
     await api.setAccountRole({ uid: 'ann', role: 'administrator' })
@@ -58,7 +58,7 @@ describe('the sign-in to the console', { timeout: 60_000 }, () => {
       await page.getByRole('link', { name }).click()
       return page
     }
-    await see(await signIn('bob'), 'neither an administrator nor a viewer')
+    await see(await signIn('bob'), 'is not an administrator')
     const page = await signIn('ann')
     await see(page, 'Ann Lee, administrator')
     await page.getByLabel('Uid, @handle or name').fill('ray')

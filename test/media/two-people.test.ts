@@ -97,6 +97,21 @@ it('they talk through TURN while leaders are killed and a network changes', asyn
   await ann.page.locator('.call').waitFor({ state: 'detached' })
 })
 
+it('a user without a microphone listens, and speaks when there is one', async () => {
+  await ann.page.evaluate(`globalThis.withMicrophone = navigator.mediaDevices.getUserMedia
+    navigator.mediaDevices.getUserMedia = async () => { throw new DOMException('', 'NotFoundError') }; 0`)
+  await ann.choose('Voice call')
+  await bob.choose('Answer')
+  await ann.sees('You can only listen')
+  await expectMedia(ann, 1, false)
+  await ann.picture('listening')
+  await bob.page.getByText('· muted').waitFor()
+  await ann.page.evaluate('navigator.mediaDevices.getUserMedia = withMicrophone; 0')
+  await ann.choose('Mute microphone')
+  await expectMedia(bob, 1, false)
+  await ann.choose('Hang up')
+})
+
 it('in one network they need no server, crossing calls become one, and a screen is shared', async () => {
   coturn.kill('SIGKILL')
   await laptop.go('ann')

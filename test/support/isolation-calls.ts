@@ -99,6 +99,7 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
       await api('revoke-team-link', { id: other.id })
     }
     await get('admin/team-links')
+    await atEntry('admin/team', { name: uid }, token)
     await api('list-team-links')
 
     const first = await atEntry('login', { user: uid, password })

@@ -93,7 +93,7 @@ export function teamStory(launch: () => Promise<Browser>): TeamStory {
       await run(story)
       expect(story.problems).toEqual([])
     })
-  step('the first administrator sets up a default group', setUp)
+  step('the first administrator finds a new team, and names it', setUp)
   step('five people join by personal links and a team link', invite)
   step('they find an open group', findGroup)
   step('they discuss in a thread while its leader is killed', discuss)
@@ -110,17 +110,22 @@ async function setUp(story: TeamStory): Promise<void> {
   })
   const ann = await story.choosePassword(await story.open(`${story.url}/#invitation=${code}`))
   await shows(ann, 'Do you want to be notified')
+  await ann.listed(/general/).waitFor()
+  await shows(ann, 'Ann’s team')
   await inspect(ann, 'first-screen')
   await ann.choose('No, thanks')
-  await createGroup(ann, 'general', 'closed')
+  await ann.choose('Name your team')
+  await submit(ann, 'Save', { Name: 'Acme' })
+  await ann.listed(/general/).click()
+  await ann.write('Welcome')
+  await ann.message('Welcome').waitFor()
   await ann.page.reload()
-  await ann.field.waitFor()
+  await ann.page.getByRole('heading', { name: 'Acme' }).waitFor()
   const admin = await story.open(`${story.url}/console/#groups`)
   await admin.page.locator('[name=user]').fill('ann')
   await submit(admin, 'Sign in', { Password: teamPassword })
   await follow(admin, 'general')
-  await admin.choose('Add new users', 'Confirm')
-  await shows(admin, 'Stop adding new users')
+  await shows(admin, 'Remove from default groups')
   expect(await ann.page.getByText('Do you want to be notified').count()).toBe(0)
   Object.assign(story, { ann, admin })
 }
@@ -141,7 +146,7 @@ async function invite(story: TeamStory): Promise<void> {
   await submit(ann, 'Invite', {
     [field]: 'Bob Berg <bob@example.com>, cid@example.com\nDora Dahl <dora>; ann'
   })
-  await shows(ann, 'This user name is taken.')
+  await shows(ann, 'This name already has an account')
   await submit(ann, 'Create a team link', { 'Number of people': '1' })
   const teamLink = await shownValue(ann, 'Team link')
   const links = await Promise.all(
@@ -161,6 +166,10 @@ async function invite(story: TeamStory): Promise<void> {
   await inspect(mei, 'join')
   people.push(await story.choosePassword(mei))
   for (const person of people) await person.listed(/general/).waitFor()
+  await mei.listed(/general/).click()
+  await mei.message('Welcome').waitFor()
+  await shows(mei, /^You, .* and 2 others joined$/)
+  await inspect(mei, 'joins')
 }
 
 async function findGroup({ people: [bob, ...others] }: TeamStory): Promise<void> {

@@ -5,9 +5,9 @@ const textBytesMax = 48
 const places = 8_192
 
 /**
- * Decoded ids, in a direct-mapped cache. A process reads the ids of a message in several packets and
- * log entries. A text from the cache needs neither memory nor a new hash for look-ups in a `Map`.
- * A collision costs only the decoding.
+ * Decoded ids, in a direct-mapped cache. A process reads the ids of a message in several packets
+ * and log entries. A text from the cache needs neither memory nor a new hash for look-ups in a
+ * `Map`. A collision costs only the decoding.
  */
 const texts = new Array<string>(places).fill('')
 

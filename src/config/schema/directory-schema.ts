@@ -1,7 +1,11 @@
 import { z } from 'zod'
-import { listOf, word, yesOrNo } from './fields.ts'
+import { line, listOf, word, yesOrNo } from './fields.ts'
 
 export const directory = z.strictObject({
+  teamName: line(64, {
+    about: 'The name of the team, which the chat page shows to users who are signed in.',
+    tradeOff: 'All tenants see the same name.'
+  }),
   search: yesOrNo(true, {
     about:
       'Whether users can find each other by the beginning of a name or handle, and browse the open groups.',

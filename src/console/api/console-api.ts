@@ -311,9 +311,10 @@ export type ApiKeyFacts = Pick<ApiKey, 'name' | 'scopes' | 'tenant' | 'createdAt
 
 export interface SettingsFacts {
   readonly version: number
-  /** Values are JSON. `fileValue`: null unless a setting overrides the file. */
+  /** Values are JSON, or a quantity with its unit. `fileValue`: null unless a setting overrides the file. */
   readonly settings: readonly {
     readonly name: string
+    readonly title: string
     readonly value: string
     readonly about: string
     readonly fileValue: string | null

@@ -37,9 +37,11 @@ export async function prepareSettingsAction(scene: Scene, action: SettingsAction
       return changeSetting(scene, action)
     case 'default-group':
       return {
-        title: `${action.on ? 'Add' : 'No longer add'} new users to group ${name}`,
+        title: action.on
+          ? `Make ${name} a default group`
+          : `Remove ${name} from the default groups`,
         effects: [
-          'This applies at the first sign-in, also if the group is closed. Present members stay.'
+          'New users join the default groups at their first sign-in, also closed ones. Present members stay.'
         ],
         run: toggling('directory.defaultGroups', action.on)
       }

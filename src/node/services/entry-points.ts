@@ -10,6 +10,7 @@ import type { HookService } from '../../services/adapters/hooks/hooks.ts'
 import { ChoiceRules } from '../../services/entry/choice-rules.ts'
 import type { EntryExtension } from '../../services/entry/entry-server.ts'
 import type { GatewayLoads } from '../../services/entry/gateway-loads.ts'
+import type { ChangeSettings } from '../../services/features/team/new-team.ts'
 import type { Directory } from '../../services/foundation/directory/directory.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import { watchPublicCertificate } from '../monitor/public-certificate.ts'
@@ -26,7 +27,11 @@ export type StartConsole = (
   routes: RouteHandler,
   directory: Directory,
   administration: Administration
-) => Promise<{ readonly addRoutes: EntryExtension; close(): Promise<void> }>
+) => Promise<{
+  readonly addRoutes: EntryExtension
+  readonly changeSettings: ChangeSettings
+  close(): Promise<void>
+}>
 
 interface SharedWithRoles {
   readonly loads: GatewayLoads
@@ -122,7 +127,7 @@ export class EntryPoints {
         clock,
         log,
         metrics,
-        services: entryServices(parts, routes, context, administration),
+        services: entryServices(parts, routes, context, administration, webConsole?.changeSettings),
         accessOf: uid => routes.lookup(uid, lookupMs),
         endSignIns: async (uid, ids) => {
           await routes.call(uid, 'END_SIGN_INS', { uid, ids: [...ids] })

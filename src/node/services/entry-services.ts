@@ -8,6 +8,7 @@ import { fileService } from '../../services/features/files/file-routes.ts'
 import { LinkPreviews } from '../../services/features/personal/link-previews.ts'
 import { personalService } from '../../services/features/personal/personal.ts'
 import { defaultGroups } from '../../services/features/team/default-groups.ts'
+import type { ChangeSettings } from '../../services/features/team/new-team.ts'
 import { teamService } from '../../services/features/team/team.ts'
 import { accountService } from '../../services/foundation/accounts/account-service.ts'
 import type { ServiceContext } from '../../services/foundation/context/context.ts'
@@ -25,7 +26,8 @@ export function entryServices(
   parts: NodeParts,
   routes: RouteHandler,
   context: ServiceContext,
-  administration: Administration
+  administration: Administration,
+  changeSettings: ChangeSettings | undefined
 ): EntryService[] {
   const { config, clock, directory, log, records } = context
   const examine: ExamineField = given => context.asUser(given.uid).examine(given)
@@ -44,6 +46,7 @@ export function entryServices(
     }),
     teamService({
       ...context,
+      changeSettings,
       api: async operator => (await administration.dispatcher()).callsOf(operator)
     }),
     ({ routes }) => void routes.app.addHook('onClose', () => parser.close()),

@@ -49,6 +49,8 @@ const account = z.looseObject({
   factorSecrets: factorSecrets.optional(),
   /** The newest link was given to a key that may not give roles. It may know the password. */
   isOfNarrowKey: z.boolean().optional(),
+  /** The uid had no conversations at its first invitation. */
+  isOfNewUser: z.boolean().optional(),
   /** The link with which the user can choose a password. */
   link: z.object({ hash: z.string(), expiresAtMs: z.number(), isReset: z.boolean() }).optional()
 })

@@ -26,6 +26,8 @@ export interface OwnProfile extends Profile {
   readonly namePrefix: string
   /** Whether the user may invite people with `Team`. */
   readonly mayInvite?: boolean
+  /** `directory.teamName`, if it is set. */
+  readonly teamName?: string
 }
 
 /** Missing fields stay as they are. */

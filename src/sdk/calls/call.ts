@@ -27,7 +27,7 @@ export interface CallTarget {
 
 /**
  * Why a call has ended for this device, unless `info.reason` says it.
- * - `microphone`: it is missing or not allowed. `refused`: see `error`.
+ * - `microphone`: a call to a telephone needs one. `refused`: see `error`.
  * - `elsewhere`: it has ended, or continues without this device.
  * - `offline`: neither the cluster nor another device could be reached.
  * - `no-turn`: there is no direct path, and the cluster has no TURN server.
@@ -153,8 +153,12 @@ export class Call extends EventTarget {
   }
 
   async #run({ action, id }: CallTarget, { video = false, number }: StartOptions): Promise<void> {
-    if (!this.isViewer)
-      await this.media.setMicrophone().catch(error => this.#end('microphone', error))
+    if (!this.isViewer) {
+      await this.media.setMicrophone().catch(error => {
+        if (number === undefined) this.media.listenOnly()
+        else this.#end('microphone', error)
+      })
+    }
     if (video && this.state !== 'ended') await this.media.setVideo('camera').catch(() => {})
     const join = () =>
       this.#request<CallUpdate>(

@@ -8,6 +8,8 @@ export class LocalMedia {
   readonly stream = new MediaStream()
   video: MediaState['video'] = 'off'
   isMuted = false
+  /** It is missing or not allowed, so the user only listens. `setMicrophone` tries again. */
+  lacksMicrophone = false
   /** The chosen camera. Undefined for that of the system. */
   cameraId: string | undefined
   readonly #onChange: () => void
@@ -24,7 +26,7 @@ export class LocalMedia {
   }
 
   setMuted(isMuted: boolean): void {
-    this.isMuted = isMuted
+    this.isMuted = isMuted || this.lacksMicrophone
     for (const track of this.stream.getAudioTracks()) track.enabled = !isMuted
     this.#onChange()
   }
@@ -34,8 +36,15 @@ export class LocalMedia {
     const audio = deviceId ? { deviceId: { exact: deviceId } } : true
     const track = await this.#replace('audio', navigator.mediaDevices.getUserMedia({ audio }))
     // The device was unplugged.
-    track?.addEventListener('ended', () => this.setMicrophone().catch(() => this.setMuted(true)))
+    track?.addEventListener('ended', () => this.setMicrophone().catch(() => this.listenOnly()))
+    if (track) this.lacksMicrophone = false
     this.setMuted(this.isMuted)
+  }
+
+  /** Continues without a microphone. */
+  listenOnly(): void {
+    this.lacksMicrophone = true
+    this.setMuted(true)
   }
 
   /** Chooses a camera. One that is off stays off. */

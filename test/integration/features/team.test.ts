@@ -53,14 +53,15 @@ afterAll(() => test?.close())
 
 describe('joining', () => {
   it('adds an invited person to groups, and to the default groups of the tenant at the sign-in', async () => {
-    const { uid, code } = await call('admin/invite', { user: 'Mei@example.com' }, root)
+    const { uid, code: first } = await call('admin/invite', { user: 'Mei@example.com' }, root)
     const client = test.client('root')
     await client.connect()
     await client.group('closed').create({ members: [uid] })
     await eventually(async () => (await api.listConversations({ uid })).conversations).toHaveLength(
       1
     )
-    expect((await call('admin/invite', { user: uid }, root)).code).toBe('ACCOUNT_EXISTS')
+    const { code } = await call('admin/invite', { user: uid }, root)
+    expect((await call('invitation', { code: first })).code).toBe('INVITATION_INVALID')
     const profile = async () => (await api.getProfiles({ uids: [uid] })).profiles[0]!
     expect(await profile()).toMatchObject({ handle: 'mei', state: 'invited' })
     await signIn(code)
@@ -71,6 +72,24 @@ describe('joining', () => {
       { name: 'all', isMember: true }
     ])
     expect((await call('find-groups', { text: 'closed' }, root)).groups).toEqual([])
+  })
+
+  it('names a team that is in use only on request, and shows the past of an open group', async () => {
+    const name = (ifNew: boolean) => call('admin/team', { name: 'Acme', ifNew }, root)
+    expect([await name(true), await name(false)]).toEqual([
+      { isChanged: false },
+      { isChanged: true }
+    ])
+    await eventually(async () => (await call('profile', {}, root)).teamName).toBe('Acme')
+    const older = { group: 'older', owner: 'root', settings: { joining: 'open' } }
+    await api.createGroup({ ...older, settings: { joining: 'open', history: 'joined' } })
+    expect(await api.createGroup(older)).toMatchObject({ changed: false })
+    const histories = ['all', 'older', 'closed'].map(group => api.getGroup({ group }))
+    expect((await Promise.all(histories)).map(({ settings }) => settings!.history)).toEqual([
+      'all',
+      'joined',
+      'joined'
+    ])
   })
 
   it('gives neither the page nor a team link a role or the data of a user', async () => {
@@ -91,6 +110,8 @@ describe('joining', () => {
     expect((await call('admin/invite', { user: 'mei@example.com' }, root)).code).toBe(
       'ACCOUNT_EXISTS'
     )
+    await api.inviteAccount({ uid: 'member' })
+    expect((await call('admin/invite', { user: 'member' }, root)).code).toBe('ACCOUNT_EXISTS')
     expect((await call('admin/invite', { user: 'acme-x' }, root)).code).toBe('FORBIDDEN')
     for (const user of ['acme-x', 'boss@example.com'])
       expect((await joinAs(code, user)).code).toBe('BAD_UID')

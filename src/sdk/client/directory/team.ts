@@ -60,6 +60,17 @@ export class Team {
   }
 
   /**
+   * Sets `OwnProfile.teamName` for all users. Resolves with false if nothing was changed.
+   * @param options `ifNew`: only for the first user of a cluster. The team then also gets the
+   * default group `general`.
+   */
+  async setName(name: string, { ifNew = false } = {}): Promise<boolean> {
+    const request = { body: { name, ifNew }, idempotent: true }
+    return (await this.#client.request<{ isChanged: boolean }>('POST', 'admin/team', request))
+      .isChanged
+  }
+
+  /**
    * Creates an account, or replaces its unused link. Rejects with ACCOUNT_EXISTS.
    * @param user a user name, or an e-mail address. That gets the link if the cluster can send mail.
    */

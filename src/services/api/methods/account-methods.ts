@@ -7,6 +7,7 @@ import { type AccountGuard, accountUid } from '../../foundation/accounts/account
 import { checkRecipient, type MailedLink, mailLink } from '../../foundation/accounts/link-mail.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { hasConversations } from '../../foundation/users/known-users.ts'
 import { type Call, inRange, type Methods, pageCost, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { invitationTexter, maskedNumber } from './sms-methods.ts'
@@ -79,9 +80,12 @@ function mailerOf(call: Call, email: string | undefined, isReset: boolean) {
 
 const mailText = (email?: string): string => (email ? `, by mail to ${email}` : '')
 
+const roleName = (role: string): string =>
+  role === 'viewer' ? 'viewer (read-only administrator)' : role
+
 const roleEffects = {
   administrator: 'The user can change the whole cluster, and can obtain access to all messages.',
-  viewer: 'The user can see the console, and change nothing.',
+  viewer: 'The user can see everything in the console, and change nothing.',
   none: 'The user can no longer use the console.'
 }
 
@@ -90,7 +94,7 @@ export const accountMethods = {
     audit: {
       of: 'all',
       title: ({ uid, role, email, phone }) =>
-        `Invite ${uid}${role ? ` with the role ${role}` : ''}${mailText(email)}${phone ? `, by SMS to ${maskedNumber(phone)}` : ''}`
+        `Invite ${uid}${role ? ` with the role ${roleName(role)}` : ''}${mailText(email)}${phone ? `, by SMS to ${maskedNumber(phone)}` : ''}`
     },
     resolve,
     names,
@@ -105,7 +109,8 @@ export const accountMethods = {
       // An invitation can also replace the link of a reset.
       const lifetimeMs = lifetimeOf(call, ttlSeconds, (await call.accounts.get(uid))?.link?.isReset)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
-      const invitation = { name, role, isOfNarrowKey: isNarrowKey(call) }
+      const isOfNewUser = !(await hasConversations(call, uid))
+      const invitation = { name, role, isOfNarrowKey: isNarrowKey(call), isOfNewUser }
       const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
       // With a profile, other users can find the person and add them to groups.
       await call.directory.ensure(
@@ -139,7 +144,7 @@ export const accountMethods = {
     }
   },
   setAccountRole: {
-    audit: { of: 'all', title: ({ uid, role }) => `Give ${uid} the role ${role}` },
+    audit: { of: 'all', title: ({ uid, role }) => `Give ${uid} the role ${roleName(role)}` },
     confirmation: {
       effects: ({ role }) => [roleEffects[role as Account['role']]],
       result: () => 'The role applies within seconds.'

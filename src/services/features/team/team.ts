@@ -10,11 +10,14 @@ import { checkPassword } from '../../foundation/accounts/passwords.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { hasConversations, isTaken } from '../../foundation/users/known-users.ts'
+import { type ChangeSettings, prepareNewTeam } from './new-team.ts'
 import { findOpenGroups } from './open-groups.ts'
 import { TeamLinks } from './team-links.ts'
 
 interface TeamOptions extends ServiceContext {
   api(operator: ApiOperator): Promise<ApiCalls>
+  /** Undefined in a node without the console. */
+  readonly changeSettings: ChangeSettings | undefined
 }
 
 /** Each one asks all sets. */
@@ -37,6 +40,7 @@ export function teamService(options: TeamOptions): EntryService {
     addGroupDirectory(context, options)
     if (options.config.entry.signIn !== 'accounts') return
     addJoining(context, options)
+    addNaming(context, options)
     addInvitations(context, options)
     addTeamLinks(context, options)
   }
@@ -105,10 +109,40 @@ function addJoining({ routes }: EntryContext, options: TeamOptions): void {
   )
 }
 
+const consoleIsOff = () => new RingsetError('FORBIDDEN', '`console.enabled` is off')
+
 /** A sign-in of the chat page lasts for weeks, so it gets fewer rights than one of the console. */
 function apiOf({ config, api }: TeamOptions, { uid }: Caller): Promise<ApiCalls> {
-  if (!config.console.enabled) throw new RingsetError('FORBIDDEN', '`console.enabled` is off')
+  if (!config.console.enabled) throw consoleIsOff()
   return api({ name: uid, uid, via: 'console', isPerson: true, isOnChatPage: true })
+}
+
+function addNaming({ routes }: EntryContext, options: TeamOptions): void {
+  routes.add(
+    {
+      method: 'POST',
+      path: '/admin/team',
+      access: 'administrator',
+      summary: 'Name the team',
+      body: z.strictObject({
+        name: z.string().trim().min(1).max(64),
+        ifNew: z
+          .boolean()
+          .optional()
+          .describe('Only if no other account is in use. The team then also gets `general`.')
+      }),
+      answer: z.object({ isChanged: z.boolean() })
+    },
+    async ({ caller: { uid }, body: { name, ifNew } }) => {
+      const { changeSettings, config } = options
+      if (!config.console.enabled || !changeSettings) throw consoleIsOff()
+      const values = ifNew
+        ? await prepareNewTeam(options, uid, name)
+        : { 'directory.teamName': name }
+      if (values) await changeSettings(uid, ifNew ? 'Set up the team' : 'Rename the team', values)
+      return { isChanged: values !== undefined }
+    }
+  )
 }
 
 function addInvitations({ routes }: EntryContext, options: TeamOptions): void {
@@ -137,9 +171,10 @@ function addInvitations({ routes }: EntryContext, options: TeamOptions): void {
       if (directory.prefixOf(uid) !== prefix)
         throw new RingsetError('FORBIDDEN', 'the name belongs to a tenant')
       const api = await apiOf(options, caller)
-      const isRenewal = (await options.accounts.get(uid)) !== undefined
-      // The holder of the link could read these conversations.
-      if (await (isRenewal ? hasConversations : isTaken)(options, uid))
+      const account = await options.accounts.get(uid)
+      // The holder of the link could read the conversations of an earlier user of this uid.
+      const isInUse = account ? hasConversations : isTaken
+      if (!account?.isOfNewUser && (await isInUse(options, uid)))
         throw new RingsetError('ACCOUNT_EXISTS')
       return await api.inviteAccount({ uid, name, email: mailAddressOf(config, user) })
     }

@@ -40,6 +40,8 @@ export interface Invitation {
   readonly role?: UserRole | undefined
   /** See `Account.isOfNarrowKey`. */
   readonly isOfNarrowKey?: boolean | undefined
+  /** See `Account.isOfNewUser`. It counts only for a new account. */
+  readonly isOfNewUser?: boolean | undefined
 }
 
 /**
@@ -93,7 +95,7 @@ export class Accounts {
   /** Creates an account, or replaces its unused link. Rejects with ACCOUNT_EXISTS. */
   async invite(
     uid: string,
-    { name, role, isOfNarrowKey }: Invitation,
+    { name, role, isOfNarrowKey, isOfNewUser }: Invitation,
     lifetimeMs: number,
     guard?: AccountGuard
   ): Promise<Link> {
@@ -102,7 +104,12 @@ export class Accounts {
     await this.#accounts.update(uid, '', before => {
       guard?.(before?.role, before?.link?.isReset)
       if (before?.passwordHash ?? before?.provider) throw new RingsetError('ACCOUNT_EXISTS')
-      const known = before ?? { name: '', role: 'none' as const, createdAtMs: this.#wallMs() }
+      const known = before ?? {
+        name: '',
+        role: 'none' as const,
+        createdAtMs: this.#wallMs(),
+        isOfNewUser
+      }
       const isReset = before?.link?.isReset ?? false
       return {
         ...known,

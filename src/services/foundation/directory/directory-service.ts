@@ -59,6 +59,7 @@ const ownProfile = profile.extend({
   isListed,
   canSearch: z.boolean(),
   mayInvite: z.boolean().optional(),
+  teamName: text('Missing unless an administrator has set it.').optional(),
   refusesUnknownUsers: z.boolean(),
   namePrefix: text("The names of the user's groups and rooms must begin with it.")
 })
@@ -91,6 +92,7 @@ function addOwnProfile({ routes, callers }: EntryContext, options: DirectoryServ
   const own = async (caller: Caller, full: FullProfile): Promise<OwnProfile> => ({
     ...full,
     ...((await mayInvite(caller)) && { mayInvite: true }),
+    ...(config.directory.teamName && { teamName: config.directory.teamName }),
     canSearch: config.directory.search,
     refusesUnknownUsers: refusesUnknownUsers(config),
     namePrefix: config.cluster.isolateTenants ? directory.prefixOf(full.uid) : ''

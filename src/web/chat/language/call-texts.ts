@@ -18,6 +18,7 @@ const english = {
   play: 'Play sound',
   number: 'Phone number, with + and the country code',
   keypad: 'Keypad',
+  listening: 'You can only listen: there is no microphone, or the browser does not allow it.',
   alone: 'No one else is here yet.',
   live: 'Live',
   goLive: 'Everyone in this room will be able to see and hear you.',
@@ -31,7 +32,8 @@ const english = {
     stopped: 'The call was stopped.'
   },
   problems: {
-    microphone: 'A call needs a microphone. Allow it in the browser. The page must use HTTPS.',
+    microphone:
+      'A phone call needs a microphone. Allow it in the browser. The page must use HTTPS.',
     elsewhere: 'This device is no longer in the call.',
     offline: 'The connection to the network is lost.',
     'no-turn': 'Your networks cannot reach each other. An administrator must set up a TURN server.',
@@ -66,6 +68,7 @@ const chinese: typeof english = {
   play: '播放声音',
   number: '电话号码（含 + 和国家代码）',
   keypad: '拨号键盘',
+  listening: '你只能收听：没有麦克风，或浏览器不允许使用。',
   alone: '还没有其他人加入。',
   live: '直播中',
   goLive: '此房间中的所有人都将能看到你并听到你的声音。',

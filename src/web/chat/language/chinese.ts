@@ -153,6 +153,8 @@ export const chinese: Texts = {
   team: {
     groups: '浏览群组',
     invite: '邀请成员',
+    rename: '为团队命名',
+    firstSteps: '开始使用',
     invited: '（已邀请）',
     deactivated: '（已停用）',
     question: '收到新消息时，是否要在此设备上通知你？',
@@ -455,7 +457,6 @@ export const chinese: Texts = {
 
   groupEvents: {
     sentence: (who, what) => `${who} ${what}`,
-    service: '系统',
     you: '你',
     created: users => (users ? `创建了群组，并邀请了 ${users}` : '创建了群组'),
     changed: changes => changes.join('，') || '修改了群组',
@@ -471,6 +472,7 @@ export const chinese: Texts = {
     muted: users => `将 ${users} 禁言`,
     unmuted: users => `解除了 ${users} 的禁言`,
     dissolved: '解散了群组',
+    joinedTogether: users => `${users} 加入了群组`,
     requested: '申请加入',
     declined: users => `拒绝了 ${users} 的申请`,
     withdrew: '撤回了入群申请',

@@ -151,7 +151,7 @@ export const english = {
     threadIn: (title: string) => `Thread · ${title}`,
     markAllRead: 'Mark all as read',
     allRead: 'Everything is marked as read',
-    dissolved: 'Dissolved',
+    dissolved: 'Deleted',
     formerStates: {
       left: 'You have left',
       removed: 'You were removed',
@@ -170,6 +170,8 @@ export const english = {
   team: {
     groups: 'Browse groups',
     invite: 'Invite people',
+    rename: 'Name your team',
+    firstSteps: 'First steps',
     invited: '(invited)',
     deactivated: '(deactivated)',
     question: 'Do you want to be notified of new messages?',
@@ -274,8 +276,8 @@ export const english = {
     /** @param name undefined for the user's own message */
     actions: (name: string | undefined, text: string) =>
       `Actions for the message of ${name ?? 'you'}: ${text}`,
-    recalled: 'This message was recalled.',
-    recalledBy: (name: string) => `This message was recalled by ${name}.`,
+    recalled: 'This message was deleted.',
+    recalledBy: (name: string) => `This message was deleted by ${name}.`,
     noticeRecalled: 'This notice was withdrawn.',
     unknownType: 'This page cannot show this type of message.',
     fromBlocked: 'You have blocked this user.',
@@ -309,11 +311,11 @@ export const english = {
     readBy: 'Read by',
     read: 'Read',
     notRead: 'Not read yet',
-    recall: 'Recall',
+    recall: 'Delete',
     recallQuestion: {
-      title: 'Recall this message?',
+      title: 'Delete this message?',
       text: 'It is erased for everyone in this conversation.',
-      action: 'Recall'
+      action: 'Delete'
     }
   },
 
@@ -429,11 +431,11 @@ export const english = {
       text: `${consequence} You can still read the messages up to now.`,
       action: 'Leave'
     }),
-    dissolve: 'Dissolve the group',
+    dissolve: 'Delete the group',
     dissolveQuestion: {
-      title: 'Dissolve the group?',
-      text: 'It ends for all members, and its name cannot be used again.',
-      action: 'Dissolve'
+      title: 'Delete the group?',
+      text: 'It ends for all members, who can still read its messages. Its name cannot be used again.',
+      action: 'Delete'
     }
   },
 
@@ -464,7 +466,7 @@ export const english = {
 
   /** Why the user cannot write to a group. */
   groupObstacles: {
-    dissolved: 'This group was dissolved.',
+    dissolved: 'This group was deleted.',
     removed: 'You were removed from this group.',
     requested: 'You have asked to join. An admin will decide.',
     withdraw: 'Withdraw',
@@ -480,12 +482,12 @@ export const english = {
   /** The parts of a sentence about a change of a group. */
   groupEvents: {
     sentence: (who: string, what: string) => `${who} ${what}`,
-    service: 'The service',
     you: 'you',
     created: (users: string) => (users ? `created the group with ${users}` : 'created the group'),
     changed: (changes: readonly string[]) => list.format(changes) || 'changed the group',
     added: (users: string) => `added ${users}`,
     joined: 'joined',
+    joinedTogether: (users: string) => `${users} joined`,
     left: 'left',
     removed: (users: string) => `removed ${users}`,
     roles: {
@@ -495,7 +497,7 @@ export const english = {
     },
     muted: (users: string) => `muted ${users}`,
     unmuted: (users: string) => `let ${users} write again`,
-    dissolved: 'dissolved the group',
+    dissolved: 'deleted the group',
     requested: 'asked to join',
     declined: (users: string) => `declined the request of ${users}`,
     withdrew: 'withdrew the request to join',
@@ -602,7 +604,7 @@ export const english = {
     EDIT_WINDOW_OVER: 'It is too late to change this message.',
     FILE_NOT_ATTACHABLE: 'The upload has expired. Attach the file again.',
     FILE_NOT_FOUND: 'This file is no longer available.',
-    FILE_QUOTA_EXCEEDED: 'Your files use all of your storage. Recall some of them.',
+    FILE_QUOTA_EXCEEDED: 'Your files use all of your storage. Delete some of them.',
     FILE_STORE_FAILED: 'The server cannot reach its files now.',
     FILE_STORE_NOT_OWNED: 'The server cannot store files now.',
     NOT_IN_PRODUCTION: 'This server is only a copy, and cannot do this.',

@@ -28,6 +28,9 @@ const english = {
   welcome: 'Welcome! Create your account.',
   fullName: 'Full name',
   taken: 'This user name is taken.',
+  hasAccount: 'This name already has an account or messages. The console can give it a new link.',
+  teamOf: (name: string) => `${name}’s team`,
+  nameHint: 'Everyone in the team sees it above their conversations.',
   badName: "A user name has only a–z, 0–9 and . _ + ' = -",
   forbidden: 'You may not invite this person.'
 }
@@ -59,6 +62,9 @@ const chinese: typeof english = {
   welcome: '欢迎！请创建你的账号。',
   fullName: '姓名',
   taken: '此用户名已被使用。',
+  hasAccount: '此用户名已有账号或消息。可以在控制台中为其生成新链接。',
+  teamOf: name => `${name}的团队`,
+  nameHint: '团队中的每个人都会在会话列表上方看到它。',
   badName: "用户名只能包含 a–z、0–9 和 . _ + ' = -",
   forbidden: '你无权邀请此人。'
 }

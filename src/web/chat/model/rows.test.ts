@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import type { MessageItem } from '../../../sdk/client/sdk.ts'
+import type { ConversationItem, MessageItem } from '../../../sdk/client/sdk.ts'
+import { loadLanguage } from '../language/language.ts'
+import { eventText } from '../text/event-text.ts'
 import { type Row, rowsOf } from './rows.ts'
 
 const minuteMs = 60_000
@@ -26,6 +28,38 @@ const short = (rows: readonly Row[]): string[] =>
   })
 
 describe('the rows of a conversation', () => {
+  it('fold consecutive joins into one line, but not across a message, a leave or a day', async () => {
+    await loadLanguage('en', [])
+    const change = (action: string, from: string, uid: string, atMs = noonMs) =>
+      ({
+        kind: 'event',
+        key: uid,
+        atMs,
+        event: { action, from, uids: [uid] }
+      }) as unknown as ConversationItem
+    const rows = rowsOf([
+      change('add', '', 'bob'),
+      change('join', 'ann', 'ann'),
+      change('add', 'bob', 'cid'),
+      message(4, 'bob', 0),
+      change('add', 'bob', 'dora'),
+      change('add', 'bob', 'eve'),
+      change('leave', 'eve', 'eve'),
+      change('add', '', 'fay'),
+      change('join', 'gus', 'gus', noonMs + 1_440 * minuteMs)
+    ])
+    const lines = rows.flatMap(row =>
+      row.kind === 'event' ? eventText(row.event, 'ann', uid => uid, 'Acme') : []
+    )
+    expect(lines).toEqual([
+      'You, bob and cid joined',
+      'bob added dora and eve',
+      'eve left',
+      'Acme added fay',
+      'gus joined'
+    ])
+  })
+
   it('group the messages that a user sends within minutes, and separate days', () => {
     const messages = [
       message(1, 'bob', -24 * 60),

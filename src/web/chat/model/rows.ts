@@ -45,6 +45,11 @@ export function rowsOf(
       rows.push({ kind: 'day', key: `day ${item.key}`, atMs: item.atMs })
     }
     if (item === firstUnread) rows.push({ kind: 'unread', key: 'unread' })
+    const folded = foldedArrivals(rows.at(-1), item)
+    if (folded) {
+      rows[rows.length - 1] = folded
+      continue
+    }
     if (item.kind !== 'message' || item.isNotice) {
       rows.push(item.kind === 'message' ? { kind: 'notice', key: item.key, item } : item)
       continue
@@ -55,6 +60,17 @@ export function rowsOf(
     rows.push({ kind: 'message', key: item.key, item, startsSeries, endsSeries: !next, marksState })
   }
   return rows
+}
+
+/** Consecutive joins and additions are one line. It names an actor only if there is just one. */
+function foldedArrivals(row: Row | undefined, item: ConversationItem): Row | undefined {
+  if (row?.kind !== 'event' || item.kind !== 'event') return undefined
+  const events = [row.event, item.event]
+  if (!events.every(({ action }) => action === 'join' || action === 'add')) return undefined
+  const uids = [...new Set(events.flatMap(event => event.uids))]
+  const isOneActor = events.every(({ action, from }) => action === 'add' && from === row.event.from)
+  const action = isOneActor && row.event.from !== '' ? 'add' : 'join'
+  return { ...item, key: row.key, event: { ...item.event, action, uids } }
 }
 
 function isSameSeries(a: MessageItem, b: MessageItem): boolean {

@@ -18,22 +18,38 @@ export function isolated(name: string): string {
 /** How a sentence names another user. */
 type LabelOf = (uid: string) => string
 
-/** A change of a group as a sentence for the user `uid`. */
-export function eventText(given: GroupEvent, uid: string, labelOf: LabelOf): string {
+/**
+ * A change of a group as a sentence for the user `uid`. A `join` may have several users.
+ * @param backEnd names the actor of a change that no user has made.
+ */
+export function eventText(
+  given: GroupEvent,
+  uid: string,
+  labelOf: LabelOf,
+  backEnd: string
+): string {
+  if (given.action === 'join' && given.uids.length > 1) {
+    return t.groupEvents.joinedTogether(usersText(given.uids, uid, labelOf, t.common.you))
+  }
   // A back end creates a group for its owner.
   const event = given.action === 'create' ? { ...given, from: given.from || given.owner } : given
-  const actor = event.from === uid ? t.common.you : labelOf(event.from) || t.groupEvents.service
+  const actor = event.from === uid ? t.common.you : labelOf(event.from) || isolated(backEnd)
   return t.groupEvents.sentence(actor, predicateOf(event, uid, labelOf))
+}
+
+/** The user `uid` is first, as `you`. */
+function usersText(uids: readonly string[], uid: string, labelOf: LabelOf, you: string): string {
+  const names = uids
+    .filter(other => other !== uid)
+    .slice(0, maxNames)
+    .map(labelOf)
+  return namesText(uids.includes(uid) ? [you, ...names] : names, uids.length)
 }
 
 function predicateOf(event: GroupEvent, uid: string, labelOf: LabelOf): string {
   const texts = t.groupEvents
   const others = event.uids.filter(uid => uid !== event.from)
-  const names = others
-    .filter(other => other !== uid)
-    .slice(0, maxNames)
-    .map(labelOf)
-  const users = namesText(others.includes(uid) ? [texts.you, ...names] : names, others.length)
+  const users = usersText(others, uid, labelOf, texts.you)
   switch (event.action) {
     case 'create':
       return texts.created(users)

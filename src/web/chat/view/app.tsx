@@ -4,6 +4,7 @@ import { t } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
 import type { Chat } from '../model/chat.ts'
 import type { Destination } from '../model/destination.ts'
+import { teamName } from '../model/people/names.ts'
 import { Announcer } from './announcer.tsx'
 import { Banner } from './banner.tsx'
 import { CallLayer } from './calls/call-buttons.tsx'
@@ -59,7 +60,7 @@ function Messenger({ account, chat }: SectionProps) {
   useSignalEffect(() => {
     const unread = chat.unread.value
     const more = chat.conversations.isComplete.value ? '' : '+'
-    document.title = unread > 0 ? `(${unread}${more}) ringset` : 'ringset'
+    document.title = unread > 0 ? `(${unread}${more}) ${teamName()}` : teamName()
     return () => {
       document.title = 'ringset'
     }

@@ -14,6 +14,7 @@ import { OverviewPage } from './overview/overview.tsx'
 import { Badge, FailureNote, IconButton } from './parts.tsx'
 import { SettingsPage } from './settings.tsx'
 import { SignIn } from './sign-in.tsx'
+import { roles } from './team.tsx'
 import { GroupsPage, UsersPage } from './users.tsx'
 
 const pages = [
@@ -98,7 +99,8 @@ function Operator({ now: { operator, servedBy } }: { readonly now: Overview }) {
   return (
     <>
       <span class="note operator">
-        {isDemo ? 'demo mode' : `${operator.name}, ${operator.role}`} · through {servedBy}
+        {isDemo ? 'demo mode' : `${operator.name}, ${roles[operator.role]!.toLowerCase()}`} ·
+        through {servedBy}
       </span>
       {!isDemo && (
         <button type="button" class="button" onClick={() => signOut()}>

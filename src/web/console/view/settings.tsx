@@ -5,10 +5,18 @@ import { ActionButton, ask } from './actions.tsx'
 import { Field, FormButton, FormDialog } from './forms.tsx'
 import { Badge, Card, Loaded, Prose, Table, useRead } from './parts.tsx'
 
-function settingRow({ name, about, value, fileValue }: SettingsFacts['settings'][number]) {
+const words: Record<string, string> = { true: 'On', false: 'Off', null: 'Not set', '[]': 'None' }
+
+function Value({ name, value }: { readonly name: string; readonly value: string }) {
+  if (Object.hasOwn(words, value)) return <>{words[value]}</>
+  if (/^[[{]/.test(value)) return <code>{value}</code>
+  return <bdi>{name.endsWith('Percent') ? `${value} %` : value.replace(/^"(.*)"$/, '$1')}</bdi>
+}
+
+function settingRow({ name, title, about, value, fileValue }: SettingsFacts['settings'][number]) {
   const form = (
     <FormDialog
-      title={name}
+      title={title}
       action="Continue"
       onSubmit={({ value }) => void ask({ do: 'setting', name, value })}
     >
@@ -18,21 +26,22 @@ function settingRow({ name, about, value, fileValue }: SettingsFacts['settings']
       <Field
         label="Value"
         name="value"
-        defaultValue={value}
+        defaultValue={value === 'null' ? '' : value}
         required
         hint="Such as true, 90d, 16KiB or [first, second]."
       />
     </FormDialog>
   )
   return [
-    <span key="name" class="setting">
-      {name}
-    </span>,
+    <div key="name" class="setting">
+      {title}
+      <p class="note">{name}</p>
+    </div>,
     <div key="value" class="value">
-      <code>{value}</code>{' '}
+      <Value name={name} value={value} />{' '}
       {fileValue !== null && (
         <p class="note">
-          <Badge tone="gold">changed</Badge> from <code>{fileValue}</code>
+          <Badge tone="gold">changed</Badge> from <Value name={name} value={fileValue} />
         </p>
       )}
     </div>,
@@ -74,7 +83,8 @@ export function SettingsPage() {
               empty="No setting has this name."
               rows={settings
                 .filter(
-                  ({ name }) => name !== 'events.webhooks' && name.toLowerCase().includes(filter)
+                  ({ name, title }) =>
+                    name !== 'events.webhooks' && `${title} ${name}`.toLowerCase().includes(filter)
                 )
                 .sort((a, b) => Number(a.fileValue === null) - Number(b.fileValue === null))
                 .map(settingRow)}

@@ -45,7 +45,7 @@ export function SignIn() {
         {method === 'oidc' && provider ? `Sign in with ${provider}` : 'Sign in'}
       </button>
       <p class="note">
-        <Prose text={`For administrators and viewers. ${hint}`} />
+        <Prose text={`For administrators. ${hint}`} />
       </p>
     </form>
   )

@@ -11,9 +11,9 @@ import { ActionButton, ask } from './actions.tsx'
 import { Field, FormButton, FormDialog, issue, type Result, TenantField } from './forms.tsx'
 import { Badge, Card, Loaded, Table, type Tone, useRead } from './parts.tsx'
 
-const roles: Record<string, string> = {
+export const roles: Record<string, string> = {
   none: 'Member',
-  viewer: 'Viewer',
+  viewer: 'Read-only administrator',
   administrator: 'Administrator'
 }
 const tones: Record<string, Tone> = {

@@ -257,7 +257,7 @@ function Group({ name }: { readonly name: string }) {
   const tools = dissolved === false && (
     <>
       <ActionButton action={{ do: 'default-group', name, on: !isDefault }}>
-        {isDefault ? 'Stop adding new users' : 'Add new users'}
+        {isDefault ? 'Remove from default groups' : 'Make a default group'}
       </ActionButton>
       <ActionButton
         action={apiAction('updateGroup', {
@@ -273,7 +273,15 @@ function Group({ name }: { readonly name: string }) {
     <Card
       tools={tools}
       title={<bdi>{name}</bdi>}
-      note={dissolved ? <Badge tone="quiet">dissolved</Badge> : <bdi>{title}</bdi>}
+      note={
+        dissolved ? (
+          <Badge tone="quiet">deleted</Badge>
+        ) : (
+          <>
+            <bdi>{title}</bdi> {isDefault && <Badge tone="gold">Default group</Badge>}
+          </>
+        )
+      }
     >
       <Loaded answer={answer}>
         {group => (

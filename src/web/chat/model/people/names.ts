@@ -61,3 +61,8 @@ export function loadNames(uids: readonly string[]): void {
 
 /** What may follow the `@` in a mention of all members. */
 export const namesOfAll = ['all', 'channel', 'here', 'everyone', '所有人', '全体成员']
+
+/** What the page calls itself, and the changes that no person has made. */
+export function teamName(): string {
+  return people.value?.own.value?.teamName ?? 'ringset'
+}

@@ -33,15 +33,19 @@ export function CallControls(props: ControlProps) {
     })
     report(props.chat, change)
   }
+  const toggleMicrophone = (): void => {
+    if (!media.lacksMicrophone) media.setMuted(!media.isMuted)
+    else
+      report(
+        props.chat,
+        media.setMicrophone().then(() => media.setMuted(false))
+      )
+  }
   const hasVideo = info?.kind !== 'phone'
   return (
     <>
       {showsDevices && <Devices {...props} />}
-      <Toggle
-        label={texts.mute}
-        isOn={media.isMuted}
-        onClick={() => media.setMuted(!media.isMuted)}
-      >
+      <Toggle label={texts.mute} isOn={media.isMuted} onClick={toggleMicrophone}>
         <Icon>
           <rect x="7.5" y="2.5" width="5" height="9" rx="2.5" />
           <path d={`M4.5 9a5.5 5.5 0 0 0 11 0M10 14.5v3${media.isMuted ? 'M3 3l14 14' : ''}`} />
@@ -97,6 +101,8 @@ function Devices({ chat, call: { media }, speaker, onSpeaker }: ControlProps) {
   const [devices, setDevices] = useState<MediaDeviceInfo[]>([])
   useEffect(() => {
     const { mediaDevices } = navigator
+    // A page without HTTPS has none.
+    if (!mediaDevices) return undefined
     const list = () => void mediaDevices.enumerateDevices().then(setDevices)
     list()
     mediaDevices.addEventListener('devicechange', list)

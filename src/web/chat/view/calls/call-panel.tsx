@@ -81,6 +81,7 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
           {!call.isViewer && <Tile member={own} name={t.common.you} />}
         </ul>
       )}
+      {!isOver && call.media.lacksMicrophone && <p class="hint">{texts.listening}</p>}
       {isPhone && !isOver && <Keypad call={call} />}
       <footer>
         {!isOver && !call.isViewer && (

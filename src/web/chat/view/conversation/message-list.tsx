@@ -4,7 +4,7 @@ import { useLayoutEffect, useMemo } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
-import { labelOf } from '../../model/people/names.ts'
+import { labelOf, teamName } from '../../model/people/names.ts'
 import { type MessageRow, type Row, rowsOf } from '../../model/rows.ts'
 import { callStepOf, callText } from '../../text/call-text.ts'
 import { eventText, retentionText } from '../../text/event-text.ts'
@@ -135,7 +135,7 @@ function Separator({ row, uid }: { readonly row: Exclude<Row, MessageRow>; reado
       data-msgid={row.msgid}
       title={timeText(row.atMs)}
     >
-      {row.kind === 'event' && eventText(row.event, uid, labelOf)}
+      {row.kind === 'event' && eventText(row.event, uid, labelOf, teamName())}
       {row.kind === 'retention' && retentionText(row, uid, labelOf)}
       {row.kind === 'break' && t.conversation.gap}
     </li>

@@ -1,3 +1,4 @@
+import { useSignal } from '@preact/signals'
 import type { Group, GroupSettings } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
@@ -9,9 +10,6 @@ import { FormDialog } from '../overlays/overlay.tsx'
 import { goTo } from '../page-state.ts'
 import { PeopleField, uidsIn } from './people-field.tsx'
 
-/** The settings that the form of a new group offers. */
-const defaults: Partial<GroupSettings> = { joining: 'closed', history: 'joined' }
-
 /** In an isolated tenant, the name of a group or room begins with its prefix. */
 function placeName({ people }: Chat, typed: string): string {
   const name = typed.trim().normalize()
@@ -20,6 +18,9 @@ function placeName({ people }: Chat, typed: string): string {
 }
 
 export function NewGroupDialog({ chat }: { readonly chat: Chat }) {
+  const joining = useSignal<GroupSettings['joining']>('closed')
+  const history = useSignal<GroupSettings['history'] | undefined>(undefined)
+  const choices = t.groupChoices
   const create = async ({ name: typed = '', people, ...settings }: Record<string, string>) => {
     const name = placeName(chat, typed)
     await chat.client.group(name).create({ ...settings, members: await uidsIn(chat, people) })
@@ -35,7 +36,24 @@ export function NewGroupDialog({ chat }: { readonly chat: Chat }) {
         autofocus
       />
       <PeopleField chat={chat} label={t.group.members} />
-      <Rules settings={defaults} />
+      <ChoiceField
+        label={choices.joining.label}
+        name="joining"
+        choices={choices.joining.values}
+        value={joining.value}
+        onChange={value => {
+          joining.value = value
+        }}
+      />
+      <ChoiceField
+        label={choices.history.label}
+        name="history"
+        choices={choices.history.values}
+        value={history.value ?? (joining.value === 'open' ? 'all' : 'joined')}
+        onChange={value => {
+          history.value = value
+        }}
+      />
     </FormDialog>
   )
 }
@@ -67,27 +85,10 @@ export function GroupSettingsDialog({ group, settings }: GroupSettingsProps) {
         name="description"
         defaultValue={settings.description}
       />
-      <Rules settings={settings} />
+      {groupChoiceTexts().map(([name, { label, values }]) => (
+        <ChoiceField key={name} label={label} name={name} choices={values} value={settings[name]} />
+      ))}
     </FormDialog>
-  )
-}
-
-function Rules({ settings }: { readonly settings: Partial<GroupSettings> }) {
-  return (
-    <>
-      {groupChoiceTexts().map(
-        ([name, { label, values }]) =>
-          settings[name] && (
-            <ChoiceField
-              key={name}
-              label={label}
-              name={name}
-              choices={values}
-              value={settings[name]}
-            />
-          )
-      )}
-    </>
   )
 }
 

@@ -6,7 +6,7 @@ import type { Chat } from '../../model/chat.ts'
 import { unreadOf } from '../../model/conversation-list.ts'
 import type { Destination } from '../../model/destination.ts'
 import type { Folder } from '../../model/finder.ts'
-import { labelOf, nameOf, searchedNames } from '../../model/people/names.ts'
+import { labelOf, nameOf, searchedNames, teamName } from '../../model/people/names.ts'
 import { isolated } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { CallButtons } from '../calls/call-buttons.tsx'
@@ -30,12 +30,9 @@ import { addressOf, goTo, hasKeyboard, placeInAddress, signInQuery } from '../pa
 import type { SectionProps } from '../settings/section-props.ts'
 import { showSettings } from '../settings/settings.tsx'
 import { markAllRead, SearchDialog } from '../shortcuts.tsx'
-import { FirstSteps, teamSteps } from '../team/first-steps.tsx'
+import { FirstSteps, newGroupStep, teamSteps } from '../team/first-steps.tsx'
 import { ConversationItem, DraftItem, RoomItem } from './conversation-item.tsx'
 
-const NewGroupDialog = lazyDialog(
-  async () => (await import('../group/group-forms.tsx')).NewGroupDialog
-)
 const OpenPlaceDialog = lazyDialog(
   async () => (await import('../group/group-forms.tsx')).OpenPlaceDialog
 )
@@ -50,7 +47,10 @@ export function Sidebar({ account, chat }: SectionProps) {
     <aside class="sidebar">
       <header>
         <Rings />
-        <h1>ringset</h1>
+        <h1 dir="auto" title={teamName()}>
+          {teamName()}
+        </h1>
+        {!hasTeamName(chat) && (
         <a
           class="text-button"
           href={signInQuery}
@@ -60,6 +60,7 @@ export function Sidebar({ account, chat }: SectionProps) {
         >
           {t.list.addUser}
         </a>
+)}
         {chat.people.own.value?.canSearch && (
           <IconButton
             icon={PeopleIcon}
@@ -133,13 +134,18 @@ function focusComposer(): void {
   document.querySelector<HTMLElement>('.composer textarea')?.focus()
 }
 
+/** The name then needs the room of the link *Switch user*, which moves to the menu. */
+const hasTeamName = (chat: Chat): boolean => chat.people.own.value?.teamName !== undefined
+
+const switchUser = () => ({
+  label: t.list.addUser,
+  icon: PeopleIcon,
+  run: () => void open(signInQuery, '_blank', 'noopener')
+})
+
 function showNewMenu(event: MouseEvent, chat: Chat): void {
   showMenu(event, t.group.menu, [
-    {
-      label: t.groupForms.newGroup,
-      icon: PeopleIcon,
-      run: () => showOverlay(<NewGroupDialog chat={chat} />)
-    },
+    newGroupStep(chat),
     {
       label: t.groupForms.open.group.title,
       icon: SearchIcon,
@@ -150,7 +156,8 @@ function showNewMenu(event: MouseEvent, chat: Chat): void {
       icon: RoomIcon,
       run: () => showOverlay(<OpenPlaceDialog chat={chat} kind="room" />)
     },
-    ...teamSteps(chat)
+    ...teamSteps(chat),
+    ...(hasTeamName(chat) ? [switchUser()] : [])
   ])
 }
 

@@ -1,7 +1,8 @@
+import { useEffect } from 'preact/hooks'
 import { notifications } from '../../installed/notifications.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
-import { PlusIcon, SearchIcon } from '../icons.tsx'
+import { PeopleIcon, PlusIcon, SearchIcon, SettingsIcon } from '../icons.tsx'
 import { lazyDialog } from '../lazy.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
 
@@ -10,29 +11,50 @@ export const teamScreens = () => import('./team.tsx')
 
 const GroupsDialog = lazyDialog(async () => (await teamScreens()).GroupsDialog)
 const InviteDialog = lazyDialog(async () => (await teamScreens()).InviteDialog)
+const NameDialog = lazyDialog(async () => (await teamScreens()).NameDialog)
+const NewGroupDialog = lazyDialog(
+  async () => (await import('../group/group-forms.tsx')).NewGroupDialog
+)
 
 /** A longer list of conversations leaves the steps to the menu. */
 const fewConversations = 5
 
+export const newGroupStep = (chat: Chat) => ({
+  label: t.groupForms.newGroup,
+  icon: PeopleIcon,
+  run: () => showOverlay(<NewGroupDialog chat={chat} />)
+})
+
+const administratorSteps = (chat: Chat) => [
+  { label: t.team.rename, icon: SettingsIcon, run: () => showOverlay(<NameDialog chat={chat} />) },
+  { label: t.team.invite, icon: PlusIcon, run: () => showOverlay(<InviteDialog chat={chat} />) }
+]
+
+function memberSteps(chat: Chat) {
+  const run = () => showOverlay(<GroupsDialog chat={chat} />)
+  return chat.people.own.value?.canSearch ? [{ label: t.team.groups, icon: SearchIcon, run }] : []
+}
+
 export function teamSteps(chat: Chat) {
-  const own = chat.people.own.value
   return [
-    own?.canSearch && {
-      label: t.team.groups,
-      icon: SearchIcon,
-      run: () => showOverlay(<GroupsDialog chat={chat} />)
-    },
-    own?.mayInvite && {
-      label: t.team.invite,
-      icon: PlusIcon,
-      run: () => showOverlay(<InviteDialog chat={chat} />)
-    }
-  ].filter(step => !!step)
+    ...memberSteps(chat),
+    ...(chat.people.own.value?.mayInvite ? administratorSteps(chat) : [])
+  ]
 }
 
 /** What a new user sees below the conversations. */
 export function FirstSteps({ chat }: { readonly chat: Chat }) {
   const { loaded, items } = chat.conversations
+  const own = chat.people.own.value
+  const isNewUser = loaded.value && items.value.length <= fewConversations
+  // An interrupted attempt may have created `general`. The next load repeats a failed one.
+  const mayBeNewTeam = own?.mayInvite && !own.teamName && loaded.value && items.value.length <= 1
+  useEffect(() => {
+    if (mayBeNewTeam)
+      teamScreens()
+        .then(({ setUpTeam }) => setUpTeam(chat))
+        .catch(() => {})
+  }, [mayBeNewTeam])
   const ofUser = notifications.value
   const button = ({ label, run }: { label: string; run(): unknown }) => (
     <button type="button" key={label} class="secondary" onClick={() => chat.notices.attempt(run)}>
@@ -41,8 +63,22 @@ export function FirstSteps({ chat }: { readonly chat: Chat }) {
   )
   return (
     <>
-      {loaded.value && items.value.length <= fewConversations && (
-        <div class="buttons hint">{teamSteps(chat).map(button)}</div>
+      {isNewUser && !own?.mayInvite && (
+        <div class="buttons hint">{memberSteps(chat).map(button)}</div>
+      )}
+      {isNewUser && own?.mayInvite && (
+        <section class="first-steps hint">
+          <h2>{t.team.firstSteps}</h2>
+          <ol>
+            {[...administratorSteps(chat), newGroupStep(chat)].map(({ label, run }) => (
+              <li key={label}>
+                <button type="button" class="text-button" onClick={run}>
+                  {label}
+                </button>
+              </li>
+            ))}
+          </ol>
+        </section>
       )}
       {ofUser?.isUndecided.value && (
         <div class="buttons hint">

@@ -8,7 +8,8 @@ import { explanation, PageError } from '../../model/explanation.ts'
 import { inviteesMax, inviteesOf } from '../../text/invitees.ts'
 import { Avatar } from '../avatar.tsx'
 import { copyText } from '../clipboard.ts'
-import { Dialog, useOverlay } from '../overlays/overlay.tsx'
+import { TextField } from '../overlays/fields.tsx'
+import { Dialog, FormDialog, useOverlay } from '../overlays/overlay.tsx'
 import { goTo } from '../page-state.ts'
 import { arrival, endArrival } from '../sign-in/arrival.ts'
 import { leaveIfInvalid, NewPassword, newPasswordOf } from '../sign-in/new-password.tsx'
@@ -21,6 +22,39 @@ interface Props {
 
 const typingPauseMs = 250
 const daySeconds = 86_400
+
+const nameLength = 64
+
+async function nameTeam({ client, people }: Chat, name: string, ifNew: boolean): Promise<void> {
+  const isChanged = await new Team(client).setName(name, { ifNew })
+  if (isChanged) people.own.value = { ...people.own.peek()!, teamName: name }
+}
+
+/** Has no effect unless the user is the first one. */
+export function setUpTeam(chat: Chat): Promise<void> {
+  const [firstName = ''] = chat.people.own.peek()!.name.split(' ')
+  return nameTeam(chat, teamTexts().teamOf([...firstName].slice(0, 24).join('')), true)
+}
+
+export function NameDialog({ chat }: Props) {
+  return (
+    <FormDialog
+      title={t.team.rename}
+      action={t.common.save}
+      onSubmit={({ name = '' }) => nameTeam(chat, name.trim(), false)}
+    >
+      <TextField
+        label={t.common.name}
+        name="name"
+        hint={teamTexts().nameHint}
+        defaultValue={chat.people.own.peek()?.teamName ?? ''}
+        maxLength={nameLength}
+        required
+        autofocus
+      />
+    </FormDialog>
+  )
+}
 
 /** The directory of open groups. */
 export function GroupsDialog({ chat }: Props) {
@@ -111,8 +145,8 @@ function GroupItem({ group, onEnter }: { readonly group: OpenGroup; onEnter(): v
   )
 }
 
-function reasonOf(error: unknown): string {
-  const { taken, badName, forbidden } = teamTexts()
+function reasonOf(error: unknown, taken: string): string {
+  const { badName, forbidden } = teamTexts()
   const known: Record<string, string> = {
     ACCOUNT_EXISTS: taken,
     BAD_UID: badName,
@@ -186,7 +220,7 @@ export function InviteDialog({ chat }: Props) {
           link: linkOf(`invitation=${code}`),
           note: mailed ? texts.mailed : mailed === false ? texts.notMailed : texts.passOn
         }),
-        error => ({ note: reasonOf(error) })
+        error => ({ note: reasonOf(error, texts.hasAccount) })
       )
       outcomes.value = [
         ...outcomes.value.filter(outcome => outcome.label !== label),
@@ -318,7 +352,7 @@ export function JoinForm({ account, offer, form }: MethodProps) {
     const password = newPasswordOf(values)
     joined.current ??= await onboarding
       .joinTeam({ code, password, user: `${values.get('user')}`, name: `${values.get('name')}` })
-      .catch(error => Promise.reject(new PageError(reasonOf(error))))
+      .catch(error => Promise.reject(new PageError(reasonOf(error, texts.taken))))
     const proof = await onboarding
       .accept(joined.current!.code, password, { deviceKey: form.deviceKey() })
       .catch(leaveIfInvalid)

@@ -2898,7 +2898,8 @@ export type MarkReadRequest = Message$1<"ringset.api.v1.MarkReadRequest"> & {
   session?: string | undefined;
 
   /**
-   * All messages up to this one are read.
+   * All messages up to this one are read. A msgid above the newest one of the conversation has no
+   * effect.
    *
    * @generated from field: uint64 msgid = 5;
    */
@@ -3135,7 +3136,7 @@ export type Event = Message$1<"ringset.api.v1.Event"> & {
   group?: string | undefined;
 
   /**
-   * For `message`. A late one has its present content.
+   * For `message`. It may already include later changes, whose events still follow.
    *
    * @generated from field: optional ringset.api.v1.Message message = 8;
    */

@@ -1,0 +1,133 @@
+/** What the console calls the fields that `ringset config set` can change, by section. */
+const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  cluster: {
+    isolateTenants: 'Isolate tenants',
+    origins: 'Your own web pages',
+    proxyProtocolFrom: 'Load balancers with the PROXY protocol',
+    relays: 'Relays'
+  },
+  entry: {
+    publicUrl: 'Public address',
+    administrators: 'Administrators',
+    viewers: 'Read-only administrators',
+    tokenMs: 'Lifetime of connect tokens',
+    renewalMs: 'Lifetime of a sign-in',
+    requestsPerMinutePerAddress: 'Anonymous requests per minute and address',
+    requestsPerMinutePerUser: 'Requests per minute and user',
+    failuresPerMinutePerAddress: 'Failed sign-ins per minute and address',
+    failuresPerMinutePerUser: 'Failed sign-ins per minute and user',
+    networks: 'Client networks',
+    rules: 'Rules for the choice of gateways'
+  },
+  console: { enabled: 'Web console' },
+  api: { callsPerSecond: 'Calls per second of an API key' },
+  directory: {
+    teamName: 'Team name',
+    search: 'Search for people and open groups',
+    defaultGroups: 'Default groups',
+    unknownUsers: 'Messages to unknown users'
+  },
+  hook: {
+    rooms: 'Hook for rooms',
+    fields: 'Hook for titles and profiles',
+    exemptBots: 'Bots that bypass the hook',
+    timeoutMs: 'Timeout of the hook',
+    onFailure: 'When the hook fails',
+    concurrency: 'Concurrent calls of the hook'
+  },
+  events: {
+    keepMs: 'Lifetime of events',
+    backlogMs: 'Lifetime of undelivered events',
+    lagWarningMs: 'Warning for late events',
+    paused: 'Paused sinks',
+    webhooks: 'Webhooks for events'
+  },
+  push: {
+    enabled: 'Push notifications',
+    showsText: 'Text in notifications',
+    delayMs: 'Delay of a notification',
+    pauseMs: 'Pause between notifications',
+    ttlMs: 'Lifetime of a notification',
+    subscriptionMs: 'Lifetime of a push subscription'
+  },
+  calls: {
+    enabled: 'Calls',
+    streamers: 'Users who may stream',
+    'phone.users': 'Users who may call telephones'
+  },
+  linkPreviews: { enabled: 'Link previews' },
+  files: {
+    enabled: 'Uploads',
+    maxBytes: 'Largest file',
+    bytesPerUser: 'Storage for files per user',
+    downloadsPerMinute: 'Downloads per minute and user',
+    downloadBytesPerMinute: 'Download volume per minute and user',
+    types: 'Allowed file types',
+    reserveBytes: 'Disk reserve for uploads',
+    minBytesPerSecond: 'Slowest transfer, per second',
+    uploadMs: 'Time limit of an upload',
+    unsentMs: 'Lifetime of unsent uploads',
+    addressMs: 'Lifetime of a download link'
+  },
+  sms: { partsPerDay: 'SMS per day' },
+  limits: {
+    bodyBytes: 'Largest message',
+    sendBytesPerSecondPerUser: 'Sent volume per second and user',
+    readBytesPerSecondPerUser: 'Read volume per second and user',
+    storedBytesPerUser: 'Storage for messages per user',
+    editWindowMs: 'Time to edit or delete a message',
+    newConversationsPerHour: 'New conversations per hour and user',
+    newGroupsPerHour: 'New groups per hour and user',
+    joinsPerHour: 'Joins per hour, user and group',
+    connectionsPerTransfer: 'Connections per gateway',
+    connectionsPerAddress: 'Connections per address',
+    connectionsPerSecondPerAddress: 'New connections per second and address',
+    handshakeMs: 'Timeout of a handshake',
+    pushBacklogSoftBytes: 'Backlog that pauses a client',
+    pushBacklogHardBytes: 'Backlog that disconnects a client'
+  },
+  devices: {
+    mobile: 'Phones and tablets per user',
+    desktop: 'Desktop programs per user',
+    web: 'Browsers per user',
+    bot: 'Programs per user'
+  },
+  presence: {
+    heartbeatMinMs: 'Shortest heartbeat interval',
+    heartbeatMaxMs: 'Longest heartbeat interval'
+  },
+  storage: { reserveBytes: 'Disk reserve for messages' },
+  retention: {
+    maxAgeMs: 'Lifetime of messages',
+    maxCount: 'Messages kept per conversation',
+    tenants: 'Retention for tenants',
+    archiveRemoved: 'Archive removed on purpose',
+    usersMaySet: 'Disappearing messages',
+    graceMs: 'Grace period before deletions',
+    deduplicationMs: 'Lifetime of message ids'
+  },
+  watermarks: {
+    cpuPercent: 'Alert for processor use',
+    memoryPercent: 'Alert for memory use',
+    diskPercent: 'Alert for disk use',
+    messagesPerSecond: 'Busy set: messages per second',
+    connections: 'Busy gateway: connections'
+  },
+  autoscale: {
+    minSets: 'Fewest sets',
+    maxSets: 'Most sets',
+    minGateways: 'Fewest gateways per set',
+    maxGateways: 'Most gateways per set',
+    maxMachines: 'Most machines',
+    growAfterMs: 'Delay before growing',
+    shrinkAfterMs: 'Delay before shrinking',
+    coolDownMs: 'Pause between scaling steps'
+  },
+  log: { level: 'Log level', fileBytes: 'Size of a log file', files: 'Log files kept' }
+}
+
+/** Undefined for a name that is not a setting. */
+export function titleOfSetting(name: string): string | undefined {
+  const dot = name.indexOf('.')
+  return titles[name.slice(0, dot)]?.[name.slice(dot + 1)]
+}
