@@ -1,4 +1,5 @@
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { setImmediate as breath } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
@@ -37,6 +38,7 @@ export interface SimCommandOptions extends JsonOptions {
   readonly world?: Partial<Swarm>
   readonly trace?: true
   readonly history?: string
+  readonly keep?: string
   readonly shrink: boolean
 }
 
@@ -76,11 +78,12 @@ export function configureSim(command: Command): void {
       'replace parameters that the seed determines, such as {"users":2}',
       world
     )
+    .option('--keep <folder>', 'write each failing seed with its reduced trace to a file there')
     .option('--no-shrink', 'do not reduce a failing run')
   withExample(
     withJson(command),
     'ringset sim --seeds 1..100',
-    'ringset sim --minutes 60',
+    'ringset sim --minutes 60 --keep failures',
     'ringset sim --seed 42 --trace'
   )
   command.action((options: SimCommandOptions) => sim(options))
@@ -139,17 +142,33 @@ function simOptions(seed: number, options: SimCommandOptions): SimOptions {
 
 function report(verdict: SimVerdict, options: SimCommandOptions): SimFailureReport {
   const whole = simOptions(verdict.seed, options)
+  // Also before the reduction, which may be interrupted.
+  keepFailure(options, failureOf(whole, verdict), [])
   const { options: smallest, verdict: last } = options.shrink
     ? shrink(whole, verdict, simulate, shrinkRunsMax)
     : { options: whole, verdict }
-  const failure = {
-    seed: verdict.seed,
-    check: last.check ?? '',
-    text: last.text ?? '',
-    replay: replayOf(smallest)
-  }
-  if (options.json !== true) printFailure(failure, last, storyOf(smallest))
+  const failure = failureOf(smallest, last)
+  if (options.json && options.keep === undefined) return failure
+  const story = storyOf(smallest)
+  keepFailure(options, failure, story)
+  if (options.json !== true) printFailure(failure, last, story)
   return failure
+}
+
+function failureOf(
+  options: SimOptions,
+  { seed, check = '', text = '' }: SimVerdict
+): SimFailureReport {
+  return { seed, check, text, replay: replayOf(options) }
+}
+
+function keepFailure(
+  { keep }: SimCommandOptions,
+  { seed, check, text, replay }: SimFailureReport,
+  story: readonly string[]
+): void {
+  if (keep === undefined) return
+  writeLines(join(keep, `seed-${seed}.txt`), [`${check}: ${text}`, replay, '', ...story])
 }
 
 function replayOf({ seed, faultMs, faults, swarm }: SimOptions): string {
@@ -172,8 +191,16 @@ function* seedsOf({ seed, seeds, minutes }: SimCommandOptions): Generator<number
 }
 
 function writeHistory(file: string, lines: readonly HistoryLine[]): void {
+  writeLines(
+    file,
+    lines.map(line => JSON.stringify(line))
+  )
+}
+
+function writeLines(file: string, lines: readonly string[]): void {
   try {
-    writeFileSync(file, lines.map(line => `${JSON.stringify(line)}\n`).join(''))
+    mkdirSync(dirname(file), { recursive: true })
+    writeFileSync(file, lines.map(line => `${line}\n`).join(''))
   } catch (cause) {
     throw new RingsetError('USAGE', `${file} cannot be written`, { file }, cause)
   }
