@@ -33,6 +33,7 @@ import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
 import { sinkBacklog } from './observe/sink-backlog.ts'
 import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
 import { Program } from './program/program.ts'
+import { unjudgedProgram } from './program/program-checks.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
 import type { ReportCheck, RunFacts } from './report/report-checks.ts'
 import { clearReport, historyFile, writeReport } from './report/report-folder.ts'
@@ -273,6 +274,7 @@ class ChaosRun {
     this.#progress()
     const seconds = Math.ceil(quietSeconds + scenario.seconds)
     this.#program = new Program({ command, arena: this.#arena, seconds, reportDirectory, signal })
+    this.#programChecks = [unjudgedProgram]
     await this.#program.start()
     this.#throwIfStopped()
   }

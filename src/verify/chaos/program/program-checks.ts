@@ -62,3 +62,11 @@ export function historyChecks(file: string): ReportCheck[] {
     return [{ name, ok: false, detail: 'the history is invalid', examples: [failureText(error)] }]
   }
 }
+
+/** For the report of a drill that ends early. */
+export const unjudgedProgram: ReportCheck = {
+  name: 'program',
+  ok: 'unknown',
+  detail: 'the drill ended before the program was judged',
+  examples: []
+}

@@ -49,6 +49,24 @@ describe('the line protocol', () => {
     })
   })
 
+  it.each([
+    ['ready send recieve', 'is neither'],
+    ['ready send', 'Is the output flushed?']
+  ])('fails a program that prints "%s" and gets no work', (line, text) => {
+    const lines = new UserLines(['ann', 'bob'], () => {})
+    lines.take(line)
+    expect(lines.isUsed).toBe(true)
+    expect(lines.check(new Map(), '')).toMatchObject({
+      ok: false,
+      examples: [expect.stringContaining(text)]
+    })
+  })
+
+  it('shows a rare problem among many of another kind', () => {
+    const many = Array.from({ length: 20 }, (_, i) => `received m${i + 3} 1 ann`)
+    expect(judged([...right, ...many, 'sent m1 None']).examples[1]).toContain('is not `sent')
+  })
+
   it('has one `send` per user in progress, and repeats failed ones and every tenth', () => {
     const written: string[] = []
     const lines = new UserLines(['ann', 'bob'], line => written.push(line))

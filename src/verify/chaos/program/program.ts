@@ -1,6 +1,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { counted } from '../../../base/counted.ts'
+import { RingsetError } from '../../../base/errors.ts'
 import { hostPort } from '../../../base/host-port.ts'
 import { waitUntil } from '../../../base/wait.ts'
 import { compileTable } from '../../../protocol/table/compile-table.ts'
@@ -31,6 +32,8 @@ const usersPerSet = 2
 const stepMs = 200
 const programStartMs = 15_000
 const programEndMs = 20_000
+/** Of the shell: the command is not executable, or was not found. */
+const notExecutedCodes: readonly unknown[] = [126, 127]
 const pageMessages = 1_000
 
 /** The user's own program in a drill: see docs/operate/your-program.md. */
@@ -43,6 +46,7 @@ export class Program {
   readonly #proxies: LossyProxy[] = []
   #timer: NodeJS.Timeout | undefined
   #isLoading = true
+  #hasPrinted = false
   #ended: Promise<boolean> | undefined
 
   constructor(options: ProgramOptions) {
@@ -51,6 +55,7 @@ export class Program {
     mkdirSync(folder, { recursive: true })
     this.#files = programFiles(folder)
     for (const file of Object.values(this.#files)) rmSync(file, { force: true })
+    writeFileSync(this.#files.log, '')
   }
 
   /** Resolves when the program has printed a line or has ended, or after `programStartMs`. */
@@ -61,9 +66,8 @@ export class Program {
     arena.changes.begin(uids.map(id => ({ kind: 'user', id })))
     const env = { ...process.env, ...(await this.#variables(uids)) }
     const lines = new UserLines(uids, line => child.write(line))
-    let hasPrinted = false
     const onLine = (line: string): void => {
-      hasPrinted = true
+      this.#hasPrinted = true
       lines.take(line)
       for (const proxy of this.#proxies) proxy.isLosing = lines.mode !== undefined
     }
@@ -71,8 +75,11 @@ export class Program {
     this.#process = child
     this.#lines = lines
     this.#timer = setInterval(() => child.exit ?? lines.step(this.#isLoading), stepMs)
-    const hasStarted = (): boolean => hasPrinted || child.exit !== undefined
+    const hasStarted = (): boolean => this.#hasPrinted || child.exit !== undefined
     await waitUntil(hasStarted, { timeoutMs: programStartMs, intervalMs: 50, signal })
+    if (!notExecutedCodes.includes(child.exit?.status)) return
+    await this.#end(0)
+    throw new RingsetError('USAGE', `--with cannot be run: ${child.lastErrors.at(-1) ?? command}`)
   }
 
   /** Lets the program finish its messages, and ends it. */
@@ -88,11 +95,15 @@ export class Program {
   async checks(firstFaultMs: number | undefined): Promise<ReportCheck[]> {
     const hasEnded = await this.#end(0)
     const { exit, lastErrors } = this.#process!
-    return [
-      exitCheck({ exit: exit!, hasEnded, lastErrors, firstFaultMs }),
-      ...(this.#lines!.mode === undefined ? [] : [await this.#usersCheck(this.#lines!)]),
+    const ofExit = exitCheck({ exit: exit!, hasEnded, lastErrors, firstFaultMs })
+    const others = [
+      ...(this.#lines!.isUsed ? [await this.#usersCheck(this.#lines!)] : []),
       ...historyChecks(this.#files.history)
     ]
+    if (others.length > 0) return [ofExit, ...others]
+    const output = this.#hasPrinted ? 'no `ready send`' : 'nothing (is the output flushed?)'
+    const note = `It printed ${output} and wrote no history, so its messages were not checked`
+    return [{ ...ofExit, detail: `${ofExit.detail}. ${note}` }]
   }
 
   async close(): Promise<void> {

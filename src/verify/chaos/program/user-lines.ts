@@ -22,6 +22,7 @@ interface Order {
 
 /** The drill repeats every tenth acknowledged `send`, as an application does after its crash. */
 const ordersPerRepeat = 10
+const mistakesKept = 1_000
 
 /**
  * The drill's end of the line protocol of docs/operate/your-program.md. Each user has one `send` in
@@ -41,10 +42,16 @@ export class UserLines {
   readonly #cursors = new Map<string, number>()
   readonly #mistakes: string[] = []
   #mistakeCount = 0
+  #hasWrongReady = false
 
   constructor(uids: readonly string[], write: (line: string) => void) {
     this.#uids = uids
     this.#write = write
+  }
+
+  /** Whether the program has used the protocol, or has tried to. */
+  get isUsed(): boolean {
+    return this.mode !== undefined || this.#hasWrongReady
   }
 
   /** Session → one of its members. */
@@ -78,6 +85,11 @@ export class UserLines {
     if (word === 'ready' && this.mode === undefined) {
       const mode = rest.join(' ')
       if (mode === 'send' || mode === 'send receive') this.mode = mode
+      // Other programs may print the word too.
+      else if (/^(send|rec)/.test(mode)) {
+        this.#hasWrongReady = true
+        this.#mistake(line, 'is neither `ready send` nor `ready send receive`')
+      }
     }
     if (this.mode === undefined) return
     if (word === 'sent' || word === 'failed') this.#answer(word, rest, line)
@@ -98,6 +110,11 @@ export class UserLines {
       const problem = this.#problemOf(id, order, msgids)
       return problem === undefined ? [] : [`${id} from ${order.from} to ${order.to} ${problem}`]
     })
+    if (this.#orders.size === 0 && this.mode !== undefined) {
+      problems.push(
+        '`ready` arrived after the load, or the program ended at once. Is the output flushed?'
+      )
+    }
     const count = problems.length + this.#mistakeCount
     const messages = counted(this.#orders.size, 'message')
     const done = this.mode === 'send' ? 'stored once' : 'stored once, and received once in order'
@@ -105,9 +122,9 @@ export class UserLines {
       count === 0 ? `${messages} ${done}` : `${counted(count, 'problem')} in ${messages}`
     return {
       name: 'program-users',
-      ok: count === 0 && this.#orders.size === 0 ? 'unknown' : count === 0,
+      ok: count === 0,
       detail: result + note,
-      examples: [...problems, ...this.#mistakes].slice(0, examplesMax)
+      examples: differentFirst([...problems, ...this.#mistakes]).slice(0, examplesMax)
     }
   }
 
@@ -168,9 +185,17 @@ export class UserLines {
   }
 
   #mistake(line: string, problem: string): void {
-    if (this.#mistakeCount++ < examplesMax)
+    if (this.#mistakeCount++ < mistakesKept)
       this.#mistakes.push(`"${line.slice(0, 200)}" ${problem}`)
   }
+}
+
+/** One frequent problem must not hide the others. Ids, users and numbers do not make a kind. */
+function differentFirst(problems: readonly string[]): string[] {
+  const kindOf = (problem: string) => problem.replace(/^(".*"|\S+ from \S+ to \S+)|\d+/g, '')
+  const firsts = new Map(problems.toReversed().map(problem => [kindOf(problem), problem]))
+  const isFirst = (problem: string): boolean => firsts.get(kindOf(problem)) === problem
+  return [...problems.filter(isFirst), ...problems.filter(problem => !isFirst(problem))]
 }
 
 function msgidOf(text = ''): number | undefined {
