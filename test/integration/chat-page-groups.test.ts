@@ -191,9 +191,9 @@ describe('four people on the chat page', () => {
     const append = (body: string) => logic.append({ uid: 'zed', to: 'bob', body })
     await Promise.all(Array.from({ length: 150 }, (_, i) => append(`note ${i}`)))
     await bob.choose('Search messages')
-    await bob.dialog.getByRole('searchbox').fill('note 97')
+    await bob.view.getByRole('searchbox').fill('note 97')
     await bob.page.keyboard.press('Enter')
-    await bob.dialog.getByText('1 message').waitFor()
+    await bob.view.getByText('1 message').waitFor()
     await bob.picture('search')
     await bob.choose(/note 97/)
     const found = bob.message('note 97').first()
@@ -202,6 +202,13 @@ describe('four people on the chat page', () => {
       return y > 0 && y < 800 && (await found.getByText('note 97', { exact: true }).isVisible())
     }
     await expect.poll(isShown).toBe(true)
+    await bob.view.getByRole('button', { name: 'Close' }).click()
+    const { y } = (await found.boundingBox())!
+    await bob.go('group/lake')
+    await bob.go('zed')
+    await expect.poll(async () => Math.abs((await found.boundingBox())!.y - y)).toBeLessThan(2)
+    await bob.choose('Conversation menu', 'Jump to a date', 'Jump')
+    await bob.page.locator('[data-msgid="1"] :focus').waitFor()
     await bob.go('group/lake')
   })
 

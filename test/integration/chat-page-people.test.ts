@@ -87,7 +87,7 @@ it('people find each other by name, and appear with name, handle and picture', a
 
   const finder = ann.getByLabel('Find or start a conversation')
   await finder.fill('nobody')
-  await ann.getByText('No conversation or person has this name.').waitFor()
+  await ann.getByText('No conversation, open group or person has this name.').waitFor()
   await finder.fill('mull')
   await ann.getByTitle('Write to Bob Müller (@eve)').waitFor()
   await picture(ann, 'find')

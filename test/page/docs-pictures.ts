@@ -81,7 +81,7 @@ async function converse(cluster: TestCluster, entry: string, photo: Buffer): Pro
   await as('ann').send(release, { text: 'Do they mention the new search?', thread: draft })
   await as('mei').send(release, { text: 'Yes, on the first page', thread: draft })
   await as('carla').send(release, 'When can I tell our customers?')
-  await as('noah').send(release, 'I start at **14:00** 🚀\n`deploy --canary`')
+  await as('noah').send(release, 'I start at **14:00** :rocket:\n```sh\ndeploy --canary "2.4"\n```')
 
   const trip = await createGroup('ann', 'trip', 'Team trip')
   const blob = new File([new Uint8Array(photo)], 'lake.webp', { type: 'image/webp' })
@@ -132,6 +132,7 @@ const guides: Record<string, (person: Person) => Promise<void>> = {
     await person.go('group/release')
     await person.act('The notes are ready', 'Reply in thread')
     await person.sees('Yes, on the first page')
+    await person.page.mouse.move(0, 0)
   },
   async groups(person) {
     await person.go('group/trip')
@@ -142,6 +143,7 @@ const guides: Record<string, (person: Person) => Promise<void>> = {
     await person.choose('Search messages')
     await person.page.getByLabel('Words to find').fill('boat')
     await person.page.keyboard.press('Enter')
+    await person.view.getByRole('listitem').last().click()
   },
   async settings(person) {
     await person.choose('Settings')
@@ -151,17 +153,18 @@ const guides: Record<string, (person: Person) => Promise<void>> = {
 
 async function pictureGuides(person: Person): Promise<void> {
   const { page } = person
-  const size = { width: 900, height: 640 }
-  await page.setViewportSize(size)
   await page.context().grantPermissions(['notifications'])
   for (const [name, prepare] of Object.entries(guides)) {
+    // A thread is beside its conversation only in a wide window.
+    const size = { width: name === 'threads' ? 1_160 : 900, height: 640 }
+    await page.setViewportSize(size)
     await page.reload()
     await person.listed(/general/).waitFor()
     await prepare(person)
     await page.waitForTimeout(1_500)
     const source = `data:image/png;base64,${(await page.screenshot()).toString('base64')}`
     const style = 'display: block; box-sizing: border-box; border: 1px solid #c5cad5'
-    const html = `<img src="${source}" width="900" height="640" style="${style}">`
+    const html = `<img src="${source}" width="${size.width}" height="640" style="${style}">`
     writeFileSync(join(docs, `use/pictures/${name}.webp`), await render(browser, html, size))
   }
 }

@@ -19,6 +19,7 @@ export {
 } from '../../src/protocol/push/notify-level.ts'
 export { Account, Onboarding } from '../../src/sdk/client/accounts/accounts.ts'
 export { Directory } from '../../src/sdk/client/directory/directory.ts'
+export { Team } from '../../src/sdk/client/directory/team.ts'
 export { Files } from '../../src/sdk/client/files/files.ts'
 export { Push } from '../../src/sdk/client/push/push.ts'
 export { MemoryStore } from '../../src/sdk/client/store/store.ts'
@@ -122,6 +123,7 @@ export class FakeClient {
   #directory(path: string, body: Record<string, string>): unknown {
     const all = [...this.profiles.values()]
     const { text = '', handle, uids } = body
+    if (path === 'find-groups') return { groups: [], isPartial: false }
     if (path === 'profiles')
       return { profiles: all.filter(profile => uids!.includes(profile.uid)), unavailable: [] }
     if (path === 'find-people') {

@@ -26,6 +26,7 @@ const bodyBytes = Number(process.argv[2] ?? 65_536)
 const load = (path: string) => import(new URL(`../../${path}`, import.meta.url).href)
 const filter = await load('docs/examples/word-filter.mjs')
 const markdown = await load('src/web/chat/text/markdown.ts')
+const blocks = await load('src/web/chat/text/markdown-blocks.ts')
 const completion = await load('src/web/chat/text/completion.ts')
 
 const series = (count: number, item: (i: number) => string): string[] =>
@@ -124,6 +125,7 @@ const pieces: readonly (readonly [string, number, (text: string) => unknown])[] 
   ['MQTT: JSON', bodyBytes, text => encodedOf({ ...publish, payload: Buffer.from(text) })],
   ['word filter', bodyBytes, text => filter.beforeSend({ text })],
   ['page: Markdown', bodyBytes, text => markdown.parseMarkdown(text, mentioned)],
+  ['page: blocks', bodyBytes, text => markdown.mayHaveBlocks(text) && blocks.parseBlocks(text)],
   [
     'page: preview, emoji',
     bodyBytes,

@@ -11,10 +11,13 @@ export class Person {
   readonly page: Page
   readonly field: Locator
   readonly dialog: Locator
+  /** The list or the search in the sidebar. */
+  readonly view: Locator
 
   constructor(page: Page) {
     this.page = page
-    this.field = page.getByRole('textbox', { name: /^Message to/ })
+    this.field = page.getByRole('textbox', { name: /^Message to/ }).last()
+    this.view = page.locator('.side-view')
     this.dialog = page.locator('.dialog').last()
   }
 
@@ -60,7 +63,7 @@ export class Person {
   }
 
   sees(text: string | RegExp): Promise<void> {
-    return this.page.getByRole('main').getByText(text).first().waitFor()
+    return this.page.locator('main, .thread').getByText(text).first().waitFor()
   }
 
   /** What axe-core finds in the page as it is now, in both themes. */

@@ -21,6 +21,7 @@ import './style/sidebar.css'
 import './style/conversation.css'
 import './style/messages.css'
 import './style/message-parts.css'
+import './style/compact.css'
 import './style/overlays.css'
 import './style/settings.css'
 

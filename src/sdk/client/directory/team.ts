@@ -42,7 +42,11 @@ export class Team {
     after?: string,
     options?: CallOptions
   ): Promise<{ groups: OpenGroup[]; next?: string; isPartial: boolean }> {
-    return this.#client.request('POST', 'find-groups', { ...options, body: { text, after }, idempotent: true })
+    return this.#client.request('POST', 'find-groups', {
+      ...options,
+      body: { text, after },
+      idempotent: true
+    })
   }
 
   /** The open groups that the user has not joined, among the first 500. */

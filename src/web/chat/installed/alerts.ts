@@ -2,7 +2,7 @@ import type { Message, QuietHours } from 'ringset/client'
 import { isQuiet, Personal } from 'ringset/client'
 import { localValues } from '../model/browser-storage.ts'
 import type { Chat } from '../model/chat.ts'
-import { isAttentive } from '../view/page-state.ts'
+import { isAttentive, isWide } from '../view/page-state.ts'
 
 /** This key of `localValues` turns the sound off. */
 export const silentKey = 'ringset silent'
@@ -56,9 +56,10 @@ function quietHoursOf(chat: Chat): Promise<QuietHours | undefined> {
 /** Plays the tone for an unread message, unless the user looks at its place. */
 export async function sound(chat: Chat, { session, msgid, thread }: Message): Promise<void> {
   if (localValues.get(silentKey) || (await isQuietNow(chat))) return
-  const open = chat.open.peek()
   const listed = chat.conversations.of(session)
   const root = thread?.broadcast ? undefined : thread?.root
+  const hidesMain = chat.thread.peek() && !isWide.peek()
+  const open = root || hidesMain ? chat.thread.peek() : chat.open.peek()
   const isOpen =
     open?.kind === 'conversation' && open.live.session === session && open.live.root === root
   const isRead = (isOpen && isAttentive.peek()) || (!root && msgid <= (listed?.readTo ?? 0))

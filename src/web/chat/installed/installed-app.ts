@@ -9,6 +9,7 @@ import type { Remembered } from '../model/remembered.ts'
 import { goTo } from '../view/page-state.ts'
 import { Notifications, notifications, pushUserKey } from './notifications.ts'
 import { keepRecentConversations } from './recent-conversations.ts'
+import { trustedScriptUrl } from './script-url.ts'
 import { closeNotifications, userParameter } from './shown-notifications.ts'
 import { pageUrl, UserStore, updateBadge } from './user-store.ts'
 
@@ -56,7 +57,7 @@ async function follow(chat: Chat, signal: AbortSignal): Promise<void> {
   }
   serviceWorker.addEventListener('message', answer, { signal })
   // Without a network this fails, and the worker of an earlier start remains.
-  serviceWorker.register(workerUrl()).catch(() => {})
+  serviceWorker.register(trustedScriptUrl(`${pageUrl}service-worker.js`)).catch(() => {})
   const registration = await serviceWorker.ready
   if (signal.aborted || !('Notification' in window)) return
   const ofUser = new Notifications(chat, store, registration)
@@ -81,19 +82,4 @@ async function forgetSignedOut(remembered: Remembered): Promise<void> {
     localValues.set(pushUserKey, undefined)
   }
   await closeNotifications(registration, ({ uid }) => isGone(uid))
-}
-
-interface TrustedTypes {
-  createPolicy(name: string, rules: object): { createScriptURL(input: string): string }
-}
-
-let trustedWorkerUrl: string | undefined
-
-/** The Content-Security-Policy allows this one policy, once. */
-function workerUrl(): string {
-  const url = `${pageUrl}service-worker.js`
-  trustedWorkerUrl ??= (window as { trustedTypes?: TrustedTypes }).trustedTypes
-    ?.createPolicy('service-worker', { createScriptURL: () => url })
-    .createScriptURL('')
-  return trustedWorkerUrl ?? url
 }

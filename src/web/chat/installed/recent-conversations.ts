@@ -57,7 +57,7 @@ export function keepRecentConversations(chat: Chat, store: UserStore): () => voi
       const open = chat.open.value
       if (open?.kind !== 'conversation' || chat.connection.status.value.state === 'connected')
         return
-      if (!open.live.root) untracked(() => showItems(chat, store, open).catch(() => {}))
+      untracked(() => showItems(chat, store, open).catch(() => {}))
     }),
     client.on('update', ({ kind, session }) => {
       if (kind === 'recall' || kind === 'edit') forget(session)
@@ -92,8 +92,8 @@ class DelayedSaves {
   }
 }
 
-function isAtEnd({ snapshot, live }: OpenConversation): boolean {
-  return !live.root && snapshot.value.loaded && !snapshot.value.hasNewer
+function isAtEnd({ snapshot }: OpenConversation): boolean {
+  return snapshot.value.loaded && !snapshot.value.hasNewer
 }
 
 async function saveList(

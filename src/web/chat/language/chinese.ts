@@ -176,7 +176,7 @@ export const chinese: Texts = {
     notLookedUp: handle => `现在无法查找 @${handle}。再次发送将把它作为普通文本。`,
     noPeople: '其他人首次登录后会显示在这里。',
     morePeople: '显示更多',
-    noMatch: '没有找到相符的会话或用户。',
+    noMatch: '没有找到相符的会话、公开群组或用户。',
     unknown: name => `“${name}”不是用户名。请从建议中选择。`
   },
 
@@ -234,6 +234,9 @@ export const chinese: Texts = {
   composer: {
     commands: '命令',
     notifiesAll: '通知所有成员',
+    emoji: '表情',
+    groups: '群组',
+    threadOf: name => `${name} 中的话题`,
     label: name => `发给 ${name} 的消息`,
     placeholder: '输入消息',
     send: '发送',
@@ -246,6 +249,7 @@ export const chinese: Texts = {
   },
 
   message: {
+    copyCode: '复制代码',
     interrupted: '机器人未能完成这条消息。',
     states: {
       waiting: '尚未发送',
@@ -274,6 +278,7 @@ export const chinese: Texts = {
   ownLists: { threads: '话题', mentions: '提及', saved: '收藏' },
   messageMenu: {
     replyInThread: '在话题中回复',
+    profile: '查看资料',
     save: '收藏',
     copyLink: '复制链接',
     react: '表情回应',
@@ -344,8 +349,10 @@ export const chinese: Texts = {
     onlyFiles: '仅文件',
     files: '文件',
     found: n => (n === 0 ? '没有找到消息。' : `${number(n)} 条消息`),
-    partial: '暂时无法搜索更早的消息。',
-    older: '搜索更早的消息'
+    partial: '部分消息暂时无法搜索。',
+    older: '搜索更早的消息',
+    date: '跳转到日期',
+    openGroup: '公开群组，尚未加入'
   },
 
   retention: {

@@ -22,6 +22,8 @@ const english = {
   appearance: {
     theme: 'Theme',
     themes: { system: 'As the system', light: 'Light', dark: 'Dark' },
+    layout: 'Layout',
+    layouts: { bubbles: 'Bubbles', compact: 'Compact' },
     language: 'Language',
     browserLanguage: 'As the browser'
   },
@@ -94,6 +96,8 @@ const chinese: typeof english = {
   appearance: {
     theme: '主题',
     themes: { system: '跟随系统', light: '浅色', dark: '深色' },
+    layout: '布局',
+    layouts: { bubbles: '气泡', compact: '紧凑' },
     language: '语言',
     browserLanguage: '跟随浏览器'
   },

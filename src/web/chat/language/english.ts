@@ -194,7 +194,7 @@ export const english = {
       `@${handle} cannot be looked up now. Send again to send it as plain text.`,
     noPeople: 'Other people appear here after their first sign-in.',
     morePeople: 'Show more',
-    noMatch: 'No conversation or person has this name.',
+    noMatch: 'No conversation, open group or person has this name.',
     unknown: (name: string) => `“${name}” is not a handle. Choose a person from the suggestions.`
   },
 
@@ -252,6 +252,9 @@ export const english = {
   composer: {
     commands: 'Commands',
     notifiesAll: 'Notify all members',
+    emoji: 'Emoji',
+    groups: 'Groups',
+    threadOf: (name: string) => `the thread in ${name}`,
     label: (name: string) => `Message to ${name}`,
     placeholder: 'Write a message',
     send: 'Send',
@@ -265,6 +268,7 @@ export const english = {
   },
 
   message: {
+    copyCode: 'Copy the code',
     interrupted: 'The bot did not finish this message.',
     states: {
       waiting: 'Not sent yet',
@@ -295,6 +299,7 @@ export const english = {
   ownLists: { threads: 'Threads', mentions: 'Mentions', saved: 'Saved' },
   messageMenu: {
     replyInThread: 'Reply in thread',
+    profile: 'View profile',
     save: 'Save for later',
     copyLink: 'Copy link',
     react: 'React',
@@ -365,8 +370,10 @@ export const english = {
     onlyFiles: 'Only files',
     files: 'Files',
     found: (n: number) => (n === 0 ? 'No messages found.' : count(n, 'message')),
-    partial: 'Older messages cannot be searched at the moment.',
-    older: 'Search older messages'
+    partial: 'Some messages cannot be searched at the moment.',
+    older: 'Search older messages',
+    date: 'Jump to a date',
+    openGroup: 'Open group, not joined'
   },
 
   retention: {

@@ -45,4 +45,8 @@ export const localValues = new BrowserStorage(() => localStorage)
 export const tabValues = new BrowserStorage(() => sessionStorage)
 
 /** Keys of `localValues`. public/theme.js also reads the theme. */
-export const preferenceKeys = { theme: 'ringset theme', language: 'ringset language' }
+export const preferenceKeys = {
+  theme: 'ringset theme',
+  language: 'ringset language',
+  layout: 'ringset layout'
+}

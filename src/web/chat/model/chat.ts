@@ -16,10 +16,11 @@ import { Finder } from './finder.ts'
 import { JoinRequests } from './join-requests.ts'
 import { requestPreview } from './link-previews.ts'
 import { Notices } from './notices.ts'
-import { OpenConversation } from './open-conversation.ts'
+import { OpenConversation, type ScrollPosition } from './open-conversation.ts'
 import { OpenRoom } from './open-room.ts'
 import { people } from './people/names.ts'
 import { People } from './people/people.ts'
+import { Groups } from './search/groups.ts'
 import { keepUploads } from './unsent/kept-uploads.ts'
 import { UnsentWork } from './unsent/unsent-work.ts'
 
@@ -34,6 +35,7 @@ export class Chat {
   readonly connection: Connection
   readonly conversations: ConversationList
   readonly finder: Finder
+  readonly groups: Groups
   readonly contacts: Contacts
   readonly people: People
   readonly notices = new Notices()
@@ -44,6 +46,10 @@ export class Chat {
   readonly unread = computed(() => this.conversations.unread.value + this.unreadReplies.value)
   readonly rooms = signal<readonly OpenRoom[]>([])
   readonly open = signal<OpenConversation | OpenRoom | undefined>(undefined)
+  /** A thread of the open conversation. */
+  readonly thread = signal<OpenConversation | undefined>(undefined)
+  /** Where the user has left conversations and threads, unless that was their end. */
+  readonly positions = new Map<string, ScrollPosition>()
   /** The newest message of another user, for screen readers. */
   readonly incoming = signal<Message | undefined>(undefined)
   /** The size of the largest message that the cluster accepts. */
@@ -62,7 +68,8 @@ export class Chat {
     this.contacts = new Contacts(client, uid)
     this.people = new People(client, drafts)
     people.value = this.people
-    this.finder = new Finder(this.conversations, this.people, uid)
+    this.groups = new Groups(client, this.conversations)
+    this.finder = new Finder(this.conversations, this.people, this.groups, uid)
     this.joinRequests = new JoinRequests(client, this.conversations)
     this.uploads = new Uploads(client, () => import('./files/uploader.ts'))
     this.drafts = new UnsentWork(drafts, client, this.uploads)
@@ -141,32 +148,43 @@ export class Chat {
   openPlace(place: Destination | undefined): void {
     const session = place && sessionOf(this.uid, place)
     const before = this.#place
-    if (session === (before && sessionOf(this.uid, before)) && place?.thread === before?.thread)
-      return
+    const isSame = session === (before && sessionOf(this.uid, before))
+    if (isSame && place?.thread === before?.thread) return
     this.#place = place
-    this.#closeConversation()
+    if (isSame) this.thread.peek()?.close()
+    else this.#closeConversation()
     this.notices.dismiss()
-    if (!place || session === undefined) {
-      this.open.value = undefined
-      return
-    }
+    batch(() => {
+      if (!place || session === undefined) {
+        this.open.value = undefined
+        this.thread.value = undefined
+        return
+      }
+      const { thread, ...main } = place
+      if (!isSame) {
+        this.open.value =
+          place.kind === 'room'
+            ? this.#enterRoom(place.name, new Draft(this.drafts, session))
+            : this.#openConversation(session, main)
+      }
+      this.thread.value = thread ? this.#openConversation(session, place) : undefined
+    })
+  }
+
+  #openConversation(session: string, place: Destination): OpenConversation {
     const { thread } = place
-    const draft = new Draft(this.drafts, placeKey(session, thread))
-    this.open.value =
-      place.kind === 'room'
-        ? this.#enterRoom(place.name, draft)
-        : new OpenConversation(
-            thread ? this.client.thread(session, thread) : this.client.conversation({ session }),
-            place,
-            draft,
-            this
-          )
+    return new OpenConversation(
+      thread ? this.client.thread(session, thread) : this.client.conversation({ session }),
+      place,
+      new Draft(this.drafts, placeKey(session, thread)),
+      this
+    )
   }
 
   /** Opens a conversation at a message. */
   showMessage(place: Destination, msgid: number): void {
     this.openPlace(place)
-    const open = this.open.peek()
+    const open = this.thread.peek() ?? this.open.peek()
     if (open?.kind === 'conversation') void open.scrollTo(msgid)
   }
 
@@ -203,6 +221,7 @@ export class Chat {
   #reload(): void {
     const place = this.#place
     this.conversations.clear()
+    this.positions.clear()
     batch(() => {
       this.openPlace(undefined)
       this.openPlace(place)
@@ -212,6 +231,7 @@ export class Chat {
   #closeConversation(): void {
     const open = this.open.peek()
     if (open?.kind === 'conversation') open.close()
+    this.thread.peek()?.close()
   }
 
   #enterRoom(name: string, draft: Draft): OpenRoom {

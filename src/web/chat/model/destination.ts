@@ -8,7 +8,7 @@ export interface Destination {
   readonly name: string
   /** The code with which the user joins a group. */
   readonly invitation?: string | undefined
-  /** The root of a thread of the group. */
+  /** The root of a thread. */
   readonly thread?: number | undefined
   /** The msgid to show. */
   readonly message?: number | undefined
@@ -46,6 +46,7 @@ export function parsePath(address: string): Destination | undefined {
       ? {
           kind: 'user',
           name: decodeURIComponent(path),
+          thread,
           message,
           with: query.get('with') ?? undefined
         }
@@ -73,12 +74,16 @@ export function titleOf({ group, peer }: Conversation): string {
   return group ? group.title || group.name : nameOf(peer)
 }
 
-/** @param session of a conversation of the user `uid`. `/ROOT` may follow that of a group. */
+/** @param session of a conversation of the user `uid`. `/ROOT` may follow it. */
 export function placeOfSession(uid: string, session: string): Destination {
   // An id escapes `%` and `/` as an address does.
-  const [type, first, second] = session.split('/').map(decodeURIComponent)
+  const [type, first, second, third] = session.split('/').map(decodeURIComponent)
   if (type === 'group') return { kind: type, name: first!, thread: Number(second) || undefined }
-  return { kind: 'user', name: first === uid ? second! : first! }
+  return {
+    kind: 'user',
+    name: first === uid ? second! : first!,
+    thread: Number(third) || undefined
+  }
 }
 
 /** A reply is shown in its thread. */

@@ -6,6 +6,8 @@ import { type Destination, placeOf, sessionOf, titleOf } from './destination.ts'
 import { loadNames, searchedNames } from './people/names.ts'
 import type { People } from './people/people.ts'
 import { PeopleSearch } from './people/people-search.ts'
+import type { Groups, NamedGroup } from './search/groups.ts'
+import { hasOperators } from './search/query.ts'
 
 /** The list shows this number of conversations, and as many more on each request. */
 const shownStep = 50
@@ -16,6 +18,8 @@ export type Folder = 'chats' | 'requests' | 'archived'
 interface Found {
   /** The best match first. */
   readonly conversations: readonly Conversation[]
+  /** Open groups that are not among the conversations. */
+  readonly openGroups: readonly NamedGroup[]
   /** Users with whom there is no conversation yet. The last one may be the typed uid. */
   readonly newPeers: readonly string[]
   /** What the return key opens: the best match. */
@@ -40,7 +44,8 @@ export class Finder {
     const name = this.name.value
     const listed = name === '' ? this.folders.value[this.folder.value] : this.#list.items.value
     const inDirectory = this.#search.found.value.map(({ uid }) => uid)
-    return findConversations(listed, name, this.#uid, inDirectory, this.#people)
+    const groups = this.#groupName.value === '' ? [] : this.#groups.matching(this.#groupName.value)
+    return findConversations(listed, name, this.#uid, inDirectory, this.#people, groups)
   })
   readonly shown = computed(() => this.found.value.conversations.slice(0, this.#shownCount.value))
   readonly hasOlder = computed(
@@ -57,7 +62,9 @@ export class Finder {
     const name = this.name.value
     const [best] = this.found.value.conversations
     if (name === '' || (best && namesOf(best).includes(name))) return false
-    return this.#search.isPending.value || !this.#list.isComplete.value
+    return (
+      this.#search.isPending.value || this.#groups.isPending.value || !this.#list.isComplete.value
+    )
   })
   /** What to open: set after `submit`, as soon as the best match is certain. */
   readonly submitted = computed(() =>
@@ -65,13 +72,20 @@ export class Finder {
   )
   readonly #list: ConversationList
   readonly #people: People
+  readonly #groups: Groups
+  readonly #groupName = computed(() =>
+    this.name.value[0] === '@' || hasOperators(this.name.value)
+      ? ''
+      : this.name.value.replace(/^#/, '')
+  )
   readonly #search: PeopleSearch
   readonly #uid: string
   readonly #text = signal('')
   readonly #isSubmitted = signal(false)
   readonly #shownCount = signal(shownStep)
 
-  constructor(list: ConversationList, people: People, uid: string) {
+  constructor(list: ConversationList, people: People, groups: Groups, uid: string) {
+    this.#groups = groups
     this.#people = people
     this.#search = new PeopleSearch(people)
     this.#list = list
@@ -96,6 +110,7 @@ export class Finder {
       this.cancelSubmit()
       this.#text.value = text
       this.#search.find(this.name.peek())
+      this.#groups.find(this.#groupName.peek())
     })
     this.#list.setSearched(this.name.peek() !== '')
   }
@@ -115,21 +130,26 @@ export class Finder {
 }
 
 function namesOf(conversation: Conversation): string[] {
-  return conversation.group ? [titleOf(conversation)] : searchedNames(conversation.peer)
+  const { group, peer } = conversation
+  return group
+    ? [titleOf(conversation), group.name, `#${group.name}`, `#${titleOf(conversation)}`]
+    : searchedNames(peer)
 }
 
 /**
  * @param uid of the user of the page
  * @param inDirectory the users whom the directory has found for `name`, the best match first
+ * @param groups those that match `name`, the best match first
  */
 export function findConversations(
   listed: readonly Conversation[],
   name: string,
   uid: string,
   inDirectory: readonly string[],
-  people: People
+  people: People,
+  groups: readonly NamedGroup[] = []
 ): Found {
-  if (name === '') return { conversations: listed, newPeers: [], chosen: undefined }
+  if (name === '') return { conversations: listed, openGroups: [], newPeers: [], chosen: undefined }
   loadNames(listed.map(({ peer }) => peer))
   const peers = new Set([uid, ...listed.map(({ peer }) => peer)])
   const matching = bestMatches(listed, namesOf, name)
@@ -138,7 +158,11 @@ export function findConversations(
   )
   const conversations = [...matching, ...others]
   const mayBeUid =
-    name !== uid && !people.own.value?.refusesUnknownUsers && sessionOf(uid, { kind: 'user', name })
+    name !== uid &&
+    !hasOperators(name) &&
+    !(name[0] === '#' && groups.length > 0) &&
+    !people.own.value?.refusesUnknownUsers &&
+    sessionOf(uid, { kind: 'user', name })
   const newPeers = [...new Set([...inDirectory, ...(mayBeUid ? [name] : [])])].filter(
     peer => !peers.has(peer)
   )
@@ -148,7 +172,11 @@ export function findConversations(
   )
   const [best] = conversations
   const isBestExact = best !== undefined && namesOf(best).includes(name)
-  const peer = best ? (isBestExact ? undefined : exact) : newPeers[0]
-  const chosen = peer === undefined ? best && placeOf(best) : { kind: 'user' as const, name: peer }
-  return { conversations, newPeers, chosen }
+  const own = new Set(listed.map(({ group }) => group?.name))
+  const openGroups = groups.filter(group => !own.has(group.name))
+  const [open] = openGroups
+  const peer = best ? (isBestExact ? undefined : exact) : open ? exact : newPeers[0]
+  const first = best ? placeOf(best) : open && { kind: 'group' as const, name: open.name }
+  const chosen = peer === undefined ? first : { kind: 'user' as const, name: peer }
+  return { conversations, openGroups, newPeers, chosen }
 }

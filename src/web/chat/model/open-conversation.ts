@@ -24,6 +24,8 @@ import { editKey, type UnsentWork } from './unsent/unsent-work.ts'
 const recentMs = 1_000
 /** The limit of the cluster. */
 const maxMentions = 100
+/** A message can be at the bottom of the view only if there are about this many above it. */
+const itemsInView = 40
 const lookUpTimeoutMs = 5_000
 /** Edits, reactions and pins wait for a connection for this time. */
 const amendTimeoutMs = 3_600_000
@@ -34,6 +36,12 @@ export interface Unreached {
   readonly names: readonly string[]
   /** The uids of those among them who are not members. */
   readonly outsiders: readonly string[]
+}
+
+/** A visible message, and the distance from its top to the bottom of the view. */
+export interface ScrollPosition {
+  readonly msgid: number
+  readonly offsetPx: number
 }
 
 type Stored = Pick<ConversationSnapshot, 'items' | 'group'>
@@ -53,8 +61,8 @@ export class OpenConversation {
   readonly unreached = signal<Unreached | undefined>(undefined)
   /** Whether the main timeline also shows the next reply in a thread. */
   readonly broadcast = signal(false)
-  /** The message to which the view scrolls next. */
-  readonly target = signal<number | undefined>(undefined)
+  /** The message to which the view scrolls next. Without an offset, it is highlighted. */
+  readonly target = signal<{ msgid: number; offsetPx?: number | undefined } | undefined>(undefined)
   readonly title = computed(
     () => this.snapshot.value.group?.title || (this.live.group?.name ?? nameOf(this.peer ?? ''))
   )
@@ -80,8 +88,8 @@ export class OpenConversation {
   #stored: Stored | undefined
   /** The last text whose mentions were looked up, also without success. */
   #lookedUp = ''
-  /** The message to show once the first range is read. */
-  #linked: number | undefined
+  /** The message to show once it is read. */
+  #sought: { msgid: number; offsetPx: number | undefined; isAsked: boolean } | undefined
   #isLookingUp = false
   #isClosed = false
   /** The newest msgid that this page has marked as read. */
@@ -302,17 +310,34 @@ export class OpenConversation {
     this.#draft.text = [text, this.#draft.text].filter(Boolean).join('\n')
   }
 
-  async scrollTo(msgid: number): Promise<void> {
-    // A link opens the page before it is connected.
-    this.#linked = this.live.snapshot.loaded ? undefined : msgid
-    if (this.#linked) return
-    await this.live.loadAround(msgid)
+  /** @param offsetPx see `ScrollPosition` */
+  scrollTo(msgid: number, offsetPx?: number): Promise<void> {
+    this.#sought = { msgid, offsetPx, isAsked: false }
+    return this.#seek()
+  }
+
+  get isSeeking(): boolean {
+    return this.#sought !== undefined || this.target.peek() !== undefined
+  }
+
+  /** Waits for the first range: a link opens the page before it is connected. */
+  async #seek(): Promise<void> {
+    const sought = this.#sought
+    if (!sought || sought.isAsked || !this.live.snapshot.loaded) return
+    sought.isAsked = true
+    await this.live.loadAround(sought.msgid)
+    const at = this.live.snapshot.items.findIndex(({ msgid }) => msgid === sought.msgid)
+    if (at >= 0 && at < itemsInView) await this.live.loadOlder()
+    if (sought !== this.#sought) return
+    this.#sought = undefined
     this.snapshot.value = this.live.snapshot
-    this.target.value = msgid
+    this.target.value = sought
   }
 
   /** @param msgid the newest visible item */
   markSeen(msgid: number): void {
+    // The view is about to leave these messages.
+    if (this.isSeeking) return
     const { loadedTo, hasNewer, items } = this.live.snapshot
     // An own message is shown after the range also if other messages lie between them.
     const seenTo = Math.min(msgid, loadedTo)
@@ -366,7 +391,7 @@ export class OpenConversation {
     }
     if (snapshot.loaded) this.#stored = undefined
     this.snapshot.value = this.#stored ? withStored(snapshot, this.#stored) : snapshot
-    if (this.#linked) void this.scrollTo(this.#linked)
+    void this.#seek()
   }
 
   /** Without the list of the members, any known user may be one. */

@@ -1,6 +1,8 @@
-/** A name that the user is typing after an `@`. */
+import { endsInCode } from './code-blocks.ts'
+
+/** A name that the user is typing after an `@`, a `#` or a colon. */
 interface Completion {
-  /** Position of the `@`. */
+  /** Position of the sign. */
   readonly start: number
   readonly typed: string
 }
@@ -11,6 +13,18 @@ export function completionAt(text: string, caret: number): Completion | undefine
   const typed = /(?<![a-z\d])@((?:[^@\s][^@\n]*)?)$/i.exec(before)?.[1]
   return typed === undefined ? undefined : { start: caret - typed.length - 1, typed }
 }
+
+const typedAfter =
+  (pattern: RegExp) =>
+  (text: string, caret: number): Completion | undefined => {
+    const typed = pattern.exec(text.slice(Math.max(0, caret - 66), caret))?.[1]
+    if (typed === undefined || endsInCode(text.slice(0, caret))) return undefined
+    return { start: caret - typed.length - 1, typed }
+  }
+
+/** `:ta`, but not `:D` or `10:30`, after which the return key must send. */
+export const shortcodeAt = typedAfter(/(?<![a-z\d:/]):([a-z][\w+-]+|[+-]1)$/i)
+export const groupNameAt = typedAfter(/(?<![a-z\d#/&])#(\p{L}[^\s#]*)$/iu)
 
 const noMatch = 4
 

@@ -1,15 +1,19 @@
 import { describe, expect, it } from 'vitest'
-import { completionAt, namesIn } from './completion.ts'
+import { endsInCodeBlock } from './code-blocks.ts'
+import { completionAt, groupNameAt, namesIn, shortcodeAt } from './completion.ts'
 import {
+  type Block,
   foldedText,
   isLong,
   isOnlyEmoji,
+  mayHaveBlocks,
   mentionsIn,
   parseMarkdown,
   plainText,
   previewableLinks,
   type Span
 } from './markdown.ts'
+import { parseBlocks } from './markdown-blocks.ts'
 
 function short(spans: readonly Span[]): string {
   const texts = spans.map(span => {
@@ -20,12 +24,30 @@ function short(spans: readonly Span[]): string {
   return texts.join('')
 }
 
-const parsed = (text: string, mentions?: string[]): string[] =>
-  parseMarkdown(text, mentions).map(block => {
-    if (block.kind === 'code') return `pre{${block.text}}`
-    if (block.kind === 'list') return `${block.start ?? '-'}{${block.items.map(short).join('|')}}`
-    return block.kind === 'quote' ? `quote{${short(block.spans)}}` : short(block.spans)
-  })
+function shortBlock(block: Block): string {
+  const all = (blocks: readonly Block[]) => blocks.map(shortBlock).join(' ')
+  switch (block.kind) {
+    case 'code':
+      return `${block.language ?? 'pre'}{${block.text}}`
+    case 'list':
+      return `${block.items[0]!.number ?? '-'}{${block.items.map(item => all(item.blocks)).join('|')}}`
+    case 'quote':
+      return `quote{${all(block.blocks)}}`
+    case 'table':
+      return `table{${block.rows.map(row => row.map(short).join()).join('|')}}`
+    case 'heading':
+      return `h${block.level}{${short(block.spans)}}`
+    default:
+      return block.kind === 'rule' ? 'rule' : short(block.spans)
+  }
+}
+
+/** Also checks that the page loads the library if it makes a difference. */
+function parsed(text: string, groups?: string[]): string[] {
+  const blocks = parseBlocks(text, [], groups).map(shortBlock)
+  if (!mayHaveBlocks(text)) expect(parseMarkdown(text, [], groups).map(shortBlock)).toEqual(blocks)
+  return blocks
+}
 
 const links = (text: string) => [...parsed(text)[0]!.matchAll(/link{(.*?)}/g)].map(([, a]) => a)
 
@@ -67,12 +89,21 @@ describe('Markdown', () => {
     ['**https://b.c/a_b_c**', ['strong{link{https://b.c/a_b_c}}']],
     ['[map](https://b.c/x) [a](javascript:b)', ['link{map https://b.c/x} [a](javascript:b)']],
     ['\\*a\\* 这是*重点*吗', ['\\*a\\* 这是em{重点}吗']],
-    ['a\n```js\n  *b*\n\n> c\n```\n\nd', ['a', 'pre{js\n  *b*\n\n> c}', 'd']],
+    ['a\n```js\n  *b*\n\n> c\n```\n\nd', ['a', 'js{  *b*\n\n> c}', 'd']],
     ['¯\\_(ツ)_/¯ _a_', ['¯\\_(ツ)_/¯ em{a}']],
     ['```cd staging\nrm -rf data```\nok', ['pre{cd staging\nrm -rf data}', 'ok']],
-    ['1. a\n2. b\n7. c', ['1{a|b}', '7. c']],
+    ['1. a\n2. b\n7. c', ['1{a|b|c}']],
     ['```\nnot closed', ['pre{not closed}']],
-    ['> a\n> b\n- c\n* *d*\n3. e\n4. f', ['quote{a\nb}', '-{c|em{d}}', '3{e|f}']]
+    ['> a\n> b\n- c\n- *d*\n3. e\n4. f', ['quote{a\nb}', '-{c|em{d}}', '3{e|f}']],
+    ['```Bash\nls\n```', ['Bash{ls}']],
+    ['```python run.py\nls\n```', ['pre{python run.py\nls}']],
+    ['```bash\n```', ['pre{bash}']],
+    ['try: ```sh\nls\n```\nok', ['try: ', 'sh{ls}', 'ok']],
+    ['1. a\n   ```sh\n   ls\n     x\n   ```\n2. b\n   - c\n   - d', ['1{a sh{ls\n  x}|b -{c|d}}']],
+    ['> a\nyes\n- b\n- c\nthanks', ['quote{a}', 'yes', '-{b|c}', 'thanks']],
+    ['## A *b*\n- c\n---\n# D', ['h2{A em{b}}', '-{c}', 'rule', 'h1{D}']],
+    ['x\n| a | b |\n|---|--:|\n| `c` | d\\|e |\ny', ['x', 'table{a,b|code{c},d|e}', 'y']],
+    ['![a](https://b.c/x.png)', ['!link{a https://b.c/x.png}']]
   ])('formats %j', (text, expected) => {
     expect(parsed(text)).toEqual(expected)
   })
@@ -94,9 +125,72 @@ describe('Markdown', () => {
     'é*é*é',
     '- 5 °C',
     '> 50 people',
-    '```ls'
+    '```ls',
+    '# of users',
+    '#1 and C#',
+    '+ a\n+ b',
+    '1) a\n2) b',
+    '&amp; &#65;'
   ])('changes no character of %j', text => {
     expect([parsed(text), plainText(text)]).toEqual([[text], text.replace('\n', ' ')])
+  })
+
+  it.each(['a|b\n-|-\nc|d|lost', `${'> '.repeat(30)}deep`])('loses no word of %j', text => {
+    expect(parsed(text)).toEqual([text])
+  })
+
+  it('links the known groups, outside code', () => {
+    const text = '#Design, #designer a#design `#design` #Team trip'
+    expect(parsed(text, ['design', 'Team trip'])).toEqual([
+      'group{#Design}, #designer a#design code{#design} group{#Team trip}'
+    ])
+  })
+
+  it('knows where the user types code, an emoji or a group', () => {
+    expect(['```sh', 'a ```\nb', '```\na\n```', '`a'].map(endsInCodeBlock)).toEqual([
+      true,
+      true,
+      false,
+      false
+    ])
+    const typed = (at: typeof shortcodeAt, texts: string[]) =>
+      texts.map(text => at(text, text.length)?.typed ?? '')
+    expect(typed(shortcodeAt, ['hi :ta', ':+1', ':D', 'at 10:30', 'a:bc', '`a :bc'])).toEqual([
+      'ta',
+      '+1',
+      '',
+      '',
+      '',
+      ''
+    ])
+    expect(typed(groupNameAt, ['in #de', 'C#x', '# a', '#12', '```\n#inc'])).toEqual([
+      'de',
+      '',
+      '',
+      '',
+      ''
+    ])
+  })
+
+  it.each([
+    '> ',
+    '- ',
+    '- a\n',
+    '> a\n>> b\n',
+    '|a',
+    '-|',
+    'a|b\n-|-\n',
+    '# A ',
+    '# A #',
+    ' ',
+    'a ```x\n',
+    '1. a\n\n'
+  ])('has few elements and takes little time for the longest text of %j', repeated => {
+    const text = `# A${repeated.repeat(200)}\n${repeated.repeat(60_000 / repeated.length)}x`
+    const before = process.cpuUsage()
+    mayHaveBlocks(text)
+    expect(JSON.stringify(parseBlocks(text)).split(/"kind"|\],\[/).length).toBeLessThan(4_000)
+    expect(process.cpuUsage(before).user / 1_000).toBeLessThan(500)
   })
 
   it('does not take the beginning of a longer handle', () => {
@@ -119,7 +213,7 @@ describe('Markdown', () => {
   })
 
   it('has a preview without signs', () => {
-    expect(plainText('**a**\n- b\n- ~~c~~\n```\nd\n```')).toBe('a b, ~c~ d')
+    expect(plainText('**a**\n- b\n- ~~c~~\n```\nd\n```')).toBe('a • b • ~c~ d')
   })
 
   it.each([

@@ -1,8 +1,9 @@
 /**
- * The Markdown of messages. Unlike CommonMark it keeps line breaks and indentation, and has no
- * HTML, images, headings or nested blocks. In doubt, a sign remains text.
- * The time grows with the length of the text (ADR 101).
+ * The Markdown of messages: styles, links, mentions and blocks of code. Unlike CommonMark it keeps
+ * line breaks and indentation, and has no HTML or images. In doubt, a sign remains text. The time
+ * grows with the length of the text. markdown-blocks.ts adds the other blocks (ADR 101).
  */
+import { codeAt, linesOf } from './code-blocks.ts'
 import { addressAt, addressStart, wordAt } from './links.ts'
 
 type Style = 'strong' | 'em' | 's'
@@ -19,24 +20,29 @@ interface Link {
 export type Span =
   | string
   | { readonly kind: 'code'; readonly text: string }
-  | { readonly kind: 'mention'; readonly text: string; readonly name: string }
+  | { readonly kind: 'mention' | 'group'; readonly text: string; readonly name: string }
   | Link
   | { readonly kind: Style; readonly spans: readonly Span[] }
 
 export type Block =
-  | { readonly kind: 'text' | 'quote'; readonly spans: readonly Span[] }
-  | { readonly kind: 'code'; readonly text: string }
-  /** `start`: the first number; undefined for bullets. */
-  | { readonly kind: 'list'; readonly start: number | undefined; readonly items: Span[][] }
+  | { readonly kind: 'text'; readonly spans: readonly Span[] }
+  | { readonly kind: 'heading'; readonly level: number; readonly spans: readonly Span[] }
+  | { readonly kind: 'code'; readonly text: string; readonly language?: string | undefined }
+  | { readonly kind: 'quote'; readonly blocks: readonly Block[] }
+  /** `number`: as it is written; undefined for bullets. */
+  | { readonly kind: 'list'; readonly items: { number: number | undefined; blocks: Block[] }[] }
+  /** The first row has the headings. `aligns`: of each column; empty by default. */
+  | { readonly kind: 'table'; readonly aligns: readonly string[]; readonly rows: Span[][][] }
+  | { readonly kind: 'rule' }
+
+type BasicBlock = Extract<Block, { kind: 'text' | 'code' }>
 
 /** Further addresses of a message remain text. */
 const maxLinks = 100
 /** The same after addresses of this total length, also invalid ones. */
 const maxLinksLength = 12_000
-/** Further `@` remain text. Each is compared with all mentioned names. */
+/** Further `@` and `#` remain text. Each is compared with all mentioned names. */
 const maxMentions = 200
-/** Further lines stay together. */
-const maxLines = 5_000
 /** Further signs of a message remain text. This bounds the work and the number of elements. */
 const maxMarks = 1_000
 /** A folded text shows about this number of characters. */
@@ -51,16 +57,19 @@ const styles: Readonly<Record<string, readonly Style[]>> = {
   '***': ['strong', 'em'],
   '~~': ['s']
 }
-const fence = /^(`{3,})[^`]*$/
-const linePrefixes = {
-  quote: /^>(?: (?!\d)|$)/,
-  bullet: /^[-*] (?=\S)/,
-  number: /^[1-9]\d{0,5}\. (?=\S)/
+/** How the first line of a block begins. `> 50 people` and `# of users` are no blocks. */
+export const blockStarts = {
+  blockquote: /^>(?: (?!\d)|$)/,
+  list: /^(?:[-*]|[1-9]\d{0,5}\.) {1,4}(?=\S)/,
+  heading: /^(?:# (?![\p{Ll}\d])|#{2,6} )(?=\S)(?!.* #+\s{0,9}$)/u,
+  hr: /^-{3,}$/
 }
+/** The line below the headings of a table. */
+const tableRule = /^(?=.*\|)(?=.*-)[-|: ]+$/
 /** Its backslash and underscores are no marks. */
 const shrug = /¯\\_\(ツ\)_\/¯/
 const marks = new RegExp(
-  `${shrug.source}|\\\\[*_~\`[]|\`+|\\*+|_+|~+|[@[]|${addressStart.source}`,
+  `${shrug.source}|\\\\[*_~\`[]|\`+|\\*+|_+|~+|[@#[]|${addressStart.source}`,
   'gi'
 )
 const label = /\[([^[\]\n\p{Bidi_Control}]{1,200})\]\(/uy
@@ -72,12 +81,23 @@ const continuation = new RegExp(`^[._@\\-]?${wordCharacter.source}`, 'v')
 /** Beside these, a sign belongs to a path, a pattern or a formula. */
 const beforeNoStyle = /[./\\^=+)\]<>-]/
 
-/** @param mentions the handles and uids that `@` may precede */
-export function parseMarkdown(text: string, mentions: readonly string[] = []): Block[] {
-  // A browser needs quadratic time to normalise or draw a run of combining marks.
-  const lines = text.replace(/(\p{M}{2,30})\p{M}*/gu, '$1').split(/\r?\n/)
-  if (lines.length > maxLines) lines.push(lines.splice(maxLines).join('\n'))
-  return new Parser(mentions).blocks(lines)
+/**
+ * Knows only text and code.
+ * @param mentions the handles and uids that `@` may precede
+ * @param groups the names that `#` may precede
+ */
+export function parseMarkdown(
+  text: string,
+  mentions: readonly string[] = [],
+  groups: readonly string[] = []
+): BasicBlock[] {
+  return new Parser(mentions, groups).blocks(linesOf(text))
+}
+
+/** False if markdown-blocks.ts would find nothing more than `parseMarkdown`. */
+export function mayHaveBlocks(text: string): boolean {
+  const patterns = [...Object.values(blockStarts), tableRule]
+  return linesOf(text).some(line => patterns.some(pattern => pattern.test(line.trimStart())))
 }
 
 /** A mark that may be closed later, and the position of its text in the spans. */
@@ -88,59 +108,47 @@ interface Opener {
 
 type Name = readonly [name: string, upperCase: string]
 
-class Parser {
-  readonly #mentions: readonly Name[]
+const namesOf = (names: readonly string[]): Name[] =>
+  names.map(name => [name, name.toUpperCase()] as const).sort(([a], [b]) => b.length - a.length)
+
+/** Parses the parts of one message, which share its limits. */
+export class Parser {
+  readonly #names: Readonly<Record<'@' | '#', readonly Name[]>>
   #marks = 0
   #links = 0
   #linksLength = 0
   #mentionMarks = 0
 
-  constructor(mentions: readonly string[]) {
-    this.#mentions = mentions
-      .map(name => [name, name.toUpperCase()] as const)
-      .sort(([a], [b]) => b.length - a.length)
+  constructor(mentions: readonly string[], groups: readonly string[]) {
+    this.#names = { '@': namesOf(mentions), '#': namesOf(groups) }
   }
 
-  blocks(lines: readonly string[]): Block[] {
-    const blocks: Block[] = []
-    for (let at = 0, end = 0; at < lines.length; at = end) {
-      const kind = ++this.#marks > maxMarks ? ('rest' as const) : kindAt(lines, at)
-      const closing = fence.exec(lines[at]!)?.[1]
-      const continues = (): boolean => {
-        if (kind === 'code') return end === at + 1 || !lines[end - 1]!.trimEnd().endsWith(closing!)
-        if (kind === 'rest') return true
-        if (kind === 'text') return kindAt(lines, end) === kind
-        return follows(lines[end - 1]!, lines[end]!) && ++this.#marks <= maxMarks
-      }
-      for (end = at + 1; end < lines.length && continues(); ) end++
-      const own = lines.slice(at, end)
-      if (kind === 'code') {
-        // Text beside the backticks may be the name of a language, but also a command.
-        const rest = own.join('\n').trimEnd().slice(closing!.length)
-        const code = rest.endsWith(closing!) ? rest.slice(0, -closing!.length) : rest
-        blocks.push({ kind, text: code.replace(/^ *\n|\n$/g, '') })
-      } else if (kind === 'text' || kind === 'rest') {
-        // Blocks have a distance of their own.
-        const text = own.slice(own[0] === '' ? 1 : 0).join('\n')
-        if (text.trim() !== '') blocks.push({ kind: 'text', spans: this.#spans(text) })
-      } else {
-        const texts = own.map(line => line.replace(linePrefixes[kind], ''))
-        if (kind === 'quote') blocks.push({ kind, spans: this.#spans(texts.join('\n')) })
-        else {
-          const start = kind === 'number' ? Number.parseInt(own[0]!, 10) : undefined
-          blocks.push({ kind: 'list', start, items: texts.map(text => this.#spans(text)) })
-        }
-      }
+  blocks(lines: readonly string[]): BasicBlock[] {
+    const blocks: BasicBlock[] = []
+    let start = 0
+    for (let at = 0; at < lines.length && this.#marks < maxMarks; at++) {
+      const code = codeAt(line => lines[line], at)
+      if (!code) continue
+      this.#marks += 2
+      blocks.push(...this.text(lines.slice(start, at)), code.block)
+      start = code.end
+      at = start - 1
     }
-    return blocks
+    return [...blocks, ...this.text(lines.slice(start))]
   }
 
-  #spans(text: string): Span[] {
+  /** Blocks have a distance of their own, so one empty line before a text is left out. */
+  text(lines: readonly string[]): BasicBlock[] {
+    const text = lines.slice(lines[0] === '' ? 1 : 0).join('\n')
+    return text.trim() === '' ? [] : [{ kind: 'text', spans: this.spans(text) }]
+  }
+
+  spans(text: string): Span[] {
     const spans: Span[] = []
     const openers: Opener[] = []
     let at = 0
     for (const { 0: mark, index } of text.matchAll(marks)) {
-      if (index < at) continue
+      if (index < at || (mark === '#' && this.#names['#'].length === 0)) continue
       if (++this.#marks > maxMarks) break
       if (index > at) spans.push(text.slice(at, index))
       at = index + mark.length
@@ -172,12 +180,16 @@ class Parser {
       const code = text.slice(index + mark.length, end)
       return [{ kind: 'code', text: code }, code.length + 2 * mark.length]
     }
-    if (mark === '@') {
+    if (mark === '@' || mark === '#') {
       if (++this.#mentionMarks > maxMentions) return undefined
-      const name = mentionAt(text, index, this.#mentions)
+      const name = mentionAt(text, index, this.#names[mark])
       if (name === undefined) return undefined
       return [
-        { kind: 'mention', text: text.slice(index, index + 1 + name.length), name },
+        {
+          kind: mark === '@' ? 'mention' : 'group',
+          text: text.slice(index, index + 1 + name.length),
+          name
+        },
         name.length + 1
       ]
     }
@@ -206,27 +218,6 @@ class Parser {
   }
 }
 
-/** One line is neither a list nor a block of code: `- 5 °C`, `24. Dezember`. */
-function kindAt(lines: readonly string[], at: number): ReturnType<typeof kindOf> {
-  const kind = kindOf(lines[at]!)
-  const next = lines[at + 1]
-  if (kind === 'text' || kind === 'quote') return kind
-  return next !== undefined && (kind === 'code' || follows(lines[at]!, next)) ? kind : 'text'
-}
-
-/** Whether two lines belong to one list or quote. The browser counts the items itself. */
-function follows(line: string, next: string): boolean {
-  const kind = kindOf(line)
-  const isNext = kind !== 'number' || Number.parseInt(next, 10) === Number.parseInt(line, 10) + 1
-  return kind === kindOf(next) && isNext
-}
-
-function kindOf(line: string): 'code' | 'text' | keyof typeof linePrefixes {
-  if (fence.test(line)) return 'code'
-  const kinds = ['quote', 'bullet', 'number'] as const
-  return kinds.find(kind => linePrefixes[kind].test(line)) ?? 'text'
-}
-
 /** Closes the style that the same mark has opened, or opens one. `2*3*4` and `a_b_c` have none. */
 function addStyleMark(
   spans: Span[],
@@ -249,7 +240,7 @@ function addStyleMark(
 }
 
 /**
- * The longest of the names that follows the `@` at `index` as a whole word. The case only decides
+ * The longest of the names that follows the sign at `index` as a whole word. The case only decides
  * between uids that differ in nothing else.
  */
 function mentionAt(text: string, index: number, names: readonly Name[]): string | undefined {
@@ -299,7 +290,15 @@ export function unknownMentions(text: string, names: readonly string[]): string[
 
 /** The beginning of a text in one line, without the signs of Markdown. */
 export function plainText(text: string, maxLength = 200): string {
-  return parseMarkdown(text.slice(0, 2 * maxLength))
+  const lines = linesOf(text.slice(0, 2 * maxLength))
+  const isTable = lines.some(line => tableRule.test(line))
+  const isList = lines.filter(line => /^\s*[-*] \S/.test(line)).length > 1
+  const shown = lines
+    .filter(line => !tableRule.test(line))
+    .map(line => (isTable ? line.replace(/^\||\|$/g, '') : line))
+    .map(line => line.replace(blockStarts.heading, '').replace(blockStarts.blockquote, ''))
+    .map(line => (isList ? line.replace(/^\s*[-*] /, '• ') : line))
+  return parseMarkdown(shown.join('\n'))
     .map(block => leavesOfBlock(block).map(span => (typeof span === 'string' ? span : span.text)))
     .map(texts => texts.join(''))
     .join(' ')
@@ -310,17 +309,8 @@ export function plainText(text: string, maxLength = 200): string {
 
 type Leaf = Exclude<Span, { kind: Style }>
 
-function leavesOfBlock(block: Block): Leaf[] {
-  if (block.kind === 'code') return [block]
-  return leavesOf(
-    block.kind === 'list'
-      ? block.items.flatMap((item, at) => [
-          at > 0 ? ', ' : '',
-          block.start ? `${block.start + at}. ` : '',
-          ...item
-        ])
-      : block.spans
-  )
+function leavesOfBlock(block: BasicBlock): Leaf[] {
+  return block.kind === 'code' ? [block] : leavesOf(block.spans)
 }
 
 function leavesOf(spans: readonly Span[]): Leaf[] {

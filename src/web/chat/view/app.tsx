@@ -17,6 +17,8 @@ import {
   beginAddresses,
   claimAddress,
   isAttentive,
+  isCompact,
+  isWide,
   leaveConversation,
   placeInAddress,
   replaceAddress
@@ -81,16 +83,25 @@ function Messenger({ account, chat }: SectionProps) {
   })
   useShortcuts({ account, chat })
   const open = chat.open.value
-  const View = open?.kind === 'conversation' && open.live.root ? ThreadView : Conversation
+  const thread = chat.thread.value
+  const classes = [
+    'messenger',
+    open && 'open',
+    thread && isWide.value && 'with-thread',
+    isCompact.value && 'compact'
+  ]
   return (
-    <div class={open ? 'messenger open' : 'messenger'}>
+    <div class={classes.filter(Boolean).join(' ')}>
       <Banner account={account} chat={chat} />
       <Sidebar account={account} chat={chat} />
-      {open?.kind === 'conversation' && <View key={open} chat={chat} open={open} />}
+      {open?.kind === 'conversation' && (!thread || isWide.value) && (
+        <Conversation key={open} chat={chat} open={open} />
+      )}
+      {thread && <ThreadView key={thread} chat={chat} open={thread} />}
       {open?.kind === 'room' && <RoomView key={open} chat={chat} open={open} />}
       {!open && <NothingOpen />}
       <CallLayer chat={chat} />
-      <Overlays notices={chat.notices} />
+      <Overlays chat={chat} />
       <Announcer chat={chat} />
     </div>
   )

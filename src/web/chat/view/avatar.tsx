@@ -1,4 +1,3 @@
-import type { ComponentChildren } from 'preact'
 import { t } from '../language/language.ts'
 import type { Destination } from '../model/destination.ts'
 import { handleOf, nameOf, people, profileOf } from '../model/people/names.ts'
@@ -56,28 +55,6 @@ export function Name({ uid }: { readonly uid: string }) {
         </>
       )}
     </span>
-  )
-}
-
-interface PersonProps {
-  /** The uid. */
-  readonly name: string
-  readonly note?: string
-  /** Buttons. */
-  readonly children?: ComponentChildren
-}
-
-/** A user as an item of a list. */
-export function Person({ name, note, children }: PersonProps) {
-  return (
-    <li class="person">
-      <Avatar name={name} />
-      <span class="person-text">
-        <Name uid={name} />{' '}
-        {note && <span class="hint">{handleOf(name) === '' ? note : `· ${note}`}</span>}
-      </span>
-      {children}
-    </li>
   )
 }
 

@@ -125,6 +125,7 @@ export const MicrophoneIcon = outline(
 export const KeyboardIcon = outline(
   'M2.5 5.5h15v9h-15zM6.5 12h7M5.5 8.5h.01M8.5 8.5h.01M11.5 8.5h.01M14.5 8.5h.01'
 )
+export const CalendarIcon = outline('M4 5.5h12V16H4zM4 9h12M7.5 3.5v3M12.5 3.5v3')
 export const RoomIcon = outline('M8 4 7 16M13 4l-1 12M4.5 7.5H16M4 12.5h11.5')
 export const ShieldIcon = outline('M10 3 4.5 5v5c0 3.5 2.5 5.8 5.5 7 3-1.2 5.5-3.5 5.5-7V5z')
 

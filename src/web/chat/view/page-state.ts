@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals'
+import { localValues, preferenceKeys } from '../model/browser-storage.ts'
 import { type Destination, parsePath, pathOf } from '../model/destination.ts'
 
 const readAttention = (): boolean => document.visibilityState === 'visible' && document.hasFocus()
@@ -15,6 +16,24 @@ for (const event of ['focus', 'blur', 'visibilitychange', 'pageshow']) {
 
 /** False for phones and tablets. */
 export const hasKeyboard = matchMedia('(hover: hover) and (pointer: fine)')
+
+function matching(query: string) {
+  const media = matchMedia(query)
+  const matches = signal(media.matches)
+  media.addEventListener('change', () => {
+    matches.value = media.matches
+  })
+  return matches
+}
+
+/** There is room for a thread beside its conversation. */
+export const isWide = matching('(min-width: 70rem)')
+
+/** The page shows either the sidebar or a conversation. */
+export const isNarrow = matching('(max-width: 44rem)')
+
+/** Messages are lines, not bubbles. */
+export const isCompact = signal(localValues.get(preferenceKeys.layout) === 'compact')
 
 /**
  * Set while the address must not contain names, because the browser stores its history. The address
@@ -98,6 +117,13 @@ export function replaceAddress(place: Destination): void {
 /** The whole address of a place, for other people. */
 export function linkTo(place: Destination): string {
   return `${location.origin}${location.pathname}#/${pathOf(place)}`
+}
+
+/** Undefined unless a link leads to a place of this page. */
+export function placeOfLink(href: string): Destination | undefined {
+  const { origin, pathname, search, hash } = new URL(href)
+  const isOwn = origin === location.origin && pathname === location.pathname && search === ''
+  return isOwn && hash.startsWith('#/') ? parsePath(hash.slice(2)) : undefined
 }
 
 function readPlace(): Destination | undefined {

@@ -2,15 +2,10 @@ import { useLayoutEffect } from 'preact/hooks'
 import { t } from '../language/language.ts'
 import type { Chat } from '../model/chat.ts'
 import { placeOf } from '../model/destination.ts'
-import { lazyDialog } from './lazy.tsx'
-import { showOverlay } from './overlays/overlay.tsx'
 import { goTo, returnToList } from './page-state.ts'
 import type { SectionProps } from './settings/section-props.ts'
 import { showSettings } from './settings/settings.tsx'
-
-export const SearchDialog = lazyDialog(
-  async () => (await import('./overlays/search-dialog.tsx')).SearchDialog
-)
+import { closeView, showView, sideView } from './sidebar/shown-view.ts'
 
 /** The shortcuts of the whole page. settings/shortcut-list.tsx shows them to the user. */
 export function useShortcuts(props: SectionProps): void {
@@ -39,7 +34,7 @@ function actionOf(event: KeyboardEvent, props: SectionProps): (() => void) | und
   if (key === '/') return () => showSettings(props, 'shortcuts')
   if (!shiftKey) return key.toLowerCase() === 'k' ? focusFinder : undefined
   if (key.toLowerCase() !== 'f') return undefined
-  return () => showOverlay(<SearchDialog chat={props.chat} words="" />)
+  return () => showView({ kind: 'search', words: '' })
 }
 
 export function markAllRead({ client, notices }: Chat): void {
@@ -51,6 +46,10 @@ function focusFinder(): void {
   const focus = (): void => {
     field.focus()
     field.select()
+  }
+  if (sideView.peek()?.kind === 'search') {
+    closeView()
+    field.form!.hidden = false
   }
   if (field.offsetParent) {
     focus()

@@ -1,9 +1,10 @@
 import { useEffect, useState } from 'preact/hooks'
 import { Bots, type StreamedMessage } from 'ringset/client'
 import { botTexts } from '../../language/bot-texts.ts'
-import { Avatar, Name } from '../avatar.tsx'
 import type { ConversationProps } from '../conversation/conversation-props.ts'
+import { Sender } from '../message/message.tsx'
 import { MessageText } from '../message/message-text.tsx'
+import { isCompact } from '../page-state.ts'
 
 /** The messages that bots are writing, as further items of the list of messages. */
 export function Streams({ chat, open }: ConversationProps) {
@@ -19,15 +20,10 @@ export function Streams({ chat, open }: ConversationProps) {
         class={`message other starts ends ${open.peer ? '' : 'with-sender'}`}
         aria-busy="true"
       >
-        {!open.peer && (
-          <p class="sender">
-            <Avatar name={from} />
-            <Name uid={from} />
-          </p>
-        )}
+        {(!open.peer || isCompact.value) && <Sender uid={from} />}
         <div class="bubble-line">
           <div class="bubble" dir="auto">
-            <MessageText text={text || '…'} mentions={undefined} uid={chat.uid} isWhole />
+            <MessageText text={text || '…'} mentions={undefined} chat={chat} isWhole />
           </div>
         </div>
         <p class="meta">{botTexts().writing}</p>

@@ -1,14 +1,16 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
-import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { SlashCommand } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { Draft } from '../../model/draft.ts'
 import { loadedMax, mentionOf, namesOfAll, searchedNames } from '../../model/people/names.ts'
-import { bestMatches, completionAt } from '../../text/completion.ts'
+import { endsInCodeBlock } from '../../text/code-blocks.ts'
+import { bestMatches, completionAt, groupNameAt, shortcodeAt } from '../../text/completion.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { EmojiButton } from '../emoji/emoji-button.tsx'
+import { shortcodes } from '../emoji/shortcodes.ts'
 import { SendIcon } from '../icons.tsx'
 import { hasKeyboard } from '../page-state.ts'
 import { usePeopleSearch } from '../use-people-search.ts'
@@ -46,6 +48,7 @@ interface ComposerProps {
 export function Composer(props: ComposerProps) {
   const { title, draft, limitBytes, subject } = props
   const field = useField(draft, subject)
+  const tooLongId = useId()
   const insert = (text: string, start = field.current!.selectionStart): void => {
     field.current!.setRangeText(text, start, field.current!.selectionEnd, 'end')
     field.current!.focus()
@@ -67,22 +70,21 @@ export function Composer(props: ComposerProps) {
   }
   const onKeyDown = (event: KeyboardEvent): void => {
     if (completion.takeKey(event)) event.preventDefault()
-    // On touch screens the return key begins a new line, and the button sends.
-    else if (event.key === 'Enter' && !event.shiftKey && hasKeyboard.matches) send(event)
+    else if (sendsOn(event, field.current!)) send(event)
     else props.onKeyDown?.(event)
   }
   return (
     <form class="composer" onSubmit={send}>
       {completion.list}
       {props.children}
-      <TooLong sizeBytes={draft.sizeBytes.value} limitBytes={limitBytes} />
+      <TooLong id={tooLongId} sizeBytes={draft.sizeBytes.value} limitBytes={limitBytes} />
       <EmojiButton store={props.chat.drafts} onPick={insert} />
       <textarea
         ref={field}
         rows={1}
         aria-label={t.composer.label(title)}
         aria-invalid={isTooLong}
-        aria-describedby="too-long"
+        aria-describedby={tooLongId}
         {...completion.attributes}
         placeholder={t.composer.placeholder}
         autocomplete="off"
@@ -96,6 +98,12 @@ export function Composer(props: ComposerProps) {
       {(isEmpty() && props.idleAction) || <SendButton isDisabled={isEmpty() || isTooLong} />}
     </form>
   )
+}
+
+/** On touch screens and in a block of code, the return key begins a new line. */
+function sendsOn(event: KeyboardEvent, { value, selectionStart }: HTMLTextAreaElement): boolean {
+  if (event.key !== 'Enter' || event.shiftKey || !hasKeyboard.matches) return false
+  return event.ctrlKey || event.metaKey || !endsInCodeBlock(value.slice(0, selectionStart))
 }
 
 function SendButton({ isDisabled }: { readonly isDisabled: boolean }) {
@@ -125,10 +133,18 @@ function useField(draft: Draft, subject: object | undefined) {
   return field
 }
 
-function TooLong({ sizeBytes, limitBytes }: Record<'sizeBytes' | 'limitBytes', number>) {
+function TooLong({
+  id,
+  sizeBytes,
+  limitBytes
+}: {
+  id: string
+  sizeBytes: number
+  limitBytes: number
+}) {
   const isTooLong = sizeBytes > limitBytes
   return (
-    <p class="too-long" id="too-long">
+    <p class="too-long" id={id}>
       <span role="alert">{isTooLong && t.composer.tooLong}</span>
       {isTooLong && <span class="size">{t.composer.size(sizeBytes, limitBytes)}</span>}
     </p>
@@ -138,6 +154,7 @@ function TooLong({ sizeBytes, limitBytes }: Record<'sizeBytes' | 'limitBytes', n
 /** What the list offers: the text to insert, and its user or bot. */
 interface Choice {
   readonly text: string
+  /** Empty unless it names a user or a bot. */
   readonly uid: string
   /** Users have none. */
   readonly description?: string
@@ -164,6 +181,29 @@ function choicesOfAll(typed: string): Choice[] {
   return name ? [{ uid: '', text: `@${name}`, description: t.composer.notifiesAll }] : []
 }
 
+/** The emoji after a colon, or the groups after a `#`. */
+function useSigns({ chat, draft }: ComposerProps, caret: number) {
+  const emoji = shortcodeAt(draft.text, caret)
+  const group = groupNameAt(draft.text, caret)
+  useEffect(() => group && chat.groups.find(group.typed), [group?.typed])
+  if (emoji) {
+    const names = [...shortcodes().keys()].sort((a, b) => a.length - b.length)
+    const choices = bestMatches(names, name => [name, name.replaceAll('_', ' ')], emoji.typed).map(
+      name => ({ text: shortcodes().get(name)!, uid: '', description: `:${name}:` })
+    )
+    return { start: emoji.start, label: t.composer.emoji, choices }
+  }
+  if (!group) return undefined
+  const choices = chat.groups.matching(group.typed).map(({ name, title }) => ({
+    text: `#${name}`,
+    uid: '',
+    description: title === name ? '' : title
+  }))
+  // The return key sends a name that is complete.
+  const isComplete = choices[0]?.text === `#${group.typed}`
+  return { start: group.start, label: t.composer.groups, choices: isComplete ? [] : choices }
+}
+
 function ChoiceLabel({ text, uid, description }: Choice) {
   if (description === undefined) return <Name uid={uid} />
   return (
@@ -173,7 +213,7 @@ function ChoiceLabel({ text, uid, description }: Choice) {
   )
 }
 
-/** Offers names after an `@`, and commands after a `/`. The focus remains in the field. */
+/** Offers names, groups, emoji and commands after their signs. The focus remains in the field. */
 function useCompletion(props: ComposerProps, insert: (text: string, start: number) => void) {
   const { chat, names = [] } = props
   const { text } = props.draft
@@ -185,12 +225,15 @@ function useCompletion(props: ComposerProps, insert: (text: string, start: numbe
   usePeopleSearch(chat, names.length > loadedMax ? (typing?.typed ?? '') : '')
   const matches = typing ? bestMatches(names, searchedNames, typing.typed) : []
   const commands = useCommands(props, text.slice(0, caret.value))
-  const shown = typing
-    ? [
-        ...matches.slice(0, maxCompletions).map(uid => ({ uid, text: `@${mentionOf(uid)}` })),
-        ...(props.offersAll ? choicesOfAll(typing.typed) : [])
-      ]
-    : commands.slice(0, maxCompletions)
+  const signs = useSigns(props, caret.value)
+  const shown: Choice[] = signs
+    ? signs.choices.slice(0, maxCompletions)
+    : typing
+      ? [
+          ...matches.slice(0, maxCompletions).map(uid => ({ uid, text: `@${mentionOf(uid)}` })),
+          ...(props.offersAll ? choicesOfAll(typing.typed) : [])
+        ]
+      : commands.slice(0, maxCompletions)
   const index = Math.min(selected.value, shown.length - 1)
   const moveCaret = (position: number): void => {
     caret.value = position
@@ -198,7 +241,7 @@ function useCompletion(props: ComposerProps, insert: (text: string, start: numbe
   }
   const close = (): void => moveCaret(0)
   const choose = (choice: Choice): void => {
-    insert(`${choice.text} `, typing?.start ?? 0)
+    insert(`${choice.text} `, (signs ?? typing)?.start ?? 0)
     close()
   }
   const takeKey = ({ key, shiftKey }: KeyboardEvent): boolean => {
@@ -216,12 +259,12 @@ function useCompletion(props: ComposerProps, insert: (text: string, start: numbe
       class="completions"
       id="completions"
       role="listbox"
-      aria-label={typing ? t.group.members : t.composer.commands}
+      aria-label={signs?.label ?? (typing ? t.group.members : t.composer.commands)}
     >
       {shown.map((choice, at) => (
         <button
           type="button"
-          key={choice.uid + choice.text}
+          key={choice.uid + choice.text + choice.description}
           class="person"
           id={`completion-${at}`}
           role="option"
@@ -230,7 +273,7 @@ function useCompletion(props: ComposerProps, insert: (text: string, start: numbe
           onMouseDown={event => event.preventDefault()}
           onClick={() => choose(choice)}
         >
-          {choice.uid ? <Avatar name={choice.uid} /> : <Avatar name="@" kind="group" />}
+          {choice.uid ? <Avatar name={choice.uid} /> : !signs && <Avatar name="@" kind="group" />}
           <ChoiceLabel {...choice} />
         </button>
       ))}

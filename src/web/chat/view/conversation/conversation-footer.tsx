@@ -99,7 +99,10 @@ function Writing({ chat, open }: ConversationProps) {
     [members]
   )
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.key === 'Escape') open.endSubject()
+    if (event.key === 'Escape' && subject) {
+      event.preventDefault()
+      open.endSubject()
+    }
     if (event.key !== 'ArrowUp' || draft.text !== '' || subject) return
     const newest = items.findLast(
       (item): item is MessageItem => item.kind === 'message' && item.own
@@ -120,7 +123,7 @@ function Writing({ chat, open }: ConversationProps) {
       tools={takesFiles && <Attach onFiles={attach} />}
       idleAction={takesFiles && canRecord && <RecordButton onClick={() => setRecording(true)} />}
       chat={chat}
-      title={open.title.value}
+      title={live.root ? t.composer.threadOf(open.title.value) : open.title.value}
       draft={draft}
       limitBytes={chat.bodyLimitBytes.value}
       names={names}

@@ -6,14 +6,20 @@ import * as icons from '../icons.tsx'
 import { lazyDialog } from '../lazy.tsx'
 import { type MenuEntries, type MenuItem, showMenu } from '../overlays/menu.tsx'
 import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
+import { showProfile } from '../overlays/profile-button.tsx'
 import { returnToList } from '../page-state.ts'
-import { SearchDialog } from '../shortcuts.tsx'
+import { showView } from '../sidebar/shown-view.ts'
 
 const RetentionDialog = lazyDialog(
   async () => (await import('../overlays/retention-dialog.tsx')).RetentionDialog
 )
 
 const LevelDialog = lazyDialog(async () => (await import('../personal/levels.tsx')).LevelDialog)
+const DateDialog = lazyDialog(async () => (await import('../search/date-dialog.tsx')).DateDialog)
+
+export function showDates(chat: Chat, session: string): void {
+  showOverlay(<DateDialog chat={chat} session={session} />)
+}
 
 interface Target {
   readonly session: string
@@ -27,7 +33,16 @@ interface Target {
 /** The user's own settings of a conversation. */
 export function showConversationMenu(event: MouseEvent, chat: Chat, target: Target): void {
   const { peer, isListed } = target
-  const entries = [...(isListed ? settingsOf(chat, target) : []), !!peer && blockItem(chat, peer)]
+  const profile = !!peer && {
+    label: t.messageMenu.profile,
+    icon: icons.PersonIcon,
+    run: () => showProfile(peer)
+  }
+  const entries = [
+    profile,
+    ...(isListed ? settingsOf(chat, target) : []),
+    !!peer && blockItem(chat, peer)
+  ]
   if (entries.some(Boolean)) showMenu(event, t.conversationMenu.title, entries)
 }
 
@@ -43,7 +58,7 @@ function settingsOf(chat: Chat, { session, settings }: Target): MenuEntries {
   }
   const texts = t.conversationMenu
   const search = (hasFiles: boolean) => () =>
-    showOverlay(<SearchDialog chat={chat} words="" range={{ in: session, hasFiles }} />)
+    showView({ kind: 'search', words: '', range: { in: session, hasFiles } })
   const clear = () => chat.client.clear(session)
   const listed = chat.conversations.of(session)
   const isUnread = listed && (settings.markedUnread || chat.countsOf(listed).unread > 0)
@@ -80,6 +95,7 @@ function settingsOf(chat: Chat, { session, settings }: Target): MenuEntries {
     },
     { label: t.search.title, icon: icons.SearchIcon, run: search(false) },
     { label: t.search.files, icon: icons.AttachIcon, run: search(true) },
+    { label: t.search.date, icon: icons.CalendarIcon, run: () => showDates(chat, session) },
     {
       label: t.retention.title,
       icon: icons.ClockIcon,

@@ -11,6 +11,7 @@ import { IconButton } from '../icon-button.tsx'
 import { BackIcon, ClockIcon, MoreIcon, PeopleIcon } from '../icons.tsx'
 import { lazy, lazyDialog } from '../lazy.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
+import { ProfileButton } from '../overlays/profile-button.tsx'
 import { hasKeyboard, returnToList } from '../page-state.ts'
 import { ConversationFooter } from './conversation-footer.tsx'
 import { showConversationMenu } from './conversation-menu.tsx'
@@ -74,7 +75,15 @@ function ConversationHeader({ chat, open }: ConversationProps) {
       avatar={
         <Avatar name={peer ?? open.title.value} kind={peer ? 'user' : 'group'} online={online} />
       }
-      title={peer ? <Name uid={peer} /> : open.title.value}
+      title={
+        peer ? (
+          <ProfileButton uid={peer}>
+            <Name uid={peer} />
+          </ProfileButton>
+        ) : (
+          open.title.value
+        )
+      }
       status={status}
       isTyping={isTyping}
     >

@@ -13,6 +13,7 @@ import { OpenStreams } from '../bots/open-streams.tsx'
 import { dayText, timeText } from '../format.ts'
 import { DownIcon } from '../icons.tsx'
 import { Message } from '../message/message.tsx'
+import { showDates } from './conversation-menu.tsx'
 import type { ConversationProps } from './conversation-props.ts'
 import { useScrolling } from './use-scrolling.ts'
 
@@ -27,18 +28,26 @@ export function MessageList({ chat, open }: ConversationProps) {
   const unreadAfter = useComputed(() => open.snapshot.value.unreadAfter)
   const rows = useComputed(() => rowsOf(items.value, unreadAfter.value)).value
   const { loaded, hasOlder, hasNewer, error, typing } = open.snapshot.value
-  const { scroller, atEnd, isReplyBelow, onScroll, toEnd, showReply } = useScrolling(open, rows)
+  const { scroller, atEnd, isReplyBelow, onScroll, toEnd, showReply } = useScrolling(
+    { chat, open },
+    rows
+  )
   const newestOwn = rows.findLast(isOwn)?.item
   const openedAtMs = useMemo(Date.now, [])
   const isSending = newestOwn?.state === 'waiting' && newestOwn.atMs >= openedAtMs
   useLayoutEffect(() => {
     if (isSending) showReply()
   }, [isSending && newestOwn.key])
+  const title = open.title.value
   const isRefused = refusals.has(error?.code ?? '')
   return (
     <div class="messages">
       <Scroller
-        label={t.conversation[open.live.group ? 'messagesIn' : 'messagesWith'](open.title.value)}
+        label={
+          open.live.root
+            ? t.conversation.messagesIn(t.composer.threadOf(title))
+            : t.conversation[open.live.group ? 'messagesIn' : 'messagesWith'](title)
+        }
         scroller={scroller}
         onScroll={onScroll}
       >
@@ -99,6 +108,18 @@ export function Rows({ chat, open, rows }: RowsProps) {
         isNewestOwn={row === newestOwn}
         isNewest={row === newest}
       />
+    ) : row.kind === 'day' && open && !open.live.root ? (
+      <li key={row.key} class="separator">
+        <button
+          type="button"
+          class="day"
+          title={t.search.date}
+          tabIndex={-1}
+          onClick={() => showDates(chat, open.live.session)}
+        >
+          {dayText(row.atMs, Date.now())}
+        </button>
+      </li>
     ) : (
       <Separator key={row.key} row={row} uid={chat.uid} />
     )

@@ -1,8 +1,10 @@
-import { untracked, useSignal, useSignalEffect } from '@preact/signals'
+import { type Signal, untracked, useSignal, useSignalEffect } from '@preact/signals'
+import type { RefObject } from 'preact'
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import type { Row } from '../../model/rows.ts'
 import { isAttentive } from '../page-state.ts'
+import type { ConversationProps } from './conversation-props.ts'
 
 /** More messages are loaded when the top or the bottom is this near. */
 const loadDistancePx = 800
@@ -11,11 +13,12 @@ const atEndPx = 40
 const markIntervalMs = 500
 
 /**
- * Starts with the first unread message, loads more messages, and marks visible ones as read. The
- * scroll position counts from the bottom (`column-reverse` in the style sheet), so the view follows
- * new messages while it is at the end, but only as far as the first unread one remains visible.
+ * Starts where the user has left, or with the first unread message. Loads more messages, and marks
+ * visible ones as read. The scroll position counts from the bottom (`column-reverse` in the style
+ * sheet), so the view follows new messages while it is at the end, but only as far as the first
+ * unread one remains visible.
  */
-export function useScrolling(open: OpenConversation, rows: readonly Row[]) {
+export function useScrolling({ chat, open }: ConversationProps, rows: readonly Row[]) {
   const { live } = open
   const { loaded, loading, hasNewer } = open.snapshot.value
   const scroller = useRef<HTMLElement>(null)
@@ -58,6 +61,7 @@ export function useScrolling(open: OpenConversation, rows: readonly Row[]) {
       clearTimeout(markTimer.current)
     }
   }, [])
+  useKeptPosition({ chat, open }, scroller, () => isPlaced.peek() && !open.isSeeking, atEnd)
   useSignalEffect(() => {
     if (isPlaced.value && isAttentive.value) untracked(markSeen)
   })
@@ -77,7 +81,9 @@ export function useScrolling(open: OpenConversation, rows: readonly Row[]) {
   }, [rows, loaded])
   // A short page does not fill the view, and then nothing scrolls.
   useLayoutEffect(onScroll, [loading, hasNewer])
-  useLayoutEffect(() => showTarget(scroller.current!, open), [open.target.value])
+  useLayoutEffect(() => {
+    if (showTarget(scroller.current!, open)) onScroll()
+  }, [open.target.value])
   const toEnd = async (): Promise<void> => {
     if (live.snapshot.hasNewer) await live.loadNewest()
     if (!scroller.current || live.snapshot.error) return
@@ -97,14 +103,45 @@ export function useScrolling(open: OpenConversation, rows: readonly Row[]) {
   return { scroller, atEnd, isReplyBelow, onScroll, toEnd, showReply }
 }
 
-/** Scrolls to the message that a reply or a pin names, and highlights it. */
-function showTarget(scroller: Element, { target }: OpenConversation): void {
-  const message = messageOf(scroller, target.peek())
+/** Stores the position when the view ends, and returns to it in the next one. */
+function useKeptPosition(
+  { chat: { positions }, open }: ConversationProps,
+  scroller: RefObject<HTMLElement | null>,
+  isSettled: () => boolean,
+  atEnd: Signal<boolean>
+): void {
+  useLayoutEffect(() => {
+    const { key } = open
+    const element = scroller.current!
+    const kept = positions.get(key)
+    if (kept && !open.isSeeking) void open.scrollTo(kept.msgid, kept.offsetPx)
+    return () => {
+      if (!isSettled()) return
+      const anchor = atEnd.peek() ? undefined : anchorOf(element)
+      if (!anchor) positions.delete(key)
+      else {
+        const offsetPx = element.getBoundingClientRect().bottom - anchor.topPx
+        positions.set(key, { msgid: Number(anchor.element.dataset.msgid), offsetPx })
+      }
+    }
+  }, [])
+}
+
+/** Scrolls to the message that a reply, a link or a position names. False if there is none. */
+function showTarget(scroller: Element, { target }: OpenConversation): boolean {
+  const { msgid, offsetPx } = target.peek() ?? {}
   target.value = undefined
-  message?.scrollIntoView({ block: 'center' })
-  message?.querySelector<HTMLElement>('.message-actions')?.focus({ preventScroll: true })
+  const message = messageOf(scroller, msgid)
+  if (!message) return msgid !== undefined
+  if (offsetPx !== undefined) {
+    scroller.scrollBy(0, topPx(message) + offsetPx - scroller.getBoundingClientRect().bottom)
+    return true
+  }
+  message.scrollIntoView({ block: 'center' })
+  message.querySelector<HTMLElement>('.message-actions')?.focus({ preventScroll: true })
   const highlight = { boxShadow: '0 0 0 3px var(--gold)' }
-  message?.querySelector('.bubble')?.animate([highlight, highlight, {}], 2_000)
+  message.querySelector('.bubble')?.animate([highlight, highlight, {}], 2_000)
+  return true
 }
 
 const topPx = (element: Element): number => element.getBoundingClientRect().top

@@ -14,7 +14,7 @@ export function Attach({ onFiles }: { readonly onFiles: (files: File[]) => void 
     onFiles(files)
     input.current!.form!.querySelector('textarea')!.focus()
   }
-  useLayoutEffect(() => listen(files => take.current(files), setDragging), [])
+  useLayoutEffect(() => listen(input.current!, files => take.current(files), setDragging), [])
   const onChange = (): void => {
     take.current([...input.current!.files!])
     input.current!.value = ''
@@ -28,22 +28,30 @@ export function Attach({ onFiles }: { readonly onFiles: (files: File[]) => void 
   )
 }
 
-function listen(take: (files: File[]) => void, setDragging: (is: boolean) => void): () => void {
+function listen(
+  own: Element,
+  take: (files: File[]) => void,
+  setDragging: (is: boolean) => void
+): () => void {
   const end = new AbortController()
+  // A thread beside its conversation takes the files within it, and the conversation all others.
+  const paneOf = (target: EventTarget | null) =>
+    target instanceof Element ? target.closest('section.thread') : null
   const hasFiles = (data: DataTransfer | null): data is DataTransfer =>
     !!data?.types.includes('Files') && !document.querySelector('dialog[open]')
   const onDrag = (event: DragEvent): void => {
     const { type, dataTransfer, relatedTarget } = event
     if (!hasFiles(dataTransfer)) return
     event.preventDefault()
-    setDragging(type === 'dragover' || (type === 'dragleave' && relatedTarget !== null))
-    if (type === 'drop') take([...dataTransfer.files])
+    const isOwn = paneOf(event.target) === paneOf(own)
+    setDragging(isOwn && (type === 'dragover' || (type === 'dragleave' && relatedTarget !== null)))
+    if (isOwn && type === 'drop') take([...dataTransfer.files])
   }
   const onPaste = (event: ClipboardEvent): void => {
     const data = event.clipboardData
     // Office programs add a picture of the copied text.
     const isText = data?.types.includes('text/html') && data.types.includes('text/plain')
-    if (isText || !hasFiles(data)) return
+    if (isText || !hasFiles(data) || paneOf(event.target) !== paneOf(own)) return
     event.preventDefault()
     take([...data.files])
   }

@@ -5,9 +5,10 @@ import { t } from '../../language/language.ts'
 import { titleOf } from '../../model/destination.ts'
 import { findConversations } from '../../model/finder.ts'
 import { labelOf } from '../../model/people/names.ts'
-import { Avatar, Name, Person } from '../avatar.tsx'
+import { Avatar, Name } from '../avatar.tsx'
 import type { ItemProps } from '../conversation/conversation-props.ts'
 import { Dialog, useOverlay } from '../overlays/overlay.tsx'
+import { Person } from '../overlays/profile-button.tsx'
 import { usePeopleSearch } from '../use-people-search.ts'
 
 const maxRecipients = 30

@@ -1,7 +1,7 @@
 import type { MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
-import { placeOfMessage } from '../../model/destination.ts'
+import { placeOfMessage, placeOfSession } from '../../model/destination.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import { labelOf, nameOf } from '../../model/people/names.ts'
 import { copyText } from '../clipboard.ts'
@@ -9,6 +9,7 @@ import * as icons from '../icons.tsx'
 import { lazyDialog } from '../lazy.tsx'
 import { type MenuEntries, showMenu } from '../overlays/menu.tsx'
 import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
+import { showProfile } from '../overlays/profile-button.tsx'
 import { goTo, linkTo } from '../page-state.ts'
 import { placeholderOf, previewOf } from './message-text.tsx'
 
@@ -38,6 +39,7 @@ export function showMessageMenu(
       icon: icons.CopyIcon,
       run: () => copyText(chat.notices, text)
     },
+    !own && { label: t.messageMenu.profile, icon: icons.PersonIcon, run: () => showProfile(from) },
     !own &&
       from !== open?.peer && {
         label: t.common.writeTo(labelOf(from)),
@@ -56,8 +58,12 @@ export function showItem(chat: Chat, open: OpenConversation, item: MessageItem):
   else goTo(placeOfMessage(chat.uid, session, item))
 }
 
-export function openThread({ live }: OpenConversation, { thread, msgid }: MessageItem): void {
-  goTo({ kind: 'group', name: live.group!.name, thread: thread?.root ?? msgid })
+export function openThread(
+  chat: Chat,
+  { live }: OpenConversation,
+  { thread, msgid }: MessageItem
+): void {
+  goTo({ ...placeOfSession(chat.uid, live.session), thread: thread?.root ?? msgid })
 }
 
 function referencesTo(
@@ -85,6 +91,11 @@ export function toggleReaction(open: OpenConversation, item: MessageItem, emoji:
   return open.amend(options => open.live[call](item.msgid!, emoji, options))
 }
 
+export function showReactions(chat: Chat, open: OpenConversation, item: MessageItem): void {
+  const react = (emoji: string) => chat.notices.attempt(() => toggleReaction(open, item, emoji))
+  showOverlay(<ReactDialog store={chat.drafts} onPick={react} />)
+}
+
 function hasReacted({ reactions }: MessageItem, emoji: string): boolean {
   return reactions.some(reaction => reaction.own && reaction.emoji === emoji)
 }
@@ -109,13 +120,7 @@ function changesOf(chat: Chat, open: OpenConversation, item: MessageItem, msgid:
     {
       label: t.messageMenu.moreReactions,
       symbol: '+',
-      run: () =>
-        showOverlay(
-          <ReactDialog
-            store={chat.drafts}
-            onPick={emoji => chat.notices.attempt(() => react(emoji))}
-          />
-        )
+      run: () => showReactions(chat, open, item)
     },
     open.mayWrite && {
       label: t.messageMenu.reply,
@@ -125,11 +130,10 @@ function changesOf(chat: Chat, open: OpenConversation, item: MessageItem, msgid:
       }
     },
     open.mayWrite &&
-      !!live.group &&
       !live.root && {
         label: t.messageMenu.replyInThread,
         icon: icons.MessageIcon,
-        run: () => openThread(open, item)
+        run: () => openThread(chat, open, item)
       },
     open.mayWrite &&
       isChangeable(chat, item) &&

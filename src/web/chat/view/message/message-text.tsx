@@ -1,6 +1,8 @@
+import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import type { MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
+import type { Chat } from '../../model/chat.ts'
 import { filesText } from '../../model/files/file-kind.ts'
 import {
   handleOf,
@@ -16,10 +18,15 @@ import {
   foldedText,
   isLong,
   isOnlyEmoji,
+  mayHaveBlocks,
   parseMarkdown,
   plainText,
   type Span
 } from '../../text/markdown.ts'
+import { withEmoji } from '../emoji/shortcodes.ts'
+import { showProfile } from '../overlays/profile-button.tsx'
+import { addressOf, placeOfLink } from '../page-state.ts'
+import { CodeBlock } from './code-block.tsx'
 import { LongText } from './long-text.tsx'
 
 type Shown = Pick<MessageItem, 'type' | 'text' | 'from' | 'recalled' | 'recalledBy' | 'content'>
@@ -42,7 +49,7 @@ export function placeholderOf(message: Shown): string | undefined {
 /** The beginning of a message in one line. */
 export function previewOf(message: Shown): string {
   const { files = [] } = message.content
-  const parts = [files.length > 0 && filesText(files), plainText(message.text)]
+  const parts = [files.length > 0 && filesText(files), withEmoji(plainText(message.text))]
   return placeholderOf(message) ?? callText(message) ?? parts.filter(Boolean).join(' · ')
 }
 
@@ -50,67 +57,161 @@ interface MessageTextProps {
   readonly text: string
   readonly mentions: readonly string[] | undefined
   readonly mentionsAll?: boolean
-  /** The user of the page. */
-  readonly uid: string
+  readonly chat: Chat
   /** A long text is not folded. */
   readonly isWhole?: boolean
 }
 
-/** Preact creates elements and text nodes, so HTML in the text has no effect. */
-export function MessageText({ text, mentions = [], mentionsAll, uid, isWhole }: MessageTextProps) {
-  if (isOnlyEmoji(text)) return <span class="large-emoji">{text}</span>
-  loadNames(mentions)
-  const users = { own: uid, byName: mentionNames(mentions) }
-  for (const name of mentionsAll ? namesOfAll : [])
-    if (!users.byName.has(name)) users.byName.set(name, '')
-  const nodesOf = (text: string) =>
-    parseMarkdown(text, [...users.byName.keys()]).map(block => blockNode(block, users))
-  if (isWhole || !isLong(text)) return nodesOf(text)
-  return <LongText folded={nodesOf(foldedText(text))}>{nodesOf(text)}</LongText>
-}
+const parseBlocks = signal<(...all: Parameters<typeof parseMarkdown>) => Block[]>(parseMarkdown)
 
-/** The uids of the user of the page, and of the mentioned users. That of `@all` is empty. */
-interface Users {
-  readonly own: string
-  readonly byName: ReadonlyMap<string, string>
-}
-
-function blockNode(block: Block, users: Users): ComponentChildren {
-  if (block.kind === 'code') {
-    return (
-      // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls long lines.
-      <pre dir="ltr" tabIndex={0}>
-        <code>{block.text}</code>
-      </pre>
+/** Until the library is loaded, the signs of lists and tables remain text. */
+function parserFor(text: string) {
+  if (!mayHaveBlocks(text)) return parseMarkdown
+  if (parseBlocks.value === parseMarkdown) {
+    import('../../text/markdown-blocks.ts').then(
+      loaded => {
+        parseBlocks.value = loaded.parseBlocks
+      },
+      () => {}
     )
   }
-  if (block.kind === 'list') {
-    const items = block.items.map(spans => <li>{spanNodes(spans, users)}</li>)
-    return block.start === undefined ? <ul>{items}</ul> : <ol start={block.start}>{items}</ol>
-  }
-  const nodes = spanNodes(block.spans, users)
-  return block.kind === 'quote' ? <blockquote>{nodes}</blockquote> : <p>{nodes}</p>
+  return parseBlocks.value
 }
 
-function spanNodes(spans: readonly Span[], users: Users): ComponentChildren {
-  return spans.map(span => {
-    if (typeof span === 'string') return span
-    if (span.kind === 'code') return <code>{span.text}</code>
-    if (span.kind === 'mention') {
-      const uid = users.byName.get(span.name)!
+/** Preact creates elements and text nodes, so HTML in the text has no effect. */
+export function MessageText({ text, mentions = [], mentionsAll, chat, isWhole }: MessageTextProps) {
+  const emoji = text.length < 200 ? withEmoji(text) : text
+  if (isOnlyEmoji(emoji)) return <span class="large-emoji">{emoji}</span>
+  loadNames(mentions)
+  const byName = mentionNames(mentions)
+  for (const name of mentionsAll ? namesOfAll : []) if (!byName.has(name)) byName.set(name, '')
+  const groups = /(?<![\w/&])#\p{L}/u.test(text) ? chat.groups.linkable() : []
+  const parse = parserFor(text)
+  const codes: string[] = []
+  const nodesOf = (part: string) => {
+    const context = { chat, byName, codes, codeCount: 0 }
+    return blockNodes(parse(part, [...byName.keys()], groups), context)
+  }
+  const whole = nodesOf(text)
+  if (isWhole || !isLong(text)) return whole
+  return <LongText folded={nodesOf(foldedText(text))}>{whole}</LongText>
+}
+
+interface Context {
+  readonly chat: Chat
+  /** The uids of the mentioned users. That of `@all` is empty. */
+  readonly byName: ReadonlyMap<string, string>
+  /** The blocks of code of the whole message, and the number of those rendered so far. */
+  readonly codes: string[]
+  codeCount: number
+}
+
+function blockNodes(blocks: readonly Block[], context: Context): ComponentChildren {
+  return blocks.map(block => blockNode(block, context))
+}
+
+function blockNode(block: Block, context: Context): ComponentChildren {
+  switch (block.kind) {
+    case 'code': {
+      const at = context.codeCount++
+      context.codes[at] ??= block.text
+      const whole = context.codes[at]
+      const wholeText = whole.startsWith(block.text.slice(0, -3)) ? whole : block.text
+      return <CodeBlock {...block} notices={context.chat.notices} wholeText={wholeText} />
+    }
+    case 'list': {
+      const List = block.items[0]?.number === undefined ? 'ul' : 'ol'
       return (
-        <bdi class={!uid || uid === users.own ? 'mention me' : 'mention'} title={handleOf(uid)}>
-          @{nameOf(uid) || span.name}
-        </bdi>
+        <List
+          class={block.items.some(({ number = 0 }) => number > 99) ? 'long-numbers' : undefined}
+        >
+          {block.items.map(({ number, blocks }) => (
+            <li value={number}>{blockNodes(blocks, context)}</li>
+          ))}
+        </List>
       )
     }
-    if (span.kind !== 'link') return <span.kind>{spanNodes(span.spans, users)}</span.kind>
-    // The host follows a text that the sender has chosen, which could name another site.
+    case 'table':
+      return tableNode(block, context)
+    case 'quote':
+      return <blockquote>{blockNodes(block.blocks, context)}</blockquote>
+    case 'heading':
+      // The sender must not decide the outline of the page.
+      return <h2 data-level={block.level}>{spanNodes(block.spans, context)}</h2>
+    case 'rule':
+      return <hr />
+    default:
+      return <p>{spanNodes(block.spans, context)}</p>
+  }
+}
+
+function tableNode({ rows, aligns }: Extract<Block, { kind: 'table' }>, context: Context) {
+  const [head, ...body] = rows.map((cells, row) => (
+    <tr>
+      {cells.map((spans, column) => {
+        const Cell = row === 0 && spans.length > 0 ? 'th' : 'td'
+        return <Cell style={{ textAlign: aligns[column] }}>{spanNodes(spans, context)}</Cell>
+      })}
+    </tr>
+  ))
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls a wide table.
+    <div class="table" tabIndex={0}>
+      <table>
+        <thead>{head}</thead>
+        <tbody>{body}</tbody>
+      </table>
+    </div>
+  )
+}
+
+/** The parser cuts a text at each sign, also within the name of an emoji. */
+function joined(spans: readonly Span[]): Span[] {
+  const all: Span[] = []
+  for (const span of spans) {
+    const isMore = typeof span === 'string' && typeof all.at(-1) === 'string'
+    all.push(isMore ? `${all.pop()}${span}` : span)
+  }
+  return all
+}
+
+function spanNodes(spans: readonly Span[], context: Context): ComponentChildren {
+  return joined(spans).map(span => {
+    if (typeof span === 'string') return withEmoji(span)
+    if (span.kind === 'code') return <code>{span.text}</code>
+    if ('spans' in span) return <span.kind>{spanNodes(span.spans, context)}</span.kind>
+    if (span.kind === 'link') {
+      const place = placeOfLink(span.href)
+      const target = place
+        ? { href: addressOf(place) }
+        : { href: span.href, target: '_blank', rel: 'noopener noreferrer' }
+      // The host follows a text that the sender has chosen, which could name another site.
+      return (
+        <a dir="ltr" {...target}>
+          {span.text}
+          {span.host && <bdi class="host"> ({span.host})</bdi>}
+        </a>
+      )
+    }
+    if (span.kind === 'group') {
+      return (
+        <a class="mention" href={addressOf({ kind: 'group', name: span.name })}>
+          <bdi>{span.text}</bdi>
+        </a>
+      )
+    }
+    const uid = context.byName.get(span.name)!
+    if (!uid) return <bdi class="mention me">@{span.name}</bdi>
     return (
-      <a href={span.href} dir="ltr" target="_blank" rel="noopener noreferrer">
-        {span.text}
-        {span.host && <bdi class="host"> ({span.host})</bdi>}
-      </a>
+      <button
+        type="button"
+        class={uid === context.chat.uid ? 'mention me' : 'mention'}
+        title={handleOf(uid)}
+        tabIndex={-1}
+        onClick={() => showProfile(uid)}
+      >
+        <bdi>@{nameOf(uid) || span.name}</bdi>
+      </button>
     )
   })
 }

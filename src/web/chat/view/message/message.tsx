@@ -1,4 +1,4 @@
-import { useMemo } from 'preact/hooks'
+import { useMemo, useState } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { explanation } from '../../model/explanation.ts'
@@ -10,10 +10,18 @@ import { Avatar, Name } from '../avatar.tsx'
 import type { ItemProps } from '../conversation/conversation-props.ts'
 import { Attachments, Thumbnail } from '../files/attachments.tsx'
 import { timeText } from '../format.ts'
-import { ForwardIcon, MoreIcon, PinIcon } from '../icons.tsx'
+import { IconButton } from '../icon-button.tsx'
+import { ForwardIcon, MessageIcon, MoreIcon, PinIcon, SmileIcon } from '../icons.tsx'
 import { lazy } from '../lazy.tsx'
-import { hasKeyboard } from '../page-state.ts'
-import { showItem, showMessageMenu, toggleReaction } from './message-menu.tsx'
+import { ProfileButton } from '../overlays/profile-button.tsx'
+import { hasKeyboard, isCompact } from '../page-state.ts'
+import {
+  openThread,
+  showItem,
+  showMessageMenu,
+  showReactions,
+  toggleReaction
+} from './message-menu.tsx'
 import { MessageText, placeholderOf, previewOf } from './message-text.tsx'
 import { StateMark } from './state-mark.tsx'
 
@@ -56,6 +64,7 @@ function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
   const showMenu = (event: MouseEvent): void => {
     if (!isHidden) showMessageMenu(event, chat, open, item)
   }
+  const [isHovered, setHovered] = useState(false)
   const classes = [
     'message',
     own ? `own ${state}` : 'other',
@@ -64,12 +73,15 @@ function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
     endsSeries && 'ends'
   ]
   return (
-    <li class={classes.filter(Boolean).join(' ')} data-msgid={item.msgid}>
-      {hasSender && startsSeries ? (
-        <p class="sender">
-          <Avatar name={from} />
-          <Name uid={from} />
-        </p>
+    <li
+      class={classes.filter(Boolean).join(' ')}
+      data-msgid={item.msgid}
+      onPointerEnter={({ pointerType }) => setHovered(pointerType === 'mouse')}
+      onPointerLeave={() => setHovered(false)}
+    >
+      {isCompact.value && <time class="line-time">{timeText(item.atMs)}</time>}
+      {(hasSender || isCompact.value) && startsSeries ? (
+        <Sender uid={from} />
       ) : (
         <span class="for-screen-readers">{own ? t.common.you : nameOf(from)}: </span>
       )}
@@ -82,20 +94,25 @@ function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
           )}
           {marksState && !endsSeries && state !== 'failed' && <StateMark state={state} />}
         </div>
-        <button
-          type="button"
-          class="icon-button message-actions"
-          aria-label={t.message.actions(
-            own ? undefined : nameOf(from),
-            placeholder ?? previewOf(item).slice(0, 60)
+        <div class="message-tools">
+          {isHovered && open && !placeholder && (
+            <QuickActions chat={chat} open={open} item={item} />
           )}
-          aria-haspopup="menu"
-          tabIndex={isNewest ? 0 : -1}
-          onClick={showMenu}
-          onKeyDown={moveFocus}
-        >
-          <MoreIcon />
-        </button>
+          <button
+            type="button"
+            class="icon-button message-actions"
+            aria-label={t.message.actions(
+              own ? undefined : nameOf(from),
+              placeholder ?? previewOf(item).slice(0, 60)
+            )}
+            aria-haspopup="menu"
+            tabIndex={isNewest ? 0 : -1}
+            onClick={showMenu}
+            onKeyDown={moveFocus}
+          >
+            <MoreIcon />
+          </button>
+        </div>
       </div>
       {open && !placeholder && item.reactions.length > 0 && (
         <Reactions chat={chat} open={open} item={item} />
@@ -112,10 +129,53 @@ function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
   )
 }
 
+export function Sender({ uid }: { readonly uid: string }) {
+  return (
+    <p class="sender">
+      <ProfileButton uid={uid} isSkipped>
+        <Avatar name={uid} />
+        <Name uid={uid} />
+      </ProfileButton>
+    </p>
+  )
+}
+
+/** Only the message under the pointer has them. The menu offers the same to keys and fingers. */
+function QuickActions({ chat, open, item }: ItemProps) {
+  if (item.msgid === undefined || !open.isActive.value) return null
+  return (
+    <>
+      <IconButton
+        icon={ThumbsUp}
+        label={t.messageMenu.reactWith('👍')}
+        onClick={() => chat.notices.attempt(() => toggleReaction(open, item, '👍'))}
+      />
+      <IconButton
+        icon={SmileIcon}
+        label={t.messageMenu.moreReactions}
+        onClick={() => showReactions(chat, open, item)}
+      />
+      {open.mayWrite && !open.live.root && (
+        <IconButton
+          icon={MessageIcon}
+          label={t.messageMenu.replyInThread}
+          onClick={() => openThread(chat, open, item)}
+        />
+      )}
+    </>
+  )
+}
+
+const ThumbsUp = () => (
+  <span class="emoji" aria-hidden="true">
+    👍
+  </span>
+)
+
 /** The right mouse button, or a tap. Links and selected text keep the browser's own behaviour. */
 function menuGestures(showMenu: (event: MouseEvent) => void) {
   const onGesture = (event: MouseEvent): void => {
-    const controls = hasKeyboard.matches ? 'a, button:not(.frame *)' : 'a, button, input'
+    const controls = hasKeyboard.matches ? 'a, button:not(.frame *, .mention)' : 'a, button, input'
     const isControl = (event.target as Element).closest(controls) !== null
     if (!isControl && getSelection()!.isCollapsed) showMenu(event)
   }
@@ -126,7 +186,8 @@ function moveFocus(event: KeyboardEvent): void {
   const step = { ArrowUp: -1, ArrowDown: 1 }[event.key]
   if (step === undefined) return
   event.preventDefault()
-  const buttons = [...document.querySelectorAll<HTMLElement>('.message-actions')]
+  const list = (event.currentTarget as Element).closest('.scroller')!
+  const buttons = [...list.querySelectorAll<HTMLElement>('.message-actions')]
   buttons[buttons.indexOf(event.currentTarget as HTMLElement) + step]?.focus()
 }
 
@@ -150,7 +211,7 @@ function Body({ chat, open, item }: Omit<ItemProps, 'open'> & Pick<MessageProps,
         text={item.text}
         mentions={mentions}
         mentionsAll={item.mentionsAll}
-        uid={chat.uid}
+        chat={chat}
       />
       {item.content.preview && <PreviewCard {...item.content} />}
       {item.content.customType === 'ringset.interrupted' && (

@@ -2,6 +2,7 @@ import { signal } from '@preact/signals'
 import { type ComponentChildren, createContext, type VNode } from 'preact'
 import { useContext, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { t } from '../../language/language.ts'
+import type { Chat } from '../../model/chat.ts'
 import type { Notices } from '../../model/notices.ts'
 import { IconButton } from '../icon-button.tsx'
 import { CloseIcon } from '../icons.tsx'
@@ -16,7 +17,9 @@ interface OpenOverlay {
 const overlays = signal<readonly OpenOverlay[]>([])
 let lastKey = 0
 
-const Overlay = createContext<{ notices: Notices; close(): void } | undefined>(undefined)
+const Overlay = createContext<{ chat: Chat; notices: Notices; close(): void } | undefined>(
+  undefined
+)
 
 /** @param node renders a `Dialog` or a `Menu` */
 export function showOverlay(node: VNode): void {
@@ -28,7 +31,8 @@ export function useOverlay() {
 }
 
 /** Overlays end when the address changes, and with the user's session. */
-export function Overlays({ notices }: { readonly notices: Notices }) {
+export function Overlays({ chat }: { readonly chat: Chat }) {
+  const { notices } = chat
   useLayoutEffect(() => {
     const closeAll = (): void => {
       overlays.value = []
@@ -45,7 +49,7 @@ export function Overlays({ notices }: { readonly notices: Notices }) {
   return (
     <>
       {overlays.value.map(({ key, node }) => (
-        <Overlay.Provider key={key} value={{ notices, close: () => close(key) }}>
+        <Overlay.Provider key={key} value={{ chat, notices, close: () => close(key) }}>
           {node}
         </Overlay.Provider>
       ))}

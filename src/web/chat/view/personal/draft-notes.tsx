@@ -21,7 +21,7 @@ export function DraftNotes({ chat, open }: ConversationProps) {
   return (
     <>
       <UnreachedNote chat={chat} open={open} />
-      {live.root && !isEdit && (
+      {live.root && live.group && !isEdit && (
         <label class="subject broadcast">
           <input
             type="checkbox"

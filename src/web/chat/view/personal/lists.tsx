@@ -1,3 +1,4 @@
+import { signal } from '@preact/signals'
 import { useEffect, useState } from 'preact/hooks'
 import type { FollowedThread } from 'ringset/client'
 import { Personal } from 'ringset/client'
@@ -11,12 +12,13 @@ import { agoText } from '../format.ts'
 import { IconButton } from '../icon-button.tsx'
 import { CloseIcon } from '../icons.tsx'
 import { previewOf } from '../message/message-text.tsx'
-import { Dialog, useOverlay } from '../overlays/overlay.tsx'
 import { goTo } from '../page-state.ts'
 import './personal.css'
 import type { Message } from 'ringset/client'
 
 const pageRows = 20
+/** The number of messages that this page has saved. */
+const saves = signal(0)
 
 interface ListProps {
   readonly chat: Chat
@@ -33,6 +35,7 @@ interface Listed {
 
 export async function save(chat: Chat, session: string, msgid: number): Promise<void> {
   await new Personal(chat.client).save({ session, msgid })
+  saves.value++
   chat.notices.inform(personalTexts().saved)
 }
 
@@ -79,14 +82,32 @@ function useRead<T>(read: () => Promise<T>, inputs: readonly unknown[]) {
   return result
 }
 
+const keyOf = ({ msgid, session }: Listed): string => `${msgid} ${session}`
+
+/** Changes with each new mention. */
+function mentionCount({ conversations, threads }: Chat): number {
+  const counts = [
+    ...conversations.items.value.map(({ unreadMentions }) => unreadMentions),
+    ...threads.value.map(({ mentions }) => mentions)
+  ]
+  return counts.reduce((sum, count) => sum + count, 0)
+}
+
 /** The user's threads, mentions or saved messages. */
-export function ListDialog({ chat, kind }: ListProps) {
+export function ListView({ chat, kind }: ListProps) {
   const texts = personalTexts()
   const [count, setCount] = useState(pageRows)
   const [removed, setRemoved] = useState<Listed>()
+  const [opened, setOpened] = useState('')
+  const news = {
+    threads: () => chat.threads.value,
+    mentions: () => mentionCount(chat),
+    saved: () => saves.value
+  }[kind]()
+  const isConnected = chat.connection.status.value.state === 'connected'
   const result = useRead(
     () => readRows({ chat, kind }, count + 1),
-    [count, removed, chat.threads.value]
+    [count, removed, news, isConnected]
   )
   const rows = result?.value ?? []
   const remove = async (row: Listed): Promise<void> => {
@@ -94,14 +115,19 @@ export function ListDialog({ chat, kind }: ListProps) {
       setRemoved(row)
   }
   return (
-    <Dialog title={t.ownLists[kind]}>
+    <div class="view-body">
       <p class="hint" role="status">
         {result ? (result.failure ?? (rows.length === 0 && texts.empty[kind])) : t.common.loading}
       </p>
       <ul class="own-list">
         {rows.slice(0, count).map(row => (
-          <li key={`${row.msgid} ${row.session}`}>
-            <ListedMessage chat={chat} row={row} />
+          <li key={keyOf(row)}>
+            <ListedMessage
+              chat={chat}
+              row={row}
+              isOpen={keyOf(row) === opened}
+              onOpen={() => setOpened(keyOf(row))}
+            />
             {kind === 'saved' && (
               <IconButton icon={CloseIcon} label={texts.unsave} onClick={() => remove(row)} />
             )}
@@ -113,13 +139,20 @@ export function ListDialog({ chat, kind }: ListProps) {
           {texts.more}
         </button>
       )}
-    </Dialog>
+    </div>
   )
 }
 
-function ListedMessage({ chat, row }: { readonly chat: Chat; readonly row: Listed }) {
+interface RowProps {
+  readonly chat: Chat
+  readonly row: Listed
+  /** The user has opened it last. */
+  readonly isOpen: boolean
+  onOpen(): void
+}
+
+function ListedMessage({ chat, row, isOpen, onOpen }: RowProps) {
   const { session, msgid, followed } = row
-  const { close } = useOverlay()
   const texts = personalTexts()
   const read = async () =>
     row.message ??
@@ -132,7 +165,7 @@ function ListedMessage({ chat, row }: { readonly chat: Chat; readonly row: Liste
   const listed = chat.conversations.of(session)
   const atMs = followed?.atMs || message?.atMs
   const show = (): void => {
-    close()
+    onOpen()
     goTo(
       followed
         ? { ...place, thread: msgid }
@@ -144,7 +177,7 @@ function ListedMessage({ chat, row }: { readonly chat: Chat; readonly row: Liste
       ? t.message.fromBlocked
       : `${shown.from ? labelOf(shown.from) : t.common.notice}: ${previewOf(shown)}`
   return (
-    <button type="button" class="listed-message" onClick={show}>
+    <button type="button" class="listed-message" aria-current={isOpen || undefined} onClick={show}>
       <b dir="auto">
         {place.kind === 'user' ? labelOf(place.name) : listed ? titleOf(listed) : place.name}
       </b>

@@ -6,6 +6,7 @@ import { previewableLinks } from '../../text/markdown.ts'
 import { Avatar } from '../avatar.tsx'
 import type { ItemProps } from '../conversation/conversation-props.ts'
 import { openThread } from '../message/message-menu.tsx'
+import { placeOfLink } from '../page-state.ts'
 import './personal.css'
 
 /** Opens the thread of a root, or of a reply that the main timeline shows too. */
@@ -22,7 +23,7 @@ export function ThreadLine({ chat, open, item }: ItemProps) {
       type="button"
       class="thread-line"
       title={uids.map(labelOf).join(', ')}
-      onClick={() => openThread(open, item)}
+      onClick={() => openThread(chat, open, item)}
     >
       {uids.map(uid => (
         <Avatar key={uid} name={uid} />
@@ -36,7 +37,8 @@ export function ThreadLine({ chat, open, item }: ItemProps) {
 /** The sender states the preview, so it names its host and must belong to a link of the text. */
 export function PreviewCard({ text, preview }: Content) {
   const href = addressAt(preview!.url, 0)?.href
-  if (!href || !previewableLinks(text).some(link => link.href === href)) return null
+  if (!href || placeOfLink(href) || !previewableLinks(text).some(link => link.href === href))
+    return null
   return (
     <a class="link-preview" href={href} target="_blank" rel="noopener noreferrer">
       <small dir="ltr">{new URL(href).host}</small>

@@ -1,18 +1,19 @@
 import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
+import { placeOfSession } from '../../model/destination.ts'
 import { Avatar } from '../avatar.tsx'
 import { Header, Timer } from '../conversation/conversation.tsx'
 import { ConversationFooter } from '../conversation/conversation-footer.tsx'
 import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { MessageList } from '../conversation/message-list.tsx'
 import { IconButton } from '../icon-button.tsx'
-import { BackIcon } from '../icons.tsx'
-import { goTo } from '../page-state.ts'
+import { BackIcon, CloseIcon } from '../icons.tsx'
+import { goTo, hasKeyboard, isWide } from '../page-state.ts'
 import './personal.css'
 
-/** A thread takes the place of its group. */
+/** A thread is beside its conversation. In a narrow window, it takes its place. */
 export function ThreadView({ chat, open }: ConversationProps) {
-  const { session, root, group } = open.live
+  const { session, root } = open.live
   const texts = personalTexts()
   const title = open.title.value
   const { loaded, hasOlder, items } = open.snapshot.value
@@ -20,17 +21,30 @@ export function ThreadView({ chat, open }: ConversationProps) {
   const isFollowed = chat.threads.value.some(
     thread => thread.session === session && thread.root === root
   )
-  const back = () =>
-    goTo({ kind: 'group', name: group!.name, message: lacksRoot ? undefined : root })
+  const place = placeOfSession(chat.uid, session)
+  const isBeside = isWide.value
+  const back = () => goTo({ ...place, message: lacksRoot ? undefined : root })
+  const close = (): void => {
+    goTo(place)
+    if (hasKeyboard.matches) document.querySelector<HTMLElement>('main .composer textarea')?.focus()
+  }
+  // The composer uses the key first, to close its list or to cancel a reply.
+  const onKeyDown = ({ key, defaultPrevented }: KeyboardEvent): void => {
+    const isBusy = defaultPrevented || document.querySelector(':popover-open')
+    if (key === 'Escape' && isBeside && !isBusy) close()
+  }
+  const Region = isBeside ? 'section' : 'main'
   return (
-    <main class="conversation thread" aria-label={texts.threadIn(title)}>
+    <Region class="conversation thread" aria-label={texts.threadIn(title)} onKeyDown={onKeyDown}>
       <Header
-        back={<IconButton icon={BackIcon} label={texts.backTo(title)} onClick={back} />}
-        avatar={<Avatar name={title} kind="group" />}
+        back={
+          !isBeside && <IconButton icon={BackIcon} label={texts.backTo(title)} onClick={back} />
+        }
+        avatar={!isBeside && <Avatar name={open.peer ?? title} kind={place.kind} />}
         title={texts.thread}
         status={title}
       >
-        {open.isActive.value && (
+        {open.isActive.value && (!open.peer || items.some(item => item.msgid !== root)) && (
           <button
             type="button"
             class="secondary"
@@ -41,11 +55,12 @@ export function ThreadView({ chat, open }: ConversationProps) {
             {isFollowed ? texts.unfollow : texts.follow}
           </button>
         )}
+        {isBeside && <IconButton icon={CloseIcon} label={texts.closeThread} onClick={close} />}
       </Header>
       <Timer open={open} />
       {lacksRoot && <p class="message-timer">{t.message.originalMissing}</p>}
       <MessageList chat={chat} open={open} />
       <ConversationFooter chat={chat} open={open} />
-    </main>
+    </Region>
   )
 }

@@ -4,6 +4,7 @@ import { isLanguage, type Language, languages, loadLanguage, t } from '../../lan
 import { localValues, preferenceKeys } from '../../model/browser-storage.ts'
 import { PageError } from '../../model/explanation.ts'
 import { ChoiceField } from '../overlays/fields.tsx'
+import { isCompact } from '../page-state.ts'
 import type { SectionProps } from './section-props.ts'
 
 const storedLanguage = localValues.get(preferenceKeys.language)
@@ -24,6 +25,10 @@ export function Appearance({ account, chat }: SectionProps) {
     dataset.theme = theme
     store(preferenceKeys.theme, theme)
   }
+  const setLayout = (layout: string): void => {
+    isCompact.value = layout === 'compact'
+    store(preferenceKeys.layout, layout)
+  }
   const setLanguage = async (language: Language | 'browser'): Promise<void> => {
     const before = chosenLanguage.peek()
     chosenLanguage.value = language
@@ -43,6 +48,13 @@ export function Appearance({ account, chat }: SectionProps) {
         choices={dialogTexts().appearance.themes}
         value={dataset.theme === 'light' || dataset.theme === 'dark' ? dataset.theme : 'system'}
         onChange={setTheme}
+      />
+      <ChoiceField
+        label={dialogTexts().appearance.layout}
+        name="layout"
+        choices={dialogTexts().appearance.layouts}
+        value={isCompact.value ? 'compact' : 'bubbles'}
+        onChange={setLayout}
       />
       <ChoiceField
         label={dialogTexts().appearance.language}

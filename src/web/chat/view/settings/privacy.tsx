@@ -4,8 +4,8 @@ import type { Patch, Privacy } from 'ringset/client'
 import { dialogTexts } from '../../language/dialog-texts.ts'
 import { t } from '../../language/language.ts'
 import { labelOf } from '../../model/people/names.ts'
-import { Person } from '../avatar.tsx'
 import { ChoiceField, SwitchField } from '../overlays/fields.tsx'
+import { Person } from '../overlays/profile-button.tsx'
 import type { SectionProps } from './section-props.ts'
 
 /** Who may contact the user. Each change is stored at once. */

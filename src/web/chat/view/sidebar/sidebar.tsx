@@ -7,6 +7,8 @@ import { unreadOf } from '../../model/conversation-list.ts'
 import type { Destination } from '../../model/destination.ts'
 import type { Folder } from '../../model/finder.ts'
 import { labelOf, nameOf, searchedNames, teamName } from '../../model/people/names.ts'
+import type { NamedGroup } from '../../model/search/groups.ts'
+import { hasOperators } from '../../model/search/query.ts'
 import { isolated } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { CallButtons } from '../calls/call-buttons.tsx'
@@ -26,41 +28,51 @@ import {
 import { lazyDialog } from '../lazy.tsx'
 import { showMenu } from '../overlays/menu.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
-import { addressOf, goTo, hasKeyboard, placeInAddress, signInQuery } from '../page-state.ts'
+import {
+  addressOf,
+  goTo,
+  hasKeyboard,
+  isNarrow,
+  placeInAddress,
+  signInQuery
+} from '../page-state.ts'
 import type { SectionProps } from '../settings/section-props.ts'
 import { showSettings } from '../settings/settings.tsx'
-import { markAllRead, SearchDialog } from '../shortcuts.tsx'
+import { markAllRead } from '../shortcuts.tsx'
 import { FirstSteps, newGroupStep, teamSteps } from '../team/first-steps.tsx'
 import { ConversationItem, DraftItem, RoomItem } from './conversation-item.tsx'
+import { closeView, showView, sideView } from './shown-view.ts'
+import { SideView } from './side-view.tsx'
 
 const OpenPlaceDialog = lazyDialog(
   async () => (await import('../group/group-forms.tsx')).OpenPlaceDialog
 )
-const ListDialog = lazyDialog(async () => (await import('../personal/lists.tsx')).ListDialog)
 const PeopleDialog = lazyDialog(
   async () => (await import('../overlays/people-dialog.tsx')).PeopleDialog
 )
 
 export function Sidebar({ account, chat }: SectionProps) {
   const { uid } = chat
+  const isSearch = sideView.value?.kind === 'search'
+  const showsView = isSearch || (sideView.value !== undefined && chat.finder.name.value === '')
   return (
-    <aside class="sidebar">
+    <div class="sidebar" role={isNarrow.value ? 'main' : 'complementary'}>
       <header>
         <Rings />
         <h1 dir="auto" title={teamName()}>
           {teamName()}
         </h1>
         {!hasTeamName(chat) && (
-        <a
-          class="text-button"
-          href={signInQuery}
-          target="_blank"
-          rel="noopener"
-          title={t.list.addUserHint}
-        >
-          {t.list.addUser}
-        </a>
-)}
+          <a
+            class="text-button"
+            href={signInQuery}
+            target="_blank"
+            rel="noopener"
+            title={t.list.addUserHint}
+          >
+            {t.list.addUser}
+          </a>
+        )}
         {chat.people.own.value?.canSearch && (
           <IconButton
             icon={PeopleIcon}
@@ -71,12 +83,13 @@ export function Sidebar({ account, chat }: SectionProps) {
         <IconButton
           icon={SearchIcon}
           label={t.search.title}
-          onClick={() => showOverlay(<SearchDialog chat={chat} words="" />)}
+          onClick={() => showView({ kind: 'search', words: '' })}
         />
       </header>
-      <FinderField chat={chat} />
-      <OwnLists chat={chat} />
-      <Conversations chat={chat} />
+      <FinderField chat={chat} isHidden={isSearch} />
+      {!isSearch && <OwnLists chat={chat} />}
+      {!showsView && <Conversations chat={chat} />}
+      <SideView chat={chat} isHidden={!showsView} />
       <FirstSteps chat={chat} />
       <footer>
         <Avatar name={uid} />
@@ -89,7 +102,7 @@ export function Sidebar({ account, chat }: SectionProps) {
           {t.settings.title}
         </button>
       </footer>
-    </aside>
+    </div>
   )
 }
 
@@ -102,7 +115,8 @@ function OwnLists({ chat }: { readonly chat: Chat }) {
           type="button"
           key={kind}
           class="folder"
-          onClick={() => showOverlay(<ListDialog chat={chat} kind={kind} />)}
+          aria-pressed={sideView.value?.kind === kind}
+          onClick={() => (sideView.peek()?.kind === kind ? closeView() : showView({ kind }))}
         >
           {t.ownLists[kind]}{' '}
           {kind === 'threads' && unread > 0 && <span class="badge">{unread}</span>}
@@ -128,6 +142,11 @@ function openFound({ finder }: Chat, place: Destination): void {
   goTo(place)
   // The place may be open already.
   if (hasKeyboard.matches) focusComposer()
+}
+
+function findInMessages({ finder }: Chat): void {
+  showView({ kind: 'search', words: finder.name.peek() })
+  finder.text = ''
 }
 
 function focusComposer(): void {
@@ -162,11 +181,12 @@ function showNewMenu(event: MouseEvent, chat: Chat): void {
 }
 
 /** One field finds conversations and starts new ones. */
-function FinderField({ chat }: { readonly chat: Chat }) {
+function FinderField({ chat, isHidden }: { readonly chat: Chat; readonly isHidden: boolean }) {
   const { finder } = chat
   const onSubmit = (event: Event): void => {
     event.preventDefault()
-    finder.submit()
+    if (hasOperators(finder.text)) findInMessages(chat)
+    else finder.submit()
   }
   const onKeyDown = (event: KeyboardEvent): void => {
     moveFocus(event)
@@ -183,7 +203,7 @@ function FinderField({ chat }: { readonly chat: Chat }) {
     if (hasKeyboard.matches && placeInAddress.peek() === undefined) field.current!.focus()
   }, [])
   return (
-    <form class="finder" onSubmit={onSubmit}>
+    <form class="finder" hidden={isHidden} onSubmit={onSubmit}>
       <SearchIcon />
       <input
         ref={field}
@@ -232,16 +252,15 @@ function Conversations({ chat }: { readonly chat: Chat }) {
         {finder.shown.value.map(conversation => (
           <ConversationItem key={conversation.session} chat={chat} conversation={conversation} />
         ))}
+        {finder.found.value.openGroups.map(group => (
+          <OpenGroupItem key={group.name} chat={chat} group={group} />
+        ))}
         {finder.found.value.newPeers.map(uid => (
           <NewConversation key={uid} chat={chat} uid={uid} />
         ))}
       </ul>
       {name !== '' && (
-        <button
-          type="button"
-          class="text-button"
-          onClick={() => showOverlay(<SearchDialog chat={chat} words={name} />)}
-        >
+        <button type="button" class="text-button" onClick={() => findInMessages(chat)}>
           {t.list.findInMessages}
         </button>
       )}
@@ -287,6 +306,22 @@ function NewConversation({ chat, uid }: { readonly chat: Chat; readonly uid: str
       >
         <Avatar name={uid} isPlain={isTyped} />
         {isTyped ? <span>{label}</span> : <Name uid={uid} />}
+      </a>
+    </li>
+  )
+}
+
+function OpenGroupItem({ chat, group }: { readonly chat: Chat; readonly group: NamedGroup }) {
+  const place: Destination = { kind: 'group', name: group.name }
+  const title = group.title || group.name
+  return (
+    <li>
+      <a class="conversation-item" href={addressOf(place)} onClick={() => openFound(chat, place)}>
+        <Avatar name={title} kind="group" />
+        <span class="name" dir="auto">
+          {title}
+        </span>
+        <span class="preview">{t.search.openGroup}</span>
       </a>
     </li>
   )
@@ -352,8 +387,10 @@ function Hint({ chat }: { readonly chat: Chat }) {
     return <p class="hint late">{text}</p>
   }
   if (finder.isPartial) return <p class="hint">{t.directory.partial}</p>
-  if (finder.shown.value.length > 0 || finder.found.value.newPeers.length > 0) return null
+  const { newPeers, openGroups } = finder.found.value
   const name = finder.name.value
+  if (finder.shown.value.length + newPeers.length + openGroups.length > 0 || hasOperators(name))
+    return null
   if (name === '' && conversations.items.value.length + chat.rooms.value.length > 0) return null
   const noMatch = chat.people.own.value?.refusesUnknownUsers
     ? t.directory.noMatch

@@ -3,9 +3,9 @@ import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { titleOf } from '../../model/destination.ts'
 import { labelOf, searchedNames } from '../../model/people/names.ts'
+import { dayStartMs } from '../../model/search/query.ts'
 import { bestMatches } from '../../text/completion.ts'
 import { usePeopleSearch } from '../use-people-search.ts'
-import './fields.css'
 
 interface FilterProps {
   readonly chat: Chat
@@ -17,13 +17,6 @@ interface FilterProps {
 }
 
 const suggestionsMax = 6
-
-/** The beginning of a day in the user's time zone, or of a later one. */
-function dayStartMs({ currentTarget }: { currentTarget: HTMLInputElement }, laterDays = 0) {
-  const day = new Date(`${currentTarget.value}T00:00`)
-  const atMs = day.setDate(day.getDate() + laterDays)
-  return atMs > 0 && day.getFullYear() < 5000 ? atMs : undefined
-}
 
 /** Limits a search to a sender, a conversation, some days, and files. */
 export function SearchFilters({ chat, filters, typed, onType, onChange }: FilterProps) {
@@ -80,11 +73,17 @@ export function SearchFilters({ chat, filters, typed, onType, onChange }: Filter
       )}
       <label>
         {t.search.since}
-        <input type="date" onChange={event => onChange({ sinceMs: dayStartMs(event) })} />
+        <input
+          type="date"
+          onChange={event => onChange({ sinceMs: dayStartMs(event.currentTarget.value) })}
+        />
       </label>
       <label>
         {t.search.until}
-        <input type="date" onChange={event => onChange({ beforeMs: dayStartMs(event, 1) })} />
+        <input
+          type="date"
+          onChange={event => onChange({ beforeMs: dayStartMs(event.currentTarget.value, 1) })}
+        />
       </label>
       <div>
         <button

@@ -1,27 +1,32 @@
-import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Message, SearchRange } from 'ringset/client'
+import { findTexts } from '../../language/find-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { placeOfMessage, placeOfSession, titleOf } from '../../model/destination.ts'
 import { sizeText } from '../../model/files/size-text.ts'
-import { excerptOf, MessageSearch } from '../../model/message-search.ts'
 import { labelOf, nameOf } from '../../model/people/names.ts'
+import { excerptOf, MessageSearch } from '../../model/search/message-search.ts'
+import { plainText } from '../../text/markdown.ts'
+import { withEmoji } from '../emoji/shortcodes.ts'
 import { agoText } from '../format.ts'
 import { goTo } from '../page-state.ts'
-import { Dialog, useOverlay } from './overlay.tsx'
 import { SearchFilters } from './search-filters.tsx'
-import './search-dialog.css'
+import './search-view.css'
 
-export interface SearchProps {
+/** The cluster finds words in this part of a text. */
+const searchedLength = 16_384
+
+interface SearchProps {
   readonly chat: Chat
   readonly words: string
   /** The filters at the beginning. */
   readonly range?: SearchRange
 }
 
-/** Finds words in all conversations. A result opens its conversation at that message. */
-export function SearchDialog({ chat, words, range = {} }: SearchProps) {
-  const [search] = useState(() => new MessageSearch(chat.client))
+/** Finds words in all conversations and open groups. A result opens its message. */
+export function SearchView({ chat, words, range = {} }: SearchProps) {
+  const [search] = useState(() => new MessageSearch(chat))
   const [filters, setFilters] = useState(range)
   const [typed, setTyped] = useState('')
   const lacksSender = !filters.from && typed.trim() !== ''
@@ -31,6 +36,8 @@ export function SearchDialog({ chat, words, range = {} }: SearchProps) {
     void (lacksSender ? search.find('') : search.find(field.current?.value ?? words, filters))
   // Before the first paint, so that it cannot replace a search of the user.
   useLayoutEffect(find, [filters, lacksSender])
+  const [opened, setOpened] = useState<Message>()
+  useEffect(() => field.current!.focus(), [])
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     find()
@@ -42,7 +49,7 @@ export function SearchDialog({ chat, words, range = {} }: SearchProps) {
   )
   const summary = t.search.found(shown.length)
   return (
-    <Dialog title={t.search.title}>
+    <div class="view-body search-view">
       <form onSubmit={onSubmit}>
         <input
           ref={field}
@@ -50,23 +57,27 @@ export function SearchDialog({ chat, words, range = {} }: SearchProps) {
           name="words"
           dir="auto"
           defaultValue={words}
-          maxLength={80}
+          maxLength={160}
           aria-label={t.search.label}
           placeholder={t.search.placeholder}
           autocomplete="off"
-          autofocus
         />
       </form>
-      <SearchFilters
-        chat={chat}
-        filters={filters}
-        typed={typed}
-        onType={setTyped}
-        onChange={change => setFilters({ ...filters, ...change })}
-      />
+      <details open={Object.keys(range).length > 0}>
+        <summary>{findTexts().filters}</summary>
+        <SearchFilters
+          chat={chat}
+          filters={filters}
+          typed={typed}
+          onType={setTyped}
+          onChange={change => setFilters({ ...filters, ...change })}
+        />
+      </details>
       <p class="hint" role="status">
         {lacksSender && t.search.chooseSender}
-        {state.isLoading ? t.common.searching : (state.failure ?? (!state.isEmpty && summary))}
+        {state.isLoading
+          ? t.common.searching
+          : (state.failure ?? (state.isEmpty ? !lacksSender && findTexts().operators : summary))}
         {state.isPartial && ` ${t.search.partial}`}
       </p>
       <ul class="search-results">
@@ -76,6 +87,8 @@ export function SearchDialog({ chat, words, range = {} }: SearchProps) {
             chat={chat}
             words={state.words}
             message={message}
+            isOpen={message === opened}
+            onOpen={() => setOpened(message)}
           />
         ))}
       </ul>
@@ -84,30 +97,41 @@ export function SearchDialog({ chat, words, range = {} }: SearchProps) {
           {t.search.older}
         </button>
       )}
-    </Dialog>
+    </div>
   )
 }
 
-function Result({ chat, words, message }: SearchProps & { readonly message: Message }) {
-  const { close } = useOverlay()
+interface ResultProps extends SearchProps {
+  readonly message: Message
+  /** The user has opened it last. */
+  readonly isOpen: boolean
+  onOpen(): void
+}
+
+function Result({ chat, words, message, isOpen, onOpen }: ResultProps) {
   const { session, from, text, atMs } = message
   const place = placeOfSession(chat.uid, session)
   const listed = chat.conversations.of(session)
+  const shownText = withEmoji(useMemo(() => plainText(text, searchedLength), [text]))
   const marked = (all: string) =>
     excerptOf(all, words).map((part, i) => (i % 2 ? <mark key={i}>{part}</mark> : part))
   const show = (): void => {
-    close()
+    onOpen()
     goTo(placeOfMessage(chat.uid, session, message))
   }
   return (
     <li>
-      <button type="button" onClick={show}>
+      <button type="button" aria-current={isOpen || undefined} onClick={show}>
         <b dir="auto">
-          {place.kind === 'user' ? labelOf(place.name) : listed ? titleOf(listed) : place.name}
+          {place.kind === 'user'
+            ? labelOf(place.name)
+            : listed
+              ? titleOf(listed)
+              : chat.groups.titleOf(place.name)}
         </b>
         <time>{agoText(atMs, Date.now())}</time>
         <span dir="auto">
-          <bdi>{from === chat.uid ? t.common.you : nameOf(from)}</bdi>: {marked(text)}
+          <bdi>{from === chat.uid ? t.common.you : nameOf(from)}</bdi>: {marked(shownText)}
         </span>
         {message.content.files?.map(({ id, name, sizeBytes }) => (
           <span class="search-file" key={id}>

@@ -1,0 +1,116 @@
+import { batch, computed, signal } from '@preact/signals'
+import { type BasicClient, type OpenGroup, Team } from 'ringset/client'
+import { bestMatches } from '../../text/completion.ts'
+import type { ConversationList } from '../conversation-list.ts'
+
+/** The list of open groups is read again if a search needs it after this time. */
+const keptMs = 30_000
+/** A request begins after this pause in typing. */
+const pauseMs = 150
+const timeoutMs = 3_000
+
+export type NamedGroup = Pick<OpenGroup, 'name' | 'title'>
+
+const namesOf = ({ name, title }: NamedGroup): string[] => [name, title].filter(Boolean)
+
+/** The groups that the user can name: the own ones, and the open ones that the page has seen. */
+export class Groups {
+  /** While it is true, a better match may be unknown. */
+  readonly isPending = signal(false)
+  readonly #team: Team
+  readonly #list: ConversationList
+  readonly #open = signal<ReadonlyMap<string, NamedGroup>>(new Map())
+  /** The entry point also finds a group by its description. */
+  readonly #found = signal({ text: '', groups: [] as readonly NamedGroup[] })
+  /** A text, so that a new message does not render the others again. */
+  readonly #names = computed(() =>
+    JSON.stringify(
+      this.all()
+        .map(({ name }) => name)
+        .sort()
+    )
+  )
+  #others: ReturnType<Team['otherGroups']> | undefined
+  #readAtMs = 0
+  #text = ''
+  #timer: ReturnType<typeof setTimeout> | undefined
+
+  constructor(client: BasicClient, list: ConversationList) {
+    this.#team = new Team(client)
+    this.#list = list
+  }
+
+  all(): NamedGroup[] {
+    const own = this.#list.items.value.flatMap(({ group }) => group ?? [])
+    return [
+      ...new Map([...this.#open.value.values(), ...own].map(group => [group.name, group])).values()
+    ]
+  }
+
+  titleOf(name: string): string {
+    return this.all().find(group => group.name === name)?.title || name
+  }
+
+  /** The names that `#` may precede. The first call loads the open groups. */
+  linkable(): string[] {
+    if (!this.#others) void this.others()
+    return JSON.parse(this.#names.value)
+  }
+
+  /** The best match first. `find` adds those that the page does not know yet. */
+  matching(text: string): NamedGroup[] {
+    const found = this.#found.value
+    const matches = [
+      ...bestMatches(this.all(), namesOf, text),
+      ...(found.text === text ? found.groups : [])
+    ]
+    return matches.filter(
+      (group, at) => matches.findIndex(({ name }) => name === group.name) === at
+    )
+  }
+
+  /** Asks for the open groups that match what the user is typing. */
+  find(text: string): void {
+    if (text === this.#text) return
+    this.#text = text
+    clearTimeout(this.#timer)
+    this.isPending.value = text !== ''
+    if (text !== '') this.#timer = setTimeout(() => void this.#find(text), pauseMs)
+  }
+
+  /** The open groups that the user has not joined. Never rejects. */
+  others(): ReturnType<Team['otherGroups']> {
+    if (this.#others && Date.now() - this.#readAtMs < keptMs) return this.#others
+    this.#readAtMs = Date.now()
+    this.#others = this.#team.otherGroups({ timeoutMs }).then(
+      all => {
+        this.#learn(all.groups, !all.isPartial)
+        return all
+      },
+      ({ code }) => {
+        this.#readAtMs = 0
+        return { groups: [], isPartial: code !== 'DIRECTORY_SEARCH_OFF' }
+      }
+    )
+    return this.#others
+  }
+
+  async #find(text: string): Promise<void> {
+    const page = await this.#team.groups(text, undefined, { timeoutMs }).catch(() => undefined)
+    if (text !== this.#text) return
+    const groups = page?.groups ?? []
+    // A group that the last list lacks is new, and a search must include it.
+    if (groups.some(({ name, isMember }) => !isMember && !this.#open.peek().has(name)))
+      this.#readAtMs = 0
+    batch(() => {
+      this.#learn(groups, false)
+      this.#found.value = { text, groups }
+      this.isPending.value = false
+    })
+  }
+
+  #learn(groups: readonly NamedGroup[], isComplete: boolean): void {
+    const known = isComplete ? [] : this.#open.peek()
+    this.#open.value = new Map([...known, ...groups.map(group => [group.name, group] as const)])
+  }
+}

@@ -1,0 +1,155 @@
+import { signal } from '@preact/signals'
+import { groupSession, type Message, p2pSession, type SearchRange } from 'ringset/client'
+import { findTexts } from '../../language/find-texts.ts'
+import { bestMatches, folded } from '../../text/completion.ts'
+import type { Chat } from '../chat.ts'
+import { sessionOf } from '../destination.ts'
+import { explanation, PageError } from '../explanation.ts'
+import { searchedNames } from '../people/names.ts'
+import { dayStartMs, parseQuery } from './query.ts'
+
+interface SearchState {
+  readonly words: string
+  /** The newest first. */
+  readonly messages: readonly Message[]
+  /** Where older results begin; undefined if there are none. */
+  readonly next?: string | undefined
+  readonly isPartial?: boolean
+  /** Nothing is searched without words, a sender or the filter for files. */
+  readonly isEmpty?: boolean
+  readonly isLoading?: boolean
+  readonly failure?: string
+}
+
+/** Characters of a result before the first word that was searched, and in all. */
+const leadLength = 30
+const excerptLength = 160
+
+/** The results of the last search in the user's messages, and in those of open groups. */
+export class MessageSearch {
+  readonly state = signal<SearchState>({ words: '', messages: [] })
+  readonly #chat: Chat
+  #filters: SearchRange = {}
+
+  constructor(chat: Chat) {
+    this.#chat = chat
+  }
+
+  /** @param text its operators replace the filters. */
+  async find(text: string, filters: SearchRange = {}): Promise<void> {
+    const { words, ...operators } = parseQuery(text)
+    const nothing = { words, messages: [], isEmpty: true }
+    if (text.trim() === '' && !filters.from && !filters.hasFiles) {
+      this.state.value = nothing
+      return
+    }
+    const loading = { words, messages: [], isLoading: true }
+    this.state.value = loading
+    try {
+      const others = await this.#chat.groups.others()
+      const range = { ...filters, ...(await rangeOf(this.#chat, operators)) }
+      if (words === '' && !range.from && !range.hasFiles)
+        throw new PageError(findTexts().needsWords)
+      if (this.state.peek() !== loading) return
+      this.#filters = { ...range, openGroups: others.groups.map(({ name }) => name) }
+      this.state.value = { ...loading, isPartial: others.isPartial && range.in === undefined }
+      await this.loadMore()
+    } catch (error) {
+      if (this.state.peek() === loading)
+        this.state.value = { ...nothing, failure: explanation(error) }
+    }
+  }
+
+  async loadMore(): Promise<void> {
+    const { words, messages, next, isPartial = false } = this.state.peek()
+    const before = { words, messages, next, isPartial }
+    const loading = { ...before, isLoading: true }
+    this.state.value = loading
+    const result = await this.#chat.client.search(words, { ...this.#filters, after: next }).then(
+      page => ({
+        words,
+        messages: [...messages, ...page.messages],
+        next: page.next,
+        isPartial: isPartial || page.partial
+      }),
+      error => ({ ...before, failure: explanation(error) })
+    )
+    // Otherwise another search has begun.
+    if (this.state.peek() === loading) this.state.value = result
+  }
+}
+
+async function rangeOf(
+  chat: Chat,
+  { from, in: place, before, after, on, has }: Omit<ReturnType<typeof parseQuery>, 'words'>
+): Promise<SearchRange> {
+  const dayOf = (text: string, laterDays = 0): number => {
+    const atMs = dayStartMs(text, laterDays)
+    if (atMs === undefined) throw new PageError(findTexts().badDate(text))
+    return atMs
+  }
+  const uid = from && (await userOf(chat, from))
+  if (from && !uid) throw new PageError(findTexts().unknownPerson(from))
+  return {
+    ...(uid && { from: uid }),
+    ...(place && { in: await sessionNamed(chat, place) }),
+    ...(before && { beforeMs: dayOf(before) }),
+    ...(after && { sinceMs: dayOf(after, 1) }),
+    ...(on && { sinceMs: dayOf(on), beforeMs: dayOf(on, 1) }),
+    ...(has && { hasFiles: true })
+  }
+}
+
+/** By the handle, or else the only known person with such a name. */
+async function userOf({ people, uid }: Chat, typed: string): Promise<string | undefined> {
+  if (typed.toLowerCase() === 'me') return uid
+  const name = typed.replace(/^@/, '')
+  const withHandle = () =>
+    people.knownUids().find(other => people.known(other)!.handle === name.toLowerCase())
+  if (!withHandle()) await people.find(name)
+  const named = bestMatches(people.knownUids(), searchedNames, name)
+  return withHandle() ?? (named.length === 1 ? named[0] : undefined)
+}
+
+async function sessionNamed(chat: Chat, typed: string): Promise<string> {
+  const wanted = folded(typed.replace(/^#/, ''))
+  const groups = typed[0] === '@' ? [] : chat.groups.all()
+  const prefix = chat.people.own.peek()?.namePrefix ?? ''
+  const group =
+    groups.find(({ name }) => [wanted, folded(prefix) + wanted].includes(folded(name))) ??
+    groups.find(({ title }) => folded(title) === wanted)
+  if (group) return groupSession(group.name)
+  // The list of conversations may not be loaded to its end.
+  const name = typed.replace(/^#/, '')
+  const info =
+    typed[0] !== '@' &&
+    sessionOf(chat.uid, { kind: 'group', name }) &&
+    (await chat.client
+      .group(name)
+      .info()
+      .catch(() => undefined))
+  if (info) return groupSession(name)
+  const peer = typed[0] === '#' ? undefined : await userOf(chat, typed)
+  if (!peer) throw new PageError(findTexts().unknownPlace(typed))
+  return p2pSession(chat.uid, peer)
+}
+
+/** The part of a text around the searched words. The parts at odd positions are these words. */
+export function excerptOf(text: string, words: string): string[] {
+  const wordsOf = (some: string): string[] => some.match(/[\p{L}\p{N}\p{M}]+/gu) ?? []
+  const typed = wordsOf(words)
+  const withAccents = wordsOf(text).filter(
+    word =>
+      folded(word) !== word.toLowerCase() && typed.some(one => folded(word).startsWith(folded(one)))
+  )
+  // The last one matches nothing.
+  const terms = [
+    ...new Set([...withAccents, ...typed, ...typed.map(folded).flatMap(wordsOf)]),
+    '(?!)'
+  ]
+  const pattern = new RegExp(`(${terms.join('|')})`, 'iu')
+  const start = Math.max(text.search(pattern) - leadLength, 0)
+  const shown = text.slice(start, start + excerptLength).replace(/^\p{Cs}|\p{Cs}$/gu, '')
+  const rest = start + excerptLength < text.length ? '…' : ''
+  return `${start > 0 ? '…' : ''}${shown}${rest}`.split(pattern)
+}

@@ -1,0 +1,29 @@
+type Operator = 'from' | 'in' | 'before' | 'after' | 'on' | 'has'
+
+/** Chinese keyboards type a wide colon. */
+const operator =
+  /(?<!\S)(?:(from|in|before|after|on)[:：](?:[@#]?"[^"]*"|\s(?=[@#])\S+|\S+)|(has)[:：]files?(?!\S))/gi
+
+/** A search as it is typed: `budget from:@tom in:#design`. The last value of an operator counts. */
+export function parseQuery(text: string): { words: string } & Partial<Record<Operator, string>> {
+  const values = [...text.matchAll(operator)].map(([all, name = 'has']) => [
+    name.toLowerCase(),
+    all
+      .slice(name.length + 1)
+      .replaceAll('"', '')
+      .trim()
+  ])
+  return {
+    ...Object.fromEntries(values),
+    words: text.replace(operator, '').replace(/\s+/g, ' ').trim()
+  }
+}
+
+export const hasOperators = (text: string): boolean => text.search(operator) >= 0
+
+/** The beginning of a day such as `2026-03-01` in the user's time zone, or of a later one. */
+export function dayStartMs(text: string, laterDays = 0): number | undefined {
+  const day = new Date(`${text}T00:00`)
+  if (day.toLocaleDateString('sv-SE') !== text || day.getFullYear() >= 5000) return undefined
+  return Math.max(day.setDate(day.getDate() + laterDays), 0)
+}

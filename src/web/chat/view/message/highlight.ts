@@ -1,0 +1,40 @@
+import { trustedScriptUrl } from '../../installed/script-url.ts'
+import type { Code, Piece } from './highlight-worker.ts'
+import workerUrl from './highlight-worker.ts?worker&url'
+
+/** Some texts take a grammar very long, so it runs in a worker that can be ended (ADR 234). */
+const highlightMs = 2_000
+const startMs = 60_000
+
+let worker: Worker | undefined
+let queue: Promise<unknown> = Promise.resolve()
+
+/** Empty if the code gets no colours. */
+export function highlight(code: Code, signal: AbortSignal): Promise<readonly Piece[]> {
+  const result = queue.then(() => (signal.aborted ? [] : ask(code)))
+  queue = result
+  return result
+}
+
+async function ask(code: Code): Promise<readonly Piece[]> {
+  try {
+    if (!worker) {
+      worker = new Worker(trustedScriptUrl(workerUrl), { type: 'module' })
+      await nextAnswer(worker, startMs)
+    }
+    worker.postMessage(code)
+    return await nextAnswer(worker, highlightMs)
+  } catch {
+    worker?.terminate()
+    worker = undefined
+    return []
+  }
+}
+
+function nextAnswer(from: Worker, timeoutMs: number): Promise<Piece[]> {
+  return new Promise((resolve, reject) => {
+    from.onmessage = ({ data }) => resolve(data)
+    from.onerror = reject
+    setTimeout(reject, timeoutMs)
+  })
+}

@@ -1,0 +1,57 @@
+import type { ComponentChildren } from 'preact'
+import { handleOf } from '../../model/people/names.ts'
+import { Avatar, Name } from '../avatar.tsx'
+import { lazyDialog } from '../lazy.tsx'
+import { showOverlay } from './overlay.tsx'
+
+const ProfileDialog = lazyDialog(async () => (await import('./profile-dialog.tsx')).ProfileDialog)
+
+export function showProfile(uid: string): void {
+  showOverlay(<ProfileDialog uid={uid} />)
+}
+
+interface ProfileButtonProps {
+  readonly uid: string
+  /** The keyboard has another way to the profile, so the tab key skips the button. */
+  readonly isSkipped?: boolean
+  /** The name of the user. */
+  readonly children: ComponentChildren
+}
+
+export function ProfileButton({ uid, isSkipped, children }: ProfileButtonProps) {
+  return (
+    <button
+      type="button"
+      class="profile-button"
+      aria-haspopup="dialog"
+      tabIndex={isSkipped ? -1 : 0}
+      onClick={() => showProfile(uid)}
+    >
+      {children}
+    </button>
+  )
+}
+
+interface PersonProps {
+  /** The uid. */
+  readonly name: string
+  readonly note?: string
+  /** Buttons. */
+  readonly children?: ComponentChildren
+}
+
+/** A user as an item of a list. */
+export function Person({ name, note, children }: PersonProps) {
+  return (
+    <li class="person">
+      <Avatar name={name} />
+      <span class="person-text">
+        <ProfileButton uid={name}>
+          <Name uid={name} />
+        </ProfileButton>{' '}
+        {note && <span class="hint">{handleOf(name) === '' ? note : `· ${note}`}</span>}
+      </span>
+      {children}
+    </li>
+  )
+}

@@ -1,0 +1,19 @@
+import { signal } from '@preact/signals'
+import type { SearchRange } from 'ringset/client'
+import { isNarrow, placeInAddress, returnToList } from '../page-state.ts'
+
+type View =
+  | { readonly kind: 'threads' | 'mentions' | 'saved' }
+  | { readonly kind: 'search'; readonly words: string; readonly range?: SearchRange }
+
+/** What the sidebar shows instead of the conversations. It stays while the user opens its items. */
+export const sideView = signal<View | undefined>(undefined)
+
+export function showView(view: View): void {
+  sideView.value = view
+  if (isNarrow.peek() && placeInAddress.peek()) returnToList()
+}
+
+export function closeView(): void {
+  sideView.value = undefined
+}
