@@ -95,9 +95,18 @@ it('the command line sets quiet hours, and reads a thread that has notified', as
   )
   expect(shown).toMatchObject([{ replies: 1 }, { body: 'reply', thread: msgid }])
   expect(await bob.threads()).toMatchObject([{ unread: 0 }])
-  expect(
-    await ringset('push', 'quiet', 'bob', '22:00-07:00', '--time-zone', 'europe/berlin')
-  ).toEqual({ hours: { from: '22:00', to: '07:00', timeZone: 'Europe/Berlin' } })
+  const quiet = ['22:00-07:00', '--days', 'sat,sun', '--time-zone', 'europe/berlin']
+  expect(await ringset('push', 'quiet', 'bob', ...quiet)).toMatchObject({
+    hours: { to: '07:00', timeZone: 'Europe/Berlin', days: ['sat', 'sun'], keepsTimeZone: true }
+  })
+  await ringset('conversation', 'notify-default', 'nothing', '--as', 'bob')
+  await ringset('conversation', 'notify', 'all', '--as', 'bob', '--group', 'team')
+  await ringset('conversation', 'read-all', '--as', 'bob')
+  const { items } = await bob.conversations()
+  expect(items.map(({ notify }) => notify)).toEqual(
+    items.map(item => (item.group ? 'all' : 'nothing'))
+  )
+  expect(items.filter(({ unread }) => unread > 0)).toEqual([])
 })
 
 async function ringset(...words: string[]) {
