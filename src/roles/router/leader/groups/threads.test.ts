@@ -102,6 +102,14 @@ describe('a thread', () => {
     }
   )
 
+  it('changes the version of its author also directly after an own reply elsewhere', () => {
+    const world = new ThreadWorld()
+    world.reply(ann, { to: world.send(bob) as number })
+    const before = world.listed(ann)!.state.threadsVersion!
+    world.reply(bob)
+    expect(world.listed(ann)!.state.threadsVersion).toBeGreaterThan(before)
+  })
+
   it('is followed by its author, by senders, by mentioned members and by choice', () => {
     const world = new ThreadWorld()
     const unread = () => [ann, bob, cid, local].map(uid => world.unread(uid))

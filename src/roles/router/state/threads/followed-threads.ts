@@ -61,7 +61,9 @@ export class FollowedThreads {
   /** See `ReadState.threadsVersion`. 0 for a member without threads. */
   get version(): number {
     const { seenTo = 0, last = 0 } = this.#involvements.at(-1) ?? {}
-    return Math.max(2 * seenTo + 1, 2 * last) - 1 + (this.#marks.at(-1)?.serial ?? 0)
+    // The reply that has caused the involvement. The first one to a root follows `seenTo`.
+    const cause = last >= seenTo ? last : seenTo + 1
+    return 2 * cause + (this.#marks.at(-1)?.serial ?? 0)
   }
 
   all(): ThreadProgress[] {
