@@ -138,7 +138,7 @@ describe('four people on the chat page', () => {
     await cleo.page.reload()
     await all(async person => {
       await person.sees('Forwarded from bob')
-      await person.sees('recalled by ann')
+      await person.sees('deleted by ann')
       const tent = person.message('I bring the tent')
       for (const name of [/In reply to.*Saturday/, '👍 2', '🔥 1'])
         await tent.getByRole('button', { name }).first().waitFor()

@@ -214,9 +214,10 @@ async function findFile({ people }: TeamStory): Promise<void> {
   await eve!.write('As promised')
   await mei!.message('As promised').waitFor()
   await mei!.choose('Search messages')
-  await mei!.dialog.getByRole('searchbox').fill('mockup')
+  await mei!.view.getByRole('searchbox').fill('mockup')
   await mei!.page.keyboard.press('Enter')
-  await mei!.dialog.getByText('1 message').waitFor()
+  await mei!.view.getByText('1 message').waitFor()
+  await mei!.choose('Close')
 }
 
 async function deactivate({ admin, people: [bob, cid] }: TeamStory): Promise<void> {

@@ -20,11 +20,12 @@ const creation: GroupChange = {
   }
 }
 
+/** With a list in Markdown, each first visit would load a library. */
 const welcome = `Welcome to **ringset**! Some things to try:
-- *Switch user* opens a tab for a second name.
-- Type \`@\` to mention a member.
-- Each message has a menu to reply, react, edit and forward.
-- The \`+\` above the conversations creates groups and enters rooms.`
+• *Switch user* opens a tab for a second name.
+• Type \`@\` to mention a member.
+• Each message has a menu to reply, react, edit and forward.
+• The \`+\` above the conversations creates groups and enters rooms.`
 
 /**
  * Creates the open group of demo mode with its first message, unless a group has that name. Several

@@ -13,6 +13,10 @@ export type NamedGroup = Pick<OpenGroup, 'name' | 'title'>
 
 const namesOf = ({ name, title }: NamedGroup): string[] => [name, title].filter(Boolean)
 
+const uniqueOf = (groups: readonly NamedGroup[]): NamedGroup[] => [
+  ...new Map(groups.map(group => [group.name, group])).values()
+]
+
 /** The groups that the user can name: the own ones, and the open ones that the page has seen. */
 export class Groups {
   /** While it is true, a better match may be unknown. */
@@ -42,9 +46,7 @@ export class Groups {
 
   all(): NamedGroup[] {
     const own = this.#list.items.value.flatMap(({ group }) => group ?? [])
-    return [
-      ...new Map([...this.#open.value.values(), ...own].map(group => [group.name, group])).values()
-    ]
+    return uniqueOf([...this.#open.value.values(), ...own])
   }
 
   titleOf(name: string): string {
@@ -64,9 +66,7 @@ export class Groups {
       ...bestMatches(this.all(), namesOf, text),
       ...(found.text === text ? found.groups : [])
     ]
-    return matches.filter(
-      (group, at) => matches.findIndex(({ name }) => name === group.name) === at
-    )
+    return uniqueOf(matches)
   }
 
   /** Asks for the open groups that match what the user is typing. */

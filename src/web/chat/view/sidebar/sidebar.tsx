@@ -56,7 +56,7 @@ export function Sidebar({ account, chat }: SectionProps) {
   const isSearch = sideView.value?.kind === 'search'
   const showsView = isSearch || (sideView.value !== undefined && chat.finder.name.value === '')
   return (
-    <div class="sidebar" role={isNarrow.value ? 'main' : 'complementary'}>
+    <section class="sidebar" role={isNarrow.value ? 'main' : 'complementary'}>
       <header>
         <Rings />
         <h1 dir="auto" title={teamName()}>
@@ -102,7 +102,7 @@ export function Sidebar({ account, chat }: SectionProps) {
           {t.settings.title}
         </button>
       </footer>
-    </div>
+    </section>
   )
 }
 
