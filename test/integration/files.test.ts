@@ -140,7 +140,7 @@ it('two people sign in, find each other, exchange files while a gateway dies, an
   await Promise.all([ann.picture('team'), bob.picture('team')])
 
   await bob.choose('Conversation menu', 'Files')
-  await bob.dialog.getByText('2 messages').waitFor()
+  await bob.view.getByText('2 messages').waitFor()
   await bob.view.getByLabel('From').fill('ann')
   await bob.view.getByText('Choose a suggested sender').waitFor()
   expect(await bob.view.locator('.search-results li').count()).toBe(0)
