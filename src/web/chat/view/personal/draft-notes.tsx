@@ -1,7 +1,7 @@
 import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
-import { labelOf } from '../../model/people/names.ts'
-import { namesText } from '../../text/event-text.ts'
+import { nameOf } from '../../model/people/names.ts'
+import { isolated, namesText } from '../../text/event-text.ts'
 import { copyText } from '../clipboard.ts'
 import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { IconButton } from '../icon-button.tsx'
@@ -49,7 +49,7 @@ function UnreachedNote({ chat, open }: ConversationProps) {
   if (!unreached) return null
   const { names, outsiders } = unreached
   const mayAdd = open.isAdmin.value || open.snapshot.value.group?.adding === 'members'
-  const people = namesText(outsiders.map(labelOf))
+  const people = namesText(outsiders.map(uid => isolated(nameOf(uid))))
   const close = (): void => {
     open.unreached.value = undefined
   }
