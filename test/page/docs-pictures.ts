@@ -156,7 +156,7 @@ async function pictureGuides(person: Person): Promise<void> {
   await page.context().grantPermissions(['notifications'])
   for (const [name, prepare] of Object.entries(guides)) {
     // A thread is beside its conversation only in a wide window.
-    const size = { width: name === 'threads' ? 1_160 : 900, height: 640 }
+    const size = name === 'threads' ? { width: 1_200, height: 760 } : { width: 900, height: 640 }
     await page.setViewportSize(size)
     await page.reload()
     await person.listed(/general/).waitFor()
@@ -164,7 +164,7 @@ async function pictureGuides(person: Person): Promise<void> {
     await page.waitForTimeout(1_500)
     const source = `data:image/png;base64,${(await page.screenshot()).toString('base64')}`
     const style = 'display: block; box-sizing: border-box; border: 1px solid #c5cad5'
-    const html = `<img src="${source}" width="${size.width}" height="640" style="${style}">`
+    const html = `<img src="${source}" width="${size.width}" height="${size.height}" style="${style}">`
     writeFileSync(join(docs, `use/pictures/${name}.webp`), await render(browser, html, size))
   }
 }
