@@ -53,8 +53,8 @@ export class UnsentMessages {
   }
 
   /** Like `drop`, but later runs have the message as a failed one. */
-  keepFailed(message: Unsent, { code, message: text }: RingsetError): Promise<boolean> {
-    this.#saved.set(`${failedPrefix}${message.clientMsgId}`, encode(message, { code, text }))
+  keepFailed(message: Unsent, { code, message: text, facts }: RingsetError): Promise<boolean> {
+    this.#saved.set(`${failedPrefix}${message.clientMsgId}`, encode(message, { code, text, facts }))
     return this.drop(message.clientMsgId)
   }
 
@@ -73,7 +73,9 @@ export class UnsentMessages {
 
 interface StoredMessage extends Omit<Unsent, 'clientMsgId' | 'body' | 'failure'> {
   readonly text: string
-  readonly error?: { readonly code: ErrorCode; readonly text: string } | undefined
+  readonly error?:
+    | { readonly code: ErrorCode; readonly text: string; readonly facts: RingsetError['facts'] }
+    | undefined
 }
 
 function encode(message: Unsent, error?: StoredMessage['error']): string {
@@ -89,7 +91,8 @@ function decode(clientMsgId: number, value: string): Unsent | undefined {
       JSON.parse(value)
     // A later release may have stored the code.
     const failure =
-      error && new RingsetError(error.code in errorCodes ? error.code : 'INTERNAL', error.text)
+      error &&
+      new RingsetError(error.code in errorCodes ? error.code : 'INTERNAL', error.text, error.facts)
     const body = isBinary(type)
       ? platformBytes.view(Uint8Array.from(text, character => character.charCodeAt(0)))
       : platformBytes.encode(text)

@@ -26,6 +26,9 @@ export function isOutage(error: unknown): boolean {
 
 function causeOf({ code, facts, message, cause }: RingsetError): string | undefined {
   const texts: Partial<Record<ErrorCode, string>> = t.errors
+  // A refusal of a message whose earlier attempt has an unknown outcome.
+  const refused = code === 'CANCELLED' && texts[facts.reason as ErrorCode]
+  if (refused) return refused
   if (!unanswered.test(code)) return texts[code]
   if (globalThis.navigator?.onLine === false) return t.causes.offline
   // With a status, something has responded.
