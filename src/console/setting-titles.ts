@@ -17,6 +17,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     failuresPerMinutePerAddress: 'Failed sign-ins per minute and address',
     failuresPerMinutePerUser: 'Failed sign-ins per minute and user',
     networks: 'Client networks',
+    countries: 'Client countries',
     rules: 'Rules for the choice of gateways'
   },
   console: { enabled: 'Web console' },

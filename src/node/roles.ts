@@ -11,6 +11,7 @@ import {
   standbyGateways
 } from '../config/node-ports.ts'
 import { raftSettings } from '../config/raft-timing.ts'
+import { homeNodesOf } from '../config/rules/zone-rules.ts'
 import { refusesUnknownUsers } from '../config/schema/directory-schema.ts'
 import { archiveOf, sinksOf } from '../config/schema/events-schema.ts'
 import { hookWants } from '../config/schema/hook-schema.ts'
@@ -298,7 +299,11 @@ class RoleBuilder implements NodeRoles {
           .filter(({ roles }) => roles.some(({ role }) => role === 'entry'))
           .map(({ id }) => pushEndpoint(id))
       })),
-      balance: { afterMs: config.raft.balanceAfterMs, leaders: () => this.hints() },
+      balance: {
+        afterMs: config.raft.balanceAfterMs,
+        leaders: () => this.hints(),
+        homeNodes: homeNodesOf(config, set)
+      },
       cacheBytes: shareMemory(config, this.#parts.node).rowCacheBytes,
       diskLow: () => disk.low,
       replica: (machine, send, onLeadership) => {
@@ -541,6 +546,7 @@ class RoleBuilder implements NodeRoles {
       metrics,
       trim: { trailingEntries, trailingBytes },
       reluctant: () => disk.low,
+      roundTripMs: id => network.roundTripMs(`${group}/${id}`),
       damaged: () => this.#database.damage() !== undefined,
       spareBytes: () => disk.spareBytes,
       wake: () => runner.wake(self.role())

@@ -15,6 +15,7 @@ import {
   type ProcessOptions,
   processLayouts
 } from '../../../src/operations/deploy/processes.ts'
+import { type DataCentre, interleaved } from '../../../src/operations/deploy/sites.ts'
 import { setsMax } from '../../../src/operations/deploy/templates.ts'
 import { isThisMachine } from '../../../src/operations/machines/shell.ts'
 import { withProgram } from '../../invocation.ts'
@@ -28,12 +29,14 @@ import {
   hostList,
   publicUrl,
   type StoreOptions,
+  siteName,
   storeOf,
   withStore
 } from '../machines/site-options.ts'
 
 interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions, CertificateOptions {
-  readonly hosts: string[]
+  readonly hosts?: string[]
+  readonly site?: readonly DataCentre[]
   readonly publicUrl?: string
   readonly calls?: boolean
   readonly acme?: string
@@ -53,7 +56,12 @@ export function configureDeploy(command: Command): void {
     .command('init')
     .description('write configuration, secrets, systemd units and nginx files for a new cluster')
     .argument('[dir]', 'a new folder', defaultDeployDirectory)
-    .requiredOption('--hosts <hosts>', 'names or addresses of the machines, with commas', hostList)
+    .option('--hosts <hosts>', 'names or addresses of the machines, with commas', hostList)
+    .addOption(
+      new Option('--site <name=hosts>', 'instead: the machines of a data centre; repeat it')
+        .argParser(withDataCentre)
+        .conflicts('hosts')
+    )
     .option(
       '--public-url <url>',
       'for users: https://HOST[:PORT] (default: the only host)',
@@ -111,8 +119,30 @@ function acmeServer(text: string): string {
   throw new InvalidArgumentError('It must be an https URL.')
 }
 
+function withDataCentre(text: string, earlier: readonly DataCentre[] = []): DataCentre[] {
+  const [name = '', hosts, ...rest] = text.split('=')
+  if (hosts === undefined || rest.length > 0) {
+    throw new InvalidArgumentError('It must be like frankfurt=10.1.0.1,10.1.0.2.')
+  }
+  const sites = [...earlier, { name: siteName(name), hosts: hostList(hosts) }]
+  hostList(interleaved(sites).join(','))
+  if (earlier.every(site => site.name !== name)) return sites
+  throw new InvalidArgumentError(`The site ${name} is named twice.`)
+}
+
+/** The first machines get the store of files, so they are in different sites. */
+function machinesOf({ hosts, site: sites = [] }: InitCommandOptions) {
+  if (hosts !== undefined) return { hosts, zones: undefined }
+  if (sites.length < 2) {
+    throw new RingsetError('USAGE', 'name the machines with --hosts, or with two or more --site')
+  }
+  const all = interleaved(sites)
+  return { hosts: all, zones: all.map(host => sites.find(site => site.hosts.includes(host))!.name) }
+}
+
 async function create(directory: string, options: InitCommandOptions): Promise<void> {
-  const { hosts, acme, behind, acmeServer: server = letsEncrypt } = options
+  const { hosts, zones } = machinesOf(options)
+  const { acme, behind, acmeServer: server = letsEncrypt } = options
   const { sets = Math.min(hosts.length, setsMax) } = options
   const files = certificateOf(options)
   if (acme && files) throw new RingsetError('USAGE', 'choose --acme or --certificate')
@@ -123,6 +153,8 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
   const { processes, reason } = chooseProcesses(options)
   const deployment = await initDeployment({
     ...options,
+    hosts,
+    zones,
     directory,
     publicUrl: options.publicUrl ?? `https://${hosts[0]}`,
     acme: acme === undefined ? undefined : { email: acme, server },

@@ -14,6 +14,7 @@ import {
   hostList,
   type SiteOptions,
   type StoreOptions,
+  siteName,
   storeOf,
   withSite,
   withStore
@@ -23,6 +24,7 @@ export interface ChangeOptions extends SiteOptions, StoreOptions {
   readonly data: string
   readonly yes?: true
   readonly abandon?: true
+  readonly site?: string
 }
 
 export function configureMachine(command: Command): void {
@@ -32,6 +34,7 @@ export function configureMachine(command: Command): void {
     .command('add')
     .description('install new machines, and give them replicas')
     .argument('<hosts>', 'names or addresses, with commas', hostList)
+    .option('--site <name>', 'their data centre, in a deployment with sites', siteName)
   withChange(withStore(adding), example).action((add: string[], options: ChangeOptions) =>
     change(`machine add ${add}`, { add, remove: [] }, options)
   )
@@ -40,6 +43,7 @@ export function configureMachine(command: Command): void {
     .description('give the work of a machine, running or lost, to a new one')
     .argument('<old>', 'its host in the configuration; several with commas', hostList)
     .argument('<new>', 'names or addresses, with commas', hostList)
+    .option('--site <name>', 'their data centre (default: that of the old ones)', siteName)
   withChange(withStore(replacing), 'ringset machine replace c.example.com d.example.com').action(
     (remove: string[], add: string[], options: ChangeOptions) =>
       change(`machine replace ${remove} ${add}`, { add, remove }, options)
@@ -70,11 +74,12 @@ export function withPlan(command: Command, example: string): Command {
 /** Shows the plan, and with `--yes` follows it. */
 export function change(words: string, hosts: Request, options: ChangeOptions): Promise<void> {
   const { data, yes = false, abandon = false, json } = options
-  const request = { ...hosts, store: storeOf(options) }
+  const request = { ...hosts, zone: options.site, store: storeOf(options) }
+  const where = options.site === undefined ? '' : ` --site ${options.site}`
   const place = data === defaultDeployDirectory ? '' : ` --data ${data}`
   return atSite(data, options, async site => {
     await mustBeCurrent(site, request)
-    const open = await openChange(data, request, `ringset ${words}${place}`, abandon)
+    const open = await openChange(data, request, `ringset ${words}${where}${place}`, abandon)
     const steps = open.steps.map(({ text }) => text)
     if (!json) planLines(open).forEach(print)
     if (yes) {

@@ -40,6 +40,12 @@ export function hostList(text: string): string[] {
   throw new InvalidArgumentError(`It must be at most ${hostsMax} different hosts.`)
 }
 
+/** Of a data centre. YAML must read it as a text, and it must not be the default zone. */
+export function siteName(text: string): string {
+  if (/^(?!(default|true|false|null)$)[a-z][a-z0-9-]{0,31}$/.test(text)) return text
+  throw new InvalidArgumentError('The name of a site has up to 32 of a-z, 0-9 and -, such as eu-1.')
+}
+
 export function publicUrl(text: string): string {
   const whole = text.includes('://') ? text : `https://${text}`
   const url = URL.canParse(whole) ? new URL(whole) : undefined

@@ -55,7 +55,8 @@ function describe(uid: string, answer: ResponseOf<'explainGateways'>): void {
   const whose = tenant === '' ? '' : ` of tenant ${tenant}`
   print(`${paint(uid, 'bold')}${whose} belongs to set ${paint(set, 'bold')}`)
   print(`pool ${pool}: ${rule === '' ? 'no rule applies' : `rule ${rule} decides`}`)
-  print(network === '' ? 'no preferred zone' : `zone ${zone}: the client is in ${network}`)
+  const why = network === '' ? 'the home of the set' : `the client is in ${network}`
+  print(zone === '' ? 'no preferred zone' : `zone ${zone}: ${why}`)
   for (const { id, addresses, selectedBy } of answer.relays) {
     const reason = selectedBy === 'rule' ? `rule ${rule}` : `network ${network}`
     print(`relay ${id} at ${addresses.join(' ')}: ${reason} decides`)

@@ -101,13 +101,19 @@ export const entryRules: Readonly<Record<string, Rule>> = {
       if (tenant !== undefined) check(i, 'tenant', tenant, tenants)
     }
   },
-  'network-zone-exists': ({ entry: { networks }, nodes }, report) => {
+  'network-zone-exists': ({ entry, nodes }, report) => {
     const zones = new Set(nodes.map(({ zone }) => zone))
-    for (const [i, { zone, relays }] of networks.entries()) {
-      if (zones.has(zone) || (zone === 'default' && relays.length > 0)) continue
-      const text = `is ${zone}, but the nodes are in ${[...zones].join(', ')}`
-      report(['entry', 'networks', i, 'zone'], text)
+    for (const list of ['networks', 'countries'] as const) {
+      for (const [i, { zone, relays }] of entry[list].entries()) {
+        if (zones.has(zone) || (zone === 'default' && relays.length > 0)) continue
+        const text = `is ${zone}, but the nodes are in ${[...zones].join(', ')}`
+        report(['entry', list, i, 'zone'], text)
+      }
     }
+  },
+  'countries-need-database': ({ entry }, report) => {
+    if (entry.countries.length === 0 || entry.countryDatabaseFile !== undefined) return
+    report(['entry', 'countries'], 'needs `entry.countryDatabaseFile`')
   },
   'sign-in-over-https': ({ entry: { oidc, jwt, webhook } }, report) => {
     const check = (section: string, field: string, url: string | undefined): void => {

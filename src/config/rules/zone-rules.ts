@@ -7,6 +7,33 @@ export function zonesIn({ nodes }: ClusterConfig): string[] {
   return [...new Set(nodes.map(({ zone }) => zone))]
 }
 
+/** The zone in which a set keeps its leader. Undefined unless it names the zone of a node. */
+export function homeZoneOf(
+  { sets = [], nodes }: Pick<ClusterConfig, 'nodes'> & Partial<ClusterConfig>,
+  setId: string
+): string | undefined {
+  const zone = sets.find(({ id }) => id === setId)?.zone
+  return zone !== 'default' && nodes.some(node => node.zone === zone) ? zone : undefined
+}
+
+/** The ids of the nodes in the home zone of a set. */
+export function homeNodesOf(config: ClusterConfig, setId: string): string[] {
+  const home = homeZoneOf(config, setId)
+  return config.nodes.flatMap(({ id, zone }) => (zone === home ? id : []))
+}
+
+/** Whether the zones are data centres: see docs/operate/sites.md. */
+export function hasSites(config: ClusterConfig): boolean {
+  return config.sets.some(({ id }) => homeZoneOf(config, id) !== undefined)
+}
+
+/** No placement lets a cluster in two sites survive the loss of either. */
+export function twoSitesWarning(config: ClusterConfig): string | undefined {
+  const zones = zonesIn(config)
+  if (zones.length !== 2 || !hasSites(config)) return undefined
+  return `with two sites, the loss of ${zones[0]} or of ${zones[1]} stops the groups that have their majority there. A third vote needs a machine in a third site, with the disk for a copy of all messages: see docs/operate/sites.md`
+}
+
 /**
  * Groups that lose their majority with one zone although there are enough zones to avoid it. Only a
  * warning.

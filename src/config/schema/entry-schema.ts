@@ -81,6 +81,25 @@ const network = z.strictObject({
   )
 })
 
+const country = z.strictObject({
+  codes: listOf(
+    z.string().regex(/^[A-Z]{2}$/, { error: 'must be two capital letters, such as DE' }),
+    250,
+    {
+      about: 'A country of clients, by ISO 3166-1. The first matching item counts.',
+      tradeOff: 'A matching item of `networks` has priority.'
+    }
+  ),
+  zone: text('default', 64, {
+    about: 'Clients in these countries prefer the gateways on nodes of this zone.',
+    tradeOff: 'Other clients prefer the zone of their set.'
+  }),
+  relays: relayIds(
+    'Id of a [relay](../operate/relays.md) for the clients in these countries, best first.',
+    'Clients try the first two, and then connect directly.'
+  )
+})
+
 const version = (about: string) =>
   z
     .string()
@@ -201,6 +220,12 @@ export const entry = z.strictObject({
     isSettable: true
   }),
   networks: settable(z.array(network).max(256).default([])),
+  countryDatabaseFile: file({
+    about:
+      "A database of countries in MaxMind's format, for `countries`: see [sites](../operate/sites.md#gateways-by-country).",
+    tradeOff: 'Each entry point keeps it in memory. A changed file is used within a minute.'
+  }),
+  countries: settable(z.array(country).max(256).default([])),
   rules: settable(z.array(rule).max(256).default([])),
   trustedProxies: listOf(networkText, 100, {
     about:

@@ -130,8 +130,9 @@ export const set = z.strictObject({
     tradeOff: 'A renamed set is a new set. The users of the old one are not moved.'
   }),
   zone: text('default', 64, {
-    about: 'Failure domain of the set.',
-    tradeOff: 'Sets of one zone are expected to fail together.'
+    about:
+      'The [site](../operate/sites.md) of the set. If nodes have this zone, its leader returns there, and its users prefer the gateways there.',
+    tradeOff: 'Users in other sites need a further round trip for each message.'
   }),
   weight: count({
     range: { initial: 1, min: 1, max: 100 },

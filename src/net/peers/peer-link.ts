@@ -15,7 +15,12 @@ import { type Identity, identityOf } from '../tls/credential.ts'
 import { handshakeError, recordError } from '../tls/tls-dial.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
 import type { PeerLimits } from './peer-limits.ts'
-import type { AnnouncedEndpoint, PeerProcess, ProcessLink } from './peer-process.ts'
+import {
+  type AnnouncedEndpoint,
+  isUse,
+  type PeerProcess,
+  type ProcessLink
+} from './peer-process.ts'
 
 /**
  * `node`: a process of the cluster · `logic-client`: a backend that only sends requests to routers.
@@ -232,9 +237,13 @@ export class PeerLink implements StreamOwner, ProcessLink {
     }
   }
 
+  onPong(sequence: number): void {
+    this.process?.roundTrips.answered(sequence, this.#host.nowMs())
+  }
+
   onFrame(frame: Frame): void {
     if (this.#state === 'open') {
-      this.isUsed ||= frame.packet.kind !== 'LINK_PONG'
+      this.isUsed ||= isUse(frame.packet)
       this.#host.onLinkFrame(this, frame)
       return
     }

@@ -251,6 +251,17 @@ export class PeerNetwork implements LinkHost {
     return await this.#listener.listen(listen)
   }
 
+  /**
+   * To the process of an endpoint; undefined while it is unknown. It is measured only while this is
+   * called regularly.
+   */
+  roundTripMs(id: EndpointId): number | undefined {
+    const process = this.#endpoints.get(id)?.process
+    const sequence = process?.roundTrips.nextProbe(this.nowMs())
+    if (sequence !== undefined) process!.sendOwn(packet('LINK_PING', {}, { sequence }))
+    return process?.roundTrips.estimateMs || undefined
+  }
+
   /** Checks the timeouts of the links. Without calls, a timer does it. */
   tick(): void {
     this.#sweeper.tick()

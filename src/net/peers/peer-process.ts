@@ -7,6 +7,7 @@ import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
 import { packetMetrics } from '../packet-metrics.ts'
 import type { PacketStream } from '../packet-stream.ts'
 import type { PeerLimits } from './peer-limits.ts'
+import { RoundTrips } from './round-trips.ts'
 
 export interface AnnouncedEndpoint {
   readonly index: number
@@ -32,7 +33,7 @@ export interface ProcessLink {
   readonly stream: PacketStream
   /** Number of endpoints of this process that were announced on the connection. */
   announced: number
-  /** It has carried a packet other than LINK_PONG since its last check. */
+  /** It has carried a packet since its last check: see `isUse`. */
   isUsed: boolean
   process: PeerProcess | undefined
   suspect(): void
@@ -59,6 +60,7 @@ export class PeerProcess {
   /** The endpoints of the other process by index. */
   readonly endpoints: (EndpointId | undefined)[] = []
   readonly carrier: TableCarrier
+  readonly roundTrips = new RoundTrips()
   sending: ProcessLink
   readonly #context: SendContext
   #rival: Rival | undefined
@@ -116,7 +118,7 @@ export class PeerProcess {
     const { stream } = link
     if (link.open && hasRoom(stream, sent, limits)) {
       metrics.count(packetMetrics.toPeers[sent.kind])
-      link.isUsed ||= sent.kind !== 'LINK_PONG'
+      link.isUsed ||= isUse(sent)
       const { carrier } = this
       const view = keeper.view()
       const table = carrier.attachment(view)
@@ -130,6 +132,11 @@ export class PeerProcess {
     metrics.count('link_dropped_total')
     return false
   }
+}
+
+/** Keep-alives and probes of the round trip do not keep a link from resting. */
+export function isUse({ kind, sequence }: Packet): boolean {
+  return kind !== 'LINK_PONG' && (kind !== 'LINK_PING' || sequence === 0)
 }
 
 /** Urgent packets have a separate limit, so that a full queue does not cause an election. */

@@ -120,7 +120,7 @@ export class EntryPoints {
         cluster: config.cluster.name,
         pages: parts.settings.derive(() => allowedPages(config)),
         settings: config.entry,
-        rules: new ChoiceRules(config),
+        rules: new ChoiceRules(config, log),
         loads: shared.loads,
         records: routes.records,
         tokenKeys: secrets.tokenKeys,

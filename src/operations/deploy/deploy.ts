@@ -9,6 +9,7 @@ import { silentLog } from '../../base/ports.ts'
 import { describeProblem, readYaml } from '../../config/checked-yaml.ts'
 import { checkConfigText } from '../../config/config.ts'
 import { fileWarnings } from '../../config/rules/file-rules.ts'
+import { hasSites, twoSitesWarning, zoneWarnings } from '../../config/rules/zone-rules.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import { readCredential } from '../../config/secrets.ts'
 import { Certificate, type CertificateFiles } from '../../net/certificate.ts'
@@ -156,6 +157,10 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     )
   ]
   if (machines.length < 3) warnings.push('with fewer than three machines, none may fail')
+  if (hasSites(config)) {
+    const spread = zoneWarnings(config).map(({ text }) => `a zone ${text}`)
+    warnings.push(...[twoSitesWarning(config) ?? spread].flat())
+  }
   return { publicUrl, machines, warnings }
 }
 

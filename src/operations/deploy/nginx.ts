@@ -2,6 +2,7 @@ import { isIP } from 'node:net'
 import { RingsetError } from '../../base/errors.ts'
 import { hostPort } from '../../base/host-port.ts'
 import { installed } from '../../config/data-folder.ts'
+import { hasSites } from '../../config/rules/zone-rules.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import { nodeServerName } from '../../net/tls/credential.ts'
 import { hostsOf, type Setup } from './deploy-folder.ts'
@@ -42,9 +43,11 @@ export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
       ? { ...node, host: '127.0.0.1' }
       : node
   )
+  const own = config.nodes.find(({ host }) => host === options.host)
+  const site = hasSites(config) ? own?.zone : undefined
   const names = hostsOf(config, options).filter(host => isIP(host) === 0)
   return {
-    'proxy/nginx.conf': nginxFile({ ...config, nodes }, options),
+    'proxy/nginx.conf': nginxFile({ ...config, nodes }, options, site),
     'proxy/proxy.sh': render('proxy.sh', { names: names.join(' ') })
   }
 }
@@ -55,15 +58,17 @@ function listenLines(port: string | number, rest = ''): string {
 
 /**
  * nginx avoids a server for 10 s after a failure. If that has hit all, it uses the second lines.
+ * A server in another site has only that line.
  */
-function serverLines(host: string, port: number): string {
+function serverLines(host: string, port: number, isFar = false): string {
   const server = `    server ${hostPort(host, port)}`
-  return `${server};\n${server} backup max_fails=0;`
+  return `${isFar ? '' : `${server};\n`}${server} backup max_fails=0;`
 }
 
 function nginxFile(
   { entry, nodes, limits, presence }: ClusterConfig,
-  options: ProxyOptions
+  options: ProxyOptions,
+  site: string | undefined
 ): string {
   const { thumbprint } = options
   const url = new URL(entry.publicUrl!)
@@ -71,11 +76,15 @@ function nginxFile(
   const apis: string[] = []
   const syncs: string[] = []
   const gateways: string[] = []
-  for (const { host, roles } of nodes) {
+  const near = nodes.flatMap(({ zone, roles }) =>
+    zone === site ? roles.map(({ role }) => role) : []
+  )
+  for (const { host, zone, roles } of nodes) {
     for (const role of roles) {
-      if (role.role === 'entry') entries.push(serverLines(host, role.httpPort))
+      const isFar = zone !== site && near.includes(role.role)
+      if (role.role === 'entry') entries.push(serverLines(host, role.httpPort, isFar))
       if (role.role === 'api') {
-        apis.push(serverLines(host, role.httpPort))
+        apis.push(serverLines(host, role.httpPort, isFar))
         // The set of one user that is down must not exclude a server for all.
         syncs.push(`    server ${hostPort(host, role.httpPort)} max_fails=0;`)
       }

@@ -57,7 +57,7 @@ export async function writeRelayFolder(options: RelayFolderOptions): Promise<str
       warnings.push(`the certificate is not valid for ${host}`)
     }
   }
-  const users = [...config.entry.networks, ...config.entry.rules]
+  const users = [...config.entry.networks, ...config.entry.countries, ...config.entry.rules]
   if (addresses.length > 0 && !users.some(({ relays }) => relays.includes(id))) {
     warnings.push(`no client gets ${id}: name it in \`entry.networks\` or \`entry.rules\``)
   }

@@ -3,10 +3,13 @@ import { isIP } from 'node:net'
 import { assert } from '../../base/errors.ts'
 import { packagePath } from '../../config/package-path.ts'
 import type { ProcessLayout } from './processes.ts'
+import { homeOf, spreadOverSites } from './sites.ts'
 
 export interface Layout {
   readonly name: string
   readonly hosts: readonly string[]
+  /** The site of each host. Without it, each machine is a zone of its own. */
+  readonly zones?: readonly string[] | undefined
   /** An origin: `https://host[:port]`. */
   readonly publicUrl: string
   readonly sets: number
@@ -25,6 +28,7 @@ export interface Machine extends Pick<Layout, 'publicUrl' | 'processes' | 'mqtt'
   readonly host: string
   /** Part of its names, and the number of its replicas. */
   readonly number: number
+  readonly zone?: string | undefined
   readonly hasArbiter: boolean
   readonly sets: readonly { readonly id: string; readonly hasRouter: boolean }[]
   /** Its replicas wait until they are added to their groups. */
@@ -56,7 +60,10 @@ export function render(file: string, values: Readonly<Record<string, unknown>> =
 
 /** The first configuration of a deployment. */
 export function clusterFile(layout: Layout): string {
-  const sets = Array.from({ length: layout.sets }, (_, i) => `  - id: s${i + 1}`)
+  const { zones } = layout
+  const sets = Array.from({ length: layout.sets }, (_, i) =>
+    zones ? `  - { id: s${i + 1}, zone: ${homeOf(zones, i)} }` : `  - id: s${i + 1}`
+  )
   return render('cluster.yaml', {
     name: JSON.stringify(layout.name),
     publicUrl: JSON.stringify(layout.publicUrl),
@@ -69,16 +76,23 @@ export function clusterFile(layout: Layout): string {
 function machineOf(layout: Layout, index: number): Machine {
   const count = layout.hosts.length
   const host = layout.hosts[index]!
+  const { zones } = layout
+  // An even number of arbiters tolerates no more failures than one less.
+  const arbiters = Math.min(replicasMax.arbiter, count - 1 + (count % 2))
+  // Of five arbiters in fewer sites, one site could have the majority.
+  const inSites = new Set(zones).size < arbiters ? Math.min(arbiters, 3) : arbiters
   return {
     ...layout,
     host,
     number: index + 1,
-    // An even number of arbiters tolerates no more failures than one less.
-    hasArbiter: index < Math.min(replicasMax.arbiter, count - 1 + (count % 2)),
+    zone: zones?.[index],
+    hasArbiter: zones ? spreadOverSites(zones, 0, inSites).includes(index) : index < arbiters,
     // Each set begins at another machine.
     sets: Array.from({ length: layout.sets }, (_, i) => ({
       id: `s${i + 1}`,
-      hasRouter: (index + count - (i % count)) % count < replicasMax.router
+      hasRouter: zones
+        ? spreadOverSites(zones, i, replicasMax.router).includes(index)
+        : (index + count - (i % count)) % count < replicasMax.router
     })),
     listensEverywhere: host === layout.publicHost
   }
@@ -133,14 +147,14 @@ function planNodes(machine: Machine): PlannedNode[] {
 
 /** Items of the list `nodes`. */
 export function nodeLines(machine: Machine): string[] {
-  const { host, number, listensEverywhere } = machine
+  const { host, number, listensEverywhere, zone = `machine-${number}` } = machine
   const all = isIP(host) === 6 ? '"::"' : '0.0.0.0'
   return planNodes(machine).flatMap(({ id, ports, roles }) => [
     `  - id: ${id}`,
     `    host: ${JSON.stringify(host)}`,
     // On its own machine, a name often means loopback.
     ...(isIP(host) === 0 || listensEverywhere ? [`    listenHost: ${all}`] : []),
-    `    zone: machine-${number}`,
+    `    zone: ${zone}`,
     `    peerPort: ${ports.peer}`,
     `    controlPort: ${ports.control}`,
     `    monitorPort: ${ports.monitor}`,

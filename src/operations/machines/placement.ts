@@ -1,6 +1,7 @@
 import { stringify } from 'yaml'
 import { RingsetError } from '../../base/errors.ts'
 import { portsOf } from '../../config/node-ports.ts'
+import { hasSites, zonesIn } from '../../config/rules/zone-rules.ts'
 import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
 import { hostsOf } from '../deploy/deploy-folder.ts'
 import type { ProcessLayout } from '../deploy/processes.ts'
@@ -26,15 +27,37 @@ export function replicasOf(nodes: readonly NodeConfig[]) {
   )
 }
 
+interface HostChange {
+  readonly add: readonly string[]
+  readonly remove: readonly string[]
+  readonly zone?: string | undefined
+}
+
+/** Undefined in a deployment without sites. Throws USAGE. */
+function siteOfNewMachines(config: ClusterConfig, { add, remove, zone }: HostChange) {
+  if (!hasSites(config) && zone !== undefined) {
+    throw new RingsetError('USAGE', 'this deployment has no sites, so omit --site')
+  }
+  if (!hasSites(config) || add.length === 0 || zone !== undefined) return zone
+  const left = new Set(config.nodes.flatMap(node => (remove.includes(node.host) ? node.zone : [])))
+  if (left.size === 1) return [...left][0]
+  const text = `name the site of the new machines with --site; there are ${zonesIn(config).join(', ')}`
+  throw new RingsetError('USAGE', text)
+}
+
 /**
  * The new nodes, as a YAML list. Each group gets three replicas on different machines, or keeps
- * five. Replicas on machines that stay are never moved.
+ * five. A site without a replica of the group has priority. Replicas on machines that stay are never moved.
  */
 export function placeNodes(
   config: ClusterConfig,
-  { add, remove }: { readonly add: readonly string[]; readonly remove: readonly string[] },
+  request: HostChange,
   usedNumber: number
 ): { addNodes: string; lastNumber: number } {
+  const { add, remove } = request
+  const zone = siteOfNewMachines(config, request)
+  const zoneOf = (host: string): string =>
+    add.includes(host) ? (zone ?? host) : config.nodes.find(node => node.host === host)!.zone
   const replicas = replicasOf(config.nodes)
   const hosts = [...add, ...hostsOf(config).filter(host => !remove.includes(host))]
   const placed = replicas
@@ -48,8 +71,13 @@ export function placeNodes(
       replicas.filter(replica => replica.group === group && !replica.joins).length >= 5 ? 5 : 3
     const holders = placed.filter(one => one.group === group).map(({ host }) => host)
     const free = hosts.filter(host => !holders.includes(host)).sort((a, b) => loadOf(a) - loadOf(b))
-    for (const host of free.slice(0, Math.max(0, wanted - holders.length)))
+    const inSite = (host: string): number =>
+      hasSites(config) ? holders.filter(other => zoneOf(other) === zoneOf(host)).length : 0
+    while (holders.length < wanted && free.length > 0) {
+      const host = free.sort((a, b) => inSite(a) - inSite(b)).shift()!
+      holders.push(host)
       placed.push({ host, group })
+    }
   }
 
   const named = config.nodes.map(({ id }) => Number(/^m(\d+)/.exec(id)?.[1] ?? 0))
@@ -61,6 +89,7 @@ export function placeNodes(
     return nodeLines({
       host,
       number: ++number,
+      zone,
       publicUrl: config.entry.publicUrl!,
       processes: layoutOf(config),
       mqtt: config.nodes.some(({ roles }) => roles.some(role => 'mqttPort' in role)),

@@ -14,6 +14,8 @@ import { placeNodes, replicasOf } from './placement.ts'
 export interface Request {
   readonly add: readonly string[]
   readonly remove: readonly string[]
+  /** The site of the new machines. Default: that of the removed ones. */
+  readonly zone?: string | undefined
   readonly store?: StoreChoice | undefined
   readonly domain?: { readonly url: string; readonly certificate?: CertificateFiles | undefined }
 }

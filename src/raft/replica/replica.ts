@@ -17,6 +17,7 @@ import {
   type ReplicaId,
   type Role
 } from '../types.ts'
+import { Distance } from './distance.ts'
 import { HeldRows } from './held-rows.ts'
 import { MessageGate } from './message-gate.ts'
 import { ReadQueue } from './read-queue.ts'
@@ -50,6 +51,8 @@ export interface ReplicaOptions {
   readonly snapshotChunkBytes?: number
   /** Whether this replica should avoid leadership at present; called in every tick. */
   reluctant?(): boolean
+  /** To another replica; undefined if it is unknown. Called twice a second. */
+  roundTripMs?(id: ReplicaId): number | undefined
   /** Whether files of its database are damaged; called in every tick. */
   damaged?(): boolean
   /** Disk space that may be used, in bytes, without the reserve; unlimited by default. */
@@ -141,6 +144,7 @@ class Replica implements ReplicaApi {
   #applied: number
   readonly #grid: TickGrid
   readonly #starvation: Starvation
+  readonly #distance: Distance
 
   readonly #proposals = new PendingProposals()
   readonly #reads = new ReadQueue()
@@ -164,6 +168,8 @@ class Replica implements ReplicaApi {
     const nowMs = options.clock.nowMs()
     this.#grid = new TickGrid(options.tickMs, options.config.heartbeatTicks, nowMs)
     const { electionTicks, heartbeatTicks } = options.config
+    const electionMs = options.config.electionTicks * options.tickMs
+    this.#distance = new Distance(electionMs, id => options.roundTripMs?.(id))
     this.#starvation = new Starvation(
       nowMs,
       ((electionTicks + heartbeatTicks) * options.tickMs) / 2
@@ -396,7 +402,9 @@ class Replica implements ReplicaApi {
     this.#raft.reluctant = damaged || this.#options.reluctant?.() === true
     this.#raft.lateTicks = 0
     this.#starvation.tick(nowMs)
-    this.#raft.timeoutFactor = this.#starvation.factor
+    const distance = this.#distance
+    if (nowMs >= distance.checkAtMs) distance.check(nowMs, this.#raft.status().membership.voters)
+    this.#raft.timeoutFactor = Math.max(this.#starvation.factor, distance.factor)
     const ticks = this.#grid.advance(nowMs, heartbeatDue => this.#raft.tick(heartbeatDue))
     if (ticks === 0) return
     this.#sender.tick()
@@ -431,7 +439,8 @@ class Replica implements ReplicaApi {
     if (!refused || id !== this.#leader) return
     this.#raft.lateTicks = this.#grid.behind(this.#options.clock.nowMs())
     const others = this.#raft.status().membership.voters.filter(voter => voter !== id)
-    this.#raft.forgetLeader(this.#grid.staggerTicks(others.indexOf(this.#options.config.id)))
+    const rank = others.indexOf(this.#options.config.id)
+    this.#raft.forgetLeader(this.#grid.staggerTicks(rank, this.#distance.roundTripMs))
   }
 
   flush(): void {

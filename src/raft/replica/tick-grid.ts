@@ -52,7 +52,8 @@ export class TickGrid {
   /**
    * How long the replica of that rank waits before it campaigns, so that pre-votes do not collide.
    */
-  staggerTicks(rank: number): number {
-    return Math.max(0, rank) * Math.max(1, Math.round(15 / this.#tickMs))
+  staggerTicks(rank: number, roundTripMs = 0): number {
+    // The request for a vote arrives one and a half round trips after the first pre-vote.
+    return Math.max(0, rank) * Math.max(1, Math.round((15 + 1.5 * roundTripMs) / this.#tickMs))
   }
 }

@@ -1,6 +1,9 @@
+import { silentLog } from '../../base/ports.ts'
 import { relayAddresses } from '../../config/node-ports.ts'
+import { homeZoneOf } from '../../config/rules/zone-rules.ts'
 import type { ClusterConfig, RoleConfigOf } from '../../config/schema/schema.ts'
 import { NetworkBlock } from '../../net/clients/network-block.ts'
+import { CountryDatabase } from './countries.ts'
 
 /** What the choice of a gateway depends on, apart from the uid. */
 export interface ClientTraits {
@@ -15,6 +18,12 @@ export interface ClientTraits {
 export type PoolRule = ClusterConfig['entry']['rules'][number]
 type Network = ClusterConfig['entry']['networks'][number]
 
+/** The network or the country of a client. */
+export interface ClientPlace extends Pick<Network, 'zone' | 'relays'> {
+  /** In CIDR notation, or the code of the country. */
+  readonly name: string
+}
+
 /** The configured properties of a gateway. */
 export interface GatewayFacts
   extends Pick<RoleConfigOf<'transfer'>, 'pool' | 'weight' | 'standby'> {
@@ -25,6 +34,9 @@ export interface GatewayFacts
 export class ChoiceRules {
   /** By id. Gateways that were added after the start of this process are missing. */
   readonly gateways: ReadonlyMap<string, GatewayFacts>
+  /** Set id → the zone in which it keeps its leader. */
+  readonly homeZones: ReadonlyMap<string, string | undefined>
+  readonly #countries: CountryDatabase | undefined
   readonly #entry: ClusterConfig['entry']
   readonly #cluster: Pick<ClusterConfig['cluster'], 'relays'> | undefined
   /** The list that `#blocks` was made from. A cluster-wide setting may replace it. */
@@ -32,11 +44,15 @@ export class ChoiceRules {
   /** Smallest first. */
   #blocks: readonly { readonly network: Network; readonly block: NetworkBlock }[] = []
 
-  constructor({
-    nodes,
-    entry,
-    cluster
-  }: Pick<ClusterConfig, 'nodes' | 'entry'> & Partial<ClusterConfig>) {
+  /** Throws CONFIG_INVALID if the database of countries cannot be read. */
+  constructor(
+    config: Pick<ClusterConfig, 'nodes' | 'entry'> & Partial<ClusterConfig>,
+    log = silentLog
+  ) {
+    const { nodes, entry, cluster, sets = [] } = config
+    const file = entry.countryDatabaseFile
+    this.#countries = file === undefined ? undefined : new CountryDatabase(file, log)
+    this.homeZones = new Map(sets.map(({ id }) => [id, homeZoneOf(config, id)]))
     this.#cluster = cluster
     this.#entry = entry
     this.gateways = new Map(
@@ -73,8 +89,17 @@ export class ChoiceRules {
     )
   }
 
+  /** A network has priority over a country. */
+  placeOf(address: string): ClientPlace | undefined {
+    const network = this.#networkOf(address)
+    if (network !== undefined) return { ...network, name: network.cidr }
+    const name = this.#countries?.countryOf(address) ?? ''
+    const country = this.#entry.countries.find(({ codes }) => codes.includes(name))
+    return country && { ...country, name }
+  }
+
   /** The smallest network that contains the address. */
-  networkOf(address: string): Network | undefined {
+  #networkOf(address: string): Network | undefined {
     if (this.#networks !== this.#entry.networks) {
       this.#networks = this.#entry.networks
       this.#blocks = this.#networks

@@ -215,8 +215,8 @@ describe('the first rule whose conditions are all true', () => {
 
 it('networks may be IPv6, and an unusual address belongs to none', () => {
   const rules = rulesWith({ networks: [{ cidr: '2001:db8::/32', zone: 'a' }] })
-  expect(rules.networkOf('2001:db8::1')?.zone).toBe('a')
+  expect(rules.placeOf('2001:db8::1')?.zone).toBe('a')
   for (const address of ['2001:db9::1', '10.0.0.1', '', 'x']) {
-    expect(rules.networkOf(address), address).toBe(undefined)
+    expect(rules.placeOf(address), address).toBe(undefined)
   }
 })

@@ -40,8 +40,9 @@ export interface GatewayChoice {
   /** Id of the rule that selected the pool. */
   readonly rule: string | undefined
   readonly pool: string
-  /** The network of the client, and its zone. Undefined: no zone is preferred. */
+  /** The network or the country of the client, if it has a zone. */
   readonly network: string | undefined
+  /** That zone, or else the home of the set. Undefined: no zone is preferred. */
   readonly zone: string | undefined
   /** The gateways of the user's set, best first. */
   readonly gateways: readonly RankedGateway[]
@@ -86,8 +87,9 @@ export function chooseGateways(
   const owner = view.owner(view.slotOf(uid))
   const tenant = tenantOf(uid, view.table?.tenants ?? [])?.id
   const rule = rules.ruleFor(tenant, query)
-  const network = rules.networkOf(query.address)
-  const wanted = { pool: rule?.pool ?? defaultPool, zone: network?.zone }
+  const network = rules.placeOf(query.address)
+  const zone = network?.zone ?? rules.homeZones.get(owner?.setId ?? '')
+  const wanted = { pool: rule?.pool ?? defaultPool, zone }
   const inOrder = (set: SetEntry): RankedGateway[] => {
     return ranked(gatewaysOf(set, { rules, loads }, query), query, wanted)
   }
@@ -103,7 +105,7 @@ export function chooseGateways(
     set: owner?.setId ?? '',
     tenant,
     rule: rule?.id,
-    network: network?.cidr,
+    network: network?.name,
     ...wanted,
     gateways: ofSet.filter(gateway => !spare.includes(gateway)).slice(0, gatewaysMax),
     fallbacks: [...spare.slice(0, gatewaysMax), ...redirecting],

@@ -9,6 +9,8 @@ export interface BalanceOptions {
   readonly afterMs: number
   /** The leaders of the sets that have a replica on this node, as far as they are known. */
   leaders(): readonly { readonly setId: string; readonly replicaId: number }[]
+  /** The leader belongs on one of these nodes, if one can lead. Default: none. */
+  readonly homeNodes?: readonly string[]
 }
 
 const checkEveryMs = 250
@@ -20,7 +22,7 @@ const forgetAfter = 4 * backoffMax
 /**
  * Spreads the leaders of sets that share nodes. A node hands one set over to another node that
  * leads at least two sets fewer. Each such step reduces the imbalance, so the steps end. See ADR
- * 74. Sets that share only machines follow `planLeaders`.
+ * 74. Sets that share only machines follow `planLeaders`. The home site of a set has priority.
  */
 export class LeaderBalancer {
   readonly #parts: RouterParts
@@ -70,6 +72,12 @@ export class LeaderBalancer {
   #choose(options: BalanceOptions): number | undefined {
     const { env, replica, setId, replicaId } = this.#parts
     const view = env.table()
+    const atHome = view
+      .set(setId)
+      ?.routers.filter(({ nodeId }) => options.homeNodes?.includes(nodeId))
+    if (atHome?.some(router => router.replicaId === replicaId)) return undefined
+    const home = atHome?.find(router => canTakeOver(replica.status(), router.replicaId))
+    if (home !== undefined) return home.replicaId
     if (this.#planned?.epoch !== view.epoch) {
       this.#planned = {
         epoch: view.epoch,

@@ -287,6 +287,7 @@ function replica(
       metrics: world.metrics,
       trim: { trailingEntries: world.swarm.trailingEntries, trailingBytes },
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
+      roundTripMs: () => 2 * world.swarm.latencyMinMs,
       wake: () => process.wake(endpoint)
     })
   const made = tampering.createReplica?.(make, site) ?? make()

@@ -1,0 +1,57 @@
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { testDeployment } from '../../../test/support/deployment.ts'
+import { checkConfigText } from '../../config/config.ts'
+import { homeNodesOf } from '../../config/rules/zone-rules.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { placeNodes, replicasOf } from '../machines/placement.ts'
+import { updateDeployment } from './deploy.ts'
+import { edited } from './edits.ts'
+import { clusterFile } from './templates.ts'
+
+function textOf(zones: readonly string[], sets: number): string {
+  const hosts = zones.map((_, i) => `10.0.0.${i + 1}`)
+  return clusterFile({ name: 'c', publicUrl: 'https://c.test', proxies: [], hosts, zones, sets })
+}
+
+function expectToSurviveAnySite(config: ClusterConfig): void {
+  const zoneOf = new Map(config.nodes.map(({ id, zone }) => [id, zone]))
+  const replicas = replicasOf(config.nodes)
+  for (const group of new Set(replicas.map(replica => replica.group))) {
+    const zones = replicas.filter(own => own.group === group).map(({ node }) => zoneOf.get(node))
+    expect([3, 5]).toContain(zones.length)
+    expect(new Set(zones).size, group).toBe(zones.length)
+  }
+  for (const { id } of config.sets) {
+    const homes = homeNodesOf(config, id)
+    expect(replicas.some(({ group, node }) => group === id && homes.includes(node))).toBe(true)
+  }
+}
+
+it('with three sites or more, each group survives any one, and each set has a replica at home', () => {
+  const sizes = fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 3, maxLength: 6 })
+  const holds = (machines: number[], sets: number): void => {
+    const zones = machines.flatMap((count, site) => Array<string>(count).fill(`site${site}`))
+    expectToSurviveAnySite(checkConfigText(textOf(zones, sets)).config!)
+  }
+  fc.assert(fc.property(sizes, fc.integer({ min: 1, max: 6 }), holds), { numRuns: 12 })
+})
+
+it('the replicas of a machine that leaves stay in its site', () => {
+  const text = textOf(['a', 'b', 'c', 'a', 'b', 'c'], 4)
+  const config = checkConfigText(text).config!
+  for (const add of [[], ['10.0.0.9']]) {
+    const { addNodes } = placeNodes(config, { add, remove: ['10.0.0.2'] }, 6)
+    const after = edited(text, { addNodes, removeHosts: ['10.0.0.2'], hasJoined: true })
+    expectToSurviveAnySite(checkConfigText(after).config!)
+  }
+  expect(() => placeNodes(config, { add: ['10.0.0.9'], remove: [] }, 6)).toThrow('--site')
+})
+
+it('two sites get a warning, and a proxy prefers the servers of its site', async () => {
+  const { directory, read } = await testDeployment(3, { zones: ['a', 'b', 'a'] })
+  expect((await updateDeployment(directory)).warnings.join()).toContain('A third vote needs')
+  const nginx = read('machines/10.0.0.1/proxy/nginx.conf')
+  expect(nginx.match(/[\d.]+(?=:7080;)/g)).toEqual(['10.0.0.1', '10.0.0.3'])
+  expect(nginx).toContain('10.0.0.2:7080 backup')
+})

@@ -1,0 +1,37 @@
+/** The machines of one data centre. It becomes their zone. */
+export interface DataCentre {
+  readonly name: string
+  readonly hosts: readonly string[]
+}
+
+/** One host of each site, then the second of each, and so on. */
+export function interleaved(sites: readonly DataCentre[]): string[] {
+  const most = Math.max(...sites.map(({ hosts }) => hosts.length))
+  return Array.from({ length: most }, (_, i) => sites.flatMap(({ hosts }) => hosts[i] ?? [])).flat()
+}
+
+/** The site in which the set with this index has its leader. */
+export function homeOf(zones: readonly string[], setIndex: number): string {
+  const names = [...new Set(zones)]
+  return names[setIndex % names.length]!
+}
+
+/**
+ * The indexes of the machines with the replicas of a group: one in each site, beginning at its
+ * home, before any site gets a second one. Groups of one home take turns on the machines.
+ * @param zones the site of each machine.
+ */
+export function spreadOverSites(zones: readonly string[], groupIndex: number, count: number) {
+  const names = [...new Set(zones)]
+  const turn = Math.floor(groupIndex / names.length)
+  const sites = rotated(names, groupIndex).map(name => {
+    const machines = zones.flatMap((zone, i) => (zone === name ? [`${i}`] : []))
+    return { name, hosts: rotated(machines, turn) }
+  })
+  return interleaved(sites).slice(0, count).map(Number)
+}
+
+function rotated<T>(items: readonly T[], by: number): T[] {
+  const at = by % items.length
+  return [...items.slice(at), ...items.slice(0, at)]
+}
