@@ -311,7 +311,7 @@ export type ApiKeyFacts = Pick<ApiKey, 'name' | 'scopes' | 'tenant' | 'createdAt
 
 export interface SettingsFacts {
   readonly version: number
-  /** Values are JSON, or a quantity with its unit. `fileValue`: null unless a setting overrides the file. */
+  /** Values are JSON or have a unit. `fileValue`: null unless a setting overrides the file. */
   readonly settings: readonly {
     readonly name: string
     readonly title: string
