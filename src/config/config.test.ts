@@ -330,7 +330,8 @@ describe('each cross-field rule', () => {
     'rule-id-unique': c => c.entry!.rules!.push({ id: 'r' }, { id: 'r' }),
     'rule-names-exist': c => c.entry!.rules!.push({ id: 'r', pool: 'p' }),
     'network-zone-exists': c => c.entry!.networks!.push({ cidr: '10.0.0.0/8', zone: 'z' }),
-    'countries-need-database': c => Object.assign(c.entry!, { countries: [{ codes: ['DE'], relays: ['r'] }] }),
+    'countries-need-database': c =>
+      Object.assign(c.entry!, { countries: [{ codes: ['DE'], relays: ['r'] }] }),
     'sign-in-over-https': c => Object.assign(c.entry!.webhook!, { url: 'http://auth.example/' })
   }
 

@@ -47,7 +47,8 @@ function siteOfNewMachines(config: ClusterConfig, { add, remove, zone }: HostCha
 
 /**
  * The new nodes, as a YAML list. Each group gets three replicas on different machines, or keeps
- * five. A site without a replica of the group has priority. Replicas on machines that stay are never moved.
+ * five. A site without a replica of the group has priority. Replicas on machines that stay are
+ * never moved.
  */
 export function placeNodes(
   config: ClusterConfig,
