@@ -109,7 +109,7 @@ export class Callers {
   }
 
   /**
-   * Rejects with BANNED or TOKEN_REVOKED, at most a second after the ban or the sign-out. While the set
+   * Rejects with BANNED or TOKEN_REVOKED, within a second of a ban or a sign-out. While the set
    * of the user does not respond, its last answer counts; without one, rejects with its error.
    */
   async check(caller: Caller): Promise<void> {
