@@ -9,12 +9,13 @@ import { packagePath } from '../../src/config/package-path.ts'
  */
 const recorded = [
   // layout, load, function calls, allocated bytes of the nodes, allocated bytes of the SDK
-  ['single', '--rate=200', 2_419, 21_585, 9_688],
-  ['single', '--in-flight=512', 1_120, 9_437, 5_300],
-  ['three-machines', '--rate=200', 7_928, 83_198, 8_879]
+  ['single', '--rate=200', 2_350, 19_700, 8_350],
+  ['single', '--in-flight=512', 1_100, 8_750, 4_500],
+  ['three-machines', '--rate=200', 7_900, 83_500, 8_250]
 ] as const
 
-const options = ['--contacts=10', '--warm-up=5', '--seconds=8']
+/** The heartbeats of the users come in waves, and a shorter run may have one more or less. */
+const options = ['--contacts=10', '--warm-up=5', '--seconds=30']
 /** Other versions of V8 and of Node's own functions have other counts. */
 const recordedNode = 'v20.'
 const tolerance = 1.1
