@@ -241,6 +241,25 @@ it('a message that was written offline and then refused stays until it is delete
   await bob.listed(/lake.*Ask/).waitFor()
 })
 
+it('Esc asks before it discards an edit, and the finder hands over to the composer', async () => {
+  const { keyboard } = bob.page
+  await bob.go('group/lake')
+  await bob.sees('Only admins may write')
+  await keyboard.press('Control+k')
+  await keyboard.type('ann')
+  await keyboard.press('Enter')
+  await bob.page.locator('.composer textarea:focus').waitFor()
+  await bob.write('A first try')
+  await bob.act('A first try', 'Edit')
+  await bob.field.fill('A second try')
+  await keyboard.press('Escape')
+  await bob.dialog.getByRole('button', { name: 'Cancel' }).click()
+  expect(await bob.field.inputValue()).toBe('A second try')
+  await bob.field.press('Escape')
+  await bob.choose('Discard')
+  await poll(() => bob.field.inputValue()).toBe('')
+})
+
 it('an error names its cause, and "Today" ends at midnight', async () => {
   await ann.page.route('**/v1/saved', route => route.fulfill({ status: 502, body: 'Bad Gateway' }))
   await ann.choose('Saved')

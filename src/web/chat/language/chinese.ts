@@ -243,6 +243,7 @@ export const chinese: Texts = {
     tooLong: '消息太长。',
     size: (bytes, limitBytes) => `${number(bytes)} / ${number(limitBytes)} 字节`,
     editing: '编辑消息',
+    discardQuestion: { title: '放弃修改？', text: '消息将保持原样。', action: '放弃' },
     waitsForSet: '此会话的服务器暂时不可用。恢复后会自动发送你的消息。',
     replying: name => `回复 ${name}`,
     insertEmoji: '插入表情'

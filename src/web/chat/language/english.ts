@@ -261,6 +261,11 @@ export const english = {
     tooLong: 'This message is too long.',
     size: (bytes: number, limitBytes: number) => `${number(bytes)} of ${number(limitBytes)} bytes`,
     editing: 'Edit your message',
+    discardQuestion: {
+      title: 'Discard your changes?',
+      text: 'The message stays as it was.',
+      action: 'Discard'
+    },
     waitsForSet:
       'The servers of this conversation are down. Your messages will be sent when they are back.',
     replying: (name: string) => `Reply to ${name}`,

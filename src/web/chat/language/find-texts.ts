@@ -6,6 +6,8 @@ const english = {
   unknownPlace: (name: string) =>
     `You have no conversation “${name}”, and no open group has this name.`,
   badDate: (text: string) => `“${text}” is not a date such as 2026-03-01.`,
+  unknownOperator: (text: string) =>
+    `The search does not know “${text}”. Use words, from:, in:, before:, after:, on: and has:file.`,
   needsWords: 'Add a word, a sender or has:file.',
   filters: 'Filters',
   day: 'Day',
@@ -20,6 +22,8 @@ const chinese: typeof english = {
   unknownPerson: name => `没有用户名为“${name}”的人。`,
   unknownPlace: name => `没有名为“${name}”的会话或公开群组。`,
   badDate: text => `“${text}”不是有效日期，请写成 2026-03-01 的形式。`,
+  unknownOperator: text =>
+    `不支持“${text}”。请使用关键词、from:、in:、before:、after:、on: 和 has:file。`,
   needsWords: '请输入关键词、发送者或 has:file。',
   filters: '筛选',
   day: '日期',

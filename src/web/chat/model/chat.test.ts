@@ -4,7 +4,7 @@ import { FakeClient } from '../../../../test/page/fake-client.ts'
 import { loadLanguage } from '../language/language.ts'
 import { Chat } from './chat.ts'
 import { type Destination, parsePath, pathOf } from './destination.ts'
-import { draftsInMemory } from './draft.ts'
+import { changesOfOtherTabs, draftsInMemory } from './draft.ts'
 import { Uploads } from './files/uploads.ts'
 import { findConversations } from './finder.ts'
 import type { OpenConversation } from './open-conversation.ts'
@@ -35,6 +35,16 @@ describe('the chat of a user', () => {
       chat.openPlace({ kind: 'user', name })
       expect(chat.open.value).toBeUndefined()
     }
+  })
+
+  it('shows the draft that another tab has written, instead of overwriting it', () => {
+    const drafts = draftsInMemory()
+    const [first, second] = [1, 2].map(() => chatOfAnn(undefined, drafts).open.draft)
+    expect(first!.text).toBe('')
+    second!.text = 'a long text'
+    changesOfOtherTabs.value++
+    first!.text += '!'
+    expect(drafts.draftOf('p2p/ann/bob')).toBe('a long text!')
   })
 
   it('lists the draft of a first message', async () => {
@@ -90,7 +100,7 @@ describe('the chat of a user', () => {
     vi.spyOn(open, 'mayAlert', 'get').mockReturnValue(false)
     vi.spyOn(chat.people, 'find').mockResolvedValue()
     await write('@all urgent')
-    await expect.poll(() => open.unreached.value).toEqual({ names: ['all'], outsiders: [] })
+    await expect.poll(() => open.unreached.value).toMatchObject({ names: ['all'], outsiders: [] })
   })
 
   it.each(['all', 'channel', 'Here', 'everyone', '所有人'])('mentions all with @%s', async name => {
@@ -114,7 +124,7 @@ describe('the chat of a user', () => {
     await write('@bob @tom @tmo')
     await expect
       .poll(() => open.unreached.value)
-      .toEqual({ names: ['tom', 'tmo'], outsiders: ['u9'] })
+      .toMatchObject({ names: ['tom', 'tmo'], outsiders: ['u9'] })
   })
 
   it('keeps a quote, and edits that are in progress or wait, for the next start', async () => {

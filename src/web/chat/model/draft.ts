@@ -1,4 +1,4 @@
-import { computed, signal } from '@preact/signals'
+import { batch, computed, signal } from '@preact/signals'
 
 /** Keeps the drafts of all conversations. */
 export interface DraftStore {
@@ -45,6 +45,10 @@ export function draftsInMemory(): DraftStore {
   }
 }
 
+/** Counts the changes that other tabs make to the storage of the browser. */
+export const changesOfOtherTabs = signal(0)
+globalThis.addEventListener?.('storage', () => changesOfOtherTabs.value++)
+
 const encoder = new TextEncoder()
 
 /** The text that the user has written in a conversation, but not sent. */
@@ -57,14 +61,18 @@ export class Draft {
       .toWellFormed()
   )
   readonly sizeBytes = computed(() => encoder.encode(this.message.value).length)
-  readonly #text = signal('')
+  readonly #writes = signal(0)
+  /** All tabs show one text, so that none of them overwrites that of another unseen. */
+  readonly #text = computed(() => {
+    void (this.#writes.value + changesOfOtherTabs.value)
+    return this.#store.draftOf(this.#session)
+  })
   readonly #store: DraftStore
   readonly #session: string
 
   constructor(store: DraftStore, session: string) {
     this.#store = store
     this.#session = session
-    this.#text.value = store.draftOf(session)
   }
 
   get text(): string {
@@ -72,7 +80,9 @@ export class Draft {
   }
 
   set text(text: string) {
-    this.#text.value = text
-    this.#store.saveDraft(this.#session, text)
+    batch(() => {
+      this.#store.saveDraft(this.#session, text)
+      this.#writes.value = this.#writes.peek() + 1
+    })
   }
 }

@@ -36,6 +36,7 @@ export interface Unreached {
   readonly names: readonly string[]
   /** The uids of those among them who are not members. */
   readonly outsiders: readonly string[]
+  readonly isOfEdit: boolean
 }
 
 /** A visible message, and the distance from its top to the bottom of the view. */
@@ -296,7 +297,7 @@ export class OpenConversation {
     if (names.length === 0) return
     const outsiders = [...new Set(names.flatMap(name => byName.get(name) ?? []))].filter(isOutsider)
     if (this.#isClosed) this.#notices.inform(t.notNotified(`@${names.join(', @')}`))
-    else this.unreached.value = { names, outsiders }
+    else this.unreached.value = { names, outsiders, isOfEdit: before !== '' }
   }
 
   /** Moves the text and the files of a failed message back into the composer. */
@@ -389,7 +390,9 @@ export class OpenConversation {
     if (msgid !== undefined) {
       this.#arrivals = [...this.#arrivals.filter(isRecent), { msgid, atMs: performance.now() }]
     }
-    if (snapshot.loaded) this.#stored = undefined
+    // The messages may arrive before the state of the group.
+    const group = this.#stored?.group
+    if (snapshot.loaded) this.#stored = group && !snapshot.group ? { items: [], group } : undefined
     this.snapshot.value = this.#stored ? withStored(snapshot, this.#stored) : snapshot
     void this.#seek()
   }

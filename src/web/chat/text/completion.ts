@@ -7,13 +7,6 @@ interface Completion {
   readonly typed: string
 }
 
-/** Undefined if the text before the caret does not end with the beginning of a mention. */
-export function completionAt(text: string, caret: number): Completion | undefined {
-  const before = text.slice(Math.max(0, caret - 66), caret)
-  const typed = /(?<![a-z\d])@((?:[^@\s][^@\n]*)?)$/i.exec(before)?.[1]
-  return typed === undefined ? undefined : { start: caret - typed.length - 1, typed }
-}
-
 const typedAfter =
   (pattern: RegExp) =>
   (text: string, caret: number): Completion | undefined => {
@@ -22,6 +15,8 @@ const typedAfter =
     return { start: caret - typed.length - 1, typed }
   }
 
+/** Undefined unless the text before the caret ends with the beginning of a mention. */
+export const completionAt = typedAfter(/(?<![a-z\d])@((?:[^@\s][^@\n]*)?)$/i)
 /** `:ta`, but not `:D` or `10:30`, after which the return key must send. */
 export const shortcodeAt = typedAfter(/(?<![a-z\d:/]):([a-z][\w+-]+|[+-]1)$/i)
 export const groupNameAt = typedAfter(/(?<![a-z\d#/&])#(\p{L}[^\s#]*)$/iu)

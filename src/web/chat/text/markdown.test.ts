@@ -205,6 +205,7 @@ describe('Markdown', () => {
   it('finds whole names after @, outside code', () => {
     const text = '@Ann Lee, @bobby `@bob` a@cat @李雷你好'
     expect(mentionsIn(text, ['Ann', 'Ann Lee', 'bob', 'cat', '李雷'])).toEqual(['Ann Lee', '李雷'])
+    expect(completionAt('```\nnpm i @b', 12)).toBeUndefined()
     expect(['hi @An', 'a@b', '@ '].map(one => completionAt(one, one.length))).toEqual([
       { start: 3, typed: 'An' },
       undefined,

@@ -6,7 +6,7 @@ import type { Chat } from '../chat.ts'
 import { sessionOf } from '../destination.ts'
 import { explanation, PageError } from '../explanation.ts'
 import { searchedNames } from '../people/names.ts'
-import { dayStartMs, parseQuery } from './query.ts'
+import { dayStartMs, parseQuery, unknownOperatorIn } from './query.ts'
 
 interface SearchState {
   readonly words: string
@@ -46,6 +46,8 @@ export class MessageSearch {
     const loading = { words, messages: [], isLoading: true }
     this.state.value = loading
     try {
+      const unknown = unknownOperatorIn(words)
+      if (unknown) throw new PageError(findTexts().unknownOperator(unknown))
       const others = await this.#chat.groups.others()
       const range = { ...filters, ...(await rangeOf(this.#chat, operators)) }
       if (words === '' && !range.from && !range.hasFiles)

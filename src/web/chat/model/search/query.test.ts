@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { dayStartMs, parseQuery } from './query.ts'
+import { dayStartMs, parseQuery, unknownOperatorIn } from './query.ts'
 
 it.each([
   ['budget from:@tom in:#design q3', { words: 'budget q3', from: '@tom', in: '#design' }],
@@ -8,6 +8,15 @@ it.each([
   ['login:ann from: here has:been', { words: 'login:ann from: here has:been' }]
 ])('the search %j has its operators', (text, expected) => {
   expect(parseQuery(text)).toEqual(expected)
+})
+
+it('operators of other products are recognised', () => {
+  const texts = ['offline -pic', 'has:link', 'a is:thread', 'e-mail - me', '--force', 'this:one']
+  expect(texts.flatMap(text => unknownOperatorIn(text) ?? [])).toEqual([
+    '-pic',
+    'has:link',
+    'is:thread'
+  ])
 })
 
 it('a day must exist', () => {

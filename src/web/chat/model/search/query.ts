@@ -19,6 +19,10 @@ export function parseQuery(text: string): { words: string } & Partial<Record<Ope
   }
 }
 
+/** Operators of other products. Searched as words, they would give misleading results. */
+export const unknownOperatorIn = (words: string): string | undefined =>
+  /(?<=\S\s+)-\p{L}\S*|(?<!\S)(?:has|is|during|with)[:：]\S+/iu.exec(words)?.[0]
+
 export const hasOperators = (text: string): boolean => text.search(operator) >= 0
 
 /** The beginning of a day such as `2026-03-01` in the user's time zone, or of a later one. */

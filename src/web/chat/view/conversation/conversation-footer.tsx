@@ -12,6 +12,7 @@ import { CloseIcon, EditIcon, MicrophoneIcon, ReplyIcon } from '../icons.tsx'
 import { lazy } from '../lazy.tsx'
 import { isChangeable } from '../message/message-menu.tsx'
 import { placeholderOf, previewOf } from '../message/message-text.tsx'
+import { confirmAction } from '../overlays/overlay.tsx'
 import { Composer } from './composer.tsx'
 import { blockItem } from './conversation-menu.tsx'
 import type { ConversationProps } from './conversation-props.ts'
@@ -101,7 +102,10 @@ function Writing({ chat, open }: ConversationProps) {
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === 'Escape' && subject) {
       event.preventDefault()
-      open.endSubject()
+      // The same key closes lists and threads.
+      const isChanged = subject.action === 'edit' && draft.text !== subject.item.text
+      if (isChanged) confirmAction(t.composer.discardQuestion, () => open.endSubject())
+      else open.endSubject()
     }
     if (event.key !== 'ArrowUp' || draft.text !== '' || subject) return
     const newest = items.findLast(

@@ -84,6 +84,8 @@ export function MessageText({ text, mentions = [], mentionsAll, chat, isWhole }:
   if (isOnlyEmoji(emoji)) return <span class="large-emoji">{emoji}</span>
   loadNames(mentions)
   const byName = mentionNames(mentions)
+  // `@Ann Lee` mentions the handle `ann`, and is shown with one `Lee`.
+  for (const uid of mentions) if (!byName.has(nameOf(uid))) byName.set(nameOf(uid), uid)
   for (const name of mentionsAll ? namesOfAll : []) if (!byName.has(name)) byName.set(name, '')
   const groups = /(?<![\w/&])#\p{L}/u.test(text) ? chat.groups.linkable() : []
   const parse = parserFor(text)

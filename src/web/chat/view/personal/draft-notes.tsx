@@ -1,6 +1,6 @@
 import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
-import { nameOf } from '../../model/people/names.ts'
+import { nameOf, namesOfAll } from '../../model/people/names.ts'
 import { isolated, namesText } from '../../text/event-text.ts'
 import { copyText } from '../clipboard.ts'
 import type { ConversationProps } from '../conversation/conversation-props.ts'
@@ -8,15 +8,17 @@ import { IconButton } from '../icon-button.tsx'
 import { CloseIcon } from '../icons.tsx'
 import './personal.css'
 
+const obstacleOf = ({ live, broadcast }: ConversationProps['open']) =>
+  live.root && !broadcast.value ? 'inThread' : 'forbidden'
+
 /** What the draft does besides its text. */
 export function DraftNotes({ chat, open }: ConversationProps) {
   const texts = personalTexts()
   const { live, broadcast, draft } = open
-  const obstacle = live.root && !broadcast.value ? 'inThread' : 'forbidden'
   const isEdit = open.subject.value?.action === 'edit'
   const [name] = isEdit ? [] : open.namesOfAllIn(draft.text)
   const note = name
-    ? texts.all[open.mayAlert ? 'allowed' : obstacle](`@${name}`)
+    ? texts.all[open.mayAlert ? 'allowed' : obstacleOf(open)](`@${name}`)
     : open.editAddsMention && texts.editNotifiesNoOne
   return (
     <>
@@ -47,7 +49,11 @@ function UnreachedNote({ chat, open }: ConversationProps) {
   const texts = personalTexts()
   const unreached = open.unreached.value
   if (!unreached) return null
-  const { names, outsiders } = unreached
+  const { names, outsiders, isOfEdit } = unreached
+  const ofAll = names.find(name => namesOfAll.includes(name))
+  const reason = isOfEdit
+    ? texts.editNotifiesNoOne
+    : ofAll && texts.all[obstacleOf(open)](`@${ofAll}`)
   const mayAdd = open.isAdmin.value || open.snapshot.value.group?.adding === 'members'
   const people = namesText(outsiders.map(uid => isolated(nameOf(uid))))
   const close = (): void => {
@@ -60,6 +66,7 @@ function UnreachedNote({ chat, open }: ConversationProps) {
     <div class="subject unreached">
       <p role="status">
         {t.notNotified(`@${names.join(', @')}`)}
+        {reason && ` · ${reason}`}
         {outsiders.length > 0 && ` · ${texts.outside(people, outsiders.length)}`}
         {outsiders.length > 0 && !mayAdd && ` ${texts.adminAdds}`}
       </p>

@@ -139,6 +139,8 @@ function moveFocus(event: KeyboardEvent): void {
 
 function openFound({ finder }: Chat, place: Destination): void {
   finder.text = ''
+  // At once, because a new composer leaves the focus in a field that has text.
+  document.querySelector<HTMLInputElement>('.finder input')!.value = ''
   goTo(place)
   // The place may be open already.
   if (hasKeyboard.matches) focusComposer()

@@ -223,7 +223,7 @@ export function InviteDialog({ chat }: Props) {
         error => ({ note: reasonOf(error, texts.hasAccount) })
       )
       outcomes.value = [
-        ...outcomes.value.filter(outcome => outcome.label !== label),
+        ...outcomes.value.filter(outcome => outcome.label.toLowerCase() !== label.toLowerCase()),
         { label, ...outcome }
       ]
     }
