@@ -242,22 +242,24 @@ it('a message that was written offline and then refused stays until it is delete
 })
 
 it('Esc asks before it discards an edit, and the finder hands over to the composer', async () => {
-  const { keyboard } = bob.page
-  await bob.go('group/lake')
-  await bob.sees('Only admins may write')
+  const { keyboard } = ann.page
+  await laptop.group('old').create()
+  await laptop.group('old').update({ status: 'archived' })
+  await ann.go('group/old')
+  await ann.sees('This group is archived')
   await keyboard.press('Control+k')
-  await keyboard.type('ann')
+  await keyboard.type('bob')
   await keyboard.press('Enter')
-  await bob.page.locator('.composer textarea:focus').waitFor()
-  await bob.write('A first try')
-  await bob.act('A first try', 'Edit')
-  await bob.field.fill('A second try')
+  await ann.page.locator('.composer textarea:focus').waitFor()
+  await ann.write('A first try')
+  await ann.act('A first try', 'Edit')
+  await ann.field.fill('A second try')
   await keyboard.press('Escape')
-  await bob.dialog.getByRole('button', { name: 'Cancel' }).click()
-  expect(await bob.field.inputValue()).toBe('A second try')
-  await bob.field.press('Escape')
-  await bob.choose('Discard')
-  await poll(() => bob.field.inputValue()).toBe('')
+  await ann.dialog.getByRole('button', { name: 'Cancel' }).click()
+  expect(await ann.field.inputValue()).toBe('A second try')
+  await ann.field.press('Escape')
+  await ann.choose('Discard')
+  await poll(() => ann.field.inputValue()).toBe('')
 })
 
 it('an error names its cause, and "Today" ends at midnight', async () => {
