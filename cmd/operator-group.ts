@@ -1,10 +1,15 @@
 import { RingsetError } from '../src/base/errors.ts'
-import type { ApiCalls } from '../src/net/rpc/api-calls.ts'
+import { type ApiCalls, pagesOf } from '../src/net/rpc/api-calls.ts'
+import { groupLimits } from '../src/protocol/packets/group-layouts.ts'
 import { groupSession } from '../src/protocol/session.ts'
 import type { Group, GroupInfo, GroupMember } from '../src/sdk/client/groups/group-api.ts'
+import { sortedMembers } from '../src/sdk/client/groups/group-state.ts'
 
 /** A group through the server API, so that `ringset group` is the same with and without `--as`. */
-export function operatorGroup(api: ApiCalls, group: string): Omit<Group, 'transfer'> {
+export function operatorGroup(
+  api: ApiCalls,
+  group: string
+): Omit<Group, 'transfer' | 'memberPage'> {
   const needsUser = () => Promise.reject(new RingsetError('USAGE', 'give --as <uid>'))
   return {
     name: group,
@@ -25,7 +30,16 @@ export function operatorGroup(api: ApiCalls, group: string): Omit<Group, 'transf
         mutedUntilMs: 0
       } as GroupInfo
     },
-    members: async () => (await api.listGroupMembers({ group })).members as GroupMember[],
+    async members({ prefix, uids, only, limit } = {}) {
+      const pageSize = limit && Math.min(limit, groupLimits.listedMembers)
+      const query = { group, prefix, uids: uids ?? [], only, pageSize }
+      const members: GroupMember[] = []
+      for await (const page of pagesOf(place => api.listGroupMembers({ ...query, ...place }))) {
+        members.push(...(page.members as GroupMember[]))
+        if (limit !== undefined && members.length >= limit) break
+      }
+      return sortedMembers(members).slice(0, limit)
+    },
     async readBy(msgid) {
       const { read, unread } = await api.listGroupReaders({ group, msgid })
       return { read: [...read], unread: [...unread] }

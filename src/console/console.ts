@@ -12,6 +12,7 @@ import {
   findPeople,
   groupFacts,
   keyFacts,
+  listMembers,
   settingsFacts,
   tasksWithNames,
   userFacts,
@@ -102,6 +103,7 @@ class ConsoleService {
         choices: () => choices(place),
         user: ({ name }) => userFacts(place, name),
         group: ({ name }) => groupFacts(place, name),
+        'group-members': ({ name }) => listMembers(place, name),
         trace: async ({ name }) => {
           const { sample } = await observer.look()
           return new TraceOperator(observer.control, sample).read(name)

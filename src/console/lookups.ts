@@ -7,6 +7,8 @@ import type { Directory } from '../services/foundation/directory/directory.ts'
 import type {
   ApiKeyFacts,
   GroupFacts,
+  ListedMember,
+  ListPage,
   Person,
   SettingsFacts,
   Task,
@@ -21,7 +23,7 @@ import { titleOfSetting } from './setting-titles.ts'
 // invitation codes and the hashes of keys.
 
 const listedConversations = 50
-const listedMembers = 200
+const listedMembers = 100
 /** A list does not wait longer for names, because the sets of some users may be down. */
 const nameWaitMs = 1_000
 
@@ -116,14 +118,38 @@ export async function userFacts(
   }
 }
 
+/** The first page begins with the admins. A search finds the beginning of a uid, handle or name. */
+export async function listMembers(
+  host: ConsoleHost,
+  query: string
+): Promise<ListPage<ListedMember>> {
+  const { group = '', find, after } = Object.fromEntries(new URLSearchParams(query))
+  const api = await host.api('')
+  const read = (request: object) =>
+    api.listGroupMembers({ group, pageSize: listedMembers, ...request })
+  const uids = find && !after ? (await findPeople(host, find)).map(({ uid }) => uid) : []
+  const [first, page] = await Promise.all([
+    uids.length > 0 ? read({ uids }) : find || after ? undefined : read({ only: 'admins' }),
+    read({ prefix: find, pageToken: after })
+  ])
+  const members = [...(first?.members ?? []), ...page.members]
+  const items = [...new Map(members.map(member => [member.uid, member])).values()].map(
+    async ({ uid, role, sinceMs }) => ({
+      ...(await personOf(host.directory, uid)),
+      role,
+      joinedAtMs: sinceMs
+    })
+  )
+  return { items: await Promise.all(items), next: page.nextPageToken, isPartial: false }
+}
+
 export async function groupFacts(
-  { parts, routes, directory }: ConsoleHost,
+  { parts, routes }: ConsoleHost,
   name: string
 ): Promise<GroupFacts> {
   const session = groupSession(name)
   const { routingKey } = parseSession(session)
   const info = await routes.call(routingKey, 'GROUP_INFO', { uid: '', session, invite: '' })
-  const { members } = await routes.call(routingKey, 'GROUP_MEMBERS', { uid: '', session, after: 0 })
   const { owner, createdAtMs, dissolved, memberCount } = info
   const { title, description: _, ...choices } = info.settings
   const view = parts.keeper.view()
@@ -136,17 +162,7 @@ export async function groupFacts(
     choices,
     isDefault: parts.config.directory.defaultGroups.includes(name),
     memberCount,
-    set: view.owner(view.slotOf(routingKey))?.setId ?? '',
-    members: await Promise.all(
-      members
-        .toSorted((a, b) => Number(a.role === 'member') - Number(b.role === 'member'))
-        .slice(0, listedMembers)
-        .map(async ({ uid, role, sinceMs }) => ({
-          ...(await personOf(directory, uid)),
-          role,
-          joinedAtMs: sinceMs
-        }))
-    )
+    set: view.owner(view.slotOf(routingKey))?.setId ?? ''
   }
 }
 

@@ -32,6 +32,7 @@ const consoleCalls: Record<keyof Reads, 'GET'> & Record<keyof Writes, 'POST'> = 
   'all-people': 'GET',
   groups: 'GET',
   'team-links': 'GET',
+  'group-members': 'GET',
   calls: 'GET',
   choices: 'GET',
   issue: 'POST',

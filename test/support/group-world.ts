@@ -92,6 +92,19 @@ export class GroupWorld extends RouterWorld {
     return this.request(this.name, 'GROUP_INFO', { uid, session: this.session, invite })
   }
 
+  /** The uids on each page. */
+  members(uid: string, query: Partial<PayloadOf<'GROUP_MEMBERS'>> = {}): string[][] {
+    const pages: string[][] = []
+    let after = 0
+    do {
+      const request = { uid, session: this.session, after, ...query }
+      const { members, next } = this.get(this.name, 'GROUP_MEMBERS', request)
+      pages.push(members.map(member => member.uid))
+      after = next
+    } while (after !== 0)
+    return pages
+  }
+
   history(uid: string, copy = false): PayloadOf<'HISTORY_READ_OK'> | string {
     const range = { uid, session: this.session, from: 1, limit: 100, copy }
     return this.request(copy ? uid : this.name, 'HISTORY_READ', range)

@@ -151,7 +151,12 @@ const groupSamples = {
     invite: 'l0Tg3n4Zq8sX1vKd7mYb2w',
     inviteUntilMs: 0
   },
-  GROUP_MEMBERS: { ...group, after: 0 },
+  GROUP_MEMBERS: {
+    ...group,
+    after: 0,
+    filter: { prefix: 'b', uids: [uid], only: 'admins' },
+    enough: 10
+  },
   GROUP_MEMBERS_OK: { members: [{ uid, role: 'owner', sinceMs: atMs, mutedUntilMs: 0 }], next: 0 },
   READ_BY: { ...group, msgid: 300 },
   READ_BY_OK: readers,

@@ -6,21 +6,30 @@ import {
   groupChoiceFacts,
   mapChoices
 } from '../../../src/protocol/group-settings.ts'
+import { groupLimits } from '../../../src/protocol/packets/group-layouts.ts'
 import type { OpenGroup } from '../../../src/protocol/records/profile.ts'
 import { groupSession } from '../../../src/protocol/session.ts'
 import { Team } from '../../../src/sdk/client/directory/team.ts'
 import type {
   GroupInfo,
+  GroupMember,
   GroupResult,
-  GroupSettings
+  GroupSettings,
+  MemberQuery
 } from '../../../src/sdk/client/groups/group-api.ts'
 import type { Patch } from '../../../src/sdk/client/message-api.ts'
 import { withEntry } from '../../im-session.ts'
 import { operatorGroup } from '../../operator-group.ts'
-import { type ClusterOptions, seconds, withCluster, withExample } from '../../options.ts'
+import {
+  type ClusterOptions,
+  seconds,
+  wholeNumber,
+  withCluster,
+  withExample
+} from '../../options.ts'
 import { listPages } from '../../output/list-pages.ts'
 import { untilText } from '../../output/message-text.ts'
-import { clean, print, printJson, tableLines } from '../../output/terminal.ts'
+import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withApi } from '../../target.ts'
 import { allConversations } from './conversation.ts'
 import { msgidArgument, type UserOptions, uidList, withClient, withUser } from './user-options.ts'
@@ -32,6 +41,8 @@ interface GroupOptions extends ClusterOptions, Patch<GroupSettings> {
   readonly for?: number
   readonly revoke?: true
 }
+
+type MembersOptions = GroupOptions & Pick<MemberQuery, 'only'> & { readonly limit?: number }
 
 type Target = ReturnType<typeof operatorGroup>
 type Change = (group: Target, operand: string[], options: GroupOptions) => Promise<GroupResult>
@@ -75,6 +86,23 @@ function configureReads(command: Command): void {
   subcommand(command, 'show <name>', 'show the settings and the members', 'team')
     .option('--invitation <code>', 'shows a closed group to a user who is not a member')
     .action(show)
+  subcommand(command, 'members <name> [prefix]', 'list or search the members', 'team bo')
+    .addOption(
+      new Option('--only <class>', 'admins includes the owner').choices(['admins', 'bots'])
+    )
+    .option(
+      '--limit <count>',
+      'at most this many (default: all)',
+      wholeNumber(1, groupLimits.members)
+    )
+    .action(async (name: string, prefix: string | undefined, options: MembersOptions) => {
+      const { only, limit } = options
+      const members = await withGroup(name, options, group =>
+        group.members({ prefix, only, limit })
+      )
+      if (options.json) printJson(members)
+      else print(members.length === 0 ? 'no member matches' : memberTable(members))
+    })
   subcommand(command, 'read-by <name>', 'show which members have read a message', 'team 7')
     .argument('<msgid>', 'the message', msgidArgument)
     .action(async (name: string, msgid: number, options: GroupOptions) => {
@@ -242,21 +270,27 @@ async function show(name: string, options: GroupOptions): Promise<void> {
   const { info, members } = await withGroup(name, options, async group => {
     const info = await group.info({ invitation: options.invitation })
     const mayList = !info.dissolved && (options.as === undefined || info.state === 'member')
-    return { info, members: mayList ? await group.members() : [] }
+    const only = info.memberCount > groupLimits.listedMembers ? 'admins' : undefined
+    return { info, members: mayList ? await group.members({ only }) : [] }
   })
   if (options.json) {
     printJson({ ...info, members })
     return
   }
   for (const line of infoLines(info)) print(clean(line))
+  if (members.length === 0) return
+  print(`\n${memberTable(members)}`)
+  if (info.memberCount > groupLimits.listedMembers) note('`ringset group members` lists the others')
+}
+
+function memberTable(members: readonly GroupMember[]): string {
   const rows = members.map(({ uid, role, sinceMs, mutedUntilMs }) => [
     uid,
     role,
     new Date(sinceMs).toISOString(),
     mutedUntilMs > Date.now() ? untilText(mutedUntilMs) : ''
   ])
-  if (rows.length > 0)
-    print(`\n${tableLines(['member', 'role', 'since', 'muted'], rows).join('\n')}`)
+  return tableLines(['member', 'role', 'since', 'muted'], rows).join('\n')
 }
 
 function infoLines(info: GroupInfo): string[] {

@@ -297,8 +297,11 @@ export interface GroupFacts {
   /** The settings other than title and description. */
   readonly choices: Readonly<Record<string, string>>
   readonly memberCount: number
-  /** The first ones. */
-  readonly members: readonly (Person & { readonly role: string; readonly joinedAtMs: number })[]
+}
+
+export interface ListedMember extends Person {
+  readonly role: string
+  readonly joinedAtMs: number
 }
 
 export interface Trace {
@@ -364,6 +367,8 @@ export interface Reads {
   readonly choices: Choices
   readonly user: UserFacts
   readonly group: GroupFacts
+  /** The name is a query string: `group`, `find`, and `after` from `next`. */
+  readonly 'group-members': ListPage<ListedMember>
   readonly trace: Trace
   readonly keys: readonly ApiKeyFacts[]
   readonly settings: SettingsFacts

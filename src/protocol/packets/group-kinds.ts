@@ -1,5 +1,15 @@
-import { bool, id48, list, struct, uint } from '../../base/fields.ts'
-import { groupChange, groupInfo, groupLimits, groupMember, inviteCode } from './group-layouts.ts'
+import { added, bool, id48, list, optional, struct, uint } from '../../base/fields.ts'
+import { isBotUid } from '../session.ts'
+import {
+  type GroupMember,
+  groupChange,
+  groupInfo,
+  groupLimits,
+  groupMember,
+  inviteCode,
+  type MemberFilter,
+  memberFilter
+} from './group-layouts.ts'
 import { request } from './kind.ts'
 import { session, uid } from './layouts.ts'
 
@@ -26,12 +36,22 @@ export const groupKinds = {
   ),
   /** `invite`: lets a user who is not a member see a closed group. */
   ...request('GROUP_INFO', 130, struct({ uid, session, invite: inviteCode }), groupInfo, fromUsers),
-  /** The members in no particular order. `after`, `next`: 0 at the beginning and the end. */
+  /**
+   * The members in no particular order. `after`, `next`: 0 at the beginning and the end. `enough`:
+   * the page takes no further part of the roster when it has this many. Version 1.1.0 ignores
+   * `filter`, so the caller applies it again.
+   */
   ...request(
     'GROUP_MEMBERS',
     132,
-    struct({ uid, session, after: uint() }),
-    struct({ members: list(groupMember, groupLimits.members), next: uint() }),
+    struct({
+      uid,
+      session,
+      after: uint(),
+      filter: added(optional(memberFilter), undefined),
+      enough: added(optional(uint()), undefined)
+    }),
+    struct({ members: list(groupMember, groupLimits.listedMembers), next: uint() }),
     fromUsers
   ),
   /**
@@ -54,3 +74,11 @@ export const groupKinds = {
     fromClients
   )
 } as const
+
+export function matcherOf({ prefix, uids, only }: MemberFilter) {
+  const beginning = prefix.toLowerCase()
+  return ({ uid, role }: Pick<GroupMember, 'uid' | 'role'>): boolean =>
+    (only === 'all' || (only === 'bots' ? isBotUid(uid) : role !== 'member')) &&
+    (uids.length === 0 || uids.includes(uid)) &&
+    (prefix === '' || uid.toLowerCase().startsWith(beginning))
+}

@@ -30,6 +30,8 @@ export const groupLimits = {
   inviteMinBytes: 16,
   /** An answer with this many members takes no further part of the roster. */
   pageMembers: 500,
+  /** Members that a client gets without asking for further pages. */
+  listedMembers: 5_000,
   /** Periods of membership that are kept for one user in one group. */
   intervals: 8,
   /** Unread mentions that are counted for one member. */
@@ -211,6 +213,18 @@ export const groupMember = record(
   'groupMember'
 )
 export type GroupMember = ValueOf<typeof groupMember>
+
+/** `admins` includes the owner. */
+export const memberClasses = ['all', 'admins', 'bots'] as const
+
+/** Selects members. `prefix`: of the uid, in any case. `uids`: only these, unless it is empty. */
+export const memberFilter = record(
+  { prefix: uid, uids: list(uid, groupLimits.changeUsers), only: oneOf(memberClasses) },
+  'memberFilter'
+)
+export type MemberFilter = ValueOf<typeof memberFilter>
+
+export const anyMember: MemberFilter = { prefix: '', uids: [], only: 'all' }
 
 /**
  * A group as one user sees it. `version`: msgid of its newest event. Users who are not members get

@@ -21,7 +21,7 @@ export function findReaders(
 ): void {
   const deadlineAtMs = env.nowMs() + deadlineMs
   const slot = env.table().slotOf(parseSession(session).routingKey)
-  const payload = { uid, session, after: 0 }
+  const payload = { uid, session, after: 0, enough: groupLimits.readByMembers + 1 }
   route.request({ slot }, 'GROUP_MEMBERS', payload, {
     deadlineMs,
     onDone: result => {

@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { ApiCalls } from '../../../src/net/rpc/api-calls.ts'
+import { type ApiCalls, pagesOf } from '../../../src/net/rpc/api-calls.ts'
 import { CommandLine } from '../../support/command-line.ts'
-import { post } from '../../support/entry-harness.ts'
+import { get, post } from '../../support/entry-harness.ts'
 import { teamPassword as password, startTeamCluster } from '../../support/team.ts'
 import { smallNodes, type TestCluster } from '../../support/test-cluster.ts'
 
@@ -72,6 +72,39 @@ describe('joining', () => {
       { name: 'all', isMember: true }
     ])
     expect((await call('find-groups', { text: 'closed' }, root)).groups).toEqual([])
+  })
+
+  it('pages and searches the members of a group, by the API, the command line and the console', async () => {
+    const members = Array.from({ length: 300 }, (_, i) => `reader${i}`)
+    await api.createGroup({ group: 'readers', owner: 'root', members })
+    const query = { group: 'readers', pageSize: 100 }
+    const pages: string[][] = []
+    for await (const page of pagesOf(place => api.listGroupMembers({ ...query, ...place }))) {
+      pages.push(page.members.map(({ uid }) => uid))
+    }
+    expect(pages.length).toBeGreaterThan(2)
+    expect(pages.flat().sort()).toEqual([...members.sort(), 'root'])
+    expect(await cli.json('group', 'members', 'readers', 'READER299')).toMatchObject([
+      { uid: 'reader299' }
+    ])
+    const admins = await cli.json(
+      'group',
+      'members',
+      'readers',
+      '--only',
+      'admins',
+      '--as',
+      'reader1'
+    )
+    expect(admins).toMatchObject([{ uid: 'root' }])
+    const shown = async (text: string) => {
+      const name = encodeURIComponent(`group=readers&${text}`)
+      const headers = { authorization: `Bearer ${root}`, 'x-ringset-console': '1' }
+      return (await get(`${url}/console/api/group-members?name=${name}`, headers)).body
+    }
+    const { items, next } = await shown('find=')
+    expect([items[0].uid, (await shown(`after=${next}`)).items.length > 0]).toEqual(['root', true])
+    expect((await shown('find=reader299')).items).toMatchObject([{ uid: 'reader299' }])
   })
 
   it('names a team that is in use only on request, and shows the past of an open group', async () => {

@@ -51,6 +51,23 @@ export interface GroupMember {
   readonly mutedUntilMs: number
 }
 
+/** Selects members of a group. A member must meet all conditions. */
+export interface MemberQuery extends CallOptions {
+  /** The beginning of the uid, in any case. */
+  readonly prefix?: string | undefined
+  /** Which of these users are members; at most 200. */
+  readonly uids?: readonly string[] | undefined
+  /** `admins` includes the owner. */
+  readonly only?: 'admins' | 'bots' | undefined
+}
+
+/** Some members of a group. A page may be short or empty although more pages follow. */
+export interface MemberPage {
+  readonly members: readonly GroupMember[]
+  /** `after` of the next page; undefined on the last one. */
+  readonly next: number | undefined
+}
+
 /** A change of a group. It has a msgid, so all members see the same order. */
 export interface GroupEvent {
   readonly session: string
@@ -127,8 +144,20 @@ export interface Group {
    * @throws INVITE_INVALID, MEMBER_REMOVED
    */
   info(options?: InvitedOptions): Promise<GroupInfo>
-  /** All members: the owner, the admins, then the others, each sorted by uid. */
-  members(options?: CallOptions): Promise<GroupMember[]>
+  /**
+   * The owner, the admins, then the others, each sorted by uid. Without `limit` it reads all that
+   * match. With it, it reads that many, and they need not be the first ones in this order.
+   * @example
+   * ```ts
+   * const suggestions = await client.group('club').members({ prefix: 'bo', limit: 10 })
+   * ```
+   */
+  members(query?: MemberQuery & { readonly limit?: number | undefined }): Promise<GroupMember[]>
+  /**
+   * Members in no particular order. The page ends soon after `enough` of them, or after 500. A user
+   * who is a member from the first page to the last is on exactly one of them.
+   */
+  memberPage(query?: MemberQuery & Patch<{ after: number; enough: number }>): Promise<MemberPage>
   /**
    * Changes the given settings.
    * @throws NOT_ADMIN, MESSAGE_REFUSED

@@ -1,12 +1,15 @@
 import * as rules from '../../../protocol/arguments.ts'
 import type { GroupChoice, GroupSettings } from '../../../protocol/group-settings.ts'
 import { mapChoices } from '../../../protocol/group-settings.ts'
+import { matcherOf } from '../../../protocol/packets/group-kinds.ts'
 import {
   blankChange,
   type GroupChange,
-  groupLimits
+  groupLimits,
+  memberClasses
 } from '../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
+import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { groupSession } from '../../../protocol/session.ts'
 import type { CallAnswer } from '../calls.ts'
 import type { CallOptions } from '../message-api.ts'
@@ -17,7 +20,8 @@ import type {
   GroupMember,
   GroupResult,
   Invitation,
-  InvitedOptions
+  InvitedOptions,
+  MemberPage
 } from './group-api.ts'
 import { groupInfoOf, sortedMembers } from './group-state.ts'
 
@@ -46,6 +50,12 @@ const settingFields = {
 }
 const users = rules.list(rules.uid, 0, groupLimits.members)
 const newGroup = fields({ ...settingFields, members: optional(users, []) })
+const filterFields = fields({
+  prefix: optional(textOrEmpty(hardLimits.uidBytes), ''),
+  uids: optional(rules.list(rules.uid, 0, groupLimits.changeUsers), []),
+  only: optional(oneOf(memberClasses), 'all')
+})
+const pageFields = fields({ after: optional(integer(0), 0), enough: optional(integer(1)) })
 const invitationCode = optional(rules.text(groupLimits.inviteBytes), '')
 /** The last time that a `Date` can have. */
 const foreverMs = 8.64e15
@@ -86,15 +96,24 @@ export class GroupHandle implements Group {
     return groupInfoOf(this.name, info)
   }
 
-  async members(options: CallOptions = {}): Promise<GroupMember[]> {
+  async members({ limit, ...query }: Parameters<Group['members']>[0] = {}): Promise<GroupMember[]> {
+    const most = optional(integer(1), Number.POSITIVE_INFINITY)(limit, 'members.limit')
     const members: GroupMember[] = []
-    let after = 0
-    do {
-      const page = await this.#call('GROUP_MEMBERS', { session: this.session, after }, options)
+    for (let after: number | undefined = 0; after !== undefined && members.length < most; ) {
+      const page: MemberPage = await this.memberPage({ ...query, after, enough: limit })
       members.push(...page.members)
       after = page.next
-    } while (after !== 0)
-    return sortedMembers(members)
+    }
+    return sortedMembers(members).slice(0, limit)
+  }
+
+  async memberPage(query: Parameters<Group['memberPage']>[0] = {}): Promise<MemberPage> {
+    const { prefix, uids, only, after, enough, ...options } = query
+    const filter = filterFields({ prefix, uids, only }, 'members')
+    const request = { ...pageFields({ after, enough }, 'members'), session: this.session, filter }
+    if (uids?.length === 0) return { members: [], next: undefined }
+    const { members, next } = await this.#call('GROUP_MEMBERS', request, options)
+    return { members: members.filter(matcherOf(filter)), next: next || undefined }
   }
 
   async update(given: unknown, options?: CallOptions): Promise<GroupResult> {

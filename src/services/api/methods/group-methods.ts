@@ -1,6 +1,14 @@
 import { RingsetError } from '../../../base/errors.ts'
-import type { Group, GroupSettings } from '../../../sdk/client/groups/group-api.ts'
-import { type Call, type Methods, pageCost } from '../method.ts'
+import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
+import type {
+  Group,
+  GroupMember,
+  GroupSettings,
+  MemberPage,
+  MemberQuery
+} from '../../../sdk/client/groups/group-api.ts'
+import { sortedMembers } from '../../../sdk/client/groups/group-state.ts'
+import { type Call, inRange, type Methods, pageCost } from '../method.ts'
 import { namePage } from '../name-pages.ts'
 
 interface OfGroup {
@@ -67,7 +75,25 @@ export const groupMethods = {
   },
   listGroupMembers: {
     names: groupName,
-    run: async (request, call) => ({ members: await groupOf(request, call).members() })
+    async run(request, call) {
+      const { pageToken = '', pageSize = groupLimits.listedMembers, prefix, uids } = request
+      inRange('pageSize', pageSize, 1, groupLimits.listedMembers)
+      if (!/^\d{0,5}$/.test(pageToken))
+        throw new RingsetError('BAD_REQUEST', 'an invalid pageToken')
+      const only = request.only as MemberQuery['only']
+      const query = { prefix, only, uids: uids.length > 0 ? uids : undefined }
+      const group = groupOf(request, call)
+      const members: GroupMember[] = []
+      let after: number | undefined = Number(pageToken)
+      while (after !== undefined && members.length < pageSize) {
+        const enough = pageSize - members.length
+        const page: MemberPage = await group.memberPage({ ...query, after, enough })
+        members.push(...page.members)
+        after = page.next
+      }
+      call.caller.charge(Math.floor(members.length / groupLimits.pageMembers))
+      return { members: sortedMembers(members), nextPageToken: after?.toString() }
+    }
   },
   listGroupReaders: {
     names: groupName,

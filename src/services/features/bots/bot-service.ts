@@ -90,12 +90,11 @@ function addReads({ routes }: EntryContext, context: ServiceContext): void {
     async ({ caller: { uid }, body }) => {
       commandReads.take(uid)
       const parts = parseSession(body.session)
-      const members =
-        parts.type === 'p2p'
-          ? parts.members
-          : (await context.asUser(uid).group(parts.routingKey).members()).map(member => member.uid)
+      const ofGroup = () =>
+        context.asUser(uid).group(parts.routingKey).members({ only: 'bots', limit: botsMax })
+      const members = parts.type === 'p2p' ? parts.members : (await ofGroup()).map(bot => bot.uid)
       const { found } = await readAvailable(
-        members.filter(isBotUid).slice(0, botsMax),
+        members.filter(isBotUid),
         async bot =>
           (await context.directory.profile(bot, uid)) &&
           (await bots.commands(bot)).map(command => ({ ...command, bot }))

@@ -204,10 +204,8 @@ export class IncomingWebhooks {
   /** The owner first. */
   async #activeAdmin(group: string): Promise<string | undefined> {
     const { asBackend } = this.#context
-    const admins = (await asBackend().group(group).members())
-      .filter(({ uid, role }) => role !== 'member' && !isBotUid(uid))
-      .sort((a, b) => Number(b.role === 'owner') - Number(a.role === 'owner'))
-    for (const { uid } of admins) {
+    for (const { uid } of await asBackend().group(group).members({ only: 'admins' })) {
+      if (isBotUid(uid)) continue
       if (!(await asBackend().isBanned(uid).catch(ignoring('SET_UNAVAILABLE')))) return uid
     }
     return undefined

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { RingsetError } from '../../../base/errors.ts'
-import { groupRoles } from '../../../protocol/packets/group-layouts.ts'
+import type { GroupMember } from '../../../protocol/packets/group-layouts.ts'
 import type { RecordChange } from '../../../protocol/packets/record-kinds.ts'
 import { teamRecords } from '../../../protocol/records/team-records.ts'
 import { checkUid, isBotUid, parseSession } from '../../../protocol/session.ts'
@@ -138,25 +138,28 @@ export class Deactivations {
   async #passOn(name: string, former: string): Promise<string | undefined> {
     const { asBackend, directory } = this.#context
     const group = asBackend().group(name)
-    const [owner, ...others] = (await group.members())
-      .sort(
-        (a, b) => groupRoles.indexOf(b.role) - groupRoles.indexOf(a.role) || a.sinceMs - b.sinceMs
-      )
-      .map(({ uid }) => uid)
-    if (owner !== former) return owner
+    const admins = await group.members({ only: 'admins' })
+    if (admins[0]?.uid !== former) return admins[0]?.uid
+    const inTurn = (members: readonly GroupMember[]): string[] =>
+      members.toSorted((a, b) => a.sinceMs - b.sinceMs).map(({ uid }) => uid)
+    const others = async () => (await group.members()).filter(({ role }) => role === 'member')
     let isCertain = true
-    while (others.length > 0) {
-      const { found, hasGaps } = await readAvailable(
-        others.splice(0, candidatesAtOnce),
-        async uid =>
-          isBotUid(uid) ||
-          (await this.#context.asBackend().isBanned(uid)) ||
-          (await directory.fullProfile(uid))?.state
-            ? undefined
-            : uid
-      )
-      if (found[0] !== undefined) return await group.setOwner(found[0]).then(() => found[0])
-      isCertain &&= !hasGaps
+    // The whole roster is read only if no admin is active.
+    for (const read of [async () => admins.slice(1), others]) {
+      const candidates = inTurn(await read())
+      while (candidates.length > 0) {
+        const { found, hasGaps } = await readAvailable(
+          candidates.splice(0, candidatesAtOnce),
+          async uid =>
+            isBotUid(uid) ||
+            (await asBackend().isBanned(uid)) ||
+            (await directory.fullProfile(uid))?.state
+              ? undefined
+              : uid
+        )
+        if (found[0] !== undefined) return await group.setOwner(found[0]).then(() => found[0])
+        isCertain &&= !hasGaps
+      }
     }
     return isCertain ? former : undefined
   }

@@ -61,16 +61,22 @@ export function State({ state }: { readonly state: string }) {
   return <Badge tone={tones[state] ?? 'quiet'}>{state}</Badge>
 }
 
-export function PagedTable<Name extends 'calls' | 'all-people' | 'groups' | 'team-links'>(props: {
+export function PagedTable<
+  Name extends 'calls' | 'all-people' | 'groups' | 'group-members' | 'team-links'
+>(props: {
   readonly call: Name
+  /** For a call that takes a query string. */
+  readonly query?: Record<string, string>
   readonly label: string
   readonly columns: readonly string[]
   rows(items: Reads[Name]['items']): ComponentChildren[][]
 }) {
-  const { call, label, columns, rows } = props
+  const { call, query, label, columns, rows } = props
   const [positions, setPositions] = useState<string[]>([])
+  const after = positions.at(-1)
+  const name = query ? `${new URLSearchParams({ ...query, ...(after && { after }) })}` : after
   return (
-    <Loaded answer={useRead(call, call === 'calls' ? 5_000 : 60_000, positions.at(-1))}>
+    <Loaded answer={useRead(call, call === 'calls' ? 5_000 : 60_000, name)}>
       {({ items, next, isPartial }) => (
         <>
           {isPartial && <p class="failure">A set is down, and its {label} are missing.</p>}

@@ -1,4 +1,4 @@
-import { useEffect } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import type { Overview, Person, Trace, UserFacts } from '../../../console/api/console-api.ts'
 import { apiAction } from '../../../console/api/console-api.ts'
 import { bytes, clock, duration, moment, number } from '../model/format.ts'
@@ -10,6 +10,7 @@ import {
   hasAccounts,
   Link,
   linkTo,
+  PagedTable,
   PeopleList,
   PersonLink,
   ResetButton,
@@ -59,14 +60,18 @@ function Finder(props: {
   readonly label: string
   readonly button: string
   readonly value: string | null | undefined
+  /** Instead of opening an address. The text may then be empty. */
+  readonly onFind?: (text: string) => void
 }) {
-  const { kind, label, button, value } = props
+  const { kind, label, button, value, onFind } = props
   return (
     <form
       key={value}
       onSubmit={event => {
         event.preventDefault()
-        location.hash = linkTo(kind, `${new FormData(event.currentTarget).get('name')}`)
+        const text = `${new FormData(event.currentTarget).get('name')}`
+        if (onFind) onFind(text)
+        else location.hash = linkTo(kind, text)
       }}
     >
       <label>
@@ -77,7 +82,7 @@ function Finder(props: {
           autocapitalize="none"
           autocomplete="off"
           maxLength={64}
-          required
+          required={!onFind}
         />
       </label>
       <button type="submit" class="button">
@@ -250,6 +255,51 @@ function traceRow(event: Trace['events'][number]) {
   ]
 }
 
+function Members({ name, dissolved }: { readonly name: string; readonly dissolved: boolean }) {
+  const [find, setFind] = useState('')
+  return (
+    <>
+      <h3>Members</h3>
+      <div class="finders">
+        <Finder
+          kind="member"
+          label="Uid, @handle or name"
+          button="Find member"
+          value={undefined}
+          onFind={setFind}
+        />
+      </div>
+      <PagedTable
+        key={`${name}/${find}`}
+        call="group-members"
+        query={{ group: name, find }}
+        label="members"
+        columns={['User', 'Role', 'Joined', '#']}
+        rows={members =>
+          members.map(({ role, joinedAtMs, ...person }) => [
+            <PersonLink key="uid" {...person} />,
+            role,
+            moment(joinedAtMs),
+            role !== 'owner' && !dissolved && person.state !== 'deactivated' && (
+              <ActionButton
+                key="transfer"
+                action={apiAction('setGroupRole', {
+                  group: name,
+                  uids: [person.uid],
+                  role: 'owner'
+                })}
+                label={`Make owner: ${person.name || person.uid}`}
+              >
+                Make owner
+              </ActionButton>
+            )
+          ])
+        }
+      />
+    </>
+  )
+}
+
 function Group({ name }: { readonly name: string }) {
   const answer = useRead('group', 10_000, name)
   const { title, dissolved, isDefault, choices } = answer.value ?? {}
@@ -297,34 +347,7 @@ function Group({ name }: { readonly name: string }) {
                 ])
               ]}
             />
-            <h3>
-              {group.members.length < group.memberCount
-                ? `${group.members.length} of the members`
-                : 'Members'}
-            </h3>
-            <Table
-              label="members"
-              columns={['User', 'Role', 'Joined', '#']}
-              empty="The group has no member."
-              rows={group.members.map(({ role, joinedAtMs, ...person }) => [
-                <PersonLink key="uid" {...person} />,
-                role,
-                moment(joinedAtMs),
-                role !== 'owner' && !dissolved && person.state !== 'deactivated' && (
-                  <ActionButton
-                    key="transfer"
-                    action={apiAction('setGroupRole', {
-                      group: name,
-                      uids: [person.uid],
-                      role: 'owner'
-                    })}
-                    label={`Make owner: ${person.name || person.uid}`}
-                  >
-                    Make owner
-                  </ActionButton>
-                )
-              ])}
-            />
+            <Members name={name} dissolved={group.dissolved} />
           </>
         )}
       </Loaded>

@@ -1,9 +1,14 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
-import { type GroupMember, groupLimits } from '../../../../protocol/packets/group-layouts.ts'
+import { matcherOf } from '../../../../protocol/packets/group-kinds.ts'
+import {
+  anyMember,
+  type GroupMember,
+  groupLimits
+} from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
 import { exclusionOf, isInvitation, mayAdd, memberRefusal } from '../../state/groups/group-rules.ts'
-import { isPresent, stateOf, wasMemberAt } from '../../state/groups/member.ts'
+import { isPresent, type Member, stateOf, wasMemberAt } from '../../state/groups/member.ts'
 import { GroupParticipant } from '../../state/participants/group-participant.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf, userOf } from '../conversations/user-views.ts'
@@ -53,20 +58,28 @@ export class GroupReads {
     }
   }
 
-  /** A page ends with a whole shard of the roster. */
-  members(request: PayloadOf<'GROUP_MEMBERS'>): PayloadOf<'GROUP_MEMBERS_OK'> | ErrorCode {
+  /** A page ends with a whole shard of the roster. It yields after each. */
+  *members(
+    request: PayloadOf<'GROUP_MEMBERS'>
+  ): Generator<undefined, PayloadOf<'GROUP_MEMBERS_OK'> | ErrorCode> {
+    const { filter = anyMember, after } = request
     const at = this.#rowsOf(request.session)
     const { groups, rows, group } = at
     const refusal = memberRefusal(at, request.uid)
     if (refusal !== undefined && refusal !== 'GROUP_DISSOLVED') return refusal
+    const matches = matcherOf(filter)
+    const shown = (some: readonly Member[]) => some.filter(isPresent).filter(matches).map(listed)
+    if (filter.uids.length > 0) {
+      const named = [...new Set(filter.uids)].flatMap(uid => groups.member(rows, group, uid) ?? [])
+      return { members: shown(named), next: 0 }
+    }
+    const enough = Math.min(request.enough || groupLimits.pageMembers, groupLimits.pageMembers)
     const members: GroupMember[] = []
     for (const shard of groups.info(rows, group).shards) {
-      if (shard < request.after) continue
-      if (members.length >= groupLimits.pageMembers) return { members, next: shard }
-      for (const member of groups.shard(rows, group, shard).values()) {
-        const { uid, role, changedAtMs, mutedUntilMs } = member
-        if (isPresent(member)) members.push({ uid, role, sinceMs: changedAtMs, mutedUntilMs })
-      }
+      if (shard < after) continue
+      if (members.length >= enough) return { members, next: shard }
+      members.push(...shown([...groups.shard(rows, group, shard).values()]))
+      yield
     }
     return { members, next: 0 }
   }
@@ -96,4 +109,8 @@ export class GroupReads {
       group: { slot: this.#routes.homeSlot(session), session }
     }
   }
+}
+
+function listed({ uid, role, changedAtMs, mutedUntilMs }: Member): GroupMember {
+  return { uid, role, sinceMs: changedAtMs, mutedUntilMs }
 }

@@ -2,9 +2,11 @@ import { describe, expect, it } from 'vitest'
 import { far, GroupWorld, msgidsOf, near } from '../../../../../test/support/group-world.ts'
 import { groupChoices } from '../../../../protocol/group-settings.ts'
 import {
+  anyMember,
   blankChange,
   decodeGroupEvent,
-  groupLimits
+  groupLimits,
+  type MemberFilter
 } from '../../../../protocol/packets/group-layouts.ts'
 import type { Page, Position, ReadState } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
@@ -338,6 +340,30 @@ describe('the read state in a group', () => {
   })
 })
 
+describe('the members of a group', () => {
+  it.each([
+    [{ prefix: 'MEMBER-1' }, ['member-1', 'member-10']],
+    [{ only: 'admins' }, [owner, admin]],
+    [{ only: 'bots' }, ['news:bot']],
+    [{ uids: [bob, bob, cid, 'member-11'] }, [bob]],
+    [{ uids: [bob, admin], only: 'admins' }, [admin]]
+  ])('are searched by %j', (given, expected) => {
+    const made = world()
+    made.change(owner, 'add', { uids: [...fill(made, 12), 'news:bot'] })
+    made.change('member-11', 'leave')
+    const filter = { ...anyMember, ...given } as MemberFilter
+    expect(made.members(bob, { filter }).flat().sort()).toEqual(expected.sort())
+  })
+
+  it('are on one page each', () => {
+    const made = world()
+    const uids = [owner, admin, bob, ...fill(made, 30)]
+    const pages = made.members(bob, { enough: 10 })
+    expect(pages.length).toBeGreaterThan(2)
+    expect(pages.flat().sort()).toEqual(uids.sort())
+  })
+})
+
 describe('the cost of a group', () => {
   /** Rows that one message changes in both sets, and the packets that carry it. */
   function costOfMessage(made: GroupWorld) {
@@ -379,19 +405,7 @@ describe('the cost of a group', () => {
     large.carried = []
     large.pass(5_000)
     expect([applied(), large.carried]).toEqual([idle, []])
-
-    const members = new Set<string>()
-    let after = 0
-    do {
-      const page = large.get(large.name, 'GROUP_MEMBERS', {
-        uid: bob,
-        session: large.session,
-        after
-      })
-      for (const { uid } of page.members) members.add(uid)
-      after = page.next
-    } while (after !== 0)
-    expect(members.size).toBe(groupLimits.members)
+    expect(new Set(large.members(bob).flat()).size).toBe(groupLimits.members)
   })
 })
 

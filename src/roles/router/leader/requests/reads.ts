@@ -69,8 +69,9 @@ const readKinds = [
   'RECORDS_FIND',
   'RECORDS_READ'
 ] as const
-/** Reads that may examine all sessions of a user, or wait for the disk. */
+/** Reads that may examine all sessions of a user or a whole roster, or wait for the disk. */
 const longKinds = [
+  'GROUP_MEMBERS',
   'THREADS',
   'MENTIONS',
   'SYNC',
@@ -101,7 +102,7 @@ interface DueRead extends PendingRead {
   /** The caller's timeout. */
   readonly lateMs: number
   /** The rest of a long read in progress. */
-  rest: Generator<unknown, PayloadOf<KindName>> | undefined
+  rest: Generator<unknown, object | ErrorCode> | undefined
   /** It waits for an event, and is not in the queue. */
   isWaiting?: boolean
 }
@@ -333,7 +334,7 @@ export class Reads {
         this.#wait(read, value as Wait)
         return false
       }
-      this.#replies.ok(read.from, request, answerTo[request.kind], value)
+      this.#answer(read.from, request, value)
       return true
     } while (this.#parts.env.runningMs() < untilMs)
     return false
@@ -355,6 +356,7 @@ export class Reads {
     if (request.kind === 'THREADS') return listThreads(this.#parts, request.payload)
     if (request.kind === 'MENTIONS')
       return listMentions(this.#parts, request.payload, this.#limits.pageBytes)
+    if (request.kind === 'GROUP_MEMBERS') return this.#groups.members(request.payload)
     if (request.kind === 'NAMES') return slotNames(this.#parts, request.payload)
     if (request.kind === 'SEARCH_OPEN')
       return searchOpenGroups(this.#parts, request.payload, this.#limits.pageBytes)
@@ -532,9 +534,6 @@ export class Reads {
         return
       case 'GROUP_INFO':
         this.#answer(from, request, this.#groups.info(request.payload))
-        return
-      case 'GROUP_MEMBERS':
-        this.#answer(from, request, this.#groups.members(request.payload))
         return
       case 'GROUP_READERS':
         this.#answer(from, request, this.#groups.readers(request.payload))
