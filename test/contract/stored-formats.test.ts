@@ -488,6 +488,27 @@ routerScript.push(
   step('privacyWithLevel', { ...ann, homeSlot: home.slot, version: 1, notify: 'mentions' })
 )
 
+/** Makes a group large, with one member. */
+const packedRoster = encodeMessage({
+  ...message(1, ''),
+  header: { ...plainHeader, kind: messageKinds.roster },
+  body: Buffer.from('ff000301191803657665000000b0b798ffbc31000101ffffffffffffff0f00', 'hex')
+})
+routerScript.push(
+  step('largeGroupChange', {
+    ...forum,
+    owners,
+    targetSets: [],
+    uid: 'ann',
+    id: 2,
+    change: { ...blankChange, action: 'add', uids: ['cid'] },
+    membersMax: 9
+  }),
+  step('introduceSome', { ...forum, epoch: 7, owners, from: 16 }),
+  step('fill', { ...club, session: 'group/club', messages: [packedRoster] }),
+  step('settleBuckets', { count: 2 })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -165,6 +165,7 @@ export class FakeConversation {
   }
 
   async loadMembers(): Promise<void> {}
+  async loadMoreMembers(): Promise<void> {}
   async loadAround(): Promise<void> {}
   async loadOlder(): Promise<void> {}
   async loadNewer(): Promise<void> {}

@@ -18,6 +18,7 @@ import { gzipSync } from 'node:zlib'
 import { version } from '../../src/base/version.ts'
 import { storedFilePath } from '../../src/config/data-folder.ts'
 import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
+import { groupLimits } from '../../src/protocol/packets/group-layouts.ts'
 import { Account, Files, Onboarding } from '../../src/sdk/client/sdk.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { get, post } from '../support/entry-harness.ts'
@@ -52,15 +53,18 @@ import {
 import { addAccounts, addFactors, personalize, removeUsers } from './write-people.ts'
 
 /**
- * The kinds of rows and the collections that one process cannot write: they need a failed set, or a
- * second entry point. The recording fails if it lacks any other.
+ * The kinds of rows and the collections that one process cannot write: they need a failed set, a
+ * second entry point, or a large group that leaves a set. The recording fails if it lacks any
+ * other.
  */
 const unrecorded = [
   'era',
   'postponed-erasures',
   'record local-audit',
   'record stopped-task',
-  'record wanted-handle'
+  'record wanted-handle',
+  'replaced-bucket',
+  'replaced-buckets'
 ]
 
 if (releases.includes(version)) throw new Error(`version ${version} is recorded already`)
@@ -166,6 +170,8 @@ async function writeServices(site: ReleaseSite) {
     const bots = await addBots(site, mei, serviceUrl)
     await call(mei, raj)
     await useBackEnds(site)
+    const members = Array.from({ length: groupLimits.listedMembers + 1 }, (_, i) => `m${i}`)
+    await site.test.cluster.control.api.createGroup({ group: 'large', owner: 'm0', members })
     await importWorkspace(site)
     await personalize(mei, endpoint)
     await removeUsers(site)

@@ -95,9 +95,9 @@ export class GroupWorld extends RouterWorld {
   /** The uids on each page. */
   members(uid: string, query: Partial<PayloadOf<'GROUP_MEMBERS'>> = {}): string[][] {
     const pages: string[][] = []
-    let after = 0
+    let after = query.after ?? 0
     do {
-      const request = { uid, session: this.session, after, ...query }
+      const request = { uid, session: this.session, ...query, after }
       const { members, next } = this.get(this.name, 'GROUP_MEMBERS', request)
       pages.push(members.map(member => member.uid))
       after = next

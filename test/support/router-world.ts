@@ -8,6 +8,8 @@ import {
   packet
 } from '../../src/protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '../../src/protocol/session.ts'
+import { compileTable } from '../../src/protocol/table/compile-table.ts'
+import { assignRuns } from '../../src/protocol/table/runs.ts'
 import type { TableView } from '../../src/protocol/table/table-view.ts'
 import type { NotificationOptions } from '../../src/roles/router/leader/admission.ts'
 import type { RouterLimits } from '../../src/roles/router/limits.ts'
@@ -123,6 +125,22 @@ export class RouterWorld {
   adopt(view: TableView): void {
     this.view = view
     for (const { router } of this.nodes.values()) router.onTable()
+  }
+
+  /** Moves the slot of a key to another set, as the arbiter would, and waits for the clean-up. */
+  move(key: string, to: string): void {
+    const slot = this.view.slotOf(key)
+    const table = this.view.table!
+    const epoch = table.epoch + 1
+    this.adopt(compileTable({ ...table, epoch, moves: [{ slot, to, epoch }] }))
+    for (let ticks = 0; ; ticks++) {
+      if (ticks > 500) throw new Error('the slot is not imported')
+      this.pass(10)
+      if (this.take('MOVE_REPORT').some(({ payload }) => payload.outcome === 'imported')) break
+    }
+    const runs = assignRuns(table.runs, new Map([[slot, to]]), epoch + 1)
+    this.adopt(compileTable({ ...table, epoch: epoch + 1, runs }))
+    this.pass(3_000)
   }
 
   /** Flushes and delivers packets until nothing changes. */

@@ -7,7 +7,7 @@ import { messageKinds, plainHeader } from '../../src/protocol/packets/message-he
 import { type Packet, packet } from '../../src/protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '../../src/protocol/session.ts'
 import { compileTable } from '../../src/protocol/table/compile-table.ts'
-import { assignRuns } from '../../src/protocol/table/runs.ts'
+import type { TableView } from '../../src/protocol/table/table-view.ts'
 import { Logic } from '../../src/roles/logic/logic.ts'
 import { defaultLogicLimits } from '../../src/roles/logic/logic-options.ts'
 import type { RouterLimits } from '../../src/roles/router/limits.ts'
@@ -173,21 +173,9 @@ export class UserWorld extends RouterWorld {
     this.cut.clear()
   }
 
-  /** Moves the slot of a key to another set, as the arbiter would, and waits for the clean-up. */
-  move(key: string, to: string): void {
-    const slot = this.view.slotOf(key)
-    const table = this.view.table!
-    const epoch = table.epoch + 1
-    this.adopt(compileTable({ ...table, epoch, moves: [{ slot, to, epoch }] }))
-    for (let ticks = 0; ; ticks++) {
-      if (ticks > 500) throw new Error('the slot is not imported')
-      this.pass(10)
-      if (this.take('MOVE_REPORT').some(({ payload }) => payload.outcome === 'imported')) break
-    }
-    const runs = assignRuns(table.runs, new Map([[slot, to]]), epoch + 1)
-    this.adopt(compileTable({ ...table, epoch: epoch + 1, runs }))
+  override adopt(view: TableView): void {
+    super.adopt(view)
     this.#logic.onTable()
-    this.pass(3_000)
   }
 
   /** The keys of the rows of a set whose key or value contains a text. */

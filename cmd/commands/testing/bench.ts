@@ -5,6 +5,7 @@ import { setsMax } from '../../../src/operations/deploy/templates.ts'
 import { groupLimits } from '../../../src/protocol/packets/group-layouts.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '../../../src/verify/bench/bench.ts'
 import { closeBenchClusters } from '../../../src/verify/bench/bench-cluster.ts'
+import { benchGroupSizes } from '../../../src/verify/bench/fan-out/group-sizes-bench.ts'
 import { benchGroups } from '../../../src/verify/bench/fan-out/groups-bench.ts'
 import { benchRooms } from '../../../src/verify/bench/fan-out/rooms-bench.ts'
 import {
@@ -82,6 +83,13 @@ function configureFanOut(command: Command): void {
     .option('--rates <list>', 'messages per second in each measurement', numberList, [10, 100, 500])
     .addOption(transportOption())
   withExample(groups, 'ringset bench groups', 'ringset bench groups --members 5000 --rates 100')
+  const sizes = addSuite(command, 'group-sizes', benchGroupSizes)
+    .description('Compares groups of different sizes, with the same number of members online.')
+    .addOption(layoutOption('three-machines'))
+    .option('--members <list>', 'members in each measurement', numberList, [5_000, 100_000])
+    .option('--online <count>', 'members who are online', wholeNumber(1, onlineMax), 2_000)
+    .addOption(transportOption())
+  withExample(sizes, 'ringset bench group-sizes', 'ringset bench group-sizes --online 200')
   const rooms = addSuite(command, 'rooms', benchRooms)
     .description('Measures deliveries in a large room, and conversations of two at the same time.')
     .addOption(layoutOption('single'))

@@ -301,7 +301,7 @@ class SlackImport {
       (a, b) => ownerRank(a) - ownerRank(b)
     )
     if (ids.length === 0) throw new RingsetError('USER_UNKNOWN')
-    if (ids.length > groupLimits.members) throw new RingsetError('GROUP_FULL')
+    if (ids.length > groupLimits.listedMembers) throw new RingsetError('GROUP_FULL')
     const members = ids.map(id => this.#users.get(id)!.uid)
     const former = formerMembers(conversation, this.#users)
     const handles = (): string =>

@@ -18,7 +18,7 @@ import { defaultGroupSettings, groupChoices } from '../group-settings.ts'
 
 /** Limits of groups: see docs/reference/limits.md. */
 export const groupLimits = {
-  members: 5_000,
+  members: 100_000,
   /** Users that one change names. */
   changeUsers: 200,
   /** Requests to join that wait for approval. */
@@ -30,7 +30,7 @@ export const groupLimits = {
   inviteMinBytes: 16,
   /** An answer with this many members takes no further part of the roster. */
   pageMembers: 500,
-  /** Members that a client gets without asking for further pages. */
+  /** A group is *large* after it has had more members. Clients then do not read all of them. */
   listedMembers: 5_000,
   /** Periods of membership that are kept for one user in one group. */
   intervals: 8,
@@ -41,6 +41,9 @@ export const groupLimits = {
   /** Largest group that forwards signals, such as `typing`. */
   signalMembers: 50
 } as const
+
+/** Below this feature level, no group becomes large. */
+export const largeGroupsLevel = 4
 
 /** The same as in layouts.ts, which imports this file. */
 const uid = text(64)

@@ -144,7 +144,11 @@ export class Router implements Role {
         this.#leader.leases.evictions.ended(routes, reason, this.#isLeader())
       },
       unregistered: route => this.#leader.leases.evictions.unregistered(route),
-      connectionsChanged: (slot, uid) => this.#leader.delivery.connectionsChanged(slot, uid),
+      connectionsChanged: (slot, uid) => {
+        this.#leader.online.connectionsChanged(slot, uid)
+        this.#leader.delivery.connectionsChanged(slot, uid)
+      },
+      largeGroupChanged: () => this.#leader.online.request(),
       indexed: (slot, uid) => {
         if (this.#ledTerm !== 0) this.#leader.orderBuilder.examine({ slot, uid })
       },

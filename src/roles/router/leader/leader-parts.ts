@@ -16,8 +16,10 @@ import { Notices } from './delivery/notices.ts'
 import { Receipts } from './delivery/receipts.ts'
 import { Eraser } from './erasure/eraser.ts'
 import { ErasureRequests } from './erasure/erasure-requests.ts'
+import { BucketSettler } from './groups/bucket-settler.ts'
 import { GroupRequests } from './groups/group-requests.ts'
 import { LeftGroups } from './groups/left-groups.ts'
+import { OnlineUsers } from './groups/online-users.ts'
 import { InitialOwnership } from './initial-ownership.ts'
 import { EventSource } from './journal/event-source.ts'
 import { JournalUpkeep } from './journal/journal-upkeep.ts'
@@ -116,6 +118,7 @@ export function createLeaderParts(ports: LeaderPorts) {
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
   const indexes = createIndexes(shared)
+  const online = new OnlineUsers(parts)
   const moving = { ...shared, survives, arbiterReachable }
   return {
     readAhead,
@@ -123,10 +126,13 @@ export function createLeaderParts(ports: LeaderPorts) {
     requests,
     // Fails the unlogged commands of a term before later parts propose those of the next one.
     proposals,
+    groups,
+    online,
+    buckets: new BucketSettler(shared),
     ...indexes,
     reads: new Reads({ ...shared, ...indexes, receipts, storage }),
     // Messages are sent before the notices that refer to them.
-    delivery: new Delivery(parts, routes, limits),
+    delivery: new Delivery(parts, routes, limits, online),
     notices,
     leases,
     receipts,

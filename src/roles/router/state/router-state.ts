@@ -11,7 +11,7 @@ import { Eras } from './eras.ts'
 import { Erasures } from './erasure/erasures.ts'
 import { GroupCopies } from './groups/group-copies.ts'
 import { Groups } from './groups/groups.ts'
-import { isPresent } from './groups/member.ts'
+import { isPresent, type Member } from './groups/member.ts'
 import { Journal } from './journal/journal.ts'
 import { Ownership } from './ownership.ts'
 import { type RecordListener, Records } from './records/records.ts'
@@ -57,6 +57,8 @@ export interface MachineListener extends RecordListener {
   indexed?(slot: number, uid: string): void
   /** These users have joined or left a group, or were introduced. Undefined: any user. */
   membersChanged?(row: SessionRow, uids: readonly string[] | undefined): void
+  /** A large group has got a message. */
+  largeGroupChanged?(): void
   /** Only this user sees a change: of settings, or of the read state in a group. */
   ownChanged?(row: SessionRow, uid: string): void
   /** Messages of a session are to be deleted at this time of the wall clock. */
@@ -155,22 +157,32 @@ export class RouterState {
 
   /** These users have joined or left a group. Undefined: any user. */
   rosterChanged(
-    { rows, space }: { rows: Rows; space: SlotSpace },
+    entry: { rows: Rows; space: SlotSpace },
     row: SessionRow,
     uids: readonly string[] | undefined
   ): void {
     const { groups } = this
-    for (const member of uids?.map(uid => groups.member(rows, row, uid)) ??
-      groups.members(rows, row)) {
-      if (member === undefined) continue
-      this.orders.note(row, member.uid)
-      if (!isPresent(member)) continue
-      const slot = slotOfKey(member.uid, space)
-      const state = this.ownership.state(rows, slot)
-      if (state !== 'owned' && state !== 'sealed') continue
-      this.users.unmarkLeft(rows, slot, member.uid, row.session)
+    const { rows } = entry
+    // The members in replaced buckets are indexed later.
+    const all = groups.info(rows, row).isLarge ? [] : groups.members(rows, row)
+    for (const member of uids?.map(uid => groups.member(rows, row, uid)) ?? all) {
+      if (member !== undefined) this.indexMember(entry, row, member)
     }
     this.listener.membersChanged?.(row, uids)
+  }
+
+  /** Makes the indexes of a user agree with the roster. True if the group was marked as left. */
+  indexMember(
+    { rows, space }: { rows: Rows; space: SlotSpace },
+    row: SessionRow,
+    member: Member
+  ): boolean {
+    this.orders.note(row, member.uid)
+    if (!isPresent(member)) return false
+    const slot = slotOfKey(member.uid, space)
+    const state = this.ownership.state(rows, slot)
+    if (state !== 'owned' && state !== 'sealed') return false
+    return this.users.unmarkLeft(rows, slot, member.uid, row.session)
   }
 
   /** A message was added to a timeline, or is the first for a member here. */

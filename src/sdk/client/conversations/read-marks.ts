@@ -45,12 +45,15 @@ const promptMs = 2_000
 const groupIntervalMs = 2_000
 /** In larger groups the interval grows, so that all members together stay at this rate. */
 const groupReadsPerSecond = 500
+/** Most members of the largest groups are not reading, so the interval stops growing. */
+const groupIntervalMaxMs = 10_000
 const firstRetryMs = 500
 const maxRetryMs = 10_000
 
 /** Minimum time between two READs of one member of a group. */
 export function readIntervalMs(memberCount: number): number {
-  return Math.max(groupIntervalMs, (1_000 * memberCount) / groupReadsPerSecond)
+  const sharedMs = (1_000 * memberCount) / groupReadsPerSecond
+  return Math.min(Math.max(groupIntervalMs, sharedMs), groupIntervalMaxMs)
 }
 
 /** Pause after this number of failed requests in a row. Random, so that devices spread. */

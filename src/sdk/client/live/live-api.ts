@@ -1,7 +1,7 @@
 import type { RingsetError } from '../../../base/errors.ts'
 import type { Body, Content, MessageType } from '../../../protocol/content/content-types.ts'
 import type { NotifyLevel } from '../../../protocol/push/notify-level.ts'
-import type { Group, GroupEvent, GroupInfo, GroupMember } from '../groups/group-api.ts'
+import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
 import type {
   CallOptions,
   ConversationId,
@@ -130,7 +130,10 @@ export interface ConversationSnapshot {
   readonly timer: RetentionPolicy | undefined
   /** Undefined for two users, and while the group is unknown or not visible to this user. */
   readonly group: GroupInfo | undefined
-  /** Sorted like `Group.members`. Undefined before `loadMembers`, and for a user who has left. */
+  /**
+   * Sorted like `Group.members`. Undefined before `loadMembers`, and for a user who has left. Of
+   * more than 5,000 members it has the admins and some others: see `loadMoreMembers`.
+   */
   readonly members: readonly GroupMember[] | undefined
 }
 
@@ -179,6 +182,11 @@ export interface LiveConversation {
   trim(): void
   /** Reads the members of the group. `snapshot.members` then follows the changes. */
   loadMembers(options?: CallOptions): Promise<void>
+  /**
+   * After `loadMembers` in a group of more than 5,000: adds up to 200 members who match `prefix` or
+   * `uids` to `snapshot.members`, or without these the next page. They may displace others.
+   */
+  loadMoreMembers(query?: Omit<MemberQuery, 'only'>): Promise<void>
 
   /**
    * Like `Client.send`. The message is in `items` at once, and remains there if it fails, so the

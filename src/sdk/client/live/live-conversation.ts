@@ -8,7 +8,7 @@ import type { Signal } from '../api.ts'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'
 import { copyFiles } from '../files/copy-files.ts'
-import type { Group } from '../groups/group-api.ts'
+import type { Group, MemberQuery } from '../groups/group-api.ts'
 import type {
   CallOptions,
   ConversationSettings,
@@ -190,6 +190,10 @@ class Live implements LiveConversation {
 
   async loadMembers(options: CallOptions = {}): Promise<void> {
     await this.opened?.group?.loadMembers(options)
+  }
+
+  async loadMoreMembers(query: MemberQuery = {}): Promise<void> {
+    await this.opened?.group?.loadMore(query)
   }
 
   send(body: Body, options?: SendOptions): Promise<Sent> {

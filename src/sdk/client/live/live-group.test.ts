@@ -46,6 +46,25 @@ it('reads the members again if the user has left and joined during the read', as
   expect(live.members?.map(({ uid }) => uid)).toEqual(state.uids)
 })
 
+it('lists the admins of a large group, and adds its pages and the members that are found', async () => {
+  const uids = ['ann', 'bob', 'cid', 'dan', 'eve']
+  const roster = uids.map(uid => ({ uid, role: uid === 'eve' ? 'owner' : 'member' }))
+  // As in 1.1.0, the answers ignore the filter.
+  const call = async (kind: string, { after }: { after: number }) =>
+    kind === 'GROUP_INFO'
+      ? { state: 'member', memberCount: 6_000 }
+      : { members: [roster[after]], next: (after + 1) % uids.length }
+  const group = new GroupHandle('lake', call as unknown as GroupCall)
+  const live = new LiveGroup(group, new AbortController().signal, () => {})
+  const listed = () => live.members?.map(({ uid }) => uid)
+  await live.refresh()
+  await live.loadMembers({})
+  expect(listed()).toEqual(['eve', 'ann'])
+  await live.loadMore({ prefix: 'D' })
+  await live.loadMore({})
+  expect(listed()).toEqual(['eve', 'ann', 'bob', 'dan'])
+})
+
 it('listens to its signal only while it waits to repeat a read', async () => {
   vi.useFakeTimers()
   const { group, live, ended } = setUp()

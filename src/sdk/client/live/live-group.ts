@@ -1,5 +1,6 @@
-import type { Group, GroupEvent, GroupInfo, GroupMember } from '../groups/group-api.ts'
-import { changesMembership, infoAfter, membersAfter } from '../groups/group-state.ts'
+import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
+import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
+import { changesMembership, infoAfter, membersAfter, sortedMembers } from '../groups/group-state.ts'
 import type { CallOptions } from '../message-api.ts'
 import { RepeatedRead } from './repeated-read.ts'
 
@@ -17,6 +18,8 @@ export class LiveGroup {
   #events: readonly GroupEvent[] = []
   #uid = ''
   #followsMembers = false
+  /** The page of members that `loadMore` reads. */
+  #next: number | undefined
   /** Counts the user's joins and leaves. A read that spans one is outdated. */
   #membershipChanges = 0
 
@@ -52,12 +55,55 @@ export class LiveGroup {
     }
   }
 
-  async #readMembers(options: CallOptions): Promise<void> {
+  /** Adds those who match to the list of a large group, or else its next page. */
+  async loadMore(query: MemberQuery): Promise<void> {
+    const isSearch = query.prefix !== undefined || query.uids !== undefined
+    if (this.members === undefined || (!isSearch && this.#next === undefined)) return
+    await this.#read({ signal: this.#signal }, async () => {
+      const found = isSearch
+        ? await this.#group.members({ ...query, limit: groupLimits.changeUsers })
+        : await this.#page(this.#next, query)
+      return [...found, ...(this.members ?? [])]
+    })
+  }
+
+  /** Of a large group only the admins and the first page. */
+  #readMembers(options: CallOptions): Promise<void> {
+    const { listedMembers, pageMembers } = groupLimits
+    return this.#read(options, async () => {
+      const isLarge = (this.info?.memberCount ?? 0) > listedMembers
+      this.#next = 0
+      const some = isLarge
+        ? await this.#page(0, options)
+        : await this.#group.members({ ...options, limit: listedMembers })
+      if (!isLarge && some.length < listedMembers) {
+        this.#next = undefined
+        return some
+      }
+      const admins = await this.#group.members({ ...options, only: 'admins', limit: pageMembers })
+      return [...admins, ...some]
+    })
+  }
+
+  async #page(after: number | undefined, options: CallOptions): Promise<readonly GroupMember[]> {
+    const { members, next } = await this.#group.memberPage({ ...options, after })
+    this.#next = next
+    return members
+  }
+
+  /** @param read its first members have priority, among duplicates and at the limit. */
+  async #read(options: CallOptions, read: () => Promise<readonly GroupMember[]>): Promise<void> {
     const after = this.#events.at(-1)?.msgid ?? 0
     const changes = this.#membershipChanges
-    const members = await this.#group.members(options)
+    const byUid = new Map<string, GroupMember>()
+    for (const member of await read()) {
+      if (byUid.size < groupLimits.listedMembers && !byUid.has(member.uid))
+        byUid.set(member.uid, member)
+    }
     if (changes !== this.#membershipChanges) return await this.#readMembers(options)
-    this.members = this.#events.filter(({ msgid }) => msgid > after).reduce(membersAfter, members)
+    this.members = this.#events
+      .filter(({ msgid }) => msgid > after)
+      .reduce(membersAfter, sortedMembers(byUid.values()))
     this.#onChange()
   }
 
@@ -66,7 +112,7 @@ export class LiveGroup {
     this.#uid = uid
     this.#events = [...this.#events.slice(1 - keptEvents), event]
     this.info = info && infoAfter(info, event, uid)
-    this.members = members && membersAfter(members, event)
+    this.members = members && membersAfter(members, event).slice(0, groupLimits.listedMembers)
     // The user has missed the events of a time without membership.
     if (changesMembership(event, uid)) {
       this.members = undefined

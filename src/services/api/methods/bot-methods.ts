@@ -1,4 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import { botSuffix, isBotUid, isUid } from '../../../protocol/session.ts'
 import { Bots } from '../../features/bots/bots.ts'
 import { Streams, streamLimits } from '../../features/bots/streams.ts'
@@ -101,7 +102,9 @@ export const botMethods = {
       }
       return {
         sent: await new Streams(call).add(piece, count =>
-          call.caller.charge(Math.floor(count / membersPerCall))
+          call.caller.charge(
+            Math.floor(Math.min(count, groupLimits.listedMembers) / membersPerCall)
+          )
         )
       }
     }

@@ -29,7 +29,8 @@ export const importMethods = {
         dryRun ? undefined : `Import conversation ${id.slice(0, 40)} from ${source.slice(0, 16)}`
     },
     names: ({ prefix, members }) => [prefix, ...members],
-    cost: ({ members }) => inRange('the number of members', members.length, 1, groupLimits.members),
+    cost: ({ members }) =>
+      inRange('the number of members', members.length, 1, groupLimits.listedMembers),
     run: (request, call) => importConversation(call, request)
   },
   importMessages: {

@@ -1,4 +1,5 @@
 import { Prng } from '../../../base/prng.ts'
+import { messageTypes } from '../../../protocol/content/message-check.ts'
 import { decodeFrame, type FrameReader, headerBytes } from '../../../protocol/packets/frame.ts'
 import { kinds } from '../../../protocol/packets/kinds.ts'
 import type { Page } from '../../../protocol/packets/layouts.ts'
@@ -98,7 +99,7 @@ export class GroupMembers implements ListenerScript {
     const isSampled = listener.index % sampleEvery === 0
     const inbox = new Inbox((_session, message) => {
       meter.deliveries++
-      if (isSampled && isContent(message)) {
+      if (isSampled && isContent(message) && message.type === messageTypes.bytes) {
         meter.latencies.record(performance.now() - message.body.readDoubleBE())
       }
       return 'done'

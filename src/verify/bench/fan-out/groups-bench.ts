@@ -9,7 +9,7 @@ import { FanOutMeter, type FanOutOptions } from './fan-out-meter.ts'
 import { GroupMembers } from './group-members.ts'
 import { Listeners, listenerUid } from './listeners.ts'
 
-const group = 'bench'
+export const group = 'bench'
 
 export interface GroupsOptions extends FanOutOptions {
   readonly members: number
@@ -52,7 +52,7 @@ async function measureGroup(meter: FanOutMeter, options: GroupsOptions): Promise
   }
 }
 
-async function createGroup(backend: LogicClient, count: number): Promise<void> {
+export async function createGroup(backend: LogicClient, count: number): Promise<void> {
   const handle = backend.group(group)
   const uids = Array.from({ length: count }, (_, index) => listenerUid(index))
   await handle.create({ members: uids.splice(0, groupLimits.changeUsers) })

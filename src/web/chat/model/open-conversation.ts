@@ -16,7 +16,7 @@ import { PageError } from './explanation.ts'
 import type { Uploads } from './files/uploads.ts'
 import { requestPreview } from './link-previews.ts'
 import type { Notices } from './notices.ts'
-import { loadNames, mentionNames, nameOf, namesOfAll, people } from './people/names.ts'
+import { loadedMax, loadNames, mentionNames, nameOf, namesOfAll, people } from './people/names.ts'
 import { KeptSubject, type Subject } from './unsent/subject.ts'
 import { editKey, type UnsentWork } from './unsent/unsent-work.ts'
 
@@ -76,6 +76,11 @@ export class OpenConversation {
   readonly isActive = computed(() => {
     const { group } = this.snapshot.value
     return !this.live.group || (group?.state === 'member' && !group.dissolved)
+  })
+  /** The group is too large for `snapshot.members` to have all. */
+  readonly lacksMembers = computed(() => {
+    const { group, members } = this.snapshot.value
+    return !!members && !!group && group.memberCount > Math.max(members.length, loadedMax)
   })
   readonly mayPin = computed(() => !this.live.group || this.isAdmin.value)
   readonly #draft: Draft
@@ -280,11 +285,11 @@ export class OpenConversation {
     if (!live.group || !text.includes('@') || !directory) return
     const known = () => new Map([...mentionNames(directory.knownUids()), ...this.#mentionable()])
     const unknown = () => unknownMentions(text, [...namesOfAll, ...known().keys()])
-    const [listed] = await Promise.all([
-      live.snapshot.members ?? live.group.members({ timeoutMs: amendTimeoutMs }).catch(() => {}),
-      ...unknown().map(handle => directory.find(handle).catch(() => {}))
-    ])
+    await Promise.all(unknown().map(handle => directory.find(handle).catch(() => {})))
     const byName = known()
+    const named = mentionsIn(text, [...byName.keys()]).map(name => byName.get(name)!)
+    const query = { uids: named.slice(0, maxMentions), timeoutMs: amendTimeoutMs }
+    const listed = this.#allMembers() ?? (await live.group.members(query).catch(() => {}))
     const isOutsider = (uid: string) => !!listed && !listed.some(member => member.uid === uid)
     const isReached = (uid: string) =>
       uid === this.#client.uid || (!!reached.mentions?.includes(uid) && !isOutsider(uid))
@@ -397,15 +402,20 @@ export class OpenConversation {
     void this.#seek()
   }
 
-  /** Without the list of the members, any known user may be one. */
+  #allMembers(): ConversationSnapshot['members'] {
+    return this.lacksMembers.peek() ? undefined : this.live.snapshot.members
+  }
+
+  /** Without the list of all members, any known user may be one. */
   #mentionable(): Map<string, string> {
-    const members = this.live.snapshot.members?.map(({ uid }) => uid)
-    return mentionNames(members ?? people.value?.knownUids() ?? [])
+    const members = this.live.snapshot.members?.map(({ uid }) => uid) ?? []
+    const others = this.#allMembers() ? [] : (people.value?.knownUids() ?? [])
+    return mentionNames([...others, ...members])
   }
 
   #unknownMentions(text: string): string[] {
     if (!this.live.group || !text.includes('@')) return []
-    const hasAll = this.live.snapshot.members?.every(({ uid }) => people.value?.known(uid))
+    const hasAll = this.#allMembers()?.every(({ uid }) => people.value?.known(uid))
     return hasAll ? [] : unknownMentions(text, [...namesOfAll, ...this.#mentionable().keys()])
   }
 

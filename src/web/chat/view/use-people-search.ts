@@ -1,5 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Chat } from '../model/chat.ts'
+import type { OpenConversation } from '../model/open-conversation.ts'
+import { loadedMax } from '../model/people/names.ts'
 import { PeopleSearch } from '../model/people/people-search.ts'
 
 /** The uids of the other people in the directory who match `text`. */
@@ -7,4 +9,29 @@ export function usePeopleSearch(chat: Chat, text: string): string[] {
   const [search] = useState(() => new PeopleSearch(chat.people))
   useEffect(() => search.find(text), [text])
   return search.found.value.map(({ uid }) => uid).filter(uid => uid !== chat.uid)
+}
+
+const typingPauseMs = 150
+
+/**
+ * The page knows the profiles of small groups. For a larger one this finds the profiles that match
+ * a text, and adds their users to the list of members if that is incomplete.
+ */
+export function useMemberSearch(
+  chat: Chat,
+  open: OpenConversation | undefined,
+  text: string
+): void {
+  const count = open?.snapshot.value.group?.memberCount ?? 0
+  const uids = usePeopleSearch(chat, count > loadedMax ? text : '')
+  const isNeeded = text !== '' && open?.lacksMembers.value
+  useEffect(() => {
+    if (!isNeeded) return undefined
+    const timer = setTimeout(() => {
+      // After a failure the list stays as it is, and the next letter tries again.
+      for (const query of [{ prefix: text }, { uids }])
+        open.live.loadMoreMembers(query).catch(() => {})
+    }, typingPauseMs)
+    return () => clearTimeout(timer)
+  }, [isNeeded, text, uids.join()])
 }

@@ -15,6 +15,7 @@ import { readMessage } from '../../state/sessions/timelines.ts'
 import { instanceId } from '../../state/users/transfers.ts'
 import type { RouterParts } from '../admission.ts'
 import { GroupDelivery } from '../groups/group-delivery.ts'
+import type { OnlineUsers } from '../groups/online-users.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 import { MessagePages, messageOverheadBytes } from '../sync/message-pages.ts'
 import { UnsentChanges } from './unsent-changes.ts'
@@ -54,11 +55,16 @@ export class Delivery {
   /** By gateway instance. */
   readonly #outgoing = new SmallMap<string, Outgoing>()
 
-  constructor(parts: RouterParts, routes: SessionRoutes, limits: RouterLimits) {
+  constructor(
+    parts: RouterParts,
+    routes: SessionRoutes,
+    limits: RouterLimits,
+    online: OnlineUsers
+  ) {
     this.#parts = parts
     this.#routes = routes
     this.#unsent = new UnsentChanges(parts)
-    this.groups = new GroupDelivery(parts, new MessagePages(parts, limits), {
+    this.groups = new GroupDelivery(parts, new MessagePages(parts, limits), online, {
       send: (gateway, connIds, page, bytes) => {
         for (let at = 0; at < connIds.length; at += hardLimits.listItems) {
           const some = connIds.slice(at, at + hardLimits.listItems)

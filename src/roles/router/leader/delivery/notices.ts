@@ -122,8 +122,9 @@ export class Notices {
     const { env, hints, machine, rows, setId } = this.#parts
     const { groups } = machine
     const group = { slot: this.#routes.homeSlot(session), session }
-    const { memberCount } = groups.info(rows, group)
-    if (this.#signals >= signalsMax || (!piece && memberCount > groupLimits.signalMembers)) return
+    const { memberCount, isLarge } = groups.info(rows, group)
+    if (isLarge || (!piece && memberCount > groupLimits.signalMembers)) return
+    if (this.#signals >= signalsMax) return
     if (memberRefusal({ groups, rows, group }, sender) !== undefined) return
     const table = env.table()
     const signal = { session, from: sender, name, ...(piece && { piece }) }

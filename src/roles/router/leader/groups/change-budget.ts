@@ -1,7 +1,7 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RateLimit } from '../../../../base/rate-limit.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
-import { encodeGroupEvent } from '../../../../protocol/packets/group-layouts.ts'
+import { encodeGroupEvent, groupLimits } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { changeSender } from '../../state/commands/group-commands.ts'
@@ -55,7 +55,7 @@ export class ChangeBudget {
     const group = sessionRowOf(this.#parts, session)
     if (dedup.find(dedup.get(rows, group, changeSender(uid)), firstKeyId + id) > 0)
       return { giveBack }
-    const request = { uid, change, wallMs: env.wallMs() }
+    const request = { uid, change, wallMs: env.wallMs(), membersMax: groupLimits.members }
     if (isSettled && typeof decide({ groups, rows, group }, request) !== 'object')
       return { giveBack }
     const sizeBytes = encodeGroupEvent({ ...change, owner: uid, title: '' }).length

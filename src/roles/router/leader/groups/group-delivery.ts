@@ -11,6 +11,7 @@ import {
 } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
 import type { MessagePages } from '../sync/message-pages.ts'
+import type { OnlineUsers } from './online-users.ts'
 
 /** A member in this set who is online. */
 interface Listener {
@@ -22,10 +23,10 @@ interface Listener {
 /** The listeners of a group. */
 interface Audience {
   readonly listeners: Map<string, Listener>
-  /** Users whose membership or connections must be read, at first all members. */
+  /** Users whose membership or connections must be read. */
   readonly unread: Set<string>
-  /** Shards of the roster whose users are not in `unread` yet. */
-  readonly shards: number[]
+  /** From this page of the roster on, the users are not in `unread` yet. */
+  next: number | undefined
   /** The next page is not sent earlier. */
   dueAtMs: number
 }
@@ -48,6 +49,8 @@ export const cachedListenersMax = 200_000
 export const backlogsMax = 65_536
 /** Members that one turn looks up. */
 const lookUpsPerTurn = 512
+/** A member who is known to be offline counts as this part of a look-up. */
+const skippedCost = 1 / 8
 /**
  * The pause after a page, for each connection that got it. A write to a connection costs about the
  * same for one message and for twenty, so a busy group sends fewer and larger pages. After a full
@@ -63,6 +66,7 @@ const pageBytes = 128 * 1024
 export class GroupDelivery {
   readonly #parts: RouterParts
   readonly #pages: MessagePages
+  readonly #online: OnlineUsers
   readonly #output: GroupOutput
   /** In the order of their last use. */
   readonly #audiences = new Map<string, Audience>()
@@ -73,9 +77,10 @@ export class GroupDelivery {
   #lookUpsLeft = 0
   #wakesAtMs = 0
 
-  constructor(parts: RouterParts, pages: MessagePages, output: GroupOutput) {
+  constructor(parts: RouterParts, pages: MessagePages, online: OnlineUsers, output: GroupOutput) {
     this.#parts = parts
     this.#pages = pages
+    this.#online = online
     this.#output = output
   }
 
@@ -148,8 +153,11 @@ export class GroupDelivery {
     const known = this.#audiences.get(group.session)
     if (known !== undefined) return known
     const { machine, rows } = this.#parts
-    const shards = [...machine.groups.info(rows, group).shards]
-    const audience = { listeners: new Map(), unread: new Set<string>(), shards, dueAtMs: 0 }
+    const { isLarge, memberCount } = machine.groups.info(rows, group)
+    const online = this.#online.all
+    const isByUsers = isLarge && online !== undefined && online.size < memberCount
+    const unread = new Set(isByUsers ? online : [])
+    const audience = { listeners: new Map(), unread, next: isByUsers ? undefined : 0, dueAtMs: 0 }
     this.#audiences.set(group.session, audience)
     this.#cached++
     return audience
@@ -165,7 +173,7 @@ export class GroupDelivery {
   /** False if the turn has no time left for it. */
   #update(group: GroupRef, audience: Audience): boolean {
     const { machine, rows } = this.#parts
-    const { listeners, unread, shards } = audience
+    const { listeners, unread } = audience
     for (;;) {
       for (const uid of unread) {
         if (this.#lookUpsLeft-- <= 0) return false
@@ -176,9 +184,15 @@ export class GroupDelivery {
         else listeners.set(uid, listener)
         this.#cached += listeners.size
       }
-      const shard = shards.pop()
-      if (shard === undefined) return true
-      for (const uid of machine.groups.shard(rows, group, shard).keys()) unread.add(uid)
+      if (audience.next === undefined) return true
+      if (this.#lookUpsLeft <= 0) return false
+      const { members, next } = machine.groups.page(rows, group, audience.next)
+      audience.next = next
+      const online = this.#online.all
+      for (const { uid } of members) {
+        if (online?.has(uid) === false) this.#lookUpsLeft -= skippedCost
+        else unread.add(uid)
+      }
     }
   }
 
@@ -186,12 +200,15 @@ export class GroupDelivery {
     const { env, machine, rows } = this.#parts
     const slot = env.table().slotOf(uid)
     const state = machine.ownership.state(rows, slot)
-    if (state !== 'owned' && state !== 'sealed') return undefined
-    const routes = machine.presence.routes(rows, slot, uid)
-    const isListed =
-      routes.length > 0 && machine.copies.listing(rows, slot, uid, group.session).listed
-    const member = isListed ? machine.groups.member(rows, group, uid) : undefined
-    return member && { slot, member, routes }
+    const routes =
+      state === 'owned' || state === 'sealed' ? machine.presence.routes(rows, slot, uid) : []
+    if (routes.length === 0) {
+      this.#online.noteOffline(uid)
+      return undefined
+    }
+    const member = machine.groups.member(rows, group, uid)
+    const isListed = member && machine.copies.listing(rows, slot, uid, group.session).listed
+    return isListed ? { slot, member, routes } : undefined
   }
 
   /** Sends one page of the backlog. */

@@ -8,6 +8,7 @@ import {
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
 import { exclusionOf, isInvitation, mayAdd, memberRefusal } from '../../state/groups/group-rules.ts'
+import { bucketCount, bucketsPerShard, shardCount } from '../../state/groups/groups.ts'
 import { isPresent, type Member, stateOf, wasMemberAt } from '../../state/groups/member.ts'
 import { GroupParticipant } from '../../state/participants/group-participant.ts'
 import type { RouterParts } from '../admission.ts'
@@ -58,7 +59,7 @@ export class GroupReads {
     }
   }
 
-  /** A page ends with a whole shard of the roster. It yields after each. */
+  /** A page ends with a whole row of the roster. It yields after each. */
   *members(
     request: PayloadOf<'GROUP_MEMBERS'>
   ): Generator<undefined, PayloadOf<'GROUP_MEMBERS_OK'> | ErrorCode> {
@@ -75,10 +76,16 @@ export class GroupReads {
     }
     const enough = Math.min(request.enough || groupLimits.pageMembers, groupLimits.pageMembers)
     const members: GroupMember[] = []
-    for (const shard of groups.info(rows, group).shards) {
-      if (shard < after) continue
-      if (members.length >= enough) return { members, next: shard }
-      members.push(...shown([...groups.shard(rows, group, shard).values()]))
+    // The cursors of version 1.1.0 are shards.
+    let next: number | undefined = after < shardCount ? after * bucketsPerShard : after - shardCount
+    while (next !== undefined && next < bucketCount) {
+      if (members.length >= enough) {
+        const isShard = next % bucketsPerShard === 0
+        return { members, next: isShard ? next / bucketsPerShard : shardCount + next }
+      }
+      const page = groups.page(rows, group, next, filter)
+      members.push(...shown(page.members))
+      next = page.next
       yield
     }
     return { members, next: 0 }

@@ -1,7 +1,7 @@
 import { RingsetError } from '../../../../base/errors.ts'
 import { levelOfSetting } from '../../../../protocol/group-settings.ts'
 import type { GroupChange, SettingsPatch } from '../../../../protocol/packets/group-layouts.ts'
-import { groupLimits } from '../../../../protocol/packets/group-layouts.ts'
+import { groupLimits, largeGroupsLevel } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
 import { checkUid, isGroup } from '../../../../protocol/session.ts'
@@ -9,7 +9,7 @@ import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { AppendRouting } from '../../state/commands/append.ts'
 import { commandError, isCommandError } from '../../state/commands/command.ts'
 import type { SlotPlace } from '../../state/commands/group-commands.ts'
-import { writeCommand } from '../../state/commands.ts'
+import { type CommandOf, writeCommand } from '../../state/commands.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { RouterParts } from '../admission.ts'
 import { hasDeactivated } from '../conversations/append-check.ts'
@@ -32,13 +32,27 @@ interface Unapplied {
  * of a proposal runs exactly once, so no state remains after a term.
  */
 export class GroupRequests {
+  hasWork = false
   readonly #parts: RouterParts
   readonly #proposals: Proposals
   readonly #unapplied = new Map<string, Unapplied>()
+  /** Changes whose preparation continues in a later turn. One of them runs in each. */
+  readonly #paused: (() => void)[] = []
 
   constructor(parts: RouterParts, proposals: Proposals) {
     this.#parts = parts
     this.#proposals = proposals
+  }
+
+  onLeadership(): void {
+    this.#paused.length = 0
+    this.hasWork = false
+  }
+
+  resume(): boolean {
+    this.#paused.shift()?.()
+    this.hasWork = this.#paused.length > 0
+    return true
   }
 
   /**
@@ -79,7 +93,11 @@ export class GroupRequests {
 
   /** @param settle gets the result of the command, or a refusal; nothing if the term ends first. */
   propose(request: Packet<'GROUP_CHANGE'>, settle: Settle): void {
-    const steps = prepareChange(this.#parts, request)
+    const steps = prepareChange(this.#parts, request, later => {
+      this.#paused.push(later)
+      this.hasWork = true
+      this.#parts.env.flushIn(0)
+    })
     const resume = (): void => {
       proceed()
       this.#parts.env.flushIn(0)
@@ -110,7 +128,10 @@ export class GroupRequests {
       return false
     }
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
-    writeCommand(writer, 'groupChange', { ...routing, ...payload })
+    if (hasLevel(env.table().table, largeGroupsLevel)) {
+      const membersMax = groupLimits.members
+      writeCommand(writer, 'largeGroupChange', { ...routing, ...payload, membersMax })
+    } else writeCommand(writer, 'groupChange', { ...routing, ...payload })
     this.#proposals.own(result => {
       this.#end(session, unapplied)
       const changed = !isCommandError(result) && (result as { changed: boolean }).changed
@@ -122,14 +143,26 @@ export class GroupRequests {
 
   #introduceAgain({ slot, session }: GroupRef, slotEpoch: number, moved: readonly number[]): void {
     if (this.#unapplied.get(session)?.introducing === true) return
+    this.#introduceFrom({ slot, slotEpoch, session, ...this.#placement(moved) }, 0)
+  }
+
+  /** After a step that fails, the next message of the group begins again. */
+  #introduceFrom(command: CommandOf<'introduceAgain'>, from: number): void {
+    const { env, machine, rows } = this.#parts
     const writer = this.#proposals.open()
     if (writer === undefined) return
-    writeCommand(writer, 'introduceAgain', { slot, slotEpoch, session, ...this.#placement(moved) })
-    const unapplied = this.#begin(session)
+    if (machine.groups.info(rows, command).isLarge) {
+      writeCommand(writer, 'introduceSome', { ...command, from })
+    } else writeCommand(writer, 'introduceAgain', command)
+    const unapplied = this.#begin(command.session)
     unapplied.introducing = true
-    this.#proposals.own(() => {
+    this.#proposals.own(result => {
       unapplied.introducing = false
-      this.#end(session, unapplied)
+      this.#end(command.session, unapplied)
+      const { next } = result as { next?: number }
+      if (next === undefined) return
+      this.#introduceFrom(command, next)
+      env.flushIn(0)
     })
   }
 

@@ -392,8 +392,7 @@ describe('the cost of a group', () => {
     const small = world()
     for (const uid of [owner, bob, ...fill(small, 2)]) small.connect(uid)
     const large = world()
-    const uids = fill(large, groupLimits.members - 3)
-    expect(large.change(owner, 'add', { uids: [cid] })).toBe('GROUP_FULL')
+    const uids = fill(large, groupLimits.listedMembers - 3)
     for (const uid of [owner, bob, ...uids.slice(0, 98)]) large.connect(uid)
     const { cost } = costOfMessage(small)
     expect(cost).toMatchObject({ channels: 1, pages: 2 })
@@ -405,7 +404,7 @@ describe('the cost of a group', () => {
     large.carried = []
     large.pass(5_000)
     expect([applied(), large.carried]).toEqual([idle, []])
-    expect(new Set(large.members(bob).flat()).size).toBe(groupLimits.members)
+    expect(new Set(large.members(bob).flat()).size).toBe(groupLimits.listedMembers)
   })
 })
 

@@ -92,9 +92,9 @@ export class Subscribers {
 /** The members of a group in this set who have a subscription. */
 interface Audience extends GroupRef {
   readonly subscribers: Set<string>
-  /** Users to look up, and shards of the roster whose users are not among them yet. */
+  /** Users to look up, and the page of the roster from which on they are not among them yet. */
   readonly unread: Set<string>
-  shards: number[]
+  next: number | undefined
   /** The oldest message of the next round; undefined while there is none. */
   from: number | undefined
   dueAtMs: number
@@ -141,7 +141,7 @@ export class GroupRounds {
     const audience = this.#audiences.get(session)
     const hasMoved = this.#parts.machine.ownership.changes !== this.#ownershipChanges
     if (audience === undefined || hasMoved || this.#changed.size > 0) return false
-    return audience.subscribers.size + audience.unread.size + audience.shards.length === 0
+    return audience.subscribers.size + audience.unread.size === 0 && audience.next === undefined
   }
 
   add(group: GroupRef, from: number, { delayMs }: NotificationOptions): void {
@@ -158,7 +158,7 @@ export class GroupRounds {
   membersChanged(session: string, uids: readonly string[] | undefined): void {
     const audience = this.#audiences.get(session)
     if (audience === undefined) return
-    if (uids === undefined) audience.shards = this.#shardsOf(audience)
+    if (uids === undefined) audience.next = 0
     else for (const uid of uids) audience.unread.add(uid)
   }
 
@@ -176,7 +176,7 @@ export class GroupRounds {
       // Users have arrived with their subscriptions.
       this.#ownershipChanges = machine.ownership.changes
       for (const audience of this.#audiences.values()) {
-        if (this.#active.has(audience)) audience.shards = this.#shardsOf(audience)
+        if (this.#active.has(audience)) audience.next = 0
         else this.#evict(audience)
       }
     }
@@ -198,7 +198,7 @@ export class GroupRounds {
   /** Looks up or passes on one member. False when the round is over. */
   #step(audience: Audience): boolean {
     const { env, machine, rows } = this.#parts
-    const { session, subscribers, unread, shards, round } = audience
+    const { session, subscribers, unread, round } = audience
     const [unreadUid] = unread
     if (round !== undefined) {
       const uid = round.uids.pop()
@@ -211,8 +211,10 @@ export class GroupRounds {
       return false
     }
     if (unreadUid !== undefined) this.#lookUp(audience, unreadUid)
-    else if (shards.length > 0) {
-      for (const uid of machine.groups.shard(rows, audience, shards.pop()!).keys()) unread.add(uid)
+    else if (audience.next !== undefined) {
+      const { members, next } = machine.groups.page(rows, audience, audience.next)
+      for (const { uid } of members) unread.add(uid)
+      audience.next = next
     } else {
       audience.round = { from: audience.from!, uids: [...subscribers] }
       audience.from = undefined
@@ -241,7 +243,7 @@ export class GroupRounds {
     const audience: Audience = {
       slot,
       session,
-      shards: this.#shardsOf({ slot, session }),
+      next: 0,
       from: undefined,
       dueAtMs: 0,
       subscribers: new Set(),
@@ -256,9 +258,5 @@ export class GroupRounds {
   #evict({ session, subscribers }: Audience): void {
     this.#audiences.delete(session)
     this.#cached -= 1 + subscribers.size
-  }
-
-  #shardsOf(group: GroupRef): number[] {
-    return [...this.#parts.machine.groups.info(this.#parts.rows, group).shards]
   }
 }

@@ -9,6 +9,8 @@ import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 
 const pauseMaxMs = 600_000
+/** An event changes the base for each of its users, so it counts as several messages. */
+const eventBytesPerMessage = 64
 
 /** The longer a session has waited for another system, the less often it is examined. */
 export const pauseAfter = (lagMs: number): number =>
@@ -96,7 +98,8 @@ function findExpired(
   const expired: number[] = []
   let sizeBytes = 0
   let isWorthIt = false
-  while (expired.length < expiryStep.messages && sizeBytes < expiryStep.sizeBytes) {
+  let work = 0
+  while (work < expiryStep.messages && sizeBytes < expiryStep.sizeBytes) {
     const found = firstMessage(rows, slot, session, (expired.at(-1) ?? row.first - 1) + 1, latest)
     if (found === undefined) break
     const message = decodeMessage(found.row)
@@ -107,6 +110,8 @@ function findExpired(
     isWorthIt ||= !isNotice || expired.length > 0
     expired.push(found.msgid)
     sizeBytes += found.row.length
+    const isEvent = message.header?.kind === messageKinds.membership
+    work += 1 + (isEvent ? Math.floor(message.body.length / eventBytesPerMessage) : 0)
   }
   return { expired: isWorthIt ? expired : [], sizeBytes }
 }

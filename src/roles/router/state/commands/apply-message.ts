@@ -174,6 +174,7 @@ function changeGroup(
   const at = { groups: state.groups, rows, group: row }
   reportInvolved(state, entry, row, applyToThreads(at, decoded))
   const uids = applyToGroup(at, decoded, space)
+  if (state.groups.info(rows, row).isLarge) state.listener.largeGroupChanged?.()
   if (uids?.length === 0) return
   state.rosterChanged(entry, row, uids)
   // Heartbeats ignore the changes of a group that their user has left.

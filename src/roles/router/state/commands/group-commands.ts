@@ -1,11 +1,21 @@
-import { bool, id48, list, optional, struct, u16, uint } from '../../../../base/fields.ts'
+import {
+  bool,
+  id48,
+  list,
+  optional,
+  struct,
+  u16,
+  uint,
+  type ValueOf
+} from '../../../../base/fields.ts'
 import { messageTypes } from '../../../../protocol/content/message-check.ts'
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
 import {
   encodeGroupEvent,
   type GroupChange,
-  groupChange
+  groupChange,
+  largeGroupsLevel
 } from '../../../../protocol/packets/group-layouts.ts'
 import { name, type ReadState, session, uid } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
@@ -14,8 +24,10 @@ import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import { introductionId } from '../groups/group-copies.ts'
 import type { GroupRows } from '../groups/group-events.ts'
 import { reserveName, updateListing } from '../groups/group-records.ts'
-import { decide, updateOutsiders } from '../groups/group-rules.ts'
-import { isPresent, mayRead } from '../groups/member.ts'
+import { type ChangeRequest, decide, updateOutsiders } from '../groups/group-rules.ts'
+import { isPresent, type Member, mayRead } from '../groups/member.ts'
+import { unpack } from '../groups/packed-members.ts'
+import type { Replacement } from '../groups/replaced-buckets.ts'
 import { GroupParticipant } from '../participants/group-participant.ts'
 import { readStateOf } from '../participants/participant.ts'
 import type { RouterState } from '../router-state.ts'
@@ -27,7 +39,14 @@ import { FollowedThreads } from '../threads/followed-threads.ts'
 import { pairMember } from '../threads/pair-threads.ts'
 import { appendOwnMessage, beginEra } from './append.ts'
 import { acceptsIntroductions, introduceMember } from './apply-message.ts'
-import { type AppliedEntry, command, commandError, owned, ownerCommand } from './command.ts'
+import {
+  type AppliedEntry,
+  type CommandError,
+  command,
+  commandError,
+  owned,
+  ownerCommand
+} from './command.ts'
 
 /** The sets of some slots by the table of `epoch`. The name of this set is empty. */
 const placement = { epoch: uint(), owners: list(struct({ slot: u16(), setId: name })) }
@@ -44,58 +63,35 @@ interface ChangeResult {
 /** For `Dedup`. Neither a device nor the stream of a back end has such a name. */
 export const changeSender = (uid: string): string => `\0g${Buffer.from(uid).toString('latin1')}`
 
+const changeFields = {
+  ...owned,
+  ...placement,
+  targetSets: list(name),
+  session,
+  uid,
+  id: id48(),
+  change: groupChange
+}
+const changeLayout = struct(changeFields)
+
+/** Members whose slots one command examines. */
+const introducedPerEntry = 1_024
+
 /** The commands for groups: see docs/reference/rules.md. */
 export const groupCommands = {
   /** `owners`: of the users that may join. `targetSets`: of them and of the members. */
   groupChange: ownerCommand({
     number: 162,
-    layout: struct({
-      ...owned,
-      ...placement,
-      targetSets: list(name),
-      session,
-      uid,
-      id: id48(),
-      change: groupChange
-    }),
-    apply(state, { slot, epoch, owners, targetSets, session, uid, id, change }, entry) {
-      const { groups, copies, dedup, sessions } = state
-      const { rows, wallMs } = entry
-      const row = sessions.get(rows, slot, session)
-      const clientMsgId = firstKeyId + id
-      const seen = dedup.get(rows, row, changeSender(uid))
-      const before = dedup.find(seen, clientMsgId)
-      const at = { groups, rows, group: row }
-      if (before > 0) return resultFor(at, uid, repeatedResult(entry, row, before, clientMsgId))
-      const request = { uid, change, wallMs }
-      const event = decide(at, request)
-      if (typeof event === 'string') return commandError(event)
-      if (event?.action === 'create' && !reserveName(state, entry, row)) {
-        return commandError('GROUP_EXISTS')
-      }
-      const joins = event !== undefined && ['create', 'add', 'join'].includes(event.action)
-      if (joins && !introduce(state, entry, row, event.uids, owners)) {
-        return commandError('SLOT_SEALED')
-      }
-      updateOutsiders(at, request, event)
-      let changed = event !== undefined
-      if (event !== undefined) {
-        if (event.action === 'create') {
-          copies.addSlot(rows, row, slot)
-          groups.homes.touch(Object.assign(groups.home(rows, row), { introducedEpoch: epoch }))
-        }
-        beginEra(state, entry, row, targetSets)
-        const fields = { from: uid, clientMsgId, type: messageTypes.bytes }
-        const message = { ...fields, kind: messageKinds.membership, body: encodeGroupEvent(event) }
-        appendOwnMessage(state, entry, row, message, targetSets)
-      } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
-      const setsListing = ['create', 'update'].includes(change.action) || event?.owner === ''
-      if (setsListing) updateListing(state, entry, row)
-      // Also without a change: a late retry must not undo what has happened since.
-      dedup.add(seen, clientMsgId, row.latest, keyWindow)
-      dedup.save(seen)
-      return resultFor(at, uid, { msgid: row.latest, changed })
-    }
+    layout: changeLayout,
+    apply: changeGroup
+  }),
+
+  /** The same with a higher limit of members. */
+  largeGroupChange: ownerCommand({
+    number: 38,
+    level: largeGroupsLevel,
+    layout: struct({ ...changeFields, membersMax: uint() }),
+    apply: changeGroup
   }),
 
   /** Introduces the members of slots that have moved: their former set may have been lost. */
@@ -104,17 +100,51 @@ export const groupCommands = {
     layout: struct({ ...owned, ...placement, session }),
     apply(state, { slot, epoch, owners, session }, entry) {
       const { groups, sessions } = state
-      const { rows, space } = entry
+      const { rows } = entry
       const row = sessions.get(rows, slot, session)
       const home = groups.home(rows, row)
       if (home.introducedEpoch >= epoch) return { done: true }
-      const moved = new Set(owners.map(owner => owner.slot))
-      const uids = [...groups.members(rows, row)]
-        .filter(member => moved.has(slotOfKey(member.uid, space)))
-        .map(member => member.uid)
-      const done = introduce(state, entry, row, uids, owners)
+      const done = introduceMoved(state, entry, row, [...groups.members(rows, row)], owners)
       if (done) groups.homes.touch(Object.assign(home, { introducedEpoch: epoch }))
       return { done }
+    }
+  }),
+
+  /** One step of the same for a large group. The leader continues at the bucket `next`. */
+  introduceSome: ownerCommand({
+    number: 39,
+    level: largeGroupsLevel,
+    layout: struct({ ...owned, ...placement, session, from: u16() }),
+    apply(state, { slot, epoch, owners, session, from }, entry) {
+      const { groups, sessions } = state
+      const { rows } = entry
+      const row = sessions.get(rows, slot, session)
+      const home = groups.home(rows, row)
+      if (home.introducedEpoch >= epoch) return { done: true }
+      const members: Member[] = []
+      let next: number | undefined = from
+      while (next !== undefined && members.length < introducedPerEntry) {
+        const page = groups.page(rows, row, next)
+        members.push(...page.members)
+        next = page.next
+      }
+      if (!introduceMoved(state, entry, row, members, owners)) return { done: false }
+      if (next === undefined) groups.homes.touch(Object.assign(home, { introducedEpoch: epoch }))
+      return { done: true, next }
+    }
+  }),
+
+  /** Works on the queue `Groups.replaced`. */
+  settleBuckets: command({
+    number: 40,
+    level: largeGroupsLevel,
+    layout: struct({ count: uint() }),
+    apply(state, { count }, entry) {
+      for (let i = 0; i < count; i++) {
+        const replaced = state.groups.replaced.take(entry.rows)
+        if (replaced !== undefined) settleBucket(state, entry, replaced)
+      }
+      return { done: true }
     }
   }),
 
@@ -186,6 +216,78 @@ export const groupCommands = {
       return { done: true }
     }
   })
+}
+
+function changeGroup(
+  state: RouterState,
+  fields: ValueOf<typeof changeLayout> & Pick<ChangeRequest, 'membersMax'>,
+  entry: AppliedEntry
+): ChangeResult | CommandError {
+  const { slot, epoch, owners, targetSets, session, uid, id, change } = fields
+  const { groups, copies, dedup, sessions } = state
+  const { rows, wallMs } = entry
+  const row = sessions.get(rows, slot, session)
+  const clientMsgId = firstKeyId + id
+  const seen = dedup.get(rows, row, changeSender(uid))
+  const before = dedup.find(seen, clientMsgId)
+  const at = { groups, rows, group: row }
+  if (before > 0) return resultFor(at, uid, repeatedResult(entry, row, before, clientMsgId))
+  const request = { ...fields, wallMs }
+  const event = decide(at, request)
+  if (typeof event === 'string') return commandError(event)
+  if (event?.action === 'create' && !reserveName(state, entry, row)) {
+    return commandError('GROUP_EXISTS')
+  }
+  const joins = event !== undefined && ['create', 'add', 'join'].includes(event.action)
+  if (joins && !introduce(state, entry, row, event.uids, owners)) {
+    return commandError('SLOT_SEALED')
+  }
+  updateOutsiders(at, request, event)
+  let changed = event !== undefined
+  if (event !== undefined) {
+    if (event.action === 'create') {
+      copies.addSlot(rows, row, slot)
+      groups.homes.touch(Object.assign(groups.home(rows, row), { introducedEpoch: epoch }))
+    }
+    beginEra(state, entry, row, targetSets)
+    const fields = { from: uid, clientMsgId, type: messageTypes.bytes }
+    const message = { ...fields, kind: messageKinds.membership, body: encodeGroupEvent(event) }
+    appendOwnMessage(state, entry, row, message, targetSets)
+  } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
+  const setsListing = ['create', 'update'].includes(change.action) || event?.owner === ''
+  if (setsListing) updateListing(state, entry, row)
+  // Also without a change: a late retry must not undo what has happened since.
+  dedup.add(seen, clientMsgId, row.latest, keyWindow)
+  dedup.save(seen)
+  return resultFor(at, uid, { msgid: row.latest, changed })
+}
+
+/** Introduces those of these members whose slots are among `owners`. See `introduce`. */
+function introduceMoved(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  members: readonly Member[],
+  owners: readonly SlotPlace[]
+): boolean {
+  const moved = new Set(owners.map(owner => owner.slot))
+  const uids = members.map(({ uid }) => uid).filter(uid => moved.has(slotOfKey(uid, entry.space)))
+  return introduce(state, entry, row, uids, owners)
+}
+
+/** Corrects the rows that depend on the members of a bucket. */
+function settleBucket(state: RouterState, entry: AppliedEntry, replaced: Replacement): void {
+  const { groups, sessions } = state
+  const { rows } = entry
+  for (const { uid } of unpack(replaced.before)) {
+    if (!groups.member(rows, replaced, uid)) groups.forgetActivity(rows, replaced, uid)
+  }
+  if (!isGroup(replaced.session)) return
+  const row = sessions.get(rows, replaced.slot, replaced.session)
+  for (const member of unpack(groups.bucket(rows, row, replaced.bucket))) {
+    // Heartbeats have skipped the group since it was marked.
+    if (state.indexMember(entry, row, member)) state.ownChanged(row, member.uid)
+  }
 }
 
 /** A msgid outside the membership would reveal how active the group is. */

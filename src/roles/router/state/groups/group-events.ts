@@ -1,17 +1,26 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
-import { optional, struct, u8 } from '../../../../base/fields.ts'
+import { blob, list, optional, struct, u8, u16 } from '../../../../base/fields.ts'
 import {
   decodeGroupEvent,
   type GroupEvent,
   groupLimits,
   type SettingsPatch
 } from '../../../../protocol/packets/group-layouts.ts'
-import type { Message } from '../../../../protocol/packets/layouts.ts'
+import { hardLimits, type Message } from '../../../../protocol/packets/layouts.ts'
 import { isThreadOnly, messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { type SlotSpace, slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import type { RowReader } from '../rows/row-table.ts'
-import { type GroupRef, type Groups, infoFields, shardCount, shardOf } from './groups.ts'
+import {
+  bucketCount,
+  bucketOf,
+  type GroupRef,
+  type Groups,
+  infoFields,
+  shardCount,
+  shardOf
+} from './groups.ts'
 import { endless, isPresent, lastInterval, type Member, memberList } from './member.ts'
+import { unpack } from './packed-members.ts'
 
 /** A group in the rows of one set. */
 export interface GroupRows {
@@ -22,6 +31,7 @@ export interface GroupRows {
 
 /** Former members in one shard. Above it the one who left first is forgotten. */
 export const formerMembersPerShard = 256
+export const formerMembersPerBucket = 32
 
 /** Replaces the shards `fromShard` to `toShard`. The last part has the other data. */
 const rosterPart = struct({
@@ -30,6 +40,16 @@ const rosterPart = struct({
   members: memberList,
   info: optional(infoFields)
 })
+
+/** The same for a large group: replaces the buckets from `from` on. It follows `packedMark`. */
+const packedPart = struct({
+  from: u16(),
+  buckets: list(blob(hardLimits.bodyBytes)),
+  info: optional(infoFields)
+})
+/** No shard has this number. */
+const packedMark = 255
+const packedPartBytes = 64 * 1024
 
 /**
  * Applies the next message of a group to its derived rows. Never fails: after damage, a timeline
@@ -48,8 +68,7 @@ export function applyToGroup(
     case messageKinds.membership:
       return applyEvent(at, message, decodeGroupEvent(message.body), space)
     case messageKinds.roster:
-      applyRosterPart(at, message.body)
-      return undefined
+      return applyRosterPart(at, message.body) ? undefined : []
     default:
       return []
   }
@@ -131,7 +150,7 @@ function join(
     historyTo: info.settings.history === 'all' ? msgid : (former?.historyTo ?? 0),
     intervals: [...earlier, { from: msgid, to: endless }]
   })
-  info.memberCount++
+  if (++info.memberCount > groupLimits.listedMembers) groups.setLarge(rows, group, true)
   const slot = slotOfKey(uid, space)
   if (!info.slots.includes(slot)) info.slots.push(slot)
 }
@@ -149,11 +168,14 @@ function leave(
   const changedAtMs = atMs
   const left = { role: 'member', mutedUntilMs: 0, removed, changedAtMs, intervals } as const
   groups.put(rows, group, { ...member, ...left })
-  groups.info(rows, group).memberCount--
-  const former = [...groups.shard(rows, group, shardOf(uid)).values()].filter(
-    member => !isPresent(member)
-  )
-  if (former.length <= formerMembersPerShard) return
+  const info = groups.info(rows, group)
+  info.memberCount--
+  // Copies may have a bucket in different orders, and must forget the same member.
+  const neighbours = info.isLarge
+    ? unpack(groups.bucket(rows, group, bucketOf(uid))).sort((a, b) => (a.uid < b.uid ? -1 : 1))
+    : [...groups.shard(rows, group, shardOf(uid)).values()]
+  const former = neighbours.filter(member => !isPresent(member))
+  if (former.length <= (info.isLarge ? formerMembersPerBucket : formerMembersPerShard)) return
   const first = former.reduce((a, b) => (lastInterval(b).to < lastInterval(a).to ? b : a))
   groups.forget(rows, group, first.uid)
 }
@@ -173,6 +195,7 @@ function changeMember(
  */
 export function rosterParts({ groups, rows, group }: GroupRows): Buffer[] {
   const info = groups.info(rows, group)
+  if (info.isLarge) return packedParts({ groups, rows, group })
   const parts: Buffer[] = []
   let members: Member[] = []
   let fromShard = 0
@@ -189,7 +212,34 @@ export function rosterParts({ groups, rows, group }: GroupRows): Buffer[] {
   return parts
 }
 
-export function applyRosterPart({ groups, rows, group }: GroupRows, body: Buffer): void {
+function packedParts({ groups, rows, group }: GroupRows): Buffer[] {
+  const parts: Buffer[] = []
+  for (let next = 0; next < bucketCount; ) {
+    const from = next
+    const buckets: Buffer[] = []
+    let sizeBytes = 0
+    while (next < bucketCount && sizeBytes < packedPartBytes) {
+      buckets.push(groups.bucket(rows, group, next++))
+      sizeBytes += buckets.at(-1)!.length
+    }
+    const writer = new ByteWriter(sizeBytes + 4_096)
+    writer.u8(packedMark)
+    const info = next === bucketCount ? groups.info(rows, group) : undefined
+    packedPart.write(writer, { from, buckets, info })
+    parts.push(writer.finish())
+  }
+  return parts
+}
+
+/** False if it is known that no member has changed. */
+export function applyRosterPart({ groups, rows, group }: GroupRows, body: Buffer): boolean {
+  groups.setLarge(rows, group, body[0] === packedMark)
+  if (body[0] === packedMark) {
+    const { from, buckets, info } = packedPart.read(new ByteReader(body, 1))
+    if (info !== undefined) groups.infos.touch(Object.assign(groups.info(rows, group), info))
+    const changes = buckets.map((packed, i) => groups.replaceBucket(rows, group, from + i, packed))
+    return changes.includes(true)
+  }
   const { fromShard, toShard, members, info } = rosterPart.read(new ByteReader(body))
   const kept = new Set(members.map(({ uid }) => uid))
   for (const shard of groups.info(rows, group).shards) {
@@ -200,4 +250,5 @@ export function applyRosterPart({ groups, rows, group }: GroupRows, body: Buffer
   }
   for (const member of members) groups.put(rows, group, member)
   if (info !== undefined) groups.infos.touch(Object.assign(groups.info(rows, group), info))
+  return true
 }

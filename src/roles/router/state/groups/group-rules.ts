@@ -13,7 +13,7 @@ import {
 } from '../../../../protocol/packets/group-layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { type GroupRows, patched } from './group-events.ts'
-import { type InfoRow, type OutsiderRow, shardOf } from './groups.ts'
+import { bucketOf, type InfoRow, type OutsiderRow, shardOf } from './groups.ts'
 import { endless, isPresent, lastInterval, type Member, stateOf } from './member.ts'
 
 /** The event of a change, why it is refused, or undefined if it would change nothing. */
@@ -22,6 +22,9 @@ type Draft = Partial<GroupEvent> | ErrorCode | undefined
 
 /** Uids can be chosen to share a shard. This limit keeps its row below the size of a message. */
 export const membersPerShard = 1_024
+export const bucketBytesMax = 64 * 1024
+/** A base has the whole roster, and must fit into a frame. */
+export const packedBytesMax = 12 * 1024 * 1024
 
 /** Each request to join is an event for all members, so a user must pause between two. */
 export const requestPauseMs = 60_000
@@ -44,6 +47,8 @@ export interface ChangeRequest {
   readonly uid: string
   readonly change: GroupChange
   readonly wallMs: number
+  /** Default: the limit below `largeGroupsLevel`. */
+  readonly membersMax?: number
 }
 
 interface Context extends GroupRows, ChangeRequest {
@@ -228,12 +233,16 @@ function addRefusal(context: Context): ErrorCode | undefined {
   return uids.some(uid => exclusionOf(context, uid, wallMs) !== undefined) ? 'NOT_ADMIN' : undefined
 }
 
-function add({ groups, rows, group, info, member }: Context, wanted: readonly string[]): Draft {
+function add(context: Context, wanted: readonly string[]): Draft {
+  const { groups, rows, group, info, member, membersMax = groupLimits.listedMembers } = context
   const uids = wanted.filter(uid => !isPresent(member(uid)))
   if (uids.length > 0 && info.settings.status === 'archived') return 'GROUP_ARCHIVED'
-  const isFull =
-    info.memberCount + uids.length > groupLimits.members ||
-    uids.some(uid => groups.shard(rows, group, shardOf(uid)).size >= membersPerShard)
+  const lacksRoom = (uid: string): boolean =>
+    info.isLarge
+      ? info.packedBytes >= packedBytesMax ||
+        groups.bucket(rows, group, bucketOf(uid)).length >= bucketBytesMax
+      : groups.shard(rows, group, shardOf(uid)).size >= membersPerShard
+  const isFull = info.memberCount + uids.length > membersMax || uids.some(lacksRoom)
   return isFull ? 'GROUP_FULL' : ofUsers(uids)
 }
 
@@ -268,12 +277,9 @@ function leave(context: Context): Draft {
 }
 
 /** The admins and then the other members, each in the order in which they joined. */
-export function successors({ groups, rows, group }: GroupRows): string[] {
-  const { owner } = groups.info(rows, group)
-  return [...groups.members(rows, group)]
-    .filter(member => isPresent(member) && member.uid !== owner)
-    .sort((a, b) => rankOf(b.role) - rankOf(a.role) || lastInterval(a).from - lastInterval(b).from)
-    .map(({ uid }) => uid)
+export function bySuccession(a: Member, b: Member): number {
+  const order = rankOf(b.role) - rankOf(a.role) || lastInterval(a).from - lastInterval(b).from
+  return order || Number(a.uid > b.uid) - Number(a.uid < b.uid)
 }
 
 function changeRole({ uids, info, change: { role }, member }: Context, rank: number): Draft {

@@ -1,19 +1,28 @@
 import { crc32OfString } from '../../../../base/crc32.ts'
 import { bool, list, struct, u8, u16, uint, type ValueOf } from '../../../../base/fields.ts'
 import { defaultGroupSettings } from '../../../../protocol/group-settings.ts'
-import { groupSettings, inviteCode } from '../../../../protocol/packets/group-layouts.ts'
+import {
+  groupSettings,
+  inviteCode,
+  type MemberFilter
+} from '../../../../protocol/packets/group-layouts.ts'
 import { uid } from '../../../../protocol/packets/layouts.ts'
+import { isGroup } from '../../../../protocol/session.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 import { allMembers, Threads } from '../threads/threads.ts'
 import { type Member, memberList } from './member.ts'
+import { findPacked, noMembers, pack, replacePacked, unpack } from './packed-members.ts'
+import { ReplacedBuckets } from './replaced-buckets.ts'
 
 /** A group: its session, and the home slot of that. */
 export type GroupRef = SessionRef
 
 /** Part of the storage format. */
 export const shardCount = 64
+export const bucketsPerShard = 16
+export const bucketCount = shardCount * bucketsPerShard
 export const groupInfoRows = 'group-info'
 
 export const infoFields = struct({
@@ -45,6 +54,20 @@ export const blankInfo = (): InfoFields => ({
 export interface InfoRow extends Row, InfoFields {
   /** The shards of the roster that may have members, ascending. */
   shards: number[]
+  /** The roster is in buckets instead, which have `packedBytes` together. */
+  isLarge: boolean
+  packedBytes: number
+}
+
+interface BucketRow extends Row {
+  packed: Buffer
+}
+
+/** The present and former members in one row of a roster. */
+export interface RosterPage {
+  readonly members: Member[]
+  /** The bucket at which the next page begins; undefined after the last one. */
+  readonly next: number | undefined
 }
 
 interface ShardRow extends Row {
@@ -78,14 +101,22 @@ export interface OutsiderRow extends Row {
 const outsiderFields = struct({ excludedUntilMs: uint(), requestedAtMs: uint() })
 const shardList = list(u8())
 const activityFields = struct({ sentTo: uint(), mentions: list(uint()) })
+const noRoster = () => ({ shards: [], isLarge: false, packedBytes: 0 })
 const noRows: RowReader = { get: () => undefined }
 
 export const shardOf = (uid: string): number => crc32OfString(uid) % shardCount
 
+/** The buckets of a shard are neighbours, so a reader can continue when a group becomes large. */
+export function bucketOf(uid: string): number {
+  const hash = crc32OfString(uid) % bucketCount
+  return (hash % shardCount) * bucketsPerShard + Math.floor(hash / shardCount)
+}
+
 /**
  * The settings and the roster of groups. Each copy derives them from its timeline, so they always
  * match its newest message (ADR 82). The roster is divided by a hash of the uid, so that a change
- * writes a small row and a command can compute its key.
+ * writes a small row and a command can compute its key: into shards, or for a large group into
+ * buckets, which stay encoded in memory (ADR 238).
  */
 export class Groups {
   readonly infos: SlotTable<InfoRow>
@@ -93,24 +124,31 @@ export class Groups {
   readonly homes: SlotTable<HomeRow>
   readonly outsiders: SlotTable<OutsiderRow>
   readonly threads: Threads
+  readonly replaced: ReplacedBuckets
   readonly #shards: SlotTable<ShardRow>
+  readonly #buckets: SlotTable<BucketRow>
 
   constructor(catalog: RowCatalog) {
     this.threads = new Threads(catalog)
+    this.replaced = new ReplacedBuckets(catalog)
+    this.#buckets = bucketTable(catalog)
     this.infos = new SlotTable<InfoRow>(catalog, {
       name: groupInfoRows,
       version: 1,
       move: 'derived',
       extraBytes: ({ settings, slots, requests }) =>
         1_000 + settings.description.length + 8 * slots.length + 80 * requests.length,
-      blank: key => ({ key, dirty: false, ...blankInfo(), shards: [] }),
+      blank: key => ({ key, dirty: false, ...blankInfo(), ...noRoster() }),
       read: (row, reader) => {
         Object.assign(row, infoFields.read(reader), { shards: shardList.read(reader) })
+        row.isLarge = reader.remaining > 0
+        if (row.isLarge) row.packedBytes = reader.varint()
       },
       write: (row, writer) => {
-        if (row.version === 0 && row.shards.length === 0) return
+        if (row.version === 0 && row.shards.length === 0 && !row.isLarge) return
         infoFields.write(writer, row)
         shardList.write(writer, row.shards)
+        if (row.isLarge) writer.varint(row.packedBytes)
       }
     })
     this.#shards = new SlotTable<ShardRow>(catalog, {
@@ -174,37 +212,102 @@ export class Groups {
 
   /** Undefined for a user who has never been a member, or who is forgotten. */
   member(rows: RowReader, group: GroupRef, uid: string): Member | undefined {
-    return this.shard(rows, group, shardOf(uid)).get(uid)
+    return this.info(rows, group).isLarge
+      ? findPacked(this.bucket(rows, group, bucketOf(uid)), uid)
+      : this.shard(rows, group, shardOf(uid)).get(uid)
   }
 
-  /** The present and former members in one shard. */
+  /** The present and former members in one shard. Empty for a large group. */
   shard(rows: RowReader, group: GroupRef, shard: number): ReadonlyMap<string, Member> {
     return this.#shardRow(rows, group, shard).members
   }
 
-  /** All present and former members. */
+  /** The same for a bucket, packed. Empty unless the group is large. */
+  bucket(rows: RowReader, group: GroupRef, bucket: number): Buffer {
+    return this.#bucketRow(rows, group, bucket).packed
+  }
+
+  /**
+   * The first row of the roster from a bucket on. Entries may be applied between two pages.
+   * @param hint the page may lack members who do not match it.
+   */
+  page(rows: RowReader, group: GroupRef, from: number, hint?: MemberFilter): RosterPage {
+    const { isLarge, shards } = this.info(rows, group)
+    if (isLarge) {
+      const members = unpack(this.bucket(rows, group, from), hint)
+      return { members, next: from + 1 < bucketCount ? from + 1 : undefined }
+    }
+    const [shard, following] = shards.filter(shard => shard * bucketsPerShard >= from)
+    const members = shard === undefined ? [] : [...this.shard(rows, group, shard).values()]
+    return { members, next: following && following * bucketsPerShard }
+  }
+
+  /** All present and former members. For a large group, that is too much for one turn. */
   *members(rows: RowReader, group: GroupRef): Generator<Member, void> {
-    for (const shard of this.info(rows, group).shards) {
-      yield* this.shard(rows, group, shard).values()
+    for (let next: number | undefined = 0; next !== undefined; ) {
+      const page = this.page(rows, group, next)
+      yield* page.members
+      next = page.next
     }
   }
 
   put(rows: RowReader, group: GroupRef, member: Member): void {
+    const info = this.info(rows, group)
+    if (info.isLarge) {
+      this.#putPacked(rows, group, member.uid, member)
+      return
+    }
     const shard = shardOf(member.uid)
     const row = this.#shardRow(rows, group, shard)
     row.members.set(member.uid, member)
     this.#shards.touch(row)
-    const info = this.info(rows, group)
     if (info.shards.includes(shard)) return
     info.shards = [...info.shards, shard].sort((a, b) => a - b)
     this.infos.touch(info)
   }
 
+  /** Moves the roster into buckets, or back into shards. */
+  setLarge(rows: RowReader, group: GroupRef, isLarge: boolean): void {
+    const info = this.info(rows, group)
+    if (info.isLarge === isLarge) return
+    const members = [...this.members(rows, group)]
+    for (const shard of info.shards) {
+      const row = this.#shardRow(rows, group, shard)
+      row.members.clear()
+      this.#shards.touch(row)
+    }
+    const buckets = Array.from({ length: bucketCount }, (): Member[] => [])
+    if (isLarge) for (const member of members) buckets[bucketOf(member.uid)]!.push(member)
+    for (const [bucket, some] of buckets.entries()) this.#setBucket(rows, group, bucket, pack(some))
+    this.infos.touch(Object.assign(info, { shards: [], isLarge }))
+    if (!isLarge) for (const member of members) this.put(rows, group, member)
+  }
+
+  /** False if it was the same. The other rows of its members follow later: see `replaced`. */
+  replaceBucket(rows: RowReader, group: GroupRef, bucket: number, packed: Buffer): boolean {
+    const { slot, session } = group
+    const before = this.bucket(rows, group, bucket)
+    if (before.equals(packed)) return false
+    this.#setBucket(rows, group, bucket, Buffer.from(packed))
+    // The members of a base are in no index.
+    if (before.length > 0 || isGroup(session))
+      this.replaced.add(rows, { slot, session, bucket, before })
+    return true
+  }
+
   /** Deletes all data about a user. */
   forget(rows: RowReader, group: GroupRef, uid: string): void {
-    const row = this.#shardRow(rows, group, shardOf(uid))
-    row.members.delete(uid)
-    this.#shards.touch(row)
+    if (this.info(rows, group).isLarge) this.#putPacked(rows, group, uid, undefined)
+    else {
+      const row = this.#shardRow(rows, group, shardOf(uid))
+      row.members.delete(uid)
+      this.#shards.touch(row)
+    }
+    this.forgetActivity(rows, group, uid)
+  }
+
+  /** Deletes the data about a user that is not in the roster. */
+  forgetActivity(rows: RowReader, group: GroupRef, uid: string): void {
     this.threads.forget(rows, group, uid)
     const activity = this.activity(noRows, group, uid)
     this.activities.touch(Object.assign(activity, { sentTo: 0, mentions: [] }))
@@ -212,12 +315,47 @@ export class Groups {
 
   /** Deletes all derived rows. */
   clear(rows: RowReader, group: GroupRef): void {
-    for (const { uid } of [...this.members(rows, group)]) this.forget(rows, group, uid)
+    if (this.info(rows, group).isLarge) {
+      for (let i = 0; i < bucketCount; i++) this.replaceBucket(rows, group, i, noMembers)
+    } else for (const { uid } of [...this.members(rows, group)]) this.forget(rows, group, uid)
     this.threads.forget(rows, group, allMembers)
-    this.infos.touch(Object.assign(this.info(rows, group), blankInfo(), { shards: [] }))
+    this.infos.touch(Object.assign(this.info(rows, group), blankInfo(), noRoster()))
+  }
+
+  #putPacked(rows: RowReader, group: GroupRef, uid: string, member: Member | undefined): void {
+    const bucket = bucketOf(uid)
+    const packed = replacePacked(this.bucket(rows, group, bucket), uid, member)
+    this.#setBucket(rows, group, bucket, packed)
+  }
+
+  #setBucket(rows: RowReader, group: GroupRef, bucket: number, packed: Buffer): void {
+    const row = this.#bucketRow(rows, group, bucket)
+    if (row.packed.length + packed.length === 0) return
+    const info = this.info(rows, group)
+    info.packedBytes += packed.length - row.packed.length
+    this.infos.touch(info)
+    this.#buckets.touch(Object.assign(row, { packed }))
   }
 
   #shardRow(rows: RowReader, { slot, session }: GroupRef, shard: number): ShardRow {
     return this.#shards.ofSlot(rows, slot, `${session}/${shard}`)
   }
+
+  #bucketRow(rows: RowReader, { slot, session }: GroupRef, bucket: number): BucketRow {
+    return this.#buckets.ofSlot(rows, slot, `${session}/${bucket}`)
+  }
+}
+
+function bucketTable(catalog: RowCatalog): SlotTable<BucketRow> {
+  return new SlotTable<BucketRow>(catalog, {
+    name: 'group-bucket',
+    version: 1,
+    move: 'derived',
+    extraBytes: row => 100 + row.packed.length,
+    blank: key => ({ key, dirty: false, packed: noMembers }),
+    read: (row, reader) => {
+      row.packed = Buffer.from(reader.raw(reader.remaining))
+    },
+    write: ({ packed }, writer) => writer.raw(packed)
+  })
 }

@@ -28,17 +28,16 @@ export interface Member {
   readonly intervals: MsgidRange[]
 }
 
-export const memberList = list(
-  struct({
-    uid,
-    role: groupRole,
-    mutedUntilMs: uint(),
-    removed: bool(),
-    changedAtMs: uint(),
-    historyTo: uint(),
-    intervals: list(struct({ from: uint(), to: uint() }))
-  })
-)
+export const memberFields = struct({
+  uid,
+  role: groupRole,
+  mutedUntilMs: uint(),
+  removed: bool(),
+  changedAtMs: uint(),
+  historyTo: uint(),
+  intervals: list(struct({ from: uint(), to: uint() }))
+})
+export const memberList = list(memberFields)
 
 export function lastInterval({ intervals }: Member): MsgidRange {
   return intervals[intervals.length - 1]!

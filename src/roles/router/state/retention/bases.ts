@@ -94,15 +94,17 @@ export function encodeBase(
   })
   const at = baseGroup(state, rows, row)
   const roster = isGroup(row.session) ? rosterParts(at) : []
-  const senders = [...state.groups.members(rows, at.group)]
+  // A large group has too many rows of members for one turn (ADR 238).
+  const isLarge = state.groups.info(rows, row).isLarge
+  const senders = [...(isLarge ? [] : state.groups.members(rows, at.group))]
     .map(({ uid }) => ({
       uid,
       sentTo: state.groups.activities.peek(rows, row.slot, `${at.group.session}/${uid}`).sentTo
     }))
     .filter(({ sentTo }) => sentTo > 0)
-  const writer = new ByteWriter(256)
+  const writer = new ByteWriter(roster.reduce((sum, part) => sum + part.length + 4, 256))
   sentBase.write(writer, { ...base, state: { ...base.state, members }, roster, senders })
-  writeInvolvements({ ...at, group: row }, row.first, writer)
+  if (!isLarge) writeInvolvements({ ...at, group: row }, row.first, writer)
   return writer.finish()
 }
 

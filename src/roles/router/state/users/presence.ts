@@ -32,6 +32,8 @@ const routeBytes = 320
 const signInId = uint()
 const noRoutes: readonly SignedInRoute[] = []
 
+export const presenceRows = 'presence'
+
 /** uid → connections of its devices. */
 export class Presence extends SlotTable<PresenceRow> {
   readonly #transfers: Transfers
@@ -43,7 +45,7 @@ export class Presence extends SlotTable<PresenceRow> {
     onChange: (slot: number, uid: string) => void
   ) {
     super(catalog, {
-      name: 'presence',
+      name: presenceRows,
       version: 1,
       // Connections end with the move.
       move: 'discarded',

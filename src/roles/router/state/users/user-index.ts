@@ -167,9 +167,9 @@ export class UserIndex {
     this.#leftRuns.touch(row)
   }
 
-  /** Undoes `markLeft`. Writes nothing for a group without a mark. */
-  unmarkLeft(rows: RowReader, slot: number, uid: string, session: string): void {
-    if (!this.isMarkedLeft(rows, slot, uid, session)) return
+  /** Undoes `markLeft`. False, without a write, for a group without a mark. */
+  unmarkLeft(rows: RowReader, slot: number, uid: string, session: string): boolean {
+    if (!this.isMarkedLeft(rows, slot, uid, session)) return false
     const mark = this.#leftGroups.ofSlot(rows, slot, `${session}/${uid}`)
     const position = mark.position!
     this.#leftGroups.touch(Object.assign(mark, { position: undefined }))
@@ -181,6 +181,7 @@ export class UserIndex {
       ])
       .filter(({ from, to }) => from < to)
     this.#leftRuns.touch(row)
+    return true
   }
 
   /** With their positions. Reads no page that has only groups that were left. */

@@ -5,7 +5,8 @@ import type { SlashCommand } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { Draft } from '../../model/draft.ts'
-import { loadedMax, mentionOf, namesOfAll, searchedNames } from '../../model/people/names.ts'
+import type { OpenConversation } from '../../model/open-conversation.ts'
+import { mentionOf, namesOfAll, searchedNames } from '../../model/people/names.ts'
 import { endsInCodeBlock } from '../../text/code-blocks.ts'
 import { bestMatches, completionAt, groupNameAt, shortcodeAt } from '../../text/completion.ts'
 import { Avatar, Name } from '../avatar.tsx'
@@ -13,7 +14,7 @@ import { EmojiButton } from '../emoji/emoji-button.tsx'
 import { shortcodes } from '../emoji/shortcodes.ts'
 import { SendIcon } from '../icons.tsx'
 import { hasKeyboard } from '../page-state.ts'
-import { usePeopleSearch } from '../use-people-search.ts'
+import { useMemberSearch } from '../use-people-search.ts'
 
 const maxCompletions = 6
 
@@ -26,6 +27,8 @@ interface ComposerProps {
   readonly onSend: () => unknown
   /** The users who can be mentioned. */
   readonly names?: readonly string[] | undefined
+  /** In a large group, it is searched for further ones. */
+  readonly open?: OpenConversation
   /** The user may mention all members. */
   readonly offersAll?: boolean
   /** The conversation whose bots offer commands. */
@@ -221,8 +224,7 @@ function useCompletion(props: ComposerProps, insert: (text: string, start: numbe
   const caret = useSignal(0)
   const selected = useSignal(0)
   const typing = completionAt(text, caret.value)
-  // The page knows the profiles of small groups. The search adds those of large ones.
-  usePeopleSearch(chat, names.length > loadedMax ? (typing?.typed ?? '') : '')
+  useMemberSearch(chat, props.open, typing?.typed ?? '')
   const matches = typing ? bestMatches(names, searchedNames, typing.typed) : []
   const commands = useCommands(props, text.slice(0, caret.value))
   const signs = useSigns(props, caret.value)

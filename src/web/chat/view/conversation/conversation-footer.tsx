@@ -131,6 +131,7 @@ function Writing({ chat, open }: ConversationProps) {
       draft={draft}
       limitBytes={chat.bodyLimitBytes.value}
       names={names}
+      open={open}
       offersAll={!!live.group && open.mayAlert && subject?.action !== 'edit'}
       session={live.session}
       subject={subject}

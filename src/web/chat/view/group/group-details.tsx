@@ -4,13 +4,7 @@ import type { Group, GroupInfo, GroupMember } from 'ringset/client'
 import { botTexts } from '../../language/bot-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
-import {
-  labelOf,
-  loadedMax,
-  loadNames,
-  profileOf,
-  searchedNames
-} from '../../model/people/names.ts'
+import { labelOf, loadNames, profileOf, searchedNames } from '../../model/people/names.ts'
 import { bestMatches } from '../../text/completion.ts'
 import { WebhooksDialog } from '../bots/webhooks.tsx'
 import { copyText } from '../clipboard.ts'
@@ -23,7 +17,7 @@ import { type MenuEntries, showMenu } from '../overlays/menu.tsx'
 import { confirmAction, Dialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
 import { Person } from '../overlays/profile-button.tsx'
 import { goTo, linkTo } from '../page-state.ts'
-import { usePeopleSearch } from '../use-people-search.ts'
+import { useMemberSearch } from '../use-people-search.ts'
 import { AddPeopleDialog, GroupSettingsDialog } from './group-forms.tsx'
 
 /** The list shows this number of members, and as many more on each request. */
@@ -79,7 +73,7 @@ export function GroupDetails({ chat, open }: ConversationProps) {
         </div>
       )}
       {info.requests.length > 0 && <Requests {...parts} />}
-      <Members {...parts} members={members ?? []} />
+      <Members {...parts} open={open} />
       {mayAdd && <InvitationLink {...parts} />}
       {isAdmin && <Integrations {...parts} />}
       <Endings {...parts} />
@@ -126,12 +120,13 @@ function Requests({ chat, group, info }: PartProps) {
   )
 }
 
-function Members({ members, ...parts }: PartProps & { readonly members: readonly GroupMember[] }) {
+function Members({ open, ...parts }: PartProps & ConversationProps) {
+  const { members = [] } = open.snapshot.value
   const typed = useSignal('')
   const shownCount = useSignal(shownStep)
   const name = typed.value.trim()
   if (name !== '') loadNames(members.map(({ uid }) => uid))
-  usePeopleSearch(parts.chat, members.length > loadedMax ? name : '')
+  useMemberSearch(parts.chat, open, name)
   const found = name === '' ? members : bestMatches(members, ({ uid }) => searchedNames(uid), name)
   return (
     <section aria-label={t.group.members}>
@@ -177,6 +172,8 @@ function Members({ members, ...parts }: PartProps & { readonly members: readonly
           class="text-button"
           onClick={() => {
             shownCount.value += shownStep
+            if (name !== '' || shownCount.value + shownStep < members.length) return
+            void parts.chat.notices.attempt(() => open.live.loadMoreMembers())
           }}
         >
           {t.group.showMore}

@@ -4707,7 +4707,7 @@ export type CreateGroupRequest = Message$1<"ringset.api.v1.CreateGroupRequest"> 
   owner: string;
 
   /**
-   * The other members. A group has at most 5,000.
+   * The other members. A group has at most 100,000.
    *
    * @generated from field: repeated string members = 3;
    */

@@ -1,0 +1,71 @@
+import { blob, struct, text, u16, uint, type ValueOf } from '../../../../base/fields.ts'
+import { hardLimits } from '../../../../protocol/packets/layouts.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader } from '../rows/row-table.ts'
+
+/** `session` may name a base. `before`: the packed members that the bucket had. */
+const replacement = struct({
+  slot: u16(),
+  session: text(hardLimits.rowKeyBytes),
+  bucket: u16(),
+  before: blob(hardLimits.frameBytes)
+})
+export type Replacement = ValueOf<typeof replacement>
+
+interface EndsRow extends Row {
+  taken: number
+  added: number
+}
+
+interface ItemRow extends Row {
+  item: Replacement | undefined
+}
+
+/**
+ * A queue of the buckets of large rosters that were replaced as a whole. The other rows of their
+ * members are corrected later, a few buckets in each entry (ADR 238).
+ */
+export class ReplacedBuckets {
+  readonly #ends: GroupTable<EndsRow>
+  readonly #items: GroupTable<ItemRow>
+
+  constructor(catalog: RowCatalog) {
+    this.#ends = new GroupTable<EndsRow>(catalog, {
+      name: 'replaced-buckets',
+      version: 1,
+      blank: key => ({ key, dirty: false, taken: 0, added: 0 }),
+      ...storedAs(struct({ taken: uint(), added: uint() }))
+    })
+    this.#items = new GroupTable<ItemRow>(catalog, {
+      name: 'replaced-bucket',
+      version: 1,
+      extraBytes: ({ item }) => 200 + (item?.before.length ?? 0),
+      blank: key => ({ key, dirty: false, item: undefined }),
+      read: (row, reader) => Object.assign(row, { item: replacement.read(reader) }),
+      write: ({ item }, writer) => {
+        if (item !== undefined) replacement.write(writer, item)
+      }
+    })
+  }
+
+  size(rows: RowReader): number {
+    const { added, taken } = this.#ends.ofGroup(rows)
+    return added - taken
+  }
+
+  add(rows: RowReader, item: Replacement): void {
+    const ends = this.#ends.ofGroup(rows)
+    this.#items.touch(Object.assign(this.#items.ofGroup(rows, `${ends.added++}`), { item }))
+    this.#ends.touch(ends)
+  }
+
+  take(rows: RowReader): Replacement | undefined {
+    if (this.size(rows) === 0) return undefined
+    const ends = this.#ends.ofGroup(rows)
+    const row = this.#items.ofGroup(rows, `${ends.taken++}`)
+    const { item } = row
+    this.#items.touch(Object.assign(row, { item: undefined }))
+    this.#ends.touch(ends)
+    return item
+  }
+}
