@@ -23,6 +23,8 @@ export interface GroupSettings {
   readonly adding: 'members' | 'admins'
   /** Who may mention all members at once. Default: `admins`. */
   readonly alerting: 'members' | 'admins'
+  /** The time between two messages of a member who is no admin or bot. Default: `off`. */
+  readonly slowMode: 'off' | '10s' | '30s' | '1m' | '5m' | '15m' | '1h'
   /** An archived group can be read, but gets no messages and no members. Default: `active`. */
   readonly status: 'active' | 'archived'
 }
@@ -37,8 +39,11 @@ export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings
   posting: ['members', 'admins'],
   adding: ['admins', 'members'],
   alerting: ['admins', 'members'],
+  slowMode: ['off', '10s', '30s', '1m', '5m', '15m', '1h'],
   status: ['active', 'archived']
 }
+
+const slowModeLevel = 4
 
 /** What the SDK does not need: the line in `--help`, and the level of a choice that 1.1.0 lacks. */
 export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: string }> = {
@@ -47,6 +52,7 @@ export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: strin
   posting: { help: 'who may write' },
   adding: { help: 'who may add users' },
   alerting: { help: 'who may mention all' },
+  slowMode: { level: slowModeLevel, help: 'time between two messages of a member' },
   status: { help: 'archived: read-only' }
 }
 

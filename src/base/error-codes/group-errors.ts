@@ -48,6 +48,11 @@ export const groupErrors = {
     'Only admins may write to this group.',
     'An admin can change the setting `posting`.'
   ),
+  SLOW_MODE: refusal(
+    316,
+    'The group is in slow mode, and the user has written too recently.',
+    'Wait for the time of the setting `slowMode`, then send the message again.'
+  ),
   GROUP_ARCHIVED: refusal(
     790,
     'The group is archived.',

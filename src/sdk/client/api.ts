@@ -401,7 +401,8 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    * retries across reconnects. `outcome` of the error tells whether the message may have been sent
    * (TIMEOUT, CANCELLED) or certainly was not (FORBIDDEN, BODY_TOO_LARGE …).
    * @throws BODY_TOO_LARGE, MESSAGE_REFUSED, HOOK_FAILED, USER_UNKNOWN, USER_BLOCKED,
-   * GROUP_NOT_FOUND, NOT_MEMBER, MEMBER_MUTED, GROUP_MUTED, GROUP_ARCHIVED, USER_DEACTIVATED,
+   * GROUP_NOT_FOUND, NOT_MEMBER, MEMBER_MUTED, GROUP_MUTED, SLOW_MODE, GROUP_ARCHIVED,
+   * USER_DEACTIVATED,
    * FILE_NOT_ATTACHABLE,
    * STORAGE_QUOTA_EXCEEDED, MESSAGE_ID_REUSED
    * @example

@@ -64,6 +64,7 @@ CODES: dict[str, tuple[int, bool, bool]] = {
     "TARGET_NOT_MEMBER": (307, False, False),
     "MEMBER_MUTED": (308, False, False),
     "GROUP_MUTED": (309, False, False),
+    "SLOW_MODE": (316, False, False),
     "GROUP_ARCHIVED": (790, False, False),
     "GROUP_FULL": (310, False, False),
     "GROUP_CLOSED": (311, False, False),

@@ -49,7 +49,7 @@ function all(reason: Reason, ...codes: ErrorCode[]): ReasonTable {
 
 const ofRequests: ReasonTable = {
   ...all('notAuthorized', 'FORBIDDEN', 'BANNED', 'NOT_MEMBER', 'MEMBER_MUTED', 'GROUP_MUTED'),
-  ...all('notAuthorized', 'GROUP_ARCHIVED', 'USER_DEACTIVATED'),
+  ...all('notAuthorized', 'GROUP_ARCHIVED', 'SLOW_MODE', 'USER_DEACTIVATED'),
   ...all('notAuthorized', 'USER_BLOCKED', 'NOT_AUTHOR', 'MESSAGE_REFUSED'),
   ...all('notAuthorized', 'ROOM_BANNED', 'ROOM_READ_ONLY', 'OUTSIDE_TENANT'),
   ...all('quotaExceeded', 'BODY_TOO_LARGE', 'STORAGE_QUOTA_EXCEEDED', 'TOO_MANY_NEW_CONVERSATIONS'),

@@ -518,6 +518,27 @@ export const chinese: Texts = {
       values: { members: '所有成员', admins: '仅管理员' },
       events: { members: '允许所有成员使用 @all', admins: '仅允许管理员使用 @all' }
     },
+    slowMode: {
+      label: '慢速模式',
+      values: {
+        off: '关闭',
+        '10s': '10 秒',
+        '30s': '30 秒',
+        '1m': '1 分钟',
+        '5m': '5 分钟',
+        '15m': '15 分钟',
+        '1h': '1 小时'
+      },
+      events: {
+        off: '关闭了慢速模式',
+        '10s': '将慢速模式设为 10 秒',
+        '30s': '将慢速模式设为 30 秒',
+        '1m': '将慢速模式设为 1 分钟',
+        '5m': '将慢速模式设为 5 分钟',
+        '15m': '将慢速模式设为 15 分钟',
+        '1h': '将慢速模式设为 1 小时'
+      }
+    },
     status: {
       label: '状态',
       values: { active: '使用中', archived: '已归档' },
@@ -597,6 +618,7 @@ export const chinese: Texts = {
     HANDLE_TAKEN: '这个用户名或与它相似的用户名已被使用。',
     INVITATION_INVALID: '此链接已被使用或已过期。',
     KICKED: '你已在另一个窗口中连接，或管理员断开了你的连接。',
+    SLOW_MODE: '此群组已开启慢速模式，请稍后重新发送。',
     MEMBER_MUTED: '你在此群组中已被管理员禁言。',
     MEMBER_REMOVED: '你已被移出此群组，只有管理员可以再次添加你。',
     NOT_ADMITTED: '你的账号无权访问，请联系管理员。',

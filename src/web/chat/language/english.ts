@@ -550,6 +550,27 @@ export const english = {
       values: { members: 'All members', admins: 'Only admins' },
       events: { members: 'let all members use @all', admins: 'let only admins use @all' }
     },
+    slowMode: {
+      label: 'Slow mode',
+      values: {
+        off: 'Off',
+        '10s': '10 seconds',
+        '30s': '30 seconds',
+        '1m': '1 minute',
+        '5m': '5 minutes',
+        '15m': '15 minutes',
+        '1h': '1 hour'
+      },
+      events: {
+        off: 'turned slow mode off',
+        '10s': 'set slow mode to 10 seconds',
+        '30s': 'set slow mode to 30 seconds',
+        '1m': 'set slow mode to 1 minute',
+        '5m': 'set slow mode to 5 minutes',
+        '15m': 'set slow mode to 15 minutes',
+        '1h': 'set slow mode to 1 hour'
+      }
+    },
     status: {
       label: 'Status',
       values: { active: 'Active', archived: 'Archived' },
@@ -632,6 +653,7 @@ export const english = {
     HANDLE_TAKEN: 'Another person has this handle, or one that looks like it.',
     INVITATION_INVALID: 'This link was already used, or it has expired.',
     KICKED: 'You are connected in another window, or an administrator has disconnected you.',
+    SLOW_MODE: 'This group is in slow mode. Wait a little, then send the message again.',
     MEMBER_MUTED: 'An admin has muted you in this group.',
     MEMBER_REMOVED: 'You were removed from this group. Only an admin can add you again.',
     NOT_ADMITTED: 'Your account has no access here. Ask an administrator.',

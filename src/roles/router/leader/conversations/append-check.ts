@@ -6,7 +6,9 @@ import { firstKeyId } from '../../../../protocol/message-key.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { isAmendment, messageKinds } from '../../../../protocol/packets/message-header.ts'
+import { isGroup } from '../../../../protocol/session.ts'
 import { type ArchivedTarget, judgeAmendment } from '../../state/conversations/amendment-rules.ts'
+import { isTooSoon } from '../../state/groups/group-rules.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
 import { contentRefusal } from '../../state/threads/thread-rules.ts'
@@ -65,6 +67,7 @@ export function checkAppend(
   const at = { groups: machine.groups, rows, group: row }
   const refusal = rulesOf(session).postRefusal(at, uid, kind, atMs)
   if (refusal !== undefined) return refusal
+  if (isGroup(session) && isTooSoon(at, uid, kind, atMs)) return 'SLOW_MODE'
   if (blocksAtHome(parts, route, sent)[0]) return 'USER_BLOCKED'
   if (kind !== messageKinds.recall && hasDeactivated(parts, route.members))
     return 'USER_DEACTIVATED'

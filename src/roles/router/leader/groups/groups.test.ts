@@ -478,6 +478,22 @@ describe('the settings of a group', () => {
     }
   })
 
+  it('slow members down, also in threads and after a new join, but no admin or back end', () => {
+    const made = world({ slowMode: '10s', joining: 'open' })
+    const root = made.send(bob, 'first', undefined, 500) as number
+    const reply = { ...plainHeader, thread: { root, broadcast: false, author: '' } }
+    expect(made.send(bob, 'first', undefined, 500)).toBe(root)
+    expect([made.send(bob), made.send(bob, 'hi', reply)]).toEqual(['SLOW_MODE', 'SLOW_MODE'])
+    const reaction = { ...plainHeader, kind: messageKinds.reaction, target: root }
+    expect([made.send(bob, '+', reaction), made.send(admin), made.send(admin)]).toEqual([4, 5, 6])
+    made.pass(10_000)
+    expect(made.send(bob, 'hi', reply)).toBe(7)
+    for (const action of ['leave', 'join'] as const) made.change(bob, action)
+    expect(made.send(bob)).toBe('SLOW_MODE')
+    made.caller = 'client/a'
+    expect(made.send(bob)).toBe(10)
+  })
+
   it.each(['later', 'constructor', '__proto__'])('refuse the unknown name %s', name => {
     const settings = { title: 'Team', [name]: 'yes' }
     expect(world().change(owner, 'update', { settings })).toBe('FEATURE_DISABLED')

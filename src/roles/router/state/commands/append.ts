@@ -32,7 +32,7 @@ import {
 } from '../conversations/amendment-rules.ts'
 import { voided } from '../conversations/amendments.ts'
 import { rosterParts } from '../groups/group-events.ts'
-import { postRefusal } from '../groups/group-rules.ts'
+import { isTooSoon, postRefusal } from '../groups/group-rules.ts'
 import { MessageFiles, releaseFiles } from '../records/message-files.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
@@ -225,9 +225,12 @@ function executeAppend(
   if (isGroup(session)) {
     // The length of a uid has one byte.
     const uid = data.toString('utf8', fromStart + 1, uidEnd)
-    const refused = postRefusal({ groups: state.groups, rows, group: row }, uid, kind, wallMs)
+    const at = { groups: state.groups, rows, group: row }
+    const refused = postRefusal(at, uid, kind, wallMs)
     const isAllowed = refused === 'GROUP_DISSOLVED' && isMarkedRecall(sent)
     if (refused !== undefined && !isAllowed) return commandError(refused)
+    const isOfUser = (sent.flags & backEndFlag) === 0
+    if (isOfUser && isTooSoon(at, uid, kind, wallMs)) return commandError('SLOW_MODE')
   }
   if (outOfTurn) return commandError(outOfTurn)
   const verdict = judge(state, entry, row, sent, archived)

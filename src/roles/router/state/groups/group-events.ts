@@ -64,6 +64,7 @@ export function applyToGroup(
   switch (message.header?.kind ?? messageKinds.content) {
     case messageKinds.content:
       if (!isThreadOnly(message)) countContent(at, message)
+      if (at.groups.info(at.rows, at.group).settings.slowMode !== 'off') notePace(at, message)
       return []
     case messageKinds.membership:
       return applyEvent(at, message, decodeGroupEvent(message.body), space)
@@ -87,6 +88,11 @@ function countContent({ groups, rows, group }: GroupRows, message: Message): voi
     if (activity.mentions.push(msgid) > groupLimits.mentions) activity.mentions.shift()
     groups.activities.touch(activity)
   }
+}
+
+function notePace({ groups, rows, group }: GroupRows, { from, atMs }: Message): void {
+  if (groups.member(rows, group, from) === undefined) return
+  groups.activities.touch(Object.assign(groups.activity(rows, group, from), { pacedAtMs: atMs }))
 }
 
 function applyEvent(

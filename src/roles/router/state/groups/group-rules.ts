@@ -12,6 +12,7 @@ import {
   isPositional
 } from '../../../../protocol/packets/group-layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
+import { isBotUid } from '../../../../protocol/session.ts'
 import { type GroupRows, patched } from './group-events.ts'
 import { bucketOf, type InfoRow, type OutsiderRow, shardOf } from './groups.ts'
 import { endless, isPresent, lastInterval, type Member, stateOf } from './member.ts'
@@ -83,6 +84,30 @@ export function postRefusal(
   if (member.mutedUntilMs > wallMs) return 'MEMBER_MUTED'
   const isAllowed = groups.info(rows, group).settings.posting === 'members'
   return isAllowed || member.role !== 'member' ? undefined : 'GROUP_MUTED'
+}
+
+const slowModeSeconds: Record<GroupSettings['slowMode'], number> = {
+  off: 0,
+  '10s': 10,
+  '30s': 30,
+  '1m': 60,
+  '5m': 300,
+  '15m': 900,
+  '1h': 3_600
+}
+
+/** Whether slow mode refuses a message that a user sends. */
+export function isTooSoon(
+  { groups, rows, group }: GroupRows,
+  uid: string,
+  kind: number,
+  wallMs: number
+): boolean {
+  const pauseMs = 1_000 * slowModeSeconds[groups.info(rows, group).settings.slowMode]
+  if (pauseMs === 0 || kind !== messageKinds.content || isBotUid(uid)) return false
+  if (groups.member(rows, group, uid)?.role !== 'member') return false
+  // A clock that was set back must not silence the member for long.
+  return Math.abs(wallMs - groups.activity(rows, group, uid).pacedAtMs) < pauseMs
 }
 
 export function mayAdd({ adding }: GroupSettings, role: GroupRole): boolean {

@@ -80,6 +80,8 @@ export interface ActivityRow extends Row {
   sentTo: number
   /** The newest messages after it that mention the member, ascending. */
   mentions: number[]
+  /** The time of the member's newest content message in slow mode; 0 = none. */
+  pacedAtMs: number
 }
 
 /** The data of a group that only its home has. */
@@ -169,10 +171,14 @@ export class Groups {
       version: 1,
       move: 'derived',
       extraBytes: row => 8 * row.mentions.length,
-      blank: key => ({ key, dirty: false, sentTo: 0, mentions: [] }),
-      read: (row, reader) => Object.assign(row, activityFields.read(reader)),
+      blank: key => ({ key, dirty: false, sentTo: 0, mentions: [], pacedAtMs: 0 }),
+      read: (row, reader) => {
+        Object.assign(row, activityFields.read(reader))
+        if (reader.remaining > 0) row.pacedAtMs = reader.varint()
+      },
       write: (row, writer) => {
-        if (row.sentTo > 0 || row.mentions.length > 0) activityFields.write(writer, row)
+        if (row.sentTo + row.mentions.length + row.pacedAtMs > 0) activityFields.write(writer, row)
+        if (row.pacedAtMs > 0) writer.varint(row.pacedAtMs)
       }
     })
     this.homes = new SlotTable<HomeRow>(catalog, {
@@ -310,7 +316,7 @@ export class Groups {
   forgetActivity(rows: RowReader, group: GroupRef, uid: string): void {
     this.threads.forget(rows, group, uid)
     const activity = this.activity(noRows, group, uid)
-    this.activities.touch(Object.assign(activity, { sentTo: 0, mentions: [] }))
+    this.activities.touch(Object.assign(activity, { sentTo: 0, mentions: [], pacedAtMs: 0 }))
   }
 
   /** Deletes all derived rows. */
