@@ -1,3 +1,5 @@
+import { groupLimits } from '../packets/group-layouts.ts'
+
 /**
  * What causes a badge, a sound and a push notification.
  * `mentions`: mentions of the user, and the replies in threads that the user follows.
@@ -5,13 +7,18 @@
 export const notifyLevels = ['all', 'mentions', 'nothing'] as const
 export type NotifyLevel = (typeof notifyLevels)[number]
 
+/** Whether the default level of a group is at most `mentions`. */
+export const isCrowded = (memberCount: number): boolean => memberCount > groupLimits.listedMembers
+
 /** The level of a conversation, given the choice for it and the user's default. */
 export function levelInForce(
   chosen: NotifyLevel | 'default',
   ofUser: NotifyLevel,
-  isGroup: boolean
+  isGroup: boolean,
+  memberCount = 0
 ): NotifyLevel {
   if (chosen !== 'default') return chosen
+  if (ofUser === 'all' && isCrowded(memberCount)) return 'mentions'
   // A message of one person to another is addressed as a mention is.
   return ofUser === 'mentions' && !isGroup ? 'all' : ofUser
 }

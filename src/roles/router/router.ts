@@ -161,7 +161,10 @@ export class Router implements Role {
       },
       scheduled: dueMs => this.#leader.expiry.scheduled(dueMs),
       recordDue: dueAtMs => this.#leader.records.scheduled(dueAtMs),
-      ownChanged: (row, uid) => this.#leader.notices.ownChanged(row, uid, this.#isLeader())
+      ownChanged: (row, uid) => {
+        this.#leader.notices.ownChanged(row, uid, this.#isLeader())
+        this.#leader.notifier.groups.ownChanged(row.session, uid)
+      }
     }
   }
 

@@ -152,7 +152,7 @@ export class KnownConversation {
       peerReadTo,
       peerDeliveredTo,
       settings,
-      notify: levelInForce(settings.notify, userLevel.notify, isGroup(session)),
+      notify: levelInForce(settings.notify, userLevel.notify, isGroup(session), group?.memberCount),
       isRequest,
       peer: peerOf(parseSession(session), uid) ?? '',
       latest: isVisible ? new ReceivedMessage(session, message) : undefined,

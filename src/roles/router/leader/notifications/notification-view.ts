@@ -76,7 +76,9 @@ export class NotificationView {
     this.#seenTo = Math.max(state.readTo, state.settings?.clearedTo ?? 0, participant.sentTo)
     this.#readInThreads = this.#threads?.readBroadcasts(this.#seenTo)
     const ofUser = state.userLevel?.notify ?? 'all'
-    this.#level = levelInForce(chosenLevel(state.settings), ofUser, isGroup(state.session))
+    const isOfGroup = isGroup(state.session)
+    const count = isOfGroup ? parts.machine.groups.info(parts.rows, this.#row).memberCount : 0
+    this.#level = levelInForce(chosenLevel(state.settings), ofUser, isOfGroup, count)
   }
 
   get latest(): number {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { route } from '../../../../../test/support/router-entries.ts'
 import { uidsOf } from '../../../../../test/support/router-table.ts'
 import { UserWorld } from '../../../../../test/support/user-world.ts'
+import { groupLimits } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type MessageHeader, plainHeader } from '../../../../protocol/packets/message-header.ts'
 import { answer } from '../../../../protocol/packets/packet.ts'
@@ -370,5 +371,31 @@ describe('a group', () => {
     world.mention(ann, 'c', [uids[0]!])
     expect(world.texts(400)).toEqual(['c'])
     expect(world.notifications(later)).toHaveLength(149)
+  })
+
+  it('examines only interested members of a crowded group, but all for a mention of all', () => {
+    const { world, say, ann, bob, uids } = group(20)
+    for (let at = 0; at < groupLimits.listedMembers; at += groupLimits.changeUsers) {
+      const others = Array.from({ length: groupLimits.changeUsers }, (_, i) => `other${at + i}`)
+      world.changeGroup(ann, team, { action: 'add', uids: others })
+    }
+    for (const uid of uids) world.subscribe(uid)
+    const notified = (ms = later) => world.notifications(ms).map(({ uid }) => uid)
+    say('a')
+    expect([notified(), world.count('push_examinations_total')]).toEqual([[], 0])
+    world.change(bob, team, { notify: 'all' })
+    say('b')
+    expect([notified(), world.count('push_examinations_total')]).toEqual([[bob], 1])
+    const mention = world.message(ann, team, 'c')
+    const { msgid } = world.call('APPEND', {
+      ...mention,
+      header: { ...plainHeader, mentions: [uids[1]!] }
+    })
+    expect(notified()).toContain(uids[1])
+    world.send(ann, team, '', 'recall', msgid)
+    expect(world.texts()).toEqual(['(withdrawn)', '(withdrawn)'])
+    const alert = world.message(ann, team, 'd')
+    world.call('APPEND', { ...alert, header: { ...plainHeader, mentionsAll: true } })
+    expect(notified().sort()).toEqual(uids.toSorted())
   })
 })

@@ -25,6 +25,8 @@ import { GroupRounds, Subscribers, subscriptionsOf } from './subscribers.ts'
  */
 export const watchesMax = 65_536
 export const examinationsPerTick = 64
+/** Rounds pause while this many examinations wait, so that other notifications stay prompt. */
+const roundBacklog = 1_024
 /** A gateway reports a device that does not acknowledge within this time. */
 const acknowledgementMs = 5_000
 const sealedRetryMs = 1_000
@@ -134,7 +136,7 @@ export class Notifier {
       return
     }
     if (isOfGroup) {
-      this.groups.add(row, from, options)
+      this.groups.add(row, from, header, options.delayMs)
       // A mention does not wait for the next round of a large group.
       uids.push(...(header?.mentions ?? []).filter(uid => this.#subscribers.has(uid)))
     }
@@ -163,7 +165,7 @@ export class Notifier {
   tick(): number {
     if (this.#options?.enabled !== true) return restMs
     this.#recent.tick()
-    if (this.#due.size < watchesMax / 2) this.groups.tick()
+    if (this.#due.size < roundBacklog) this.groups.tick()
     this.#wheel?.advance(this.#ports.parts.env.nowMs(), watch => this.#due.add(watch))
     let room = examinationsPerTick
     for (const watch of this.#due) {

@@ -1,20 +1,29 @@
+import { chosenLevel } from '../../../../protocol/packets/conversation-layouts.ts'
+import type { MessageHeader } from '../../../../protocol/packets/message-header.ts'
+import { isCrowded } from '../../../../protocol/push/notify-level.ts'
 import { isQuiet } from '../../../../protocol/push/quiet-hours.ts'
 import { type Declaration, decodeValue, keyIn } from '../../../../protocol/records/declaration.ts'
 import { pushRecords, type Subscription } from '../../../../protocol/records/device-records.ts'
 import { personalRecords } from '../../../../protocol/records/personal-records.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
-import type { NotificationOptions, RouterParts } from '../admission.ts'
+import type { RouterParts } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
 
 /** The pause after a round, for each subscriber in it. */
 export const pausePerSubscriberMs = 20
+/** An older message would cause no notification: see `newsAgeMs`. */
+export const roundPauseMaxMs = 300_000
+/** The pause after the round for a mention of all members of a crowded group. */
+export const alertPauseMs = 60_000
 /** Groups and their subscribers in the cache. Above it, the groups without a round leave. */
 export const cachedSubscribersMax = 200_000
 /** Users of whom the leader remembers whether they have a subscription. */
 export const cachedUsersMax = 200_000
 /** Members that one tick looks up, or passes on. */
 const stepsPerTick = 512
+/** The further rows that `#isAttentive` reads count as this many steps. */
+const attentionSteps = 3
 
 const listKey = keyIn(pushRecords.list)
 
@@ -92,6 +101,13 @@ export class Subscribers {
 /** The members of a group in this set who have a subscription. */
 interface Audience extends GroupRef {
   readonly subscribers: Set<string>
+  /** In a crowded group: those who may want more than mentions. Ordinary rounds have only them. */
+  attentive: Set<string> | undefined
+  /** The same as `from` and `dueAtMs`, for a round that has all subscribers of a crowded group. */
+  alertFrom: number | undefined
+  alertDueAtMs: number
+  /** The newest message that mentions all members. */
+  lastAlert: number
   /** Users to look up, and the page of the roster from which on they are not among them yet. */
   readonly unread: Set<string>
   next: number | undefined
@@ -104,8 +120,8 @@ interface Audience extends GroupRef {
 
 /**
  * Passes the new messages of groups on to their subscribers, in rounds. A round covers all messages
- * since the last one, and the pause after it grows with its size. So a group causes at most 50
- * examinations in a second, however large and busy it is.
+ * since the last one, and the pause after it grows with its size. So a group causes about 50
+ * examinations in a second, however busy it is. See ADR 239 for crowded groups.
  */
 export class GroupRounds {
   readonly #parts: RouterParts
@@ -118,6 +134,7 @@ export class GroupRounds {
   readonly #changed = new Map<string, number>()
   #cached = 0
   #ownershipChanges = 0
+  #stepsLeft = 0
 
   constructor(
     parts: RouterParts,
@@ -144,14 +161,26 @@ export class GroupRounds {
     return audience.subscribers.size + audience.unread.size === 0 && audience.next === undefined
   }
 
-  add(group: GroupRef, from: number, { delayMs }: NotificationOptions): void {
+  add(group: GroupRef, from: number, header: MessageHeader | undefined, delayMs: number): void {
+    const { env, machine, rows } = this.#parts
     const audience = this.#audiences.get(group.session) ?? this.#newAudience(group)
     if (audience === undefined) return
-    if (audience.from === undefined) {
-      audience.dueAtMs = Math.max(audience.dueAtMs, this.#parts.env.nowMs() + delayMs)
+    if (isCrowded(machine.groups.info(rows, group).memberCount) !== !!audience.attentive) {
+      audience.attentive = audience.attentive ? undefined : new Set()
+      audience.next = 0
     }
+    const dueAtMs = env.nowMs() + delayMs
+    if (audience.from === undefined) audience.dueAtMs = Math.max(audience.dueAtMs, dueAtMs)
     audience.from = Math.min(audience.from ?? from, from)
     this.#active.add(audience)
+    if (audience.attentive === undefined || header === undefined) return
+    for (const uid of header.mentions) this.ownChanged(group.session, uid)
+    const recallsAlert = header.target > 0 && header.target === audience.lastAlert
+    if (!header.mentionsAll && !recallsAlert) return
+    if (header.mentionsAll) audience.lastAlert = from
+    if (audience.alertFrom === undefined)
+      audience.alertDueAtMs = Math.max(audience.alertDueAtMs, dueAtMs)
+    audience.alertFrom = Math.min(audience.alertFrom ?? from, from)
   }
 
   /** @param uids undefined: any member. */
@@ -160,6 +189,12 @@ export class GroupRounds {
     if (audience === undefined) return
     if (uids === undefined) audience.next = 0
     else for (const uid of uids) audience.unread.add(uid)
+  }
+
+  /** The settings, the threads or the mentions of a member have changed. */
+  ownChanged(session: string, uid: string): void {
+    const audience = this.#audiences.get(session)
+    if (audience?.attentive && audience.subscribers.has(uid)) audience.unread.add(uid)
   }
 
   subscriptionsChanged(slot: number, uid: string): void {
@@ -187,18 +222,19 @@ export class GroupRounds {
     }
     this.#changed.clear()
     const nowMs = env.nowMs()
-    let steps = stepsPerTick
+    this.#stepsLeft = stepsPerTick
     for (const audience of this.#active) {
-      if (audience.round === undefined && audience.dueAtMs > nowMs) continue
-      while (steps-- > 0 && this.#step(audience));
-      if (steps <= 0) return
+      const isDue = audience.from !== undefined && audience.dueAtMs <= nowMs
+      if (audience.round === undefined && !isDue && !hasDueAlert(audience, nowMs)) continue
+      while (this.#stepsLeft-- > 0 && this.#step(audience));
+      if (this.#stepsLeft <= 0) return
     }
   }
 
   /** Looks up or passes on one member. False when the round is over. */
   #step(audience: Audience): boolean {
-    const { env, machine, rows } = this.#parts
-    const { session, subscribers, unread, round } = audience
+    const { machine, rows } = this.#parts
+    const { session, unread, round } = audience
     const [unreadUid] = unread
     if (round !== undefined) {
       const uid = round.uids.pop()
@@ -207,7 +243,7 @@ export class GroupRounds {
         return true
       }
       audience.round = undefined
-      if (audience.from === undefined) this.#active.delete(audience)
+      if ((audience.from ?? audience.alertFrom) === undefined) this.#active.delete(audience)
       return false
     }
     if (unreadUid !== undefined) this.#lookUp(audience, unreadUid)
@@ -215,20 +251,50 @@ export class GroupRounds {
       const { members, next } = machine.groups.page(rows, audience, audience.next)
       for (const { uid } of members) unread.add(uid)
       audience.next = next
-    } else {
-      audience.round = { from: audience.from!, uids: [...subscribers] }
-      audience.from = undefined
-      audience.dueAtMs = env.nowMs() + subscribers.size * pausePerSubscriberMs
-    }
+    } else this.#beginRound(audience)
     return true
   }
 
-  #lookUp({ subscribers, unread }: Audience, uid: string): void {
+  #beginRound(audience: Audience): void {
+    const nowMs = this.#parts.env.nowMs()
+    if (hasDueAlert(audience, nowMs)) {
+      audience.round = { from: audience.alertFrom!, uids: [...audience.subscribers] }
+      audience.alertFrom = undefined
+      audience.alertDueAtMs = nowMs + alertPauseMs
+      return
+    }
+    const uids = [...(audience.attentive ?? audience.subscribers)]
+    audience.round = { from: audience.from!, uids }
+    audience.from = undefined
+    audience.dueAtMs = nowMs + Math.min(uids.length * pausePerSubscriberMs, roundPauseMaxMs)
+  }
+
+  #lookUp(audience: Audience, uid: string): void {
+    const { subscribers, attentive, unread } = audience
     unread.delete(uid)
     this.#cached -= subscribers.size
     if (this.#subscribers.has(uid)) subscribers.add(uid)
     else subscribers.delete(uid)
     this.#cached += subscribers.size
+    if (attentive && subscribers.has(uid) && this.#isAttentive(audience, uid)) attentive.add(uid)
+    else attentive?.delete(uid)
+  }
+
+  /** The user wants all messages, may follow a thread, or has a mention that could be withdrawn. */
+  #isAttentive(group: GroupRef, uid: string): boolean {
+    const { machine, rows } = this.#parts
+    const { activities, threads } = machine.groups
+    const { session } = group
+    const user = userOf(this.#parts, uid)
+    this.#stepsLeft -= attentionSteps
+    const mention = activities.peek(rows, group.slot, `${session}/${uid}`).mentions.at(-1)
+    return (
+      chosenLevel(machine.settings.of(rows, user, session)) === 'all' ||
+      threads.involvements.peek(rows, group, uid).length > 0 ||
+      threads.marks.peek(rows, { slot: user.slot, session }, uid).some(mark => mark.following) ||
+      (mention !== undefined &&
+        mention > machine.copies.listing(rows, user.slot, uid, session).readTo)
+    )
   }
 
   #newAudience({ slot, session }: GroupRef): Audience | undefined {
@@ -245,6 +311,10 @@ export class GroupRounds {
       session,
       next: 0,
       from: undefined,
+      attentive: undefined,
+      alertFrom: undefined,
+      alertDueAtMs: 0,
+      lastAlert: 0,
       dueAtMs: 0,
       subscribers: new Set(),
       unread: new Set(),
@@ -259,4 +329,8 @@ export class GroupRounds {
     this.#audiences.delete(session)
     this.#cached -= 1 + subscribers.size
   }
+}
+
+function hasDueAlert({ alertFrom, alertDueAtMs }: Audience, nowMs: number): boolean {
+  return alertFrom !== undefined && alertDueAtMs <= nowMs
 }
