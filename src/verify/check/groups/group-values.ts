@@ -43,7 +43,9 @@ export const groupValues = {
     readTo: count,
     unread: count,
     readMin: count,
-    readMax: count
+    readMax: count,
+    mainMin: count.optional(),
+    mainMax: count.optional()
   }),
   'group.state': z.object({
     uid: name,
@@ -52,7 +54,8 @@ export const groupValues = {
     unread: count,
     mentions: count,
     readMin: count,
-    readMax: count
+    readMax: count,
+    threadsMax: z.record(z.string(), count).optional()
   })
 }
 export type GroupValue<F extends keyof typeof groupValues> = z.infer<(typeof groupValues)[F]>

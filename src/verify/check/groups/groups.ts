@@ -139,26 +139,60 @@ function stateProblem(model: GroupModel, state: GroupValue<'group.state'>): stri
   if (readTo < model.lastBreak) return undefined
   const interval = model.intervalAt(uid, latest)
   if (interval === undefined) return `knows of ${latest}, but was not a member then`
-  const content = model.entries.filter(
-    entry => entry.kind === 'content' && entry.broadcast !== false && entry.msgid <= latest
-  )
-  const implied = Math.max(interval.from, content.findLast(({ from }) => from === uid)?.msgid ?? 0)
+  const content = mainTimeline(model, latest)
+  const implied = Math.max(interval.from, sentTo(content, uid))
   if (readTo < Math.max(implied, readMin) || readTo > Math.max(implied, readMax)) {
     return `has read up to ${readTo}; expected ${readMin} to ${readMax}, and at least ${implied}`
   }
   const unread = content.filter(({ msgid }) => msgid > readTo)
-  const counted = unread.filter(one => one.mentions?.includes(uid)).slice(-mentionsMax)
-  const mentionsAt = (end: number): number => {
-    const recalled = new Set(model.entries.map(entry => entry.msgid <= end && entry.recalls))
-    return counted.filter(({ msgid }) => !recalled.has(msgid)).length
-  }
+  const recalledAt = (end: number) =>
+    new Set(model.entries.map(entry => entry.msgid <= end && entry.recalls))
+  const recalled = recalledAt(latest)
   // Recalls after the end of a membership count too, as soon as the set has them.
-  const fewest = mentionsAt(Number.POSITIVE_INFINITY)
-  const mentions = mentionsAt(latest)
-  const hasMentions = state.mentions >= fewest && state.mentions <= mentions
-  if (unread.length === state.unread && hasMentions) return undefined
+  const everRecalled = recalledAt(Number.POSITIVE_INFINITY)
+  const ownReplies = model.entries.filter(
+    ({ from, thread, msgid }) => from === uid && thread !== undefined && msgid <= latest
+  )
+  const answersTo = ({ thread, msgid }: GroupEntry) =>
+    ownReplies.filter(own => own.thread === thread && own.msgid > msgid)
+  const mayBeRead = (entry: GroupEntry): boolean =>
+    entry.broadcast === true &&
+    !recalled.has(entry.msgid) &&
+    (answersTo(entry).length > 0 ||
+      state.threadsMax === undefined ||
+      entry.msgid <= (state.threadsMax[entry.thread!] ?? 0))
+  const isRead = (entry: GroupEntry): boolean =>
+    interval.to === Number.POSITIVE_INFINITY &&
+    !everRecalled.has(entry.msgid) &&
+    answersTo(entry).some(own => !everRecalled.has(own.msgid))
+  const counted = unread.filter(one => one.mentions?.includes(uid)).slice(-mentionsMax)
+  const unreadRange = [unread.filter(one => !mayBeRead(one)), unread.filter(one => !isRead(one))]
+  const mentionRange = [
+    counted.filter(one => !everRecalled.has(one.msgid) && !mayBeRead(one)),
+    counted.filter(one => !recalled.has(one.msgid) && !isRead(one))
+  ]
+  if (isIn(unreadRange, state.unread) && isIn(mentionRange, state.mentions)) return undefined
   const reported = `${state.unread} unread and ${state.mentions} mentions`
-  return `has ${reported} instead of ${unread.length} and ${mentions}`
+  return `has ${reported} instead of ${rangeText(unreadRange)} and ${rangeText(mentionRange)}`
+}
+
+/** The messages that certainly count, and those that may. */
+type Range = readonly (readonly unknown[])[]
+
+const isIn = ([certain, possible]: Range, count: number): boolean =>
+  certain!.length <= count && count <= possible!.length
+
+const rangeText = (range: Range): string =>
+  [...new Set(range.map(({ length }) => length))].join(' to ')
+
+function mainTimeline(model: GroupModel, latest: number): GroupEntry[] {
+  return model.entries.filter(
+    entry => entry.kind === 'content' && entry.broadcast !== false && entry.msgid <= latest
+  )
+}
+
+function sentTo(entries: readonly GroupEntry[], uid: string): number {
+  return entries.findLast(({ from }) => from === uid)?.msgid ?? 0
 }
 
 /** The model assumes that members make no choice about following. */
@@ -181,11 +215,16 @@ function threadProblem(model: GroupModel, seen: GroupValue<'group.thread'>): str
       [author, from, ...mentions].includes(uid) && model.intervalAt(uid, msgid)
   )
   if (seen.following !== (cause !== undefined)) return `following to be ${!seen.following}`
-  const sentTo = all.findLast(({ from }) => from === uid)?.msgid ?? 0
-  const implied = Math.max(interval.from, sentTo, (cause?.msgid ?? 0) - 1)
+  const implied = Math.max(interval.from, sentTo(all, uid), (cause?.msgid ?? 0) - 1)
   if (readTo < Math.max(implied, seen.readMin) || readTo > Math.max(implied, seen.readMax)) {
     return `a cursor in the range, and at least ${implied}`
   }
-  const unread = cause ? replies.filter(msgid => msgid > readTo).length : 0
-  return unread === seen.unread ? undefined : `${unread} unread`
+  const later = all.filter(({ msgid }) => cause && msgid > readTo && replies.includes(msgid))
+  const { mainMin = 0, mainMax = Number.POSITIVE_INFINITY } = seen
+  const mainSentTo = sentTo(mainTimeline(model, latest), uid)
+  // A broadcast is also read by the cursor of the main timeline.
+  const range = [mainMax, mainMin].map(cursor =>
+    later.filter(({ msgid, broadcast }) => !broadcast || msgid > Math.max(cursor, mainSentTo))
+  )
+  return isIn(range, seen.unread) ? undefined : `${rangeText(range)} unread`
 }

@@ -273,6 +273,7 @@ export class GroupDevice implements ClientEnd {
     const thread = { uid: this.uid, session, root }
     const cursor = this.#cursorOf(`${session} ${root}`)
     const { stored } = cursor
+    const mainStored = this.#cursorOf(session).stored
     this.#request('THREAD', { ...thread, msgid: 0, backward: false, limit: 200 }, answer => {
       if (answer === undefined) return
       const { latest, messages } = answer.page
@@ -282,7 +283,9 @@ export class GroupDevice implements ClientEnd {
       const count = shown && (shown.header?.replies?.count ?? 0)
       const bounds = {
         readMin: this.#plan.ofLostSet.has(this.uid) ? 0 : stored,
-        readMax: cursor.asked
+        readMax: cursor.asked,
+        mainMin: this.#plan.ofLostSet.has(this.uid) ? 0 : mainStored,
+        mainMax: this.#cursorOf(session).asked
       }
       this.#recordRead(session, messages.filter(isContent))
       if (messages.at(-1)?.msgid !== latest) return
@@ -414,7 +417,14 @@ export class GroupDevice implements ClientEnd {
     const readMin = this.#plan.ofLostSet.has(this.uid) ? 0 : stored
     const { session, latest, readTo, unread, mentions = 0 } = state
     const readMax = this.#cursorOf(session).asked
-    this.#record('group.state', session, { latest, readTo, unread, mentions, readMin, readMax })
+    const prefix = `${this.uid} ${session} `
+    const threadsMax = Object.fromEntries(
+      [...this.#plan.cursors].flatMap(([key, { asked }]) =>
+        key.startsWith(prefix) && asked > 0 ? [[key.slice(prefix.length), asked]] : []
+      )
+    )
+    const bounds = { readMin, readMax, threadsMax }
+    this.#record('group.state', session, { latest, readTo, unread, mentions, ...bounds })
   }
 
   #recordRead(session: string, messages: readonly Message[]): void {
