@@ -74,7 +74,7 @@ export const groupMethods = {
     }
   },
   listGroupMembers: {
-    names: groupName,
+    names: ({ group, uids }) => [group, ...uids],
     async run(request, call) {
       const { pageToken = '', pageSize = groupLimits.listedMembers, prefix, uids } = request
       inRange('pageSize', pageSize, 1, groupLimits.listedMembers)
