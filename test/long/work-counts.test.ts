@@ -9,7 +9,7 @@ import { packagePath } from '../../src/config/package-path.ts'
  */
 const recorded = [
   // layout, load, function calls, allocated bytes of the nodes, allocated bytes of the SDK
-  ['single', '--rate=200', 2_350, 19_700, 8_350],
+  ['single', '--rate=200', 2_300, 21_800, 7_900],
   ['single', '--in-flight=512', 1_100, 8_750, 4_500],
   ['three-machines', '--rate=200', 7_900, 83_500, 8_250]
 ] as const
