@@ -502,7 +502,8 @@ routerScript.push(
     uid: 'ann',
     id: 2,
     change: { ...blankChange, action: 'add', uids: ['cid'] },
-    membersMax: 9
+    membersMax: 9,
+    largeAbove: 8
   }),
   step('introduceSome', { ...forum, epoch: 7, owners, from: 16 }),
   step('fill', { ...club, session: 'group/club', messages: [packedRoster] }),

@@ -199,10 +199,18 @@ export const groupEvent = record(
 )
 export type GroupEvent = ValueOf<typeof groupEvent>
 
-export function encodeGroupEvent(event: GroupEvent): Buffer {
+/** @param isLarge the group is large after the event. One byte after the record says so. */
+export function encodeGroupEvent(event: GroupEvent, isLarge = false): Buffer {
   const writer = new ByteWriter(256)
   groupEvent.write(writer, event)
+  if (isLarge) writer.u8(1)
   return writer.finish()
+}
+
+export function isEventOfLargeGroup(body: Buffer): boolean {
+  const reader = new ByteReader(body)
+  reader.endSized(reader.beginSized())
+  return reader.remaining > 0 && reader.u8() === 1
 }
 
 /** Throws BAD_PACKET. */

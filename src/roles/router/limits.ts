@@ -1,4 +1,5 @@
 import type { DeviceClass } from '../../protocol/device-class.ts'
+import { groupLimits } from '../../protocol/packets/group-layouts.ts'
 import type { Policies } from '../../protocol/stricter-limits.ts'
 
 /** The section `retention` of the configuration. */
@@ -55,6 +56,8 @@ export interface RouterLimits {
   readonly scannedSessions: number
   /** A user with more conversations gets a stored order. At least 1. */
   readonly unorderedSessions: number
+  /** A group with more members becomes large (ADR 238). Only tests choose another number. */
+  readonly largeGroupAbove: number
   /** Items and bytes of one channel batch, and batches in flight per target set. */
   readonly channelItems: number
   readonly channelBytes: number
@@ -89,6 +92,7 @@ export const defaultRouterLimits: RouterLimits = {
   indexedChanges: 512 * 1024,
   scannedSessions: 32,
   unorderedSessions: 512,
+  largeGroupAbove: groupLimits.listedMembers,
   channelItems: 512,
   channelBytes: 512 * 1024,
   channelWindow: 4

@@ -155,6 +155,8 @@ export interface Swarm extends ClusterShape {
   readonly journal: boolean
   /** Further users have groups. */
   readonly groups: boolean
+  /** A group becomes large with its third member. */
+  readonly largeGroups: boolean
   /** Further users edit, recall, react and block. */
   readonly amendments: boolean
   /** The conversations of those users exist too, and their messages expire. */
@@ -256,6 +258,7 @@ function drawFeatures(seed: number) {
     rooms: new Prng(seed, 'rooms').below(3) === 0,
     journal: new Prng(seed, 'journal').below(2) === 0,
     groups: new Prng(seed, 'groups').below(3) === 0,
+    largeGroups: new Prng(seed, 'large').below(2) === 0,
     amendments: new Prng(seed, 'amendments').below(3) === 0,
     retention: new Prng(seed, 'retention').below(3) === 0,
     keptMessages: pick(new Prng(seed, 'kept'), [0, 2, 8, 30])

@@ -109,7 +109,7 @@ export function createLeaderParts(ports: LeaderPorts) {
   const receipts = new Receipts(shared, notices)
   const leases = new Leases(shared, ports.transferLeaseMs)
   const sequences = new SequenceAllocator(shared)
-  const groups = new GroupRequests(parts, proposals)
+  const groups = new GroupRequests(parts, proposals, limits)
   const quotas = new Quotas(env, limits)
   const storage = new StorageQuota(parts, limits)
   const readAhead = new ReadAhead(parts)

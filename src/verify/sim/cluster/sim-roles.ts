@@ -159,7 +159,7 @@ type PlanOf<R extends RolePlan['role']> = Extract<RolePlan, { readonly role: R }
 function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Identity): void {
   const { set, replica: replicaId } = plan
   const env = envOf(process, plan)
-  const { tiny, amendments, retention, groups, keptMessages } = process.world.swarm
+  const { tiny, largeGroups, amendments, retention, groups, keptMessages } = process.world.swarm
   const graced = { ...defaultRouterLimits.retention, graceMs: 1_000 }
   const role = new Router(env, {
     identity,
@@ -177,6 +177,7 @@ function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Ident
     },
     limits: {
       ...(tiny && tinyLimits),
+      ...(largeGroups && { largeGroupAbove: 2 }),
       ...((amendments || retention) && amendmentLimits),
       retention: graced,
       ...(retention && {

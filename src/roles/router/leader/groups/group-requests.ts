@@ -6,6 +6,7 @@ import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
 import { checkUid, isGroup } from '../../../../protocol/session.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
+import type { RouterLimits } from '../../limits.ts'
 import type { AppendRouting } from '../../state/commands/append.ts'
 import { commandError, isCommandError } from '../../state/commands/command.ts'
 import type { SlotPlace } from '../../state/commands/group-commands.ts'
@@ -35,11 +36,13 @@ export class GroupRequests {
   hasWork = false
   readonly #parts: RouterParts
   readonly #proposals: Proposals
+  readonly #limits: RouterLimits
   readonly #unapplied = new Map<string, Unapplied>()
   /** Changes whose preparation continues in a later turn. One of them runs in each. */
   readonly #paused: (() => void)[] = []
 
-  constructor(parts: RouterParts, proposals: Proposals) {
+  constructor(parts: RouterParts, proposals: Proposals, limits: RouterLimits) {
+    this.#limits = limits
     this.#parts = parts
     this.#proposals = proposals
   }
@@ -129,8 +132,8 @@ export class GroupRequests {
     }
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
     if (hasLevel(env.table().table, largeGroupsLevel)) {
-      const membersMax = groupLimits.members
-      writeCommand(writer, 'largeGroupChange', { ...routing, ...payload, membersMax })
+      const sizes = { membersMax: groupLimits.members, largeAbove: this.#limits.largeGroupAbove }
+      writeCommand(writer, 'largeGroupChange', { ...routing, ...payload, ...sizes })
     } else writeCommand(writer, 'groupChange', { ...routing, ...payload })
     this.#proposals.own(result => {
       this.#end(session, unapplied)

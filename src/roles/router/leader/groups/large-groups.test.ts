@@ -94,6 +94,15 @@ describe('a large group', () => {
   })
 })
 
+it('a group becomes large in all copies by the threshold of its home', () => {
+  const made = new GroupWorld({ limits: { largeGroupAbove: 2 } })
+  made.change(owner, 'create', { uids: [bob] })
+  expect(keysOf(made, 's2', 'group-bucket')).toEqual([])
+  made.change(owner, 'add', { uids: [cid] })
+  for (const setId of ['s1', 's2']) expect(keysOf(made, setId, 'group-roster')).toEqual([])
+  expect(made.members(bob).flat().sort()).toEqual([owner, bob, cid].sort())
+})
+
 it('a large group with expired events moves to a new set, and leaves no row in the old one', () => {
   const retention = { ...defaultRouterLimits.retention, graceMs: 0, maxCount: 2 }
   const made = new GroupWorld({ limits: { retention } })

@@ -86,11 +86,11 @@ export const groupCommands = {
     apply: changeGroup
   }),
 
-  /** The same with a higher limit of members. */
+  /** The same with a higher limit of members. With more than `largeAbove` a group becomes large. */
   largeGroupChange: ownerCommand({
     number: 38,
     level: largeGroupsLevel,
-    layout: struct({ ...changeFields, membersMax: uint() }),
+    layout: struct({ ...changeFields, membersMax: uint(), largeAbove: uint() }),
     apply: changeGroup
   }),
 
@@ -220,10 +220,21 @@ export const groupCommands = {
 
 function changeGroup(
   state: RouterState,
-  fields: ValueOf<typeof changeLayout> & Pick<ChangeRequest, 'membersMax'>,
+  fields: ValueOf<typeof changeLayout> &
+    Pick<ChangeRequest, 'membersMax'> & { largeAbove?: number },
   entry: AppliedEntry
 ): ChangeResult | CommandError {
-  const { slot, epoch, owners, targetSets, session, uid, id, change } = fields
+  const {
+    slot,
+    epoch,
+    owners,
+    targetSets,
+    session,
+    uid,
+    id,
+    change,
+    largeAbove = Infinity
+  } = fields
   const { groups, copies, dedup, sessions } = state
   const { rows, wallMs } = entry
   const row = sessions.get(rows, slot, session)
@@ -250,8 +261,11 @@ function changeGroup(
       groups.homes.touch(Object.assign(groups.home(rows, row), { introducedEpoch: epoch }))
     }
     beginEra(state, entry, row, targetSets)
+    const { isLarge, memberCount } = groups.info(rows, row)
+    const becomesLarge = joins && memberCount + event.uids.length > largeAbove
+    const body = encodeGroupEvent(event, isLarge || becomesLarge)
     const fields = { from: uid, clientMsgId, type: messageTypes.bytes }
-    const message = { ...fields, kind: messageKinds.membership, body: encodeGroupEvent(event) }
+    const message = { ...fields, kind: messageKinds.membership, body }
     appendOwnMessage(state, entry, row, message, targetSets)
   } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
   const setsListing = ['create', 'update'].includes(change.action) || event?.owner === ''

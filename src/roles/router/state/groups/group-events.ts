@@ -4,6 +4,7 @@ import {
   decodeGroupEvent,
   type GroupEvent,
   groupLimits,
+  isEventOfLargeGroup,
   type SettingsPatch
 } from '../../../../protocol/packets/group-layouts.ts'
 import { hardLimits, type Message } from '../../../../protocol/packets/layouts.ts'
@@ -105,6 +106,7 @@ function applyEvent(
   const { action, uids } = event
   // A group that was lost with its set can be created again.
   if (action === 'create') groups.clear(rows, group)
+  if (isEventOfLargeGroup(message.body)) groups.setLarge(rows, group, true)
   const info = groups.info(rows, group)
   groups.infos.touch(info)
   info.version = message.msgid
@@ -156,7 +158,7 @@ function join(
     historyTo: info.settings.history === 'all' ? msgid : (former?.historyTo ?? 0),
     intervals: [...earlier, { from: msgid, to: endless }]
   })
-  if (++info.memberCount > groupLimits.listedMembers) groups.setLarge(rows, group, true)
+  info.memberCount++
   const slot = slotOfKey(uid, space)
   if (!info.slots.includes(slot)) info.slots.push(slot)
 }
