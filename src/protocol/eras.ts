@@ -1,5 +1,6 @@
 import { platformBytes } from '../base/platform-bytes.ts'
 import type { Message } from './packets/layouts.ts'
+import { isSummary } from './packets/message-header.ts'
 
 /**
  * After the loss of a set, its slots are recovered from one replica (docs/internals/slot-moves.md).
@@ -85,7 +86,9 @@ export function lastBefore({ body }: Message): number {
 /** Whether no message is missing between `cursor` and `message`. */
 export function isNext(message: Message, cursor: number): boolean {
   if (message.msgid === cursor + 1) return true
-  return message.msgid > cursor && isBreak(message) && cursor >= lastBefore(message)
+  if (message.msgid <= cursor) return false
+  if (isSummary(message)) return cursor >= message.clientMsgId
+  return isBreak(message) && cursor >= lastBefore(message)
 }
 
 /** The size of a gap. If it includes a break, the size of the part before that is unknown. */

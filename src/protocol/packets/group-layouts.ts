@@ -39,7 +39,15 @@ export const groupLimits = {
   /** Largest group that answers who has read a message. */
   readByMembers: 100,
   /** Largest group that forwards signals, such as `typing`. */
-  signalMembers: 50
+  signalMembers: 50,
+  /** Groups that a passive device shows at once. */
+  shownGroups: 32,
+  /** A passive device that lacks more messages of a large group that it shows gets a summary. */
+  missedMessages: 1_000,
+  /** Unread mentions that a passive device gets when it catches up. */
+  missedMentions: 20,
+  /** Items of one INTEREST. */
+  reportedInterests: 1_000
 } as const
 
 /** Below this feature level, no group becomes large. */
@@ -217,6 +225,23 @@ export function isEventOfLargeGroup(body: Buffer): boolean {
 export function decodeGroupEvent(body: Buffer): GroupEvent {
   return groupEvent.read(new ByteReader(body))
 }
+
+/** The number of members after an event, minus the number before it. */
+export function memberCountChange(event: {
+  readonly action: GroupEvent['action']
+  readonly uids: readonly string[]
+}): number {
+  const { action, uids } = event
+  if (action === 'create' || action === 'add' || action === 'join') return uids.length
+  return action === 'leave' || action === 'remove' ? -uids.length : 0
+}
+
+/**
+ * What a connection wants of a large group. `all`: each message. The others are for passive
+ * devices, depending on whether they show the group.
+ */
+export const interest = oneOf(['all', 'shown', 'hidden'], 'all')
+export type Interest = ValueOf<typeof interest>
 
 /** `sinceMs`: time of the join. `mutedUntilMs`: wall clock; 0 or past if the member may write. */
 export const groupMember = record(

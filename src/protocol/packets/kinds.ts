@@ -21,6 +21,7 @@ import { shareMax } from '../share.ts'
 import { conversationKinds } from './conversation-kinds.ts'
 import { eventKinds } from './event-kinds.ts'
 import { groupKinds } from './group-kinds.ts'
+import { groupLimits, interest } from './group-layouts.ts'
 import { hookKinds } from './hook-kinds.ts'
 import { type Kind, kind, type RequestRules } from './kind.ts'
 import {
@@ -44,6 +45,7 @@ import {
   session,
   sessionRange,
   sessionState,
+  shown,
   slotParts,
   startMs,
   storedMessage,
@@ -163,7 +165,8 @@ export const kinds = {
       fromNewest: bool(),
       position: optional(position),
       periodic: bool(),
-      startMs
+      startMs,
+      shown
     })
   ),
   /**
@@ -224,12 +227,17 @@ export const kinds = {
   ...hookKinds,
 
   // Router and transfer
+  /** `interest`: in a large group, that of these connections as far as the leader knows. */
   DELIVER: kind(
     88,
     struct({
       transferBootId: id48(),
       items: list(
-        record({ connIds: list(uint(), hardLimits.listItems), page }),
+        record({
+          connIds: list(uint(), hardLimits.listItems),
+          page,
+          interest: added(optional(interest), undefined)
+        }),
         hardLimits.listItems
       )
     })
@@ -248,6 +256,16 @@ export const kinds = {
   RECEIPTS: kind(
     91,
     struct({ items: list(record({ uid, session, msgid: uint() }), hardLimits.listItems) })
+  ),
+  /** These connections have another interest in a large group than the leader assumes. */
+  INTEREST: kind(
+    92,
+    struct({
+      items: list(
+        record({ session, uid, transferBootId: id48(), connId: uint(), interest }),
+        groupLimits.reportedInterests
+      )
+    })
   ),
   /** A newer connection replaced this one, or an operator ended it. */
   EVICT: kind(89, struct({ transferBootId: id48(), connId: uint(), ...eviction })),

@@ -191,6 +191,9 @@ export const changeFields = {
  */
 export const startMs = added(optional(uint()), undefined)
 
+/** Present if the device is passive: the groups that it shows. See "Passive devices" there. */
+export const shown = added(optional(list(session, groupLimits.shownGroups)), undefined)
+
 export const signalPieceBytes = 1_024
 
 /**

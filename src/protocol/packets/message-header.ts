@@ -29,6 +29,7 @@ import {
  * - `expiry`: older messages have left the routers; its body is an `expiry`.
  * - `retention`: its sender has set the `retentionPolicy` in its body for the conversation.
  * - `disappearance`: the timer of some messages has ended; its body is a `disappearance`.
+ * - `summary`: stands for several messages of a large group; its body is a `summary`. Never stored.
  */
 export const messageKinds = {
   content: 0,
@@ -43,7 +44,8 @@ export const messageKinds = {
   unpin: 9,
   expiry: 10,
   retention: 11,
-  disappearance: 13
+  disappearance: 13,
+  summary: 14
 } as const
 
 /** Limits of the format: the bytes of a header, and the lengths of its lists. */
@@ -67,7 +69,10 @@ export interface MessageHeader {
   readonly mentions: readonly string[]
   /** Only routers see it: the other member had blocked the sender, and gets a placeholder. */
   readonly withheld?: boolean | undefined
-  /** Added by routers to a content message that has amendments. */
+  /**
+   * Added by routers to a content message that has amendments. In a reaction that a passive device
+   * gets, `reactions` has the counts of the target.
+   */
   readonly status?: MessageStatus | undefined
   /**
    * A system notice. Only back ends can send, edit and recall it. In a recall, it also
@@ -205,6 +210,10 @@ function fieldCountOf(header: MessageHeader): number {
 /** Whether applications show the message. Breaks have this kind too. */
 export function isContent({ header }: { readonly header?: MessageHeader | undefined }): boolean {
   return header === undefined || header.kind === messageKinds.content
+}
+
+export function isSummary({ header }: { readonly header?: MessageHeader | undefined }): boolean {
+  return header?.kind === messageKinds.summary
 }
 
 /** Whether only its thread shows a content message. */

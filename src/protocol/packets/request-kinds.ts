@@ -31,6 +31,7 @@ import {
   route,
   routerPage,
   session,
+  shown,
   signInIds,
   signInLimits,
   startMs,
@@ -111,7 +112,8 @@ const syncRequest = struct({
   fromNewest: bool(),
   position: optional(position),
   skip: uint(),
-  startMs
+  startMs,
+  shown
 })
 /**
  * Only the first part has the changes since the position. `next`: `skip` of the next part; 0 = all

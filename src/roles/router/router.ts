@@ -343,6 +343,9 @@ export class Router implements Role {
       case 'RECEIPTS':
         this.#leader.receipts.take(from, received)
         break
+      case 'INTEREST':
+        this.#leader.delivery.takeInterests(from, received.payload)
+        break
       case 'RENEW':
         this.#leader.leases.onRenew(from, received)
         break

@@ -208,6 +208,7 @@ export class Transfer implements TransferRole {
 
   flush(): void {
     this.#requests.pushes.flush()
+    this.#requests.interests.flush()
     this.#rooms.flush()
     this.#fanOut.flush()
   }
@@ -395,18 +396,21 @@ export class Transfer implements TransferRole {
   #onRouterPacket(from: EndpointId, order: ConnectionPacket): void {
     if (!isFrom(from, 'router') || order.payload.transferBootId !== this.#instance.bootId) {
       this.#env.metrics.count('transfer_fenced_total')
-    } else if (order.kind === 'DELIVER') this.#deliver(order.payload)
+    } else if (order.kind === 'DELIVER') this.#deliver(from, order.payload)
     else if (order.kind === 'EVICT') this.#evict(order.payload)
     else if (order.kind === 'UNWATCH')
       this.#requests.watches.remove(order.payload, this.#connections)
     else this.#requests.notices.forward(order.payload, this.#connections)
   }
 
-  #deliver({ items }: PayloadOf<'DELIVER'>): void {
+  #deliver(leader: EndpointId, { items }: PayloadOf<'DELIVER'>): void {
     const dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
     for (let i = 0; i < items.length; i++) {
       const { connIds, page } = items[i]!
-      if (isGroup(page.session) && this.#rounds.add(page, this.#receivers(connIds))) continue
+      if (isGroup(page.session)) {
+        this.#deliverToGroup(leader, items[i]!, dueAtMs)
+        continue
+      }
       for (let j = 0; j < connIds.length; j++) {
         const connection = this.#connections.get(connIds[j]!)
         if (connection === undefined) this.#closer.closeAgain(connIds[j]!)
@@ -414,6 +418,19 @@ export class Transfer implements TransferRole {
         this.#requests.push(connection, page, dueAtMs)
         this.#watch(connection, dueAtMs)
       }
+    }
+  }
+
+  #deliverToGroup(leader: EndpointId, item: DeliveredItem, dueAtMs: number): void {
+    const { connIds, page, interest } = item
+    const all = this.#receivers(connIds)
+    const receivers = interest
+      ? this.#requests.interests.receivers(leader, page, interest, all)
+      : all
+    if (this.#rounds.add(page, receivers, interest === 'hidden')) return
+    for (const connection of receivers) {
+      this.#requests.push(connection, page, dueAtMs)
+      this.#watch(connection, dueAtMs)
     }
   }
 
@@ -505,6 +522,8 @@ export class Transfer implements TransferRole {
     if (phase === 'open') this.#closer.close(connection)
   }
 }
+
+type DeliveredItem = PayloadOf<'DELIVER'>['items'][number]
 
 /** What routers send about the connections of one run of a gateway. */
 type ConnectionPacket = Packet<'DELIVER' | 'EVICT' | 'NOTIFY' | 'UNWATCH'>

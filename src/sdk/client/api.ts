@@ -126,6 +126,11 @@ export interface ClientEvents {
   expiry: Expiry
   /** Messages have disappeared. An application that stores messages deletes them too. */
   disappearance: Disappearance
+  /**
+   * A `passive` client has not received these messages. They may have edited or removed earlier
+   * ones, so an application that stores messages reads them again.
+   */
+  skip: { readonly session: string; readonly first: number; readonly last: number }
   state: ConnectionStatus
   /**
    * The device is connected to another cluster than before. Read again what the application shows.
@@ -270,6 +275,13 @@ export interface ClientSettings {
    * first connection. Default: `newest` in browsers, else `oldest`.
    */
   readonly startAt?: 'oldest' | 'newest' | undefined
+  /**
+   * Of a group that has had more than 5,000 members, the client gets all messages only while its
+   * `conversation` is open, or its level is `all` and `notify` has a listener. Otherwise it gets
+   * mentions at once, and the unread count and the preview every few seconds. Joins, leaves and
+   * reactions of others arrive as counts. Default: false, each message is delivered.
+   */
+  readonly passive?: boolean | undefined
   /**
    * The room that this client will mainly listen to. The entry point places its listeners on few
    * gateways. Default: the first room that is joined at the time of the sign-in.

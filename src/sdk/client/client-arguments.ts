@@ -70,6 +70,7 @@ const optionFields = (platform: Platform) =>
     deviceId: optional(deviceId),
     store: optional(store),
     keepUnsent: optional(rules.flag, platform.keepUnsent),
+    passive: optional(rules.flag, false),
     startAt: optional(oneOf(['oldest', 'newest'] as const), platform.startAt),
     room: optional(roomName),
     log: optional(logRule, platform.log)

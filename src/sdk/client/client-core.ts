@@ -170,6 +170,11 @@ export class ClientCore {
     }
   }
 
+  /** `CoreEnv.shown` has another result. */
+  shownChanged(): void {
+    this.#catchUp.shownChanged()
+  }
+
   /** @param rarely `tick` is called only once a minute. */
   ticksRarely(rarely: boolean): void {
     this.#ticksRarely = rarely

@@ -1,8 +1,10 @@
 import { callable, oneOf } from '../../protocol/arguments.ts'
+import { type Summary, summaryIn } from '../../protocol/content/summary.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
 import { isContent } from '../../protocol/packets/message-header.ts'
 import { disappearanceIn, expiryIn } from '../../protocol/packets/retention-kinds.ts'
 import type { ClientEvents } from './api.ts'
+import type { Call } from './calls.ts'
 import { updateOf } from './conversations/amendments.ts'
 import type { Conversations } from './conversations/conversations.ts'
 import type { Presence } from './conversations/presence.ts'
@@ -21,6 +23,7 @@ export interface EventSources {
   readonly presence: Presence
   readonly live: LiveConversations
   readonly threads: ThreadList
+  readonly call: Call
   uid(): string
   /** Whether this tab of a browser emits `notify`. */
   notifies(): boolean
@@ -34,6 +37,7 @@ const names: Readonly<Record<keyof ClientEvents, true>> = {
   membership: true,
   expiry: true,
   disappearance: true,
+  skip: true,
   state: true,
   reset: true,
   storage: true,
@@ -53,6 +57,7 @@ const eventsOfMessages = [
   'membership',
   'expiry',
   'disappearance',
+  'skip',
   'conversation'
 ]
 const eventName = oneOf(Object.keys(names))
@@ -100,9 +105,25 @@ export function dispatch(sources: EventSources, session: string, message: Messag
     const expiry = expiryIn(message)
     if (expiry && expiry.outcome !== 'archived')
       events.emit('expiry', { session, first: expiry.first })
+    const summary = summaryIn(message)
+    if (summary && summary.covers !== 'activity') skipped(sources, session, message, summary)
     return
   }
   if (events.hasListener('notify')) notifyOf(sources, session, message)
+}
+
+/** The newest reply of each followed thread is read for its notification. */
+function skipped(sources: EventSources, session: string, message: Message, summary: Summary): void {
+  const { events, threads, call } = sources
+  events.emit('skip', { session, first: message.clientMsgId + 1, last: message.msgid })
+  if (!events.hasListener('notify') || !sources.notifies()) return
+  for (const { root, msgid } of summary.replies) {
+    threads.notifyIfUnread({ session, root, msgid }, async () => {
+      const page = await call('HISTORY', { session, from: msgid, limit: 1 }, {}).catch(() => {})
+      const reply = page?.messages[0]
+      if (reply?.msgid === msgid && isContent(reply)) notifyOf(sources, session, reply)
+    })
+  }
 }
 
 function notifyOf(sources: EventSources, session: string, message: Message): void {
@@ -112,7 +133,11 @@ function notifyOf(sources: EventSources, session: string, message: Message): voi
   if (received.from === sources.uid() || received.type === 'break' || received.recalled) return
   const notify = (): void => void events.emit('notify', received)
   void conversations.notifies(received).then(wanted => {
-    if (wanted === 'ifFollowed') sources.threads.notifyIfUnread(received, notify)
+    if (wanted === 'ifFollowed')
+      sources.threads.notifyIfUnread(
+        { session, root: received.thread!.root, msgid: message.msgid },
+        notify
+      )
     else if (wanted) notify()
   })
 }

@@ -38,6 +38,7 @@ import { Presence } from './conversations/presence.ts'
 import { ThreadList } from './conversations/thread-list.ts'
 import type { ClientState, CoreEnv, DialEvents } from './core-env.ts'
 import { Emitter } from './emitter.ts'
+import { ShownGroups } from './groups/shown-groups.ts'
 import { LiveConversations } from './live/live-conversation.ts'
 import type { DeviceEnv, Network, Platform } from './platform.ts'
 import { withTimeout } from './promises.ts'
@@ -129,6 +130,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     closeError: () => this.#closeError,
     log: () => this.#options.log
   })
+  readonly #shown = new ShownGroups(() => this.#options.passive && this.#core?.shownChanged())
   #core: ClientCore | undefined
   #heartbeatTimer: ReturnType<typeof setTimeout> | undefined
   #firstConnection: Promise<void> | undefined
@@ -190,6 +192,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       clock,
       call: (kind, request, call) => this.#call(kind, request, call),
       isConnected: () => this.#core?.state === 'connected',
+      shown: options.passive ? this.#shown : undefined,
       newestMsgid: session => this.#receiver.inbox.newestMsgid(session)
     })
     this.#start = new DeviceStart({
@@ -420,6 +423,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       sendSignal: (session, name) => this.sendSignal(session, name),
       restoredFrom: () => this.#start.restoredFrom,
       consume: () => this.#receiver.add(() => {}),
+      show: session => this.#shown.open(session),
       onListenerFailure: this.#onListenerFailure
     })
     this.#events.on('reset', () => live.reset())
@@ -435,6 +439,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       live: this.parts.live,
       threads: new ThreadList(this.parts.call, () => this.uid, this.#events),
       uid: () => this.uid,
+      call: this.parts.call,
       notifies: () => this.#network.primary
     }
   }
@@ -524,6 +529,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
         this.#conversations.refresh()
         this.#sources.threads.refresh()
       },
+      shown: this.#options.passive ? () => this.#shown.sessions : undefined,
       onCluster: cluster => this.#start.onCluster(cluster),
       ...this.#start.begin()
     }

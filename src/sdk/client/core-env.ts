@@ -54,6 +54,8 @@ export interface CoreEnv extends Clock {
    */
   onChangesUnknown?(): void
   readonly onStarted?: Start['onStarted']
+  /** Defined if the device is passive. Returns the groups whose messages it needs. */
+  readonly shown?: (() => string[]) | undefined
   /** Called for each connection. Returns a value if the device must start anew in this cluster. */
   onCluster?(cluster: ConnectedCluster): Start | undefined
 }

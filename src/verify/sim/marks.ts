@@ -62,6 +62,7 @@ export const markNames = [
   'history read from a copy',
   'signal received',
   'group changed',
+  'summary received',
   'room message received',
   'listener told that it left a room',
   'contact seen online',

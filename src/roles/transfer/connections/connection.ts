@@ -94,6 +94,8 @@ export class Connection implements WheelEntry {
   turnPages: Page[] | undefined
   /** One entry for each session. They are few. */
   unacked: Unacked[] | undefined
+  /** The groups that the device shows. Undefined unless it is passive. */
+  shown: readonly string[] | undefined
   /** Undefined unless the client has sent WATCH. */
   watch: Watch | undefined
   /** Undefined unless the client has sent ROOM_JOIN. */

@@ -45,9 +45,10 @@ export class PageRounds {
   /**
    * False if the caller has to push the page at once. A page for few connections waits only behind
    * other pages of its session: clients would take its early arrival for a loss.
+   * @param isHidden the receivers do not show the group. Their pages delay no others.
    */
-  add(page: Page, receivers: readonly Connection[]): boolean {
-    const { session } = page
+  add(page: Page, receivers: readonly Connection[], isHidden: boolean): boolean {
+    const session = isHidden ? `${page.session}\n` : page.session
     let rounds = this.#sessions.get(session)
     if (rounds === undefined && receivers.length <= directConnectionsMax) return false
     const sizeBytes = pageBytes(page) + receivers.length * bytesPerReceiver

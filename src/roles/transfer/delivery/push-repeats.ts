@@ -1,5 +1,6 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { Page } from '../../../protocol/packets/layouts.ts'
+import { isSummary } from '../../../protocol/packets/message-header.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { isGroup } from '../../../protocol/session.ts'
 import type { Connection, Unacked } from '../connections/connection.ts'
@@ -48,12 +49,16 @@ export class PushRepeats {
     this.#groups.expire()
   }
 
-  /** Waits for the acknowledgement of a page. Returns the time of the first check. */
+  /**
+   * Waits for the acknowledgement of a page, unless it is only a summary. Returns the time of the
+   * first check.
+   */
   watch(
     connection: Connection,
     page: Page,
     dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
   ): number {
+    if (connection.shown !== undefined && page.messages.every(isSummary)) return dueAtMs
     const unacked = connection.pushed(page, dueAtMs, this.#options.limits.watchedSessions)
     if (unacked && isGroup(page.session) && unacked.upTo === page.messages.at(-1)!.msgid) {
       unacked.newest = this.#groups.keep(page)

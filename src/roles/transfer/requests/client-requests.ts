@@ -21,6 +21,7 @@ import type { RouteClient } from '../../route/route-client.ts'
 import type { Connection } from '../connections/connection.ts'
 import { RecentPushes } from '../connections/recent-pushes.ts'
 import type { FanOut } from '../delivery/fan-out.ts'
+import { Interests } from '../delivery/interests.ts'
 import { Notices } from '../delivery/notices.ts'
 import { PushRepeats, repeatAfterMs } from '../delivery/push-repeats.ts'
 import { Pushes } from '../delivery/pushes.ts'
@@ -80,6 +81,7 @@ interface SyncPart extends Read {
  * packet to the client.
  */
 export class ClientRequests {
+  readonly interests: Interests
   readonly notices: Notices
   readonly pushes: Pushes
   readonly repeats: PushRepeats
@@ -110,6 +112,7 @@ export class ClientRequests {
     this.pushes = new Pushes(links, env.metrics, options.limits.pushBytes)
     this.#receipts = new Receipts(env, route, options.setId)
     this.repeats = new PushRepeats(env, caller, this.pushes, fanOut, this.#receipts, options)
+    this.interests = new Interests(env)
     this.notices = new Notices(links, env.metrics)
     this.#options = options
     this.#signals = new Signals(env, caller)
@@ -258,6 +261,7 @@ export class ClientRequests {
     }
     if (!this.#admit(connection, request)) return
     connection.pinging = true
+    this.interests.update(connection, request.payload.shown)
     if (request.payload.periodic) connection.recentPushes = new RecentPushes()
     // It also pays for the contacts that are watched until the next heartbeat.
     const costBytes =
@@ -323,8 +327,8 @@ export class ClientRequests {
   #catchUp(part: SyncPart): void {
     const { connection, request, costBytes, skip } = part
     const { uid } = connection
-    const { share, cursors, fromNewest, position, startMs } = request.payload
-    const catchUp = { uid, share, cursors, fromNewest, position, startMs, skip }
+    const { share, cursors, fromNewest, position, startMs, shown } = request.payload
+    const catchUp = { uid, share, cursors, fromNewest, position, startMs, shown, skip }
     this.#caller.request('SYNC', catchUp, this.#options.times.requestDeadlineMs, result => {
       const failed = result instanceof RingsetError
       const pages = failed ? [] : result.payload.pages
@@ -353,10 +357,11 @@ export class ClientRequests {
     // again.
     const whole = this.pushes.flushOne(connection)
     const { pushBytes } = this.#options.limits
-    const { reads, position, compare, startMs } = part.found ?? result
+    const { position, compare, startMs } = part.found ?? result
+    const reads = part.found?.reads.concat(result.reads) ?? result.reads
     const heads = part.found?.heads.concat(result.heads) ?? result.heads
     const found = { heads, reads, position, compare, startMs }
-    if (next > 0 && whole && pagesBytes < pushBytes && heads.length < headsMax) {
+    if (next > 0 && whole && pagesBytes < pushBytes && heads.length + reads.length < headsMax) {
       return { ...part, skip: next, pagesBytes, found }
     }
     const more = result.more || next > 0 || !whole

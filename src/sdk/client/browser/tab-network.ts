@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import type { KindName } from '../../../protocol/packets/kinds.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
@@ -83,6 +84,8 @@ export class TabNetwork implements Network, Tabs {
   #startMs: number | undefined
   /** Users whose presence each tab watches. */
   readonly #watchedByTab = new Map<string, readonly string[]>()
+  /** The groups that each tab shows; undefined if the tab is not passive. */
+  readonly #shownByTab = new Map<string, readonly string[] | undefined>()
   readonly #rooms = new TabRooms()
   // In the others:
   #silenceTimer: ReturnType<typeof setTimeout> | undefined
@@ -204,6 +207,7 @@ export class TabNetwork implements Network, Tabs {
     if (closed.length > 0) events.adopt(await this.orphans())
     for (const id of closed) {
       this.#tabsToAdopt.delete(id)
+      this.#shownByTab.delete(id)
       this.#leaveRooms(id)
     }
   }
@@ -256,6 +260,7 @@ export class TabNetwork implements Network, Tabs {
     if (this.primary && this.#tabs.size > 0) this.#post({ to: undefined, closed: { code, text } })
     this.#tabs.clear()
     this.#watchedByTab.clear()
+    this.#shownByTab.clear()
     this.#rooms.clear()
   }
 
@@ -298,6 +303,7 @@ export class TabNetwork implements Network, Tabs {
     if (left) {
       this.#tabs.delete(from)
       this.#watchedByTab.delete(from)
+      this.#shownByTab.delete(from)
       this.#leaveRooms(from)
     } else if (packet === undefined) {
       this.#tabs.add(from)
@@ -314,13 +320,13 @@ export class TabNetwork implements Network, Tabs {
         fromNewest: false,
         startMs: this.#startMs
       }
-      this.#gateway?.send({ ...packet, payload })
+      this.#forward(from, { ...packet, payload })
     } else if (packet.kind !== 'BYE') this.#forward(from, packet)
   }
 
   #forward(tab: string, packet: Packet): boolean {
     if (!this.#rooms.passes(tab, packet)) return true
-    return this.#gateway?.send(this.#mergeWatchLists(tab, packet)) ?? false
+    return this.#gateway?.send(this.#mergeShown(tab, this.#mergeWatchLists(tab, packet))) ?? false
   }
 
   #leaveRooms(tab: string): void {
@@ -334,6 +340,16 @@ export class TabNetwork implements Network, Tabs {
     this.#watchedByTab.set(tab, uids)
     const all = new Set([...uids, ...[...this.#watchedByTab.values()].flat()])
     return { ...packet, payload: { uids: [...all].slice(0, hardLimits.watchedUsers) } }
+  }
+
+  /** The same for the groups that the tabs show. The connection is passive if all tabs are. */
+  #mergeShown(tab: string, packet: Packet): Packet {
+    if (packet.kind !== 'PING') return packet
+    this.#shownByTab.set(tab, packet.payload.shown)
+    const lists = [packet.payload.shown, ...this.#shownByTab.values()]
+    const all = [...new Set(lists.flatMap(list => list ?? []))].slice(0, groupLimits.shownGroups)
+    const shown = lists.includes(undefined) ? undefined : all
+    return { ...packet, payload: { ...packet.payload, shown } }
   }
 
   /** Connects through the tab that holds the lock. */

@@ -112,7 +112,12 @@ export function amended(message: Message, amendment: Message, uid: string): Mess
   if (kind === 'edit') return { ...withStatus({ editedAtMs: editTimeOf(amendment) }), type, body }
   if (kind === 'pin' || kind === 'unpin') return withStatus({ pinned: kind === 'pin' })
   const change = { emoji: textOf(body), from, isOwn: from === uid, adds: kind === 'react' }
-  return withStatus({ reactions: reactionsAfter(status.reactions, change) })
+  const counts = header.status?.reactions.map(reaction => {
+    const isChanged = change.isOwn && reaction.emoji === change.emoji
+    const wasOwn = status.reactions.some(({ emoji, own }) => own && emoji === reaction.emoji)
+    return { ...reaction, own: isChanged ? change.adds : wasOwn }
+  })
+  return withStatus({ reactions: counts ?? reactionsAfter(status.reactions, change) })
 }
 
 /** The root of a thread after a reply, or after the recall of one. */

@@ -1,8 +1,11 @@
 import { getOrInsert } from '../../../base/collections/lookup.ts'
 import type { Clock } from '../../../base/ports.ts'
+import { summaryIn } from '../../../protocol/content/summary.ts'
+import { chosenLevel } from '../../../protocol/packets/conversation-layouts.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { Message as ProtocolMessage, ReadState } from '../../../protocol/packets/layouts.ts'
 import { isContent, isThreadOnly, messageKinds } from '../../../protocol/packets/message-header.ts'
+import { isCrowded, levelInForce } from '../../../protocol/push/notify-level.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
 import type {
   CallOptions,
@@ -17,6 +20,7 @@ import { conversationRange } from '../client-arguments.ts'
 import type { Emitter } from '../emitter.ts'
 import type { GroupEvent } from '../groups/group-api.ts'
 import { groupEventOf, summaryAfter } from '../groups/group-state.ts'
+import type { ShownGroups } from '../groups/shown-groups.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 import { KnownConversation } from './known-conversation.ts'
@@ -30,6 +34,8 @@ interface ConversationsOptions {
   readonly events: Emitter<ClientEvents>
   readonly call: Call
   readonly isConnected: () => boolean
+  /** Defined if the device is passive. */
+  readonly shown?: ShownGroups | undefined
   /** The highest msgid of a session that the gateway has reported; 0: none. */
   readonly newestMsgid: (session: string) => number
 }
@@ -281,14 +287,23 @@ export class Conversations {
     this.#marks.received(session)
     const listsAll = this.#options.events.hasListener('conversation')
     const follower = this.#followers.get(session)
-    if (!listsAll && follower === undefined) return
+    const summary = summaryIn(message)
+    if (!listsAll && follower === undefined) {
+      if (summary) this.#noteLarge(session)
+      return
+    }
     const entry = this.#entry(session)
     const isNew = listsAll && (!entry.isShown || entry.reported === '')
     // The first messages of a blocked user must not make a conversation appear.
     if (isNew && message.header?.kind === messageKinds.hidden) return
     if (!isNew && message.msgid <= entry.latestMsgid) return
     const isNext = message.msgid > entry.latestMsgid
-    const isExact = isNext && entry.apply(message, this.#options.uid())
+    const uid = this.#options.uid()
+    const isExact =
+      isNext &&
+      (summary ? entry.applySummary(message.msgid, summary, uid) : entry.apply(message, uid))
+    const { preview } = summary ?? {}
+    if (preview && preview.msgid >= (entry.message?.msgid ?? 0)) this.#keepMessage(entry, preview)
     if (isNext && isContent(message) && !isThreadOnly(message)) this.#keepMessage(entry, message)
     if (isNext) this.#keepEvent(session, message)
     if (listsAll && (isNew || !isExact)) {
@@ -301,6 +316,13 @@ export class Conversations {
     if (isExact) return
     entry.hasState = false
     follower?.(true)
+  }
+
+  /** Without a list, only the level of the group is needed. */
+  #noteLarge(session: string): void {
+    const entry = this.#entry(session)
+    entry.hasSummaries = true
+    this.#reportChanges(entry)
   }
 
   /** The cluster's state of a session. It may be older than the known one. */
@@ -447,6 +469,7 @@ export class Conversations {
       events.emit('read', { session, uid: uid(), msgid })
     }
     this.#followers.get(session)?.(false)
+    if (isGroup(session)) this.#options.shown?.setNotifying(session, this.#notifiesOfAll(entry))
     if (!this.#isListed(entry)) return
     if (entry.message === undefined) {
       if (!this.#outdatedEntries.has(session)) this.#markOutdated(session)
@@ -457,6 +480,15 @@ export class Conversations {
     if (summary === entry.reported) return
     entry.reported = summary
     events.emit('conversation', conversation)
+  }
+
+  /** Whether a group that may be large notifies of each message. */
+  #notifiesOfAll({ state, group, hasSummaries }: KnownConversation): boolean {
+    const chosen = chosenLevel(state.settings)
+    const { memberCount = Number.POSITIVE_INFINITY } = group ?? {}
+    const level = levelInForce(chosen, this.preferences.userLevel.notify, true, memberCount)
+    const mayBeLarge = hasSummaries || (chosen === 'all' && isCrowded(memberCount))
+    return level === 'all' && mayBeLarge && this.#options.events.hasListener('notify')
   }
 
   #readTo({ state, sentTo }: KnownConversation): number {

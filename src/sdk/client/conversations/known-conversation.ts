@@ -1,3 +1,4 @@
+import type { Summary } from '../../../protocol/content/summary.ts'
 import {
   chosenLevel,
   defaultConversationSettings
@@ -13,7 +14,7 @@ import { levelInForce } from '../../../protocol/push/notify-level.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
 import type { Conversation } from '../api.ts'
 import type { GroupSummary } from '../groups/group-api.ts'
-import { changesMembership, groupEventOf, summaryAfter } from '../groups/group-state.ts'
+import { changesMembership, groupEventOf, summaryAfter, withFacts } from '../groups/group-state.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
 import { amended, statusOf } from './amendments.ts'
 import type { Preferences } from './preferences.ts'
@@ -43,8 +44,14 @@ export class KnownConversation {
   /** A request for the state. */
   reading: Promise<void> | undefined
   isResettingMark = false
-  /** Unread messages above `state.latest`. */
-  #newer: { readonly msgid: number; mentionBy: string | undefined }[] = []
+  /** Whether a summary has arrived. Heartbeats then correct the counts, which saves reads. */
+  hasSummaries = false
+  /** Unread messages above `state.latest`. An entry with `counted` stands for these messages. */
+  #newer: {
+    readonly msgid: number
+    mentionBy?: string | undefined
+    readonly counted?: number[]
+  }[] = []
 
   constructor(session: string) {
     this.state = { session, latest: 0, unread: 0, readTo: 0, peerReadTo: 0, peerDeliveredTo: 0 }
@@ -76,7 +83,18 @@ export class KnownConversation {
     this.#newer = this.#newer.filter(({ msgid }) => msgid > this.state.latest)
   }
 
-  /** Applies a message of any kind. Returns false if the entry has to be read again. */
+  /** Returns false if the entry has to be read again. */
+  applySummary(msgid: number, { counted, group }: Summary, uid: string): boolean {
+    const unknown = counted.filter(id => id > this.latestMsgid)
+    this.latestMsgid = msgid
+    this.hasSummaries = true
+    this.group &&= withFacts(this.group, group, uid)
+    if (unknown.length > 0 && msgid > this.state.latest && this.#newer.length < newerMax)
+      this.#newer.push({ msgid, counted: unknown })
+    return this.#newer.length < newerMax
+  }
+
+  /** Applies a message of any other kind. Returns false if the entry has to be read again. */
   apply(message: Message, uid: string): boolean {
     const { msgid, from, header } = message
     const { session, latest } = this.state
@@ -100,7 +118,8 @@ export class KnownConversation {
         (this.#dropMention(header.target) && !header.thread?.broadcast)
       // The messages of an erased user are no longer unread.
       const isUnread = isErasure(message) && msgid > latest && header!.target > this.state.readTo
-      return follows && isCounted && !isUnread && !(event && changesMembership(event, uid))
+      const isExact = this.hasSummaries || (isCounted && !isUnread)
+      return follows && isExact && !(event && changesMembership(event, uid))
     }
     if (isThreadOnly(message)) return follows
     if (from === uid) {
@@ -143,6 +162,10 @@ export class KnownConversation {
     // A cursor in the middle that is not confirmed yet: the exact number comes with the answer.
     const known = hasReadAll ? undefined : state
     const newer = this.#newer.filter(({ msgid }) => msgid > readTo)
+    const floor = Math.max(readTo, state.latest)
+    const count = ({ counted }: (typeof newer)[number]): number =>
+      counted?.filter(msgid => msgid > floor).length ?? 1
+    const newerCount = newer.reduce((sum, entry) => sum + count(entry), 0)
     const mentions = newer.filter(({ mentionBy }) => mentionBy && !blockedUsers.has(mentionBy))
     const isVisible = message && isContent(message) && message.msgid > settings.clearedTo
     return {
@@ -157,7 +180,7 @@ export class KnownConversation {
       peer: peerOf(parseSession(session), uid) ?? '',
       latest: isVisible ? new ReceivedMessage(session, message) : undefined,
       atMs: message?.atMs ?? 0,
-      unread: blocked ? 0 : (known?.unread ?? 0) + newer.length,
+      unread: blocked ? 0 : (known?.unread ?? 0) + newerCount,
       unreadMentions: (known?.mentions ?? 0) + mentions.length,
       isBlocked: blocked
     }

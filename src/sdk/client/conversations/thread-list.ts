@@ -1,3 +1,4 @@
+import { type Summary, summaryIn } from '../../../protocol/content/summary.ts'
 import type { Message, ReadState } from '../../../protocol/packets/layouts.ts'
 import type { MessageHeader } from '../../../protocol/packets/message-header.ts'
 import type { ClientEvents } from '../api.ts'
@@ -5,10 +6,15 @@ import type { Call } from '../calls.ts'
 import type { Emitter } from '../emitter.ts'
 import { RepeatedRead } from '../live/repeated-read.ts'
 import type { FollowedThread } from '../message-api.ts'
-import type { ReceivedMessage } from '../receiving/received-message.ts'
 
 /** Replies that are kept until it is known whether the user follows their threads. */
 const undecidedMax = 100
+
+interface Reply {
+  readonly session: string
+  readonly root: number
+  readonly msgid: number
+}
 
 /** Keeps the followed threads up to date, while the application listens to them or to `notify`. */
 export class ThreadList {
@@ -23,7 +29,7 @@ export class ThreadList {
   #threads: readonly FollowedThread[] = []
   /** Messages since the running request. They may concern threads that only its answer has. */
   #arrivals: [string, Message][] | undefined
-  #undecided: { reply: ReceivedMessage; notify: () => void }[] = []
+  #undecided: { reply: Reply; notify: () => void }[] = []
 
   constructor(call: Call, uid: () => string, events: Emitter<ClientEvents>) {
     this.#call = call
@@ -49,7 +55,9 @@ export class ThreadList {
 
   received(session: string, message: Message): void {
     this.#arrivals?.push([session, message])
-    if (message.header) this.#refreshAffected(session, message.header)
+    const summary = summaryIn(message)
+    if (summary) this.#refreshSummarized(session, summary)
+    else if (message.header) this.#refreshAffected(session, message.header)
     // Sending moves the read cursor of the main timeline without a notice.
     const isOwn = this.#threads.length > 0 && message.from === this.#uid()
     if (isOwn && this.#hasBroadcasts(session)) this.refresh(session)
@@ -64,6 +72,13 @@ export class ThreadList {
     return this.#arrivals !== undefined || this.#hasBroadcasts(session)
   }
 
+  #refreshSummarized(session: string, { covers, replies }: Summary): void {
+    const isAffected = (thread: FollowedThread) =>
+      thread.session === session &&
+      (covers === 'unlisted' || replies.some(({ root }) => root === thread.root))
+    if (this.#threads.some(isAffected)) this.refresh(session)
+  }
+
   #refreshAffected(session: string, header: MessageHeader): void {
     // Events of the group, expiries and disappearances have a kind and no target.
     const concernsAll = header.kind && !header.target
@@ -73,7 +88,7 @@ export class ThreadList {
   }
 
   /** The notice that the user follows a thread may arrive after its first reply. */
-  notifyIfUnread(reply: ReceivedMessage, notify: () => void): void {
+  notifyIfUnread(reply: Reply, notify: () => void): void {
     this.#undecided = [...this.#undecided, { reply, notify }].slice(-undecidedMax)
     this.update()
   }
@@ -107,7 +122,7 @@ export class ThreadList {
       }
       this.#undecided = this.#undecided.filter(({ reply, notify }) => {
         const thread = this.#threads.find(
-          thread => thread.session === reply.session && thread.root === reply.thread!.root
+          thread => thread.session === reply.session && thread.root === reply.root
         )
         if (thread && reply.msgid > thread.readTo) notify()
         return !thread

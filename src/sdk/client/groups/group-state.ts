@@ -1,6 +1,8 @@
+import type { Summary } from '../../../protocol/content/summary.ts'
 import {
   decodeGroupEvent,
   groupRoles,
+  memberCountChange,
   type GroupInfo as StoredInfo
 } from '../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
@@ -65,15 +67,26 @@ export function sortedMembers(members: Iterable<GroupMember>): GroupMember[] {
 export function summaryAfter<T extends GroupSummary>(group: T, event: GroupEvent, uid: string): T {
   const { action, uids, title } = event
   const state = statesAfter[action]
-  const sign = state === 'member' ? 1 : state === 'left' || state === 'removed' ? -1 : 0
   return {
     ...group,
     title,
-    memberCount: Math.max(group.memberCount + sign * uids.length, 0),
+    memberCount: Math.max(group.memberCount + memberCountChange(event), 0),
     dissolved: group.dissolved || action === 'dissolve',
     state: (uids.includes(uid) && state) || group.state,
     role: roleAfter(uid, group.role, event)
   }
+}
+
+/** The group as `uid` sees it after a summary of some of its messages. */
+export function withFacts<T extends GroupSummary>(
+  group: T,
+  facts: Summary['group'],
+  uid: string
+): T {
+  if (facts === undefined) return group
+  const { title, memberCount, owner } = facts
+  const role = owner === uid ? 'owner' : group.role === 'owner' ? 'admin' : group.role
+  return { ...group, title, memberCount, dissolved: owner === '', role: facts.role ?? role }
 }
 
 /** Like `summaryAfter`. An event that the group already contains has no effect. */

@@ -1,6 +1,13 @@
+import type { Summary } from '../../../protocol/content/summary.ts'
 import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember, MemberQuery } from '../groups/group-api.ts'
-import { changesMembership, infoAfter, membersAfter, sortedMembers } from '../groups/group-state.ts'
+import {
+  changesMembership,
+  infoAfter,
+  membersAfter,
+  sortedMembers,
+  withFacts
+} from '../groups/group-state.ts'
 import type { CallOptions } from '../message-api.ts'
 import { RepeatedRead } from './repeated-read.ts'
 
@@ -105,6 +112,14 @@ export class LiveGroup {
       .filter(({ msgid }) => msgid > after)
       .reduce(membersAfter, sortedMembers(byUid.values()))
     this.#onChange()
+  }
+
+  summarized(msgid: number, { covers, group }: Summary, uid: string): void {
+    const { info } = this
+    if (info === undefined || group === undefined || msgid <= info.version) return
+    this.info = { ...withFacts(info, group, uid), owner: group.owner }
+    this.#onChange()
+    if (covers === 'unlisted' || info.role !== this.info.role) void this.refresh()
   }
 
   received(event: GroupEvent, uid: string): void {

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { summaryIn } from '../../../protocol/content/summary.ts'
 import { isBreak, isGap } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
@@ -25,7 +26,7 @@ import type { FollowedThread } from '../message-api.ts'
 import type { UnsentItems } from '../sending/unsent-items.ts'
 import { LiveGroup } from './live-group.ts'
 import { RepeatedRead } from './repeated-read.ts'
-import { isItem, Timeline, timelineLimits } from './timeline.ts'
+import { continues, isItem, Timeline, timelineLimits } from './timeline.ts'
 import { Typing } from './typing.ts'
 
 /** The parts of a client that an open conversation uses. */
@@ -42,6 +43,8 @@ export interface OpenEnv {
   restoredFrom(): number
   /** Makes the client take messages. Returns a function that ends it. */
   consume(): () => void
+  /** Makes a passive client take all messages of a group. Returns a function that ends it. */
+  show(session: string): () => void
 }
 
 const { pageItems, keptItems } = timelineLimits
@@ -115,6 +118,7 @@ export class OpenConversation {
     this.#othersRead = new RepeatedRead(signal, onChange)
     this.#timerRead = new RepeatedRead(signal, onChange)
     signal.addEventListener('abort', env.consume())
+    if (group) signal.addEventListener('abort', env.show(session))
     if (root) {
       const stop = env.client.on('threads', all => {
         const followed = all.find(thread => thread.session === session && thread.root === root)
@@ -213,9 +217,9 @@ export class OpenConversation {
   /** Messages are skipped if they expire before their delivery. A break may void earlier ones. */
   #detectSkip(message: Message): void {
     if (!this.timeline.loaded || message.msgid <= this.#appliedTo) return
-    const isNext = !isBreak(message) && message.msgid === this.#appliedTo + 1
+    const follows = !isBreak(message) && continues(message, this.#appliedTo)
     this.#appliedTo = message.msgid
-    if (!isNext) this.#readAgain()
+    if (!follows) this.#readAgain()
   }
 
   #readAgain(): void {
@@ -342,16 +346,18 @@ export class OpenConversation {
     for (const arrivals of this.#arrivals)
       if (arrivals.length <= arrivalsMax) arrivals.push(message)
     if (isContent(message)) this.typing.remove(message.from)
-    const followsGap = this.timeline.loaded && message.msgid > this.timeline.newest + 1
     const isNew = message.msgid > this.timeline.newest
+    const followsGap = this.timeline.loaded && isNew && !continues(message, this.timeline.newest)
     this.#apply(message)
     const policy = policyIn(message)
     if (policy !== undefined && isNew) this.timer = policy
     // The policy is lost with its set. After a gap, the notice of a change may have expired.
     if (policy !== undefined || isBreak(message) || followsGap) this.#readTimer()
+    const uid = this.#env.uid()
+    const summary = summaryIn(message)
+    if (summary) this.group?.summarized(message.msgid, summary, uid)
     const event = groupEventOf(this.#session, message)
     if (event === undefined) return
-    const uid = this.#env.uid()
     this.group?.received(event, uid)
     // The user may read more now, and has missed the updates while not being a member.
     const joins = event.action === 'create' || event.action === 'add' || event.action === 'join'

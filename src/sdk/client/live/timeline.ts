@@ -1,3 +1,4 @@
+import { omitsContent } from '../../../protocol/content/summary.ts'
 import { isBreak, isNext } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent, isThreadOnly, messageKinds } from '../../../protocol/packets/message-header.ts'
@@ -18,6 +19,11 @@ export function isItem(message: Partial<Message>, root?: number): boolean {
   if (root) return isContent(message) && (thread?.root ?? message.msgid) === root
   if (isContent(message)) return !isThreadOnly(message)
   return kind === messageKinds.membership || kind === messageKinds.retention
+}
+
+/** Whether nothing that a timeline needs is missing between `msgid` and a message. */
+export function continues(message: Message, msgid: number): boolean {
+  return isNext(message, msgid) && !omitsContent(message)
 }
 
 /** A range of one session without gaps, and single messages outside it. Synchronous. */
@@ -146,7 +152,7 @@ export class Timeline {
     const root = this.find(message.header?.thread?.root ?? 0)
     if (root) root.message = withReply(root.message, message)
     if (!this.loaded || msgid <= this.to) return false
-    if (!isNext(message, this.to)) return wasComplete
+    if (!continues(message, this.to)) return wasComplete
     if (this.isItem(message)) {
       if (this.entries.length >= timelineLimits.keptItems && !mayDrop) return false
       this.entries.push({ key: this.#keyOf(message), message })

@@ -34,6 +34,8 @@ interface CatchUpEnv {
    */
   readonly onStarted?: (() => void) | undefined
   onChangesUnknown?(): void
+  /** See `CoreEnv.shown`. */
+  readonly shown?: (() => string[]) | undefined
 }
 
 /**
@@ -80,6 +82,8 @@ export class CatchUp {
   #share = wholeShare
   /** The cursors of the unanswered PING. */
   #reported: readonly Cursor[] = []
+  /** Whether the groups that the device shows have changed since the last PING. */
+  #isShownOutdated = false
   /** Set while the device skips messages from before its start. */
   #onStarted: (() => void) | undefined
 
@@ -150,6 +154,10 @@ export class CatchUp {
     if (anythingNew) this.#progress++
     const paused = this.#pausedUntilMs < Number.POSITIVE_INFINITY
     if (this.#inbox.hasGaps && this.#sequence === 0 && !paused) this.#ping(nowMs)
+  }
+
+  shownChanged(): void {
+    this.#isShownOutdated = true
   }
 
   /** Checks at once whether the connection works, and requests missing messages. */
@@ -265,7 +273,8 @@ export class CatchUp {
 
   #isBusy(): boolean {
     const isPaused = this.#pausedUntilMs < Number.POSITIVE_INFINITY
-    return !isPaused && this.#inbox.moves - this.#movesAtPing >= messagesPerPing
+    const moves = this.#inbox.moves - this.#movesAtPing
+    return !isPaused && (moves >= messagesPerPing || this.#isShownOutdated)
   }
 
   /** The listener has processed the buffered messages of a session that has more. */
@@ -280,6 +289,7 @@ export class CatchUp {
     const all = inbox.position.isComplete ? undefined : this.#shareCursors()
     const cursors = all ?? inbox.changedCursors(this.#limitBytes)
     this.#reported = cursors
+    this.#isShownOutdated = false
     this.#progressAtPing = this.#progress
     this.#refillsAtPing = inbox.refills
     this.#movesAtPing = inbox.moves
@@ -295,7 +305,8 @@ export class CatchUp {
       fromNewest: this.#onStarted !== undefined,
       position: inbox.position.current,
       periodic,
-      startMs: inbox.position.startMs
+      startMs: inbox.position.startMs,
+      shown: this.#env.shown?.()
     })
     if (this.#sequence > 0) return
     this.#droppedAtMs = Math.min(this.#droppedAtMs, nowMs)

@@ -3,6 +3,7 @@ import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { platformBytes } from '../../../base/platform-bytes.ts'
 import { isNext, nextEra } from '../../../protocol/eras.ts'
 import type { Cursor, Message, Page, Position } from '../../../protocol/packets/layouts.ts'
+import { isSummary } from '../../../protocol/packets/message-header.ts'
 import { isGroup } from '../../../protocol/session.ts'
 import { isInShare } from '../../../protocol/share.ts'
 import { DevicePosition } from './device-position.ts'
@@ -39,6 +40,8 @@ class SessionState {
   ahead = noMessages
   /** The message that the listener is processing; undefined: none. */
   offered: number | undefined
+  /** A summary has been buffered. It may be next although its msgid is not. */
+  hasSummaries = false
   readonly unreportedLink: Link<SessionState> = new Link(this)
   readonly changedLink: Link<SessionState> = new Link(this)
 
@@ -52,6 +55,7 @@ class SessionState {
   buffer(message: Message): void {
     if (this.ahead === noMessages) this.ahead = new Map()
     this.ahead.set(message.msgid, message)
+    this.hasSummaries ||= isSummary(message)
   }
 
   get waitsForListener(): boolean {
@@ -214,6 +218,8 @@ export class Inbox {
     // Messages before `first` are no longer stored anywhere.
     if (page.first > state.cursor + 1 && state.offered === undefined)
       this.#moveCursor(state, page.first - 1)
+    // Summaries are not acknowledged.
+    const isSilent = page.messages[0]?.from === '' && this.#needsNoAck(state, page)
     let kept = false
     for (const message of page.messages) kept = this.#takeMessage(state, message) || kept
     this.#drain(state)
@@ -221,8 +227,14 @@ export class Inbox {
       // The session starts at its newest message. A head follows if the set needs a receipt.
       this.#unreportedSessions.delete(state.unreportedLink)
       this.#unconfirmedSessions.delete(state)
-    } else this.#unreportedSessions.add(state.unreportedLink)
+    } else if (isSilent) this.#unreportedSessions.delete(state.unreportedLink)
+    else this.#unreportedSessions.add(state.unreportedLink)
     return kept || state.cursor > before
+  }
+
+  #needsNoAck(state: SessionState, { messages }: Page): boolean {
+    const isReported = this.#unreportedSessions.find(other => other === state) === undefined
+    return messages.every(isSummary) && isReported && state.ahead.size === 0
   }
 
   /**
@@ -380,7 +392,9 @@ export class Inbox {
    * @param message the one after the cursor. It stays in `ahead` while it is pending, to detect
    * duplicates.
    */
-  #offer(state: SessionState, message: Message): void {
+  #offer(state: SessionState, next: Message): void {
+    // A summary may begin before the cursor.
+    const message = next.header && isSummary(next) ? { ...next, clientMsgId: state.cursor } : next
     state.offered = message.msgid
     if (this.#deliver(state.session, message) === 'pending') {
       state.buffer(message)
@@ -418,9 +432,10 @@ function hasReceipts({ session }: SessionState): boolean {
   return !isGroup(session)
 }
 
-function nextBufferedMessage({ ahead, cursor, seen }: SessionState): Message | undefined {
+function nextBufferedMessage(state: SessionState): Message | undefined {
+  const { ahead, cursor, seen, hasSummaries } = state
   const next = ahead.get(cursor + 1)
-  if (next !== undefined || seen < nextEra(cursor)) return next
+  if (next !== undefined || (seen < nextEra(cursor) && !hasSummaries)) return next
   for (const message of ahead.values()) if (isNext(message, cursor)) return message
   return undefined
 }

@@ -30,9 +30,19 @@ export type GroupEntry = z.infer<typeof entry>
 
 /** The values of the observations about groups: see docs/reference/history-format.md. */
 export const groupValues = {
-  'group.device': z.object({ uid: name, device: name }),
+  'group.device': z.object({ uid: name, device: name, passive: z.boolean().optional() }),
   'group.result': z.object({ uid: name, id: name.optional(), msgid: count }),
   'group.message': z.object({ uid: name, device: name.optional(), entry }),
+  'group.summary': z.object({
+    uid: name,
+    device: name,
+    /** False if it has only arrived. */
+    delivered: z.boolean(),
+    after: count,
+    msgid: position,
+    covers: z.enum(['activity', 'listed', 'unlisted']),
+    counted: z.array(position)
+  }),
   'group.thread': z.object({
     uid: name,
     root: position,

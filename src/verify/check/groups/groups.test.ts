@@ -15,7 +15,12 @@ const timeline: GroupEntry[] = [
 ]
 const got = (uid: string, entry: GroupEntry) => line('group.message', { uid, device: 'd', entry })
 const state = { uid: 'bob', latest: 5, readTo: 3, unread: 1, mentions: 1, readMin: 0, readMax: 0 }
+const summary = (device: string, after: number, covers: string, counted: number[] = []) =>
+  line('group.summary', { uid: 'bob', device, delivered: true, after, msgid: 4, covers, counted })
 const good = [
+  line('group.device', { uid: 'bob', device: 'p', passive: true }),
+  ...[2, 4].map(i => line('group.message', { uid: 'bob', device: 'p', entry: timeline[i] })),
+  summary('p', 3, 'unlisted'),
   ...['ann', 'bob'].map(uid => line('group.device', { uid, device: 'd' })),
   ...timeline.map(entry => got('ann', entry)),
   ...timeline.slice(2, 5).map(entry => got('bob', entry)),
@@ -39,6 +44,12 @@ describe('the check of groups', () => {
     [got('bob', timeline[4]!), 'received 5 after 5'],
     [line('group.message', { uid: 'bob', entry: { ...timeline[3], id: 'x' } }), 'disagree'],
     [line('group.device', { uid: 'bob', device: 'e' }), 'lacks 3'],
+    [summary('d', 3, 'unlisted'), 'is not passive'],
+    [summary('p', 1, 'unlisted'), 'was not a member at 2'],
+    [summary('p', 2, 'unlisted'), 'needs 3 itself'],
+    [summary('p', 3, 'listed', [4]), 'needs 4 itself'],
+    [summary('p', 3, 'activity'), 'needs 4 itself'],
+    [summary('p', 3, 'unlisted', [4]), 'counts 4'],
     [got('ann', { ...next, id: 'a' }), 'stored as 2 and as 7'],
     [got('ann', { ...next, from: 'bob' }), 'is not a member'],
     [got('ann', { ...next, msgid: 8 }), 'the messages 7 to 7'],

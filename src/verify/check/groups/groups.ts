@@ -13,6 +13,7 @@ class Observed {
   /** User → the msgids that were shown in any other way. */
   readonly read = new Map<string, Set<number>>()
   readonly results: GroupValue<'group.result'>[] = []
+  readonly summaries: GroupValue<'group.summary'>[] = []
   readonly threads: GroupValue<'group.thread'>[] = []
   readonly states: (GroupValue<'group.state'> & { readonly line: number })[] = []
 }
@@ -41,6 +42,7 @@ export class Groups {
     const group = getOrInsert(this.#groups, session, () => new Observed())
     if (f === 'group.result') group.results.push(checked(groupValues[f], value, number, f))
     else if (f === 'group.thread') group.threads.push(checked(groupValues[f], value, number, f))
+    else if (f === 'group.summary') group.summaries.push(checked(groupValues[f], value, number, f))
     else if (f === 'group.state') {
       group.states.push({ ...checked(groupValues[f], value, number, f), line: number })
     } else this.#message(session, group, checked(groupValues['group.message'], value, number, f))
@@ -55,11 +57,8 @@ export class Groups {
       this.#findings.judged += group.results.length + group.states.length + group.threads.length
       checkResults(group, model, bad)
       checkVisibility(group, model, bad)
-      for (const { uid, device } of this.#devices) {
-        const received = new Set(group.received.get(uid)?.get(device))
-        const missing = model.deliveriesOf(uid).find(({ msgid }) => !received.has(msgid))
-        if (missing !== undefined) bad(`${quote(`${uid}/${device}`)} lacks ${missing.msgid}`)
-      }
+      this.#findings.judged += group.summaries.length
+      for (const device of this.#devices) checkDevice(group, model, device, bad)
       for (const seen of group.threads) {
         const problem = threadProblem(model, seen)
         if (problem !== undefined) bad(`${JSON.stringify(seen)}: expected ${problem}`)
@@ -92,6 +91,51 @@ export class Groups {
     if (msgid <= last) bad(`${quote(`${uid}/${device}`)} received ${msgid} after ${last}`)
     msgids.push(msgid)
   }
+}
+
+/** A device has got each message. A passive one may have got summaries instead. */
+function checkDevice(
+  group: Observed,
+  model: GroupModel,
+  { uid, device, passive }: GroupValue<'group.device'>,
+  bad: (text: string) => void
+): void {
+  const name = quote(`${uid}/${device}`)
+  const received = new Set(group.received.get(uid)?.get(device))
+  for (const seen of group.summaries) {
+    if (seen.uid !== uid || seen.device !== device) continue
+    const covered = model.entries.filter(({ msgid }) => seen.after < msgid && msgid <= seen.msgid)
+    const problem = passive ? summaryProblem(model, seen, covered) : 'is not passive'
+    if (problem) bad(`${name} got a summary of ${seen.after + 1} to ${seen.msgid}, but ${problem}`)
+    if (seen.delivered) for (const { msgid } of covered) received.add(msgid)
+  }
+  const missing = model.deliveriesOf(uid).find(({ msgid }) => !received.has(msgid))
+  if (missing !== undefined) bad(`${name} lacks ${missing.msgid}`)
+}
+
+function summaryProblem(
+  model: GroupModel,
+  { uid, covers, counted }: GroupValue<'group.summary'>,
+  covered: readonly GroupEntry[]
+): string | undefined {
+  const outside = covered.find(
+    ({ msgid, kind }) => !model.wasMember(uid, msgid) && kind !== 'break' && kind !== 'hidden'
+  )
+  if (outside !== undefined) return `was not a member at ${outside.msgid}`
+  const isDue = ({ msgid, kind, from, mentions = [], uids = [], recalls }: GroupEntry): boolean => {
+    const { from: joined, to: left } = model.intervalAt(uid, msgid) ?? {}
+    if (covers === 'unlisted') return msgid === joined || msgid === left
+    if (kind === 'content') return covers === 'activity' || [from, ...mentions].includes(uid)
+    return recalls !== undefined || uids.includes(uid)
+  }
+  const due = covered.find(isDue)
+  if (due !== undefined) return `needs ${due.msgid} itself`
+  const main = covered.filter(({ kind, broadcast }) => kind === 'content' && broadcast !== false)
+  const expected = covers === 'listed' ? main.map(({ msgid }) => msgid) : []
+  const known = counted.filter(msgid =>
+    covered.some(entry => entry.msgid === msgid && entry.kind !== 'hidden')
+  )
+  return `${known}` === `${expected}` ? undefined : `it counts ${counted} instead of ${expected}`
 }
 
 /** An accepted request is in the timeline once, at its msgid. A refused one is not. */

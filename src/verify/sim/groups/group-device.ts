@@ -1,6 +1,7 @@
 import { getOrInsert } from '../../../base/collections/lookup.ts'
 import type { RingsetError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
+import { summaryIn } from '../../../protocol/content/summary.ts'
 import { isBreak, lastBefore } from '../../../protocol/eras.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
 import type { ThreadLink } from '../../../protocol/packets/conversation-layouts.ts'
@@ -87,15 +88,24 @@ export class GroupDevice implements ClientEnd {
   readonly #roots = new Map<string, number[]>()
   /** Its newest message, for an edit or a recall. */
   #own: Cursor | undefined
+  /** The groups that it shows. Undefined unless it is passive. */
+  #shown: string[] | undefined
 
-  constructor(world: GroupContext, plan: GroupPlan, uid: string, deviceId: string) {
+  constructor(
+    world: GroupContext,
+    plan: GroupPlan,
+    uid: string,
+    deviceId: string,
+    passive: boolean
+  ) {
     this.#world = world
     this.#plan = plan
     this.uid = uid
     this.#deviceId = deviceId
     this.name = `${uid}/${deviceId}`
     this.#random = new Prng(world.seed, `group device ${this.name}`)
-    this.#record('group.device', null, { device: deviceId })
+    this.#shown = passive ? [] : undefined
+    this.#record('group.device', null, { device: deviceId, passive })
   }
 
   get isConnected(): boolean {
@@ -113,6 +123,7 @@ export class GroupDevice implements ClientEnd {
     const cursors = [...this.#cursors].map(([session, msgid]) => ({ session, msgid }))
     const deliver = (session: string, message: Message): 'done' => {
       this.#cursors.set(session, message.msgid)
+      if (this.#recordSummary(session, message, true)) return 'done'
       if (isContent(message) && !message.header?.thread && message.msgid % 4 === 3) {
         this.#roots.set(session, [...(this.#roots.get(session) ?? []), message.msgid].slice(-3))
       }
@@ -183,6 +194,7 @@ export class GroupDevice implements ClientEnd {
           onPacket: received => isCurrent() && this.#accepts(received) && events.onPacket(received),
           onClose: error => isCurrent() && events.onClose(error)
         }),
+      shown: this.#shown && (() => this.#shown!),
       token: done => done(issueToken(this.#world, this.uid)),
       onState: state => {
         this.#connSeq = Math.max(this.#connSeq, this.#core?.connSeq ?? 0)
@@ -230,7 +242,8 @@ export class GroupDevice implements ClientEnd {
     const random = this.#random
     const choice = random.below(54)
     const msgid = this.cursor(session)
-    if (choice < 14) this.#sendContent(session)
+    if (this.#shown && random.below(8) === 0) this.#show(random.below(2) === 0 ? [session] : [])
+    else if (choice < 14) this.#sendContent(session)
     else if (choice < 18) this.#amend(session)
     else if (choice < 26) this.#changeAny(session)
     else if (choice < 32) this.#read(session, Math.max(msgid - random.below(3), 0))
@@ -240,6 +253,11 @@ export class GroupDevice implements ClientEnd {
     } else if (choice < 39) this.list()
     else if (choice < 53) this.#useThread(session, choice < 45)
     else if (this.uid !== this.#plan.founder) this.#restart(random.below(1_500))
+  }
+
+  #show(sessions: string[]): void {
+    this.#shown = sessions
+    this.#core!.shownChanged()
   }
 
   #changeAny(session: string): void {
@@ -429,13 +447,32 @@ export class GroupDevice implements ClientEnd {
 
   #recordRead(session: string, messages: readonly Message[]): void {
     for (const message of messages) {
+      if (this.#recordSummary(session, message, false)) continue
       this.#record('group.message', session, { entry: this.#entryOf(message) })
     }
   }
 
+  /** False for other messages. */
+  #recordSummary(session: string, message: Message, delivered: boolean): boolean {
+    const summary = summaryIn(message)
+    if (summary === undefined) return false
+    const { covers, counted, preview } = summary
+    const range = { after: message.clientMsgId, msgid: message.msgid }
+    this.#record('group.summary', session, {
+      device: this.#deviceId,
+      delivered,
+      ...range,
+      covers,
+      counted
+    })
+    if (preview) this.#recordRead(session, [preview])
+    this.#world.marks.hit('summary received')
+    return true
+  }
+
   #entryOf(message: Message): GroupEntry {
     const entry = entryOf(message)
-    if (message.header?.status === undefined) return entry
+    if (message.header?.status === undefined || !isContent(message)) return entry
     return { ...entry, mentions: [...(this.#plan.mentions.get(message.clientMsgId) ?? [])] }
   }
 

@@ -28,6 +28,9 @@ const users = 6
 const groupCount = 3
 const retryMs = 300
 
+/** The founder's device is active, so that the history has every message. */
+const isPassive = (user: number, device: string): boolean => device === 'b' || user % 3 === 2
+
 /** The users of groups. They are not those of the other conversations. */
 export class SimGroups implements GroupPlan {
   readonly addresses: readonly string[]
@@ -52,7 +55,9 @@ export class SimGroups implements GroupPlan {
     // The name determines the home, which should differ between seeds.
     this.sessions = Array.from({ length: groupCount }, (_, i) => groupSession(`${world.seed}-${i}`))
     this.#devices = this.uids.flatMap((uid, i) =>
-      (i % 3 === 1 ? ['a', 'b'] : ['a']).map(device => new GroupDevice(world, this, uid, device))
+      (i % 3 === 1 ? ['a', 'b'] : ['a']).map(
+        device => new GroupDevice(world, this, uid, device, isPassive(i, device))
+      )
     )
   }
 

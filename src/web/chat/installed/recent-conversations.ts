@@ -63,6 +63,7 @@ export function keepRecentConversations(chat: Chat, store: UserStore): () => voi
       if (kind === 'recall' || kind === 'edit') forget(session)
     }),
     client.on('disappearance', ({ session }) => forget(session)),
+    client.on('skip', ({ session }) => forget(session)),
     client.on('expiry', ({ session }) => forget(session)),
     client.on('conversation', ({ session, latest }) => {
       // The user has cleared it.

@@ -116,7 +116,7 @@ export class Account {
     const { entry, remembered, createClient } = this.#options
     await this.#signingOut
     const store = staysSignedIn ? undefined : new MemoryStore()
-    const client = createClient({ entry, store, ...proof })
+    const client = createClient({ entry, store, passive: true, ...proof })
     await connectFirst(client, proof)
     const user = { name: proof.user, uid: client.uid }
     if (staysSignedIn) remembered.add(user)
@@ -206,7 +206,12 @@ export class Account {
 
   #connect(session: Session): void {
     const { entry, createClient } = this.#options
-    const client = createClient({ entry, user: session.user.name, store: session.store })
+    const client = createClient({
+      entry,
+      user: session.user.name,
+      store: session.store,
+      passive: true
+    })
     this.#show(client, session)
     // The listener of `state` learns why it failed.
     client.connect({ timeoutMs: foreverMs }).catch(() => {})

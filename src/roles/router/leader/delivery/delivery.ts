@@ -1,5 +1,5 @@
 import { SmallMap } from '../../../../base/collections/small-map.ts'
-import { transferEndpoint } from '../../../../protocol/endpoint.ts'
+import { type EndpointId, transferEndpoint } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message, Page } from '../../../../protocol/packets/layouts.ts'
 import { hardLimits, type Route } from '../../../../protocol/packets/layouts.ts'
@@ -34,10 +34,12 @@ interface Arrivals extends SessionRef {
   readonly messages: Message[]
 }
 
+type Item = PayloadOf<'DELIVER'>['items'][number]
+
 interface Outgoing {
   readonly transferId: string
   readonly transferBootId: number
-  items: PayloadOf<'DELIVER'>['items'] | undefined
+  items: Item[] | undefined
   bytes: number
 }
 
@@ -65,10 +67,11 @@ export class Delivery {
     this.#routes = routes
     this.#unsent = new UnsentChanges(parts)
     this.groups = new GroupDelivery(parts, new MessagePages(parts, limits), online, {
-      send: (gateway, connIds, page, bytes) => {
+      send: (gateway, connIds, page, bytes, interest) => {
         for (let at = 0; at < connIds.length; at += hardLimits.listItems) {
           const some = connIds.slice(at, at + hardLimits.listItems)
-          this.#addItem(this.#outgoingTo(gateway), some, page, bytes + 4 * some.length)
+          const item = { connIds: some, page, interest }
+          this.#addItem(this.#outgoingTo(gateway), item, bytes + 4 * some.length)
         }
       },
       withhold: (userSlot, ref) => this.#unsent.withhold(userSlot, ref)
@@ -85,6 +88,11 @@ export class Delivery {
   connectionsChanged(slot: number, uid: string): void {
     this.groups.connectionsChanged(slot, uid)
     this.hasWork = true
+  }
+
+  takeInterests(from: EndpointId, reported: PayloadOf<'INTEREST'>): void {
+    this.hasWork = true
+    this.groups.takeInterests(from, reported)
   }
 
   onLeadership(leading: boolean): void {
@@ -175,18 +183,18 @@ export class Delivery {
   #addPage(route: Route, page: Page, bytes: number): void {
     const outgoing = this.#outgoingTo(route)
     const last = outgoing.items?.at(-1)
-    if (last?.page !== page) this.#addItem(outgoing, [route.connId], page, bytes)
+    if (last?.page !== page) this.#addItem(outgoing, { connIds: [route.connId], page }, bytes)
     // `push` would make room for 17 more.
     else last.connIds = last.connIds.concat(route.connId)
   }
 
-  #addItem(outgoing: Outgoing, connIds: number[], page: Page, bytes: number): void {
+  #addItem(outgoing: Outgoing, item: Item, bytes: number): void {
     const { items } = outgoing
     if (items && (items.length >= deliverItems || outgoing.bytes + bytes > deliverBytes)) {
       this.#send(outgoing)
     }
-    if (outgoing.items === undefined) outgoing.items = [{ connIds, page }]
-    else outgoing.items.push({ connIds, page })
+    if (outgoing.items === undefined) outgoing.items = [item]
+    else outgoing.items.push(item)
     outgoing.bytes += bytes
   }
 

@@ -1,35 +1,16 @@
-import { getOrInsert } from '../../../../base/collections/lookup.ts'
-import type { Message, Page, Route } from '../../../../protocol/packets/layouts.ts'
-import { messageKinds } from '../../../../protocol/packets/message-header.ts'
+import { RingsetError } from '../../../../base/errors.ts'
+import { type EndpointId, isFrom } from '../../../../protocol/endpoint.ts'
+import type { Interest } from '../../../../protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import type { Page, Route } from '../../../../protocol/packets/layouts.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
-import {
-  endless,
-  lastInterval,
-  latestFor,
-  type Member,
-  shownTo
-} from '../../state/groups/member.ts'
+import { endless } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
 import type { MessagePages } from '../sync/message-pages.ts'
+import { Audience } from './audience.ts'
 import type { OnlineUsers } from './online-users.ts'
-
-/** A member in this set who is online. */
-interface Listener {
-  readonly slot: number
-  readonly member: Member
-  readonly routes: readonly Route[]
-}
-
-/** The listeners of a group. */
-interface Audience {
-  readonly listeners: Map<string, Listener>
-  /** Users whose membership or connections must be read. */
-  readonly unread: Set<string>
-  /** From this page of the roster on, the users are not in `unread` yet. */
-  next: number | undefined
-  /** The next page is not sent earlier. */
-  dueAtMs: number
-}
+import { type Listener, PageViews, pausePerConnectionMs } from './page-views.ts'
+import { PassiveListeners } from './passive-listeners.ts'
 
 /** A group whose messages from `msgid` on are not sent yet. */
 export interface Backlog extends GroupRef {
@@ -38,7 +19,7 @@ export interface Backlog extends GroupRef {
 
 export interface GroupOutput {
   /** Sends a page to some connections of one gateway; `gateway` is the route of any of them. */
-  send(gateway: Route, connIds: number[], page: Page, bytes: number): void
+  send(gateway: Route, connIds: number[], page: Page, bytes: number, interest?: Interest): void
   /** A member whose slot is sealed gets no message now. */
   withhold(userSlot: number, backlog: Backlog): void
 }
@@ -51,13 +32,9 @@ export const backlogsMax = 65_536
 const lookUpsPerTurn = 512
 /** A member who is known to be offline counts as this part of a look-up. */
 const skippedCost = 1 / 8
-/**
- * The pause after a page, for each connection that got it. A write to a connection costs about the
- * same for one message and for twenty, so a busy group sends fewer and larger pages. After a full
- * page the pause is half as long.
- */
-const pausePerConnectionMs = 0.1
 const pageBytes = 128 * 1024
+/** The first digest of a leader also covers this many earlier messages. */
+const overlapMessages = 256
 
 /**
  * Sends the messages of groups to the gateways of their members in this set, each page once per
@@ -71,6 +48,8 @@ export class GroupDelivery {
   /** In the order of their last use. */
   readonly #audiences = new Map<string, Audience>()
   readonly #backlogs = new Map<string, Backlog>()
+  /** Passive listeners whose digests are not sent yet. */
+  readonly #digests = new Map<PassiveListeners, Audience>()
   /** Uid → slot, for users whose connections have changed in this turn. */
   readonly #changedUsers = new Map<string, number>()
   #cached = 0
@@ -86,6 +65,7 @@ export class GroupDelivery {
 
   onLeadership(leading: boolean): void {
     this.#audiences.clear()
+    this.#digests.clear()
     this.#changedUsers.clear()
     this.#cached = 0
     if (!leading) this.#backlogs.clear()
@@ -110,12 +90,42 @@ export class GroupDelivery {
     if (this.#audiences.size > 0) this.#changedUsers.set(uid, slot)
   }
 
-  /** Called on the leader at the end of each turn. */
-  /** Whether `flush` has something to do, now or later. */
-  get isWaiting(): boolean {
-    return this.#changedUsers.size + this.#backlogs.size > 0
+  takeInterests(from: EndpointId, { items }: PayloadOf<'INTEREST'>): void {
+    if (!isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
+    for (const { session, uid, interest, ...connection } of items) {
+      const audience = this.#audiences.get(session)
+      if (audience === undefined) continue
+      this.#cached -= audience.size
+      const change = audience.setInterest(uid, connection, interest)
+      this.#cached += audience.size
+      if (change === undefined || interest === 'hidden' || change.before === 'all') continue
+      this.#sendNewest(audience, change.listener, interest)
+    }
   }
 
+  /** The gateway may have dropped pages. With this one, the device sees what it lacks. */
+  #sendNewest(
+    { group }: Audience,
+    { member: { uid }, routes }: Listener,
+    interest: Interest
+  ): void {
+    const { machine, rows } = this.#parts
+    const { latest } = machine.sessions.get(rows, group.slot, group.session)
+    const listener = this.#listener(group, uid)
+    if (listener === undefined || !this.#isServed(group, listener.slot, latest)) return
+    const { page } = this.#pages.page(group, group.session, latest, 1, pageBytes)
+    if (page.messages.length === 0) return
+    const views = new PageViews(page)
+    views.add(listener.member, routes)
+    this.#sendViews(views, interest)
+  }
+
+  /** Whether `flush` has something to do, now or later. */
+  get isWaiting(): boolean {
+    return this.#changedUsers.size + this.#backlogs.size + this.#digests.size > 0
+  }
+
+  /** Called on the leader at the end of each turn. */
   flush(): void {
     const { env, machine, rows } = this.#parts
     for (const [uid, slot] of this.#changedUsers) {
@@ -124,20 +134,23 @@ export class GroupDelivery {
       }
     }
     this.#changedUsers.clear()
-    if (this.#backlogs.size === 0) return
+    if (this.#backlogs.size + this.#digests.size === 0) return
     const nowMs = env.nowMs()
     this.#lookUpsLeft = lookUpsPerTurn
     let nextMs = Number.POSITIVE_INFINITY
     for (const backlog of this.#backlogs.values()) {
       const audience = this.#audience(backlog)
-      if (audience.dueAtMs <= nowMs && this.#update(backlog, audience)) {
-        this.#send(backlog, audience, nowMs)
-      }
+      if (audience.isDue(nowMs) && this.#update(audience)) this.#send(backlog, audience, nowMs)
       if (this.#backlogs.has(backlog.session)) nextMs = Math.min(nextMs, audience.dueAtMs)
       if (this.#lookUpsLeft <= 0) {
         nextMs = nowMs
         break
       }
+    }
+    for (const [passive, audience] of this.#digests) {
+      if (passive.dueAtMs <= nowMs && this.#update(audience)) passive.flush(nowMs)
+      if (passive.dueAtMs === Number.POSITIVE_INFINITY) this.#digests.delete(passive)
+      nextMs = Math.min(nextMs, passive.dueAtMs)
     }
     for (const session of this.#audiences.keys()) {
       if (this.#cached <= cachedListenersMax) break
@@ -156,8 +169,7 @@ export class GroupDelivery {
     const { isLarge, memberCount } = machine.groups.info(rows, group)
     const online = this.#online.all
     const isByUsers = isLarge && online !== undefined && online.size < memberCount
-    const unread = new Set(isByUsers ? online : [])
-    const audience = { listeners: new Map(), unread, next: isByUsers ? undefined : 0, dueAtMs: 0 }
+    const audience = new Audience(group, isByUsers ? online : undefined)
     this.#audiences.set(group.session, audience)
     this.#cached++
     return audience
@@ -167,22 +179,21 @@ export class GroupDelivery {
     const audience = this.#audiences.get(session)
     if (audience === undefined) return
     this.#audiences.delete(session)
-    this.#cached -= 1 + audience.listeners.size
+    this.#cached -= 1 + audience.size
+    for (const passive of Object.values(audience.passive ?? {})) this.#digests.delete(passive)
   }
 
   /** False if the turn has no time left for it. */
-  #update(group: GroupRef, audience: Audience): boolean {
+  #update(audience: Audience): boolean {
     const { machine, rows } = this.#parts
-    const { listeners, unread } = audience
+    const { group, unread } = audience
     for (;;) {
       for (const uid of unread) {
         if (this.#lookUpsLeft-- <= 0) return false
         unread.delete(uid)
-        const listener = this.#listener(group, uid)
-        this.#cached -= listeners.size
-        if (listener === undefined) listeners.delete(uid)
-        else listeners.set(uid, listener)
-        this.#cached += listeners.size
+        this.#cached -= audience.size
+        audience.set(uid, this.#listener(group, uid))
+        this.#cached += audience.size
       }
       if (audience.next === undefined) return true
       if (this.#lookUpsLeft <= 0) return false
@@ -214,99 +225,64 @@ export class GroupDelivery {
   /** Sends one page of the backlog. */
   #send(backlog: Backlog, audience: Audience, nowMs: number): void {
     const { session, msgid } = backlog
-    const { listeners } = audience
     this.#audiences.delete(session)
     this.#audiences.set(session, audience)
     const read =
-      listeners.size === 0
+      audience.size === 0
         ? undefined
         : this.#pages.page(backlog, session, msgid, endless, pageBytes)
     const last = read?.page.messages.at(-1)?.msgid
     if (read === undefined || last === undefined || read.whole) this.#backlogs.delete(session)
     else backlog.msgid = last + 1
     if (read === undefined || last === undefined) return
-    const { machine, rows } = this.#parts
     const views = new PageViews(read.page)
-    const sealed = new Set<number>()
     let connections = 0
-    for (const { slot, member, routes } of listeners.values()) {
-      const state = machine.ownership.state(rows, slot)
-      if (state === 'sealed') sealed.add(slot)
-      if (state === 'owned') connections += views.add(member, routes)
+    for (const { slot, member, routes } of audience.active.values()) {
+      if (this.#isServed(backlog, slot, last)) connections += views.add(member, routes)
     }
-    for (const slot of sealed) this.#output.withhold(slot, { ...backlog, msgid: last })
+    const passive = this.#passiveOf(audience, read.page)
+    this.#sendViews(views, passive && 'all')
+    for (const listeners of Object.values(passive ?? {})) {
+      listeners.add(read.page, nowMs)
+      this.#digests.set(listeners, audience)
+    }
+    // After a full page the pause is half as long.
+    audience.pausedUntilMs = nowMs + connections * pausePerConnectionMs * (read.whole ? 1 : 0.5)
+  }
+
+  /** Undefined unless the group is large. @param next the page that is being sent. */
+  #passiveOf(audience: Audience, next: Page): Audience['passive'] {
+    const { group } = audience
+    const { machine, rows } = this.#parts
+    if (audience.passive || !machine.groups.info(rows, group).isLarge) return audience.passive
+    const listenersWith = (interest: 'shown' | 'hidden') =>
+      new PassiveListeners(this.#parts, group, interest, {
+        send: views => this.#sendViews(views, interest),
+        isServed: (userSlot, msgid) => this.#isServed(group, userSlot, msgid)
+      })
+    audience.passive = { shown: listenersWith('shown'), hidden: listenersWith('hidden') }
+    const to = next.messages[0]!.msgid - 1
+    const range = { from: Math.max(to - overlapMessages, 0) + 1, to }
+    const { page } = this.#pages.page(group, group.session, 0, endless, pageBytes, [range])
+    audience.passive.hidden.begin(page.messages)
+    return audience.passive
+  }
+
+  #isServed({ slot, session }: GroupRef, userSlot: number, msgid: number): boolean {
+    const { machine, rows } = this.#parts
+    const state = machine.ownership.state(rows, userSlot)
+    if (state === 'sealed') this.#output.withhold(userSlot, { slot, session, msgid })
+    return state === 'owned'
+  }
+
+  #sendViews(views: PageViews, interest: Interest | undefined): void {
+    const { machine, rows } = this.#parts
+    const { sizeBytes } = views
     for (const { pages, gateways } of views.all()) {
       for (const { route, connIds } of gateways) {
         if (!machine.transfers.alive(rows, route.transferId, route.transferBootId)) continue
-        for (const page of pages) this.#output.send(route, connIds, page, read.bytes)
+        for (const page of pages) this.#output.send(route, connIds, page, sizeBytes, interest)
       }
     }
-    audience.dueAtMs = nowMs + connections * pausePerConnectionMs * (read.whole ? 1 : 0.5)
-  }
-}
-
-/** What some members see of a page, and their connections. */
-interface PageView {
-  readonly pages: readonly Page[]
-  readonly gateways: { readonly route: Route; readonly connIds: number[] }[]
-}
-
-/** Sorts members by what they may see of a page. Most of them see all of it. */
-export class PageViews {
-  readonly #page: Page
-  readonly #whole: PageView
-  readonly #others = new Map<string, PageView>()
-  readonly #first: number
-  /** A member who may read from this message on gets the page as it is; 0: no member does. */
-  readonly #oldest: number
-
-  constructor(page: Page) {
-    this.#page = page
-    this.#whole = { pages: [page], gateways: [] }
-    this.#first = page.messages[0]!.msgid
-    this.#oldest = page.messages.reduce((oldest, { header }) => {
-      if (header?.kind === messageKinds.roster || header?.thread?.author) return 0
-      return Math.min(oldest, header?.target || oldest)
-    }, this.#first)
-  }
-
-  /** @returns the number of connections that get anything. */
-  add(member: Member, routes: readonly Route[]): number {
-    const { from, to } = lastInterval(member)
-    if (to < this.#first) return 0
-    const readsFrom = member.historyTo === from ? 1 : from
-    const seesAll = to === endless && from <= this.#first && readsFrom <= this.#oldest
-    const { gateways } = seesAll ? this.#whole : this.#viewOf(member)
-    for (const route of routes) {
-      const known = gateways.find(
-        ({ route: other }) =>
-          other.transferBootId === route.transferBootId && other.transferId === route.transferId
-      )
-      if (known === undefined) gateways.push({ route, connIds: [route.connId] })
-      else known.connIds.push(route.connId)
-    }
-    return routes.length
-  }
-
-  all(): PageView[] {
-    return [this.#whole, ...this.#others.values()]
-  }
-
-  #viewOf(member: Member): PageView {
-    const { messages } = this.#page
-    const runs: Message[][] = member.intervals.map(({ from, to }) =>
-      messages
-        .filter(({ msgid }) => from <= msgid && msgid <= to)
-        .map(message => shownTo(member, message))
-    )
-    const latest = latestFor(member, this.#page.latest)
-    const shown = runs.flat().map(({ msgid, header }) => `${msgid}:${header?.kind}`)
-    const key = `${latest} ${shown.join()}`
-    return getOrInsert(this.#others, key, () => {
-      const pages = runs
-        .filter(run => run.length > 0)
-        .map(run => ({ ...this.#page, latest, messages: run }))
-      return { pages, gateways: [] }
-    })
   }
 }

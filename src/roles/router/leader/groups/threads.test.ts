@@ -10,7 +10,7 @@ import {
 } from '../../../../protocol/packets/message-header.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 import { endless, type Member, placeholderFor, shownTo } from '../../state/groups/member.ts'
-import { PageViews } from './group-delivery.ts'
+import { PageViews } from './page-views.ts'
 
 const [ann, local] = near
 const [bob, cid, eve] = far

@@ -1,16 +1,19 @@
 import { eraMessages } from '../../../../protocol/eras.ts'
+import { groupLimits, type MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Cursor, Page, Position, ReadState } from '../../../../protocol/packets/layouts.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 import { isInShare, wholeShare } from '../../../../protocol/share.ts'
+import type { Participant } from '../../state/participants/participant.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { listedParticipant, shownState, userOf } from '../conversations/user-views.ts'
 import type { Receipts } from '../delivery/receipts.ts'
 import type { LeftGroups } from '../groups/left-groups.ts'
+import { catchUpPage } from '../groups/summary-pages.ts'
 import type { SessionRoute } from '../session-routes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import type { ChangeIndex } from './change-index.ts'
-import { type MessagePages, messageOverheadBytes } from './message-pages.ts'
+import { type MessagePages, messageOverheadBytes, type ReadPage } from './message-pages.ts'
 import { type StartTimes, skipBeforeStart } from './start-times.ts'
 
 type Request = PayloadOf<'SYNC'>
@@ -213,13 +216,43 @@ export class DeviceSync {
     } else {
       // A page has one period of membership. Its `first` moves the cursor to that period.
       const { from, to } = participant.received.find(period => period.to > skipped)!
-      const next = [{ from: skipped > cursor ? Math.max(from, skipped + 1) : from, to }]
-      const count = this.#ports.limits.pageMessages
-      const read = this.#pages.ofUser(uid, participant, next, cursor + 1, count, found.roomBytes)
+      const next = { from: skipped > cursor ? Math.max(from, skipped + 1) : from, to }
+      const read = this.#read(found, request, participant, next, cursor)
       found.pages.push(read.page)
       found.roomBytes -= read.bytes
       found.more ||= !read.whole
     }
+  }
+
+  /** A passive device gets summaries of a large group, unless it shows it and lacks little. */
+  #read(
+    found: Found,
+    request: Request,
+    participant: Participant,
+    range: MsgidRange,
+    cursor: number
+  ): ReadPage {
+    const { parts, limits } = this.#ports
+    const { uid, shown } = request
+    const { row, latest, member } = participant
+    const from = Math.max(range.from, cursor + 1)
+    const wantsAll =
+      shown === undefined ||
+      (shown.includes(row.session) && latest - from < groupLimits.missedMessages) ||
+      !(member && parts.machine.groups.info(parts.rows, row).isLarge)
+    if (wantsAll) {
+      return this.#pages.ofUser(
+        uid,
+        participant,
+        [range],
+        from,
+        limits.pageMessages,
+        found.roomBytes
+      )
+    }
+    // A state from an earlier step of this answer may be older than the page.
+    found.reads.push(shownState(parts, uid, participant))
+    return catchUpPage(parts, this.#pages, participant, { ...range, from }, found.roomBytes)
   }
 
   /** A device may have messages that the backup of a restored cluster lacked. */

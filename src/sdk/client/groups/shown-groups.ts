@@ -1,0 +1,38 @@
+import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
+
+/** The groups whose messages a passive device needs. */
+export class ShownGroups {
+  readonly #onChange: () => void
+  /** One entry for each open conversation or thread, the newest first. */
+  #open: readonly { readonly session: string }[] = []
+  readonly #notifying = new Set<string>()
+
+  constructor(onChange: () => void) {
+    this.#onChange = onChange
+  }
+
+  /** Above the limit, the conversations that were opened last have priority. */
+  get sessions(): string[] {
+    const all = new Set([...this.#open.map(({ session }) => session), ...this.#notifying])
+    return [...all].slice(0, groupLimits.shownGroups)
+  }
+
+  /** Returns a function for the end. */
+  open(session: string): () => void {
+    const entry = { session }
+    this.#open = [entry, ...this.#open]
+    this.#onChange()
+    return () => {
+      this.#open = this.#open.filter(other => other !== entry)
+      this.#onChange()
+    }
+  }
+
+  /** @param isNotifying whether each message of the group causes a notification. */
+  setNotifying(session: string, isNotifying: boolean): void {
+    if (isNotifying === this.#notifying.has(session)) return
+    if (isNotifying) this.#notifying.add(session)
+    else this.#notifying.delete(session)
+    this.#onChange()
+  }
+}
