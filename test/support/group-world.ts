@@ -1,5 +1,9 @@
 import type { EndpointId } from '../../src/protocol/endpoint.ts'
-import { blankChange, type GroupChange } from '../../src/protocol/packets/group-layouts.ts'
+import {
+  blankChange,
+  type GroupChange,
+  type Interest
+} from '../../src/protocol/packets/group-layouts.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../src/protocol/packets/kinds.ts'
 import type { Page } from '../../src/protocol/packets/layouts.ts'
 import type { MessageHeader } from '../../src/protocol/packets/message-header.ts'
@@ -135,6 +139,17 @@ export class GroupWorld extends RouterWorld {
     const transferId = `${this.view.owner(this.view.slotOf(uid))!.setId}-t1`
     const registration = { uid, route: route({ connId, transferId }), issuedAtMs: 1 }
     return this.get(uid, 'REGISTER', registration).position
+  }
+
+  /** Reports the interest of the user's connections, as their gateway does. */
+  report(uid: string, interest: Interest): void {
+    const { setId } = this.view.owner(this.view.slotOf(uid))!
+    const { transferBootId } = route()
+    const items = [...this.#connections].flatMap(([connId, owner]) =>
+      owner === uid ? { session: this.session, uid, transferBootId, connId, interest } : []
+    )
+    this.post(this.leader(setId).endpoint, 'INTEREST', { items }, {}, `transfer/${setId}-t1`)
+    this.pass(20)
   }
 
   /** The pages that were pushed to the user so far. */

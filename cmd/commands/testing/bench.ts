@@ -5,6 +5,8 @@ import { setsMax } from '../../../src/operations/deploy/templates.ts'
 import { groupLimits } from '../../../src/protocol/packets/group-layouts.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '../../../src/verify/bench/bench.ts'
 import { closeBenchClusters } from '../../../src/verify/bench/bench-cluster.ts'
+import { benchConnections } from '../../../src/verify/bench/connections/connections-bench.ts'
+import { serveGenerator } from '../../../src/verify/bench/connections/generator.ts'
 import { benchGroupSizes } from '../../../src/verify/bench/fan-out/group-sizes-bench.ts'
 import { benchGroups } from '../../../src/verify/bench/fan-out/groups-bench.ts'
 import { benchRooms } from '../../../src/verify/bench/fan-out/rooms-bench.ts'
@@ -39,7 +41,23 @@ export function configureBench(command: Command): void {
   withExample(router, 'ringset bench router', 'ringset bench router --in-flight 1')
   configureMessages(addSuite(command, 'messages', benchMessages))
   configurePopulation(addSuite(command, 'population', population))
+  configureConnections(addSuite(command, 'connections', benchConnections))
   configureFanOut(command)
+  command.command('generator', { hidden: true }).action(serveGenerator)
+}
+
+function configureConnections(command: Command): void {
+  const gateways = 'processes with a gateway (default: one for 17,000 connections)'
+  command
+    .description('Measures many connections: silent, with messages, and after all gateways died.')
+    .option('--connections <count>', 'one for each user', wholeNumber(10, 1_000_000), 100_000)
+    .option('--gateways <count>', gateways, wholeNumber(1, 64))
+    .option('--replicas <count>', 'processes with a router', wholeNumber(1, 5), 3)
+    .option('--heartbeat <seconds>', 'interval of heartbeats', seconds, 60)
+    .option('--rate <count>', 'messages per second', wholeNumber(1, 1e6), 500)
+    .addOption(transportOption())
+    .option('--program <file>', 'ringset.js of another build, for the nodes')
+  withExample(command, 'ringset bench connections', 'ringset bench connections --connections 20000')
 }
 
 function configureMessages(command: Command): void {

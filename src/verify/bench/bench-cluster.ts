@@ -141,7 +141,8 @@ export async function closeBenchClusters(): Promise<void> {
   await Promise.all(started.map(one => one.then(cluster => cluster.close()).catch(() => {})))
 }
 
-function startBenchCluster(
+/** @param kept a data folder that is not deleted. @param program the arguments of Node. */
+export function startBenchCluster(
   config: ClusterConfigInput,
   kept?: string,
   program?: readonly string[]

@@ -360,13 +360,15 @@ export class Inbox {
     const { msgid } = message
     if (msgid <= state.cursor) return false
     if (msgid > state.seen) state.seen = msgid
-    if (state.ahead.has(msgid)) return false
     const next = isNext(message, state.cursor)
     if (next && !state.waitsForListener) {
+      // A summary may end with a message that is buffered.
+      if (state.ahead.size > 0 && state.ahead.delete(msgid)) this.#aheadCount--
       this.#offer(state, message)
       if (state.ahead.size > 0) this.#drain(state)
       return true
     }
+    if (state.ahead.has(msgid)) return false
     const { aheadPerSession, ahead } = this.#options
     // The next message is always accepted, because all others wait for it.
     const full = state.ahead.size >= aheadPerSession || this.#aheadCount >= ahead

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
 import { waitUntil } from '../../../base/wait.ts'
@@ -29,9 +30,17 @@ const stallTimeoutMs = 60_000
 const tickMs = 100
 const expiriesPerSecond = 100
 const copiedMax = 1_024
+const triesMax = 1_000
+
+/** The users `from` … `to - 1`. */
+export interface UserRange {
+  readonly from: number
+  readonly to: number
+}
 
 interface Undelivered {
   readonly startedMs: number
+  readonly deadlineAtMs: number
   readonly onDone: (error?: RingsetError) => void
 }
 
@@ -42,9 +51,11 @@ export class OnlineUsers {
   /** Completed comparisons of cursors. While no client connects, these are the heartbeats. */
   comparisons = 0
   disconnections = 0
+  attempts = 0
   /** Calls of `message` so far. */
   messages = 0
   readonly #graph: ConversationGraph
+  readonly #firstUser: number
   readonly #conversations: readonly number[]
   /** Their ids, each computed at its first use. */
   readonly #sessions: string[]
@@ -58,16 +69,29 @@ export class OnlineUsers {
   readonly #waiting = new Map<LightClient, () => void>()
   #failure: RingsetError | undefined
 
-  constructor(own: BenchCluster, graph: ConversationGraph, transport: BenchTransport = 'tcp') {
-    const { config, secret } = own
+  /** @param range those of this process. Default: all who are online. */
+  constructor(
+    { config, secret }: Pick<BenchCluster, 'config' | 'secret'>,
+    graph: ConversationGraph,
+    transport: BenchTransport = 'tcp',
+    { from, to }: UserRange = { from: 0, to: graph.online }
+  ) {
     this.#graph = graph
-    this.#conversations = graph.onlineConversations()
+    this.#firstUser = from
+    const isOwn = (user: number): boolean => from <= user && user < to
+    this.#conversations = graph
+      .onlineConversations()
+      .filter(at => isOwn(graph.starters[at]!) && isOwn(graph.partners[at]!))
     this.#sessions = this.#conversations.map(() => '')
+    const tokens = new Map<string, string>()
     const host: ClientHost = {
       transports: transport === 'ws' ? webSockets() : gatewaySockets(),
       addresses: [...gatewayAddresses(config, transport === 'ws').keys()],
       random: this.#random,
-      token: uid => createToken(secret, uid, Date.now() + oneDayMs),
+      token: uid => {
+        this.attempts++
+        return getOrInsert(tokens, uid, () => createToken(secret, uid, Date.now() + oneDayMs))
+      },
       onMessage: body => this.#delivered(body.readUIntBE(0, idBytes)),
       onCaughtUp: client => {
         this.comparisons++
@@ -83,7 +107,10 @@ export class OnlineUsers {
         this.#failure ??= error
       }
     }
-    this.#clients = Array.from({ length: graph.online }, (_, i) => new LightClient(host, uidOf(i)))
+    this.#clients = Array.from(
+      { length: to - from },
+      (_, i) => new LightClient(host, uidOf(from + i))
+    )
     this.#behind = new Set(this.#clients)
     this.#driver.sweep(this.#clients, tickMs, client => client.tick())
     this.#driver.pace(expiriesPerSecond, () => this.#expire())
@@ -91,6 +118,23 @@ export class OnlineUsers {
 
   get count(): number {
     return this.#clients.length
+  }
+
+  /** Users who are connected, and have caught up. */
+  get connected(): number {
+    return this.count - this.#behind.size
+  }
+
+  /** A conversation for `message` whose members are both connected, if one is easy to find. */
+  connectedConversation(): number | undefined {
+    const { starters, partners } = this.#graph
+    const isConnected = (user: number): boolean => !this.#behind.has(this.#clientOf(user))
+    for (let tries = 0; tries < triesMax; tries++) {
+      const chosen = this.#anyConversation()
+      const at = this.#conversations[chosen]!
+      if (isConnected(starters[at]!) && isConnected(partners[at]!)) return chosen
+    }
+    return undefined
   }
 
   /** Number of conversations that `message` chooses from. */
@@ -138,7 +182,11 @@ export class OnlineUsers {
   }
 
   /** Sends a message in a random conversation. Resolves when it is acknowledged and delivered. */
-  message(startedMs: number): Promise<void> {
+  message(
+    startedMs: number,
+    timeoutMs = messageTimeoutMs,
+    chosen = this.#anyConversation()
+  ): Promise<void> {
     return new Promise((resolve, reject) => {
       const id = ++this.messages
       let missing = 2
@@ -148,10 +196,10 @@ export class OnlineUsers {
           reject(error)
         } else if (--missing === 0) resolve()
       }
-      this.#undelivered.set(id, { startedMs, onDone })
+      this.#undelivered.set(id, { startedMs, deadlineAtMs: startedMs + timeoutMs, onDone })
       const body = Buffer.from(untrackedBody)
       body.writeUIntBE(id, 0, idBytes)
-      this.#send(body, startedMs + messageTimeoutMs, result => {
+      this.#send(chosen, body, startedMs + timeoutMs, result => {
         if (result instanceof RingsetError) return onDone(result)
         this.ackLatencies.record(performance.now() - startedMs)
         onDone()
@@ -164,7 +212,7 @@ export class OnlineUsers {
    * `timeoutMs` after `dueMs`.
    */
   acknowledgedMessage(dueMs: number, timeoutMs: number, onDone: OnDone): void {
-    this.#send(untrackedBody, dueMs + timeoutMs, result => {
+    this.#send(this.#anyConversation(), untrackedBody, dueMs + timeoutMs, result => {
       if (result instanceof RingsetError) onDone(dueMs, result.code)
       // The client checks deadlines only in its ticks.
       else onDone(dueMs, performance.now() > dueMs + timeoutMs ? 'TIMEOUT' : undefined)
@@ -176,13 +224,25 @@ export class OnlineUsers {
     for (const client of this.#clients) client.close()
   }
 
-  #send(body: Buffer, deadlineAtMs: number, onDone: (result: SendResult) => void): void {
+  #anyConversation(): number {
+    return this.#random.below(this.#conversations.length)
+  }
+
+  #clientOf(user: number): LightClient {
+    return this.#clients[user - this.#firstUser]!
+  }
+
+  #send(
+    chosen: number,
+    body: Buffer,
+    deadlineAtMs: number,
+    onDone: (result: SendResult) => void
+  ): void {
     const { starters, partners } = this.#graph
-    const chosen = this.#random.below(this.#conversations.length)
     const at = this.#conversations[chosen]!
     const starter = starters[at]!
     const partner = partners[at]!
-    const sender = this.#clients[this.#random.below(2) === 0 ? starter : partner]!
+    const sender = this.#clientOf(this.#random.below(2) === 0 ? starter : partner)
     this.#sessions[chosen] ||= p2pSession(uidOf(starter), uidOf(partner))
     sender.send(this.#sessions[chosen], body, deadlineAtMs, onDone)
   }
@@ -214,8 +274,8 @@ export class OnlineUsers {
     const nowMs = performance.now()
     // Pauses of the garbage collector would count as latency (ADR 78).
     if (this.#undelivered.size <= copiedMax) this.#undelivered = new Map(this.#undelivered)
-    for (const { startedMs, onDone } of this.#undelivered.values()) {
-      if (nowMs < startedMs + messageTimeoutMs) break
+    for (const { deadlineAtMs, onDone } of this.#undelivered.values()) {
+      if (nowMs < deadlineAtMs) break
       onDone(new RingsetError('TIMEOUT', 'the message was not delivered'))
     }
   }

@@ -1,8 +1,9 @@
 import { RingsetError } from '../../../../base/errors.ts'
 import { type EndpointId, isFrom } from '../../../../protocol/endpoint.ts'
-import type { Interest } from '../../../../protocol/packets/group-layouts.ts'
+import { decodeGroupEvent, type Interest } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
-import type { Page, Route } from '../../../../protocol/packets/layouts.ts'
+import type { Message, Page, Route } from '../../../../protocol/packets/layouts.ts'
+import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import { endless } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
@@ -242,6 +243,8 @@ export class GroupDelivery {
     }
     const passive = this.#passiveOf(audience, read.page)
     this.#sendViews(views, passive && 'all')
+    // Admins get more events than other members.
+    if (passive) for (const uid of read.page.messages.flatMap(withNewRole)) audience.unread.add(uid)
     for (const listeners of Object.values(passive ?? {})) {
       listeners.add(read.page, nowMs)
       this.#digests.set(listeners, audience)
@@ -285,4 +288,11 @@ export class GroupDelivery {
       }
     }
   }
+}
+
+/** The users whose role a message may have changed. */
+function withNewRole({ header, body }: Message): readonly string[] {
+  if (header?.kind !== messageKinds.membership) return []
+  const { action, uids, owner } = decodeGroupEvent(body)
+  return action === 'role' ? uids : owner === '' ? [] : [owner]
 }

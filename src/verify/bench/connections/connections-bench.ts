@@ -1,0 +1,254 @@
+import { grouped } from '../../../base/counted.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import { pause } from '../../../base/wait.ts'
+import { descriptorLimit, shareDescriptors } from '../../../config/descriptors.ts'
+import type { ClusterConfigInput, NodeInput, RoleInput } from '../../../config/schema/schema.ts'
+import { freePorts } from '../../../operations/launch/free-ports.ts'
+import {
+  type BenchOptions,
+  type BenchReport,
+  type BenchRow,
+  type BenchRun,
+  cpuMicrosEach,
+  describeEnvironment
+} from '../bench.ts'
+import { type BenchCluster, startBenchCluster } from '../bench-cluster.ts'
+import { LatencyRecorder } from '../latency.ts'
+import { ConversationGraph } from '../population/conversation-graph.ts'
+import type { BenchTransport } from '../population/online-users.ts'
+import { StoredPopulation } from '../population/populate.ts'
+import { type Usage, UsageMeter } from '../usage.ts'
+import { Generator, type GeneratorState, type Sent } from './generator.ts'
+
+export interface ConnectionsOptions extends BenchOptions {
+  readonly connections: number
+  /** Processes with a gateway and a logic. Default: as few as their descriptors allow. */
+  readonly gateways?: number | undefined
+  readonly replicas: number
+  /** Seconds between heartbeats. */
+  readonly heartbeat: number
+  /** Messages per second. */
+  readonly rate: number
+  readonly transport: BenchTransport
+  /** The nodes run this `ringset.js` of another build. */
+  readonly program?: string | undefined
+}
+
+/** No process of the benchmark uses more descriptors, whatever its limit is. */
+const descriptorsMax = 20_000
+/** Connections do not spread evenly. */
+const usedShare = 0.9
+const warmupSeconds = 10
+/** Messages per second during the storm, of each of both kinds. */
+const stormRate = 25
+const stallTimeoutMs = 120_000
+const pollMs = 500
+/** A sample delays the messages of each process. */
+const sampleMs = 60_000
+
+/** One set with many connections: their cost, messages among them, and the loss of all gateways. */
+export async function benchConnections(options: ConnectionsOptions): Promise<BenchReport> {
+  const { connections, transport, program, onProgress } = options
+  const { clients } = shareDescriptors(0, Math.min(descriptorLimit(), descriptorsMax))
+  const processes = Math.ceil(connections / (usedShare * clients))
+  const gateways = options.gateways ?? processes
+  onProgress(`starting ${gateways} gateways`)
+  const config = await configOf(options, gateways)
+  const own = await startBenchCluster(config, undefined, program ? [program] : undefined)
+  const generators = Array.from({ length: processes }, () => new Generator())
+  try {
+    const shape = { online: connections, conversationsEach: 2 }
+    await new StoredPopulation(shape, '').complete(own, new ConversationGraph(shape), onProgress)
+    const crowd = new Crowd(own, generators, options)
+    const signIn = await crowd.signIn((generator, i) => {
+      const [from, to] = [i, i + 1].map(n => Math.round((n * connections) / processes))
+      const range = { from: from!, to: to! }
+      return generator.call('signIn', { config, secret: own.secret, shape, range, transport })
+    })
+    const facts = { connections, gateways, replicas: options.replicas, transport, ...signIn.facts }
+    const runs = [{ ...signIn, facts }, await crowd.silence(), await crowd.steady()]
+    runs.push(await crowd.storm())
+    const acked = 'the sender has the msgid, and the receiver has the message'
+    return { suite: 'connections', acked, runs, environment: describeEnvironment() }
+  } finally {
+    for (const generator of generators) generator.close()
+    await own.close()
+  }
+}
+
+async function configOf(
+  options: ConnectionsOptions,
+  gateways: number
+): Promise<ClusterConfigInput> {
+  const { replicas, heartbeat, transport } = options
+  const ports = await freePorts(2 * replicas + 4 * gateways)
+  const node = (id: string, roles: RoleInput[]): NodeInput => {
+    return { id, peerPort: ports.pop()!, controlPort: ports.pop()!, roles }
+  }
+  const numbers = (length: number): number[] => Array.from({ length }, (_, i) => i + 1)
+  const routerNodes = numbers(replicas).map(replica =>
+    node(`r${replica}`, [
+      { role: 'router', set: 's1', replica },
+      { role: 'arbiter', replica }
+    ])
+  )
+  const gatewayNodes = numbers(gateways).map(n => {
+    const wsPort = transport === 'ws' ? ports.pop() : undefined
+    return node(`g${n}`, [
+      { role: 'transfer', id: `t${n}`, set: 's1', tcpPort: ports.pop()!, wsPort },
+      { role: 'logic', id: `l${n}`, set: 's1' }
+    ])
+  })
+  const heartbeatMs = Math.round(heartbeat * 1_000)
+  return {
+    cluster: { name: 'bench' },
+    presence: { heartbeatMinMs: heartbeatMs, heartbeatMaxMs: heartbeatMs },
+    sets: [{ id: 's1' }],
+    nodes: [...routerNodes, ...gatewayNodes]
+  }
+}
+
+/** The users of all generators. */
+class Crowd {
+  readonly #own: BenchCluster
+  readonly #generators: readonly Generator[]
+  readonly #options: ConnectionsOptions
+
+  constructor(own: BenchCluster, generators: readonly Generator[], options: ConnectionsOptions) {
+    this.#own = own
+    this.#generators = generators
+    this.#options = options
+  }
+
+  signIn(begin: (generator: Generator, index: number) => Promise<void>): Promise<BenchRun> {
+    return this.#measure('sign-in', async () => {
+      const startedMs = performance.now()
+      await Promise.all([...this.#generators.map(begin), this.#allBack('sign-in')])
+      return { facts: { allConnectedMs: Math.round(performance.now() - startedMs) } }
+    })
+  }
+
+  /** One interval passes first: all devices have just connected, and report their cursors. */
+  async silence(): Promise<BenchRun> {
+    const { seconds, heartbeat, onProgress } = this.#options
+    onProgress(`silence: ${heartbeat} s to settle, ${seconds} s measured`)
+    await pause(heartbeat * 1_000)
+    return await this.#measure('silence', async () => {
+      await pause(seconds * 1_000)
+      return {}
+    })
+  }
+
+  async steady(): Promise<BenchRun> {
+    const { seconds, rate, onProgress } = this.#options
+    onProgress(`${rate} messages a second`)
+    await this.#load('all', rate, () => pause(warmupSeconds * 1_000))
+    return await this.#measure('steady', async () => {
+      const sent = await this.#load('all', rate, () => pause(seconds * 1_000))
+      return { rows: [rowOf('steady', sent, seconds)] }
+    })
+  }
+
+  /** Kills all gateways, and starts them again. Times count from the kill. */
+  storm(): Promise<BenchRun> {
+    const { cluster, config } = this.#own
+    const nodes = config.nodes.map(({ id }) => id).filter(id => id.startsWith('g'))
+    this.#options.onProgress('killing all gateways')
+    return this.#measure('storm', async () => {
+      let facts = {}
+      let seconds = 0
+      let connected!: Sent
+      const all = await this.#load('all', stormRate, async () => {
+        const startedMs = performance.now()
+        const elapsedMs = (): number => Math.round(performance.now() - startedMs)
+        await Promise.all(nodes.map(id => cluster.killNode(id)))
+        await Promise.all(nodes.map(id => cluster.startNode(id, { timeoutMs: stallTimeoutMs })))
+        const gatewaysStartedMs = elapsedMs()
+        connected = await this.#load('connected', stormRate, async () => {
+          const halfBackMs = gatewaysStartedMs + (await this.#allBack('storm'))
+          facts = { gatewaysStartedMs, halfBackMs, allBackMs: elapsedMs() }
+          seconds = elapsedMs() / 1_000
+        })
+      })
+      const rows = [rowOf('storm', all, seconds), rowOf('both connected', connected, seconds)]
+      return { rows, facts }
+    })
+  }
+
+  /** Returns the time until half of the users were connected. Throws TIMEOUT. */
+  async #allBack(name: string): Promise<number> {
+    const { connections, onProgress } = this.#options
+    const startedMs = performance.now()
+    let halfMs: number | undefined
+    let best = { connected: 0, atMs: startedMs }
+    for (let polls = 1; best.connected < connections; polls++) {
+      await pause(pollMs)
+      const { connected } = await this.#state()
+      const nowMs = performance.now()
+      if (connected > best.connected) best = { connected, atMs: nowMs }
+      if (2 * connected >= connections) halfMs ??= Math.round(nowMs - startedMs)
+      const progress = `${grouped(connected)} of ${grouped(connections)} users are connected`
+      if (nowMs > best.atMs + stallTimeoutMs) throw new RingsetError('TIMEOUT', progress)
+      if (polls % 8 === 0) onProgress(`${name}: ${progress}`)
+    }
+    return halfMs ?? 0
+  }
+
+  /** Sends messages while `during` runs, and waits for the last one. */
+  async #load(
+    among: 'all' | 'connected',
+    rate: number,
+    during: () => Promise<void>
+  ): Promise<Sent> {
+    const generators = this.#generators
+    const perSecond = rate / generators.length
+    await Promise.all(generators.map(each => each.call('beginLoad', { among, perSecond })))
+    await during()
+    const all = await Promise.all(generators.map(each => each.call('endLoad', among)))
+    return {
+      latenciesMs: all.flatMap(({ latenciesMs }) => latenciesMs),
+      failed: all.reduce((sum, { failed }) => sum + failed, 0)
+    }
+  }
+
+  async #measure(name: string, run: () => Promise<Partial<BenchRun>>): Promise<BenchRun> {
+    const meter = await UsageMeter.start(this.#own.cluster.control, sampleMs)
+    const before = await this.#state()
+    const { rows = [], facts } = await run()
+    const after = await this.#state()
+    const ofCluster = await meter.stop()
+    const growth = (field: keyof GeneratorState): number => after[field] - before[field]
+    const usage: Usage = {
+      ...ofCluster,
+      generatorCpuPercent: growth('cpuMicros') / 10_000 / ofCluster.seconds,
+      generatorRssMiB: after.rssBytes / 2 ** 20
+    }
+    const ofSilence = name === 'silence' && {
+      heartbeatsPerSecond: Math.round(growth('comparisons') / usage.seconds),
+      cpuMicrosPerHeartbeat: cpuMicrosEach(usage, growth('comparisons'))
+    }
+    const counts = {
+      attemptsToConnect: growth('attempts'),
+      disconnections: growth('disconnections')
+    }
+    return {
+      name,
+      rows,
+      usage,
+      facts: { ...facts, ...ofSilence, ...counts, newTerms: usage.terms }
+    }
+  }
+
+  async #state(): Promise<GeneratorState> {
+    const states = await Promise.all(this.#generators.map(each => each.call('state')))
+    const fields = Object.keys(states[0]!) as (keyof GeneratorState)[]
+    const sums = fields.map(field => [field, states.reduce((sum, each) => sum + each[field], 0)])
+    return Object.fromEntries(sums)
+  }
+}
+
+function rowOf(name: string, { latenciesMs, failed }: Sent, seconds: number): BenchRow {
+  const latencies = new LatencyRecorder()
+  for (const latencyMs of latenciesMs) latencies.record(latencyMs)
+  return { name, ...latencies.summary(), perSecond: latenciesMs.length / seconds, failed }
+}
