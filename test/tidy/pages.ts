@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module'
 import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
+import { summary } from '../../src/protocol/content/summary.ts'
 import {
   conversationPatch,
   conversationSettings,
@@ -14,6 +15,7 @@ import {
   groupMember,
   groupSettings,
   groupSummary,
+  memberFilter,
   msgidRange,
   settingsPatch
 } from '../../src/protocol/packets/group-layouts.ts'
@@ -61,6 +63,8 @@ const layouts = {
   groupSettings,
   settingsPatch,
   groupChange,
+  summary,
+  memberFilter,
   groupEvent,
   groupInfo,
   groupMember,

@@ -6,7 +6,7 @@ import { groupLimits } from '../../../src/protocol/packets/group-layouts.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '../../../src/verify/bench/bench.ts'
 import { closeBenchClusters } from '../../../src/verify/bench/bench-cluster.ts'
 import { benchConnections } from '../../../src/verify/bench/connections/connections-bench.ts'
-import { serveGenerator } from '../../../src/verify/bench/connections/generator.ts'
+import { serveIfGenerator } from '../../../src/verify/bench/connections/generator.ts'
 import { benchGroupSizes } from '../../../src/verify/bench/fan-out/group-sizes-bench.ts'
 import { benchGroups } from '../../../src/verify/bench/fan-out/groups-bench.ts'
 import { benchRooms } from '../../../src/verify/bench/fan-out/rooms-bench.ts'
@@ -43,13 +43,13 @@ export function configureBench(command: Command): void {
   configurePopulation(addSuite(command, 'population', population))
   configureConnections(addSuite(command, 'connections', benchConnections))
   configureFanOut(command)
-  command.command('generator', { hidden: true }).action(serveGenerator)
 }
 
 function configureConnections(command: Command): void {
   const gateways = 'processes with a gateway (default: one for 17,000 connections)'
   command
     .description('Measures many connections: silent, with messages, and after all gateways died.')
+    .hook('preAction', serveIfGenerator)
     .option('--connections <count>', 'one for each user', wholeNumber(10, 1_000_000), 100_000)
     .option('--gateways <count>', gateways, wholeNumber(1, 64))
     .option('--replicas <count>', 'processes with a router', wholeNumber(1, 5), 3)

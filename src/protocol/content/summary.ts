@@ -10,7 +10,7 @@ import { isContent, isSummary, messageKinds, plainHeader } from '../packets/mess
  *
  * - `covers`: `activity`: only joins, leaves and reactions of other users. `listed`: any messages.
  *   `unlisted`: the same, but both lists are empty, and the read state follows with PONG.
- * - `counted`: the msgids that count as unread, ascending, each as its distance from the end.
+ * - `counted`: the msgids that count as unread, each as its distance from the end.
  * - `replies`: the newest reply of each thread.
  * - `preview`: the newest message of the main timeline, with its amendments.
  * - `group`: present if the group may have changed. `role`: that of the reader, if `unlisted`.

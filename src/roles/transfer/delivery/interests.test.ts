@@ -59,7 +59,7 @@ it('a mention reaches a passive device that the leader takes for an active one',
 it('a summary is not repeated, and a group that is opened is reported at once', () => {
   const { harness, connId, ping, reported, deliver } = deviceShowing([])
   deliver(summary, 'hidden')
-  harness.advance(5_000)
+  harness.pass(5_000)
   expect(harness.links.take(connId, 'PUSH')).toEqual([])
   ping([session])
   expect(reported()).toEqual(['shown'])

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { summaryIn, summaryMessage } from '../../../protocol/content/summary.ts'
 import { breakMessage, eraMessages } from '../../../protocol/eras.ts'
 import type { Message, Page } from '../../../protocol/packets/layouts.ts'
 import { type Deliver, Inbox } from './inbox.ts'
@@ -318,5 +319,37 @@ describe('a session that starts at its newest message', () => {
     expect(inbox.takeAcks(10)).toEqual(cursors)
     expect(inbox.changedCursors(1_000)).toEqual(cursors)
     expect(inbox.takeChanged()).toHaveLength(2)
+  })
+})
+
+describe('a summary', () => {
+  const summary = (after: number, msgid: number): Page => {
+    const content = { covers: 'listed' as const, counted: [after + 1, msgid], replies: [] }
+    return { ...page('s', 1, 0), messages: [summaryMessage(after, msgid, content)] }
+  }
+
+  it('counts only what follows the cursor, and is not acknowledged', () => {
+    const counted: unknown[] = []
+    const deliver: Deliver = (_, message) => {
+      counted.push(summaryIn(message)?.counted)
+      return 'done'
+    }
+    const inbox = new Inbox(deliver, [{ session: 's', msgid: 4 }])
+    inbox.accept(summary(2, 9))
+    expect([counted, inbox.cursor('s'), inbox.hasAcks]).toEqual([[[9]], 9, false])
+  })
+
+  it('waits for earlier messages', () => {
+    const inbox = new Inbox(() => 'done')
+    inbox.accept(summary(2, 9))
+    expect([inbox.cursor('s'), inbox.hasGaps]).toEqual([0, true])
+    inbox.accept(page('s', 1, 3))
+    expect([inbox.cursor('s'), inbox.hasGaps]).toEqual([9, false])
+  })
+
+  it('closes the gap before a buffered message with its own msgid', () => {
+    const inbox = new Inbox(() => 'done')
+    inbox.acceptAll([page('s', 9, 9), summary(0, 9)])
+    expect([inbox.cursor('s'), inbox.hasGaps]).toEqual([9, false])
   })
 })

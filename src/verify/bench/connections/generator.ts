@@ -9,6 +9,8 @@ import { type BenchTransport, OnlineUsers, type UserRange } from '../population/
 
 /** Longer than any storm that is worth measuring. */
 const messageTimeoutMs = 600_000
+/** Set in the environment of a generator. */
+const variable = 'RINGSET_BENCH_GENERATOR'
 
 /** The users of one generator. */
 export interface GeneratorPlan {
@@ -93,11 +95,9 @@ interface Reply {
   readonly error?: string
 }
 
-/** The main function of a generator's process. It ends with its parent. */
-export async function serveGenerator(): Promise<void> {
-  if (process.send === undefined) {
-    throw new RingsetError('INVALID_ARGUMENT', 'only `ringset bench connections` starts it')
-  }
+/** In the process of a generator, this is the main function. It ends with its parent. */
+export async function serveIfGenerator(): Promise<void> {
+  if (process.env[variable] === undefined || process.send === undefined) return
   const users = new UserProcess()
   process.on('message', async ({ id, method, argument }: Request) => {
     try {
@@ -118,8 +118,9 @@ export class Generator {
 
   constructor() {
     const words = programArguments()
-    const options = { execArgv: words.slice(0, -1), serialization: 'advanced' } as const
-    this.#child = fork(words.at(-1)!, ['bench', 'generator'], options)
+    const env = { ...process.env, [variable]: '1' }
+    const options = { execArgv: words.slice(0, -1), env, serialization: 'advanced' } as const
+    this.#child = fork(words.at(-1)!, ['bench', 'connections'], options)
     this.#child.on('message', (reply: Reply) => this.#waiting.get(reply.id)?.(reply))
     this.#child.on('error', () => {})
     this.#child.on('exit', () => {
