@@ -33,6 +33,7 @@ async function open(history: Message[], state: string, restoredFrom: number, arr
     unsent: { removeSent: () => {} },
     uid: () => 'ann',
     consume: () => () => {},
+    show: () => () => {},
     restoredFrom: () => restoredFrom
   } as unknown as OpenEnv
   const group = { info: async () => ({ state }) } as unknown as Group
