@@ -125,6 +125,8 @@ class Preparation {
     const present = await part.present()
     if (!isGroup(session)) return this.#members.every(uid => present.includes(uid))
     if (!isComplete) return true
+    // The new messages would have to be marked as read for each member.
+    if (present.length > groupLimits.listedMembers) return false
     const { status, joining } = await asBackend().group(part.owner).info()
     const added = await part.added()
     if (status === 'archived' && !this.#members.every(uid => added.has(uid))) return false
@@ -175,7 +177,7 @@ class Preparation {
     const added = await part.added()
     const missing = this.#members.filter(uid => !added.has(uid))
     if (stored.releaseAs !== undefined) await part.noteAdded('former', this.#former)
-    const present = new Set(await part.present())
+    const present = await part.presentAmong(missing)
     if (missing.some(uid => !present.has(uid))) {
       if (!stored.isComplete) await group.update({ status: 'active' })
       await group.add(missing)

@@ -1,6 +1,6 @@
 import pMap from 'p-map'
 import { ignoring, RingsetError } from '../../../base/errors.ts'
-import { decodeGroupEvent } from '../../../protocol/packets/group-layouts.ts'
+import { decodeGroupEvent, groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../../protocol/packets/message-header.ts'
 import { recordLimits } from '../../../protocol/packets/record-kinds.ts'
@@ -99,10 +99,25 @@ export class ImportPart {
       await records.write(this.owner, changes.splice(0, recordLimits.changes))
   }
 
+  /** Stops at one more member than an import can have. */
   async present(): Promise<readonly string[]> {
     const parts = parseSession(this.session)
     if (parts.type === 'p2p') return parts.members
-    const members = this.#context.asBackend().group(this.owner).members()
+    return await this.#members({ limit: groupLimits.listedMembers + 1 })
+  }
+
+  /** Those of the users who are members of the group. */
+  async presentAmong(users: Iterable<string>): Promise<Set<string>> {
+    const present = new Set<string>()
+    for (const rest = [...users]; rest.length > 0; ) {
+      const uids = rest.splice(0, groupLimits.changeUsers)
+      for (const uid of await this.#members({ uids })) present.add(uid)
+    }
+    return present
+  }
+
+  async #members(query: { limit: number } | { uids: string[] }): Promise<string[]> {
+    const members = this.#context.asBackend().group(this.owner).members(query)
     return ((await members.catch(ignoring('GROUP_DISSOLVED'))) ?? []).map(({ uid }) => uid)
   }
 
@@ -111,9 +126,8 @@ export class ImportPart {
     const { asBackend } = this.#context
     const { owner } = await asBackend().group(this.owner).info()
     if (!owner) return
-    const former = await this.added('former')
-    for (const uid of await this.present()) {
-      if (former.has(uid) && uid !== owner) await asBackend().group(this.owner, { uid }).leave()
+    for (const uid of await this.presentAmong(await this.added('former'))) {
+      if (uid !== owner) await asBackend().group(this.owner, { uid }).leave()
     }
     if (!staysArchived) await asBackend().group(this.owner).update({ status: 'active' })
   }

@@ -1,9 +1,10 @@
 import { randomInt } from 'node:crypto'
 import { RingsetError } from '../../../base/errors.ts'
-import type { GroupMember } from '../../../protocol/packets/group-layouts.ts'
+import { type GroupMember, groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import type { RecordChange } from '../../../protocol/packets/record-kinds.ts'
 import { teamRecords } from '../../../protocol/records/team-records.ts'
 import { checkUid, isBotUid, parseSession } from '../../../protocol/session.ts'
+import type { Group, MemberPage } from '../../../sdk/client/groups/group-api.ts'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'
@@ -142,11 +143,9 @@ export class Deactivations {
     if (admins[0]?.uid !== former) return admins[0]?.uid
     const inTurn = (members: readonly GroupMember[]): string[] =>
       members.toSorted((a, b) => a.sinceMs - b.sinceMs).map(({ uid }) => uid)
-    const others = async () => (await group.members()).filter(({ role }) => role === 'member')
     let isCertain = true
-    // The whole roster is read only if no admin is active.
-    for (const read of [async () => admins.slice(1), others]) {
-      const candidates = inTurn(await read())
+    for await (const members of candidatesOf(group, admins.slice(1))) {
+      const candidates = inTurn(members)
       while (candidates.length > 0) {
         const { found, hasGaps } = await readAvailable(
           candidates.splice(0, candidatesAtOnce),
@@ -183,5 +182,22 @@ export class Deactivations {
       after = next
     } while (after !== undefined)
     for (const setId of added) await informed.put(informedOwner, setId, {})
+  }
+}
+
+/** The admins, and then the other members. Those of a large group come in several lists. */
+async function* candidatesOf(
+  group: Pick<Group, 'memberPage'>,
+  admins: readonly GroupMember[]
+): AsyncGenerator<readonly GroupMember[]> {
+  yield admins
+  for (let after: number | undefined = 0; after !== undefined; ) {
+    const members: GroupMember[] = []
+    while (after !== undefined && members.length <= groupLimits.listedMembers) {
+      const page: MemberPage = await group.memberPage({ after })
+      members.push(...page.members)
+      after = page.next
+    }
+    yield members.filter(({ role }) => role === 'member')
   }
 }
