@@ -494,6 +494,11 @@ const packedRoster = encodeMessage({
   header: { ...plainHeader, kind: messageKinds.roster },
   body: Buffer.from('ff000301191803657665000000b0b798ffbc31000101ffffffffffffff0f00', 'hex')
 })
+/** Of a base with the same member. */
+const firstPiece = Buffer.concat([
+  base.subarray(0, -2),
+  Buffer.from('011fff000001191803657665000000b0b798ffbc31000101ffffffffffffff0f0000', 'hex')
+])
 routerScript.push(
   step('largeGroupChange', {
     ...forum,
@@ -507,7 +512,12 @@ routerScript.push(
   }),
   step('introduceSome', { ...forum, epoch: 7, owners, from: 16 }),
   step('fill', { ...club, session: 'group/club', messages: [packedRoster] }),
-  step('settleBuckets', { count: 2 })
+  step('settleBuckets', { members: 2 }),
+  step('pullBase', { ...club, session: 'group/club', base: firstPiece }),
+  step('slotStep', { step: 'rescue', slot: club.slot, move: 50, epoch: 0 }),
+  step('slotStep', { step: 'imported', slot: club.slot, move: 50, epoch: 0 }),
+  step('slotStep', { step: 'take', slot: club.slot, move: 50, epoch: 51 }),
+  step('restateSome', { slot: club.slot, slotEpoch: 51, session: 'group/club', targetSets: [] })
 )
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }

@@ -86,6 +86,14 @@ export class FakeReplica implements ReplicaApi {
     this.#disk = disk
   }
 
+  /** Replaces the rows with this prefix by earlier ones, as a restore does. */
+  rewind(prefix: string, earlier: ReadonlyMap<string, Buffer>): void {
+    const { rows } = this.#disk
+    for (const key of rows.keys()) if (key.startsWith(prefix)) rows.delete(key)
+    for (const [key, row] of earlier) if (key.startsWith(prefix)) rows.set(key, row)
+    this.#machine.reset()
+  }
+
   leading(): boolean {
     return this.#group.leader === this.#id
   }

@@ -132,6 +132,14 @@ export type HistoryPage = ValueOf<typeof historyPage>
 /** What a copy of a session needs in place of expired messages. Only routers read it. */
 export const base = blob(hardLimits.frameBytes)
 
+/**
+ * The base of a large group is sent in pieces. The copy has those before the bucket `next` of the
+ * base that ends before the msgid `first`, and asks for about `sizeBytes` more.
+ */
+const baseCursor = struct({ first: uint(), next: uint(), sizeBytes: uint() })
+export type BaseCursor = ValueOf<typeof baseCursor>
+export const stagedBase = added(optional(baseCursor), undefined)
+
 /** The answer of a router. Only another router gets a `base`. */
 export const routerPage = record({
   ...historyFields,
@@ -259,7 +267,7 @@ export const sessionState = record(
 export type SessionState = ValueOf<typeof sessionState>
 
 /** Messages `from` to `to` of a session, both included. */
-export const sessionRange = record({ session, from: uint(), to: uint() })
+export const sessionRange = record({ session, from: uint(), to: uint(), staged: stagedBase })
 export type SessionRange = ValueOf<typeof sessionRange>
 
 /** One device of a user. */

@@ -34,6 +34,7 @@ import {
   shown,
   signInIds,
   signInLimits,
+  stagedBase,
   startMs,
   uid,
   userChanges,
@@ -102,7 +103,8 @@ const historyRange = struct({
   from: uint(),
   limit: uint(),
   copy: bool(),
-  received: added(optional(bool()), undefined)
+  received: added(optional(bool()), undefined),
+  staged: stagedBase
 })
 /** See PING. `skip`: the number of sessions that earlier parts have examined. */
 const syncRequest = struct({

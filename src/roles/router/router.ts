@@ -22,6 +22,7 @@ import { Listing } from './leader/listing.ts'
 import { isAnswer, Replies } from './leader/replies.ts'
 import { ElectionQueue } from './leader/requests/election-queue.ts'
 import type { ArchiveHealth } from './leader/retention/archive-watch.ts'
+import { BaseReaders } from './leader/retention/base-readers.ts'
 import {
   type DeletionExtent,
   type DeletionLimits,
@@ -91,6 +92,7 @@ export class Router implements Role {
       rows,
       hints,
       calls,
+      baseReaders: new BaseReaders(env),
       archive,
       lacksArchive,
       notifications,

@@ -9,6 +9,7 @@ import type { RouterState } from '../state/router-state.ts'
 import type { RowReader } from '../state/rows/row-table.ts'
 import type { LeaderHints } from './leader-hints.ts'
 import type { Archive } from './retention/archive.ts'
+import type { BaseReaders } from './retention/base-readers.ts'
 import type { SetCalls } from './set-calls.ts'
 
 /** The section `push` of the configuration. The values may change while the router runs. */
@@ -33,6 +34,7 @@ export interface RouterParts {
   readonly rows: RowReader
   readonly hints: LeaderHints
   readonly calls: SetCalls
+  readonly baseReaders: BaseReaders
   readonly archive?: Archive | undefined
   /** There is no archive, and the operator has not given up the messages of a former one. */
   lacksArchive(): boolean

@@ -16,10 +16,10 @@ import { Notices } from './delivery/notices.ts'
 import { Receipts } from './delivery/receipts.ts'
 import { Eraser } from './erasure/eraser.ts'
 import { ErasureRequests } from './erasure/erasure-requests.ts'
-import { BucketSettler } from './groups/bucket-settler.ts'
 import { GroupRequests } from './groups/group-requests.ts'
 import { LeftGroups } from './groups/left-groups.ts'
 import { OnlineUsers } from './groups/online-users.ts'
+import { RosterUpkeep } from './groups/roster-upkeep.ts'
 import { InitialOwnership } from './initial-ownership.ts'
 import { EventSource } from './journal/event-source.ts'
 import { JournalUpkeep } from './journal/journal-upkeep.ts'
@@ -128,7 +128,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     proposals,
     groups,
     online,
-    buckets: new BucketSettler(shared),
+    rosters: new RosterUpkeep(shared, groups),
     ...indexes,
     reads: new Reads({ ...shared, ...indexes, receipts, storage }),
     // Messages are sent before the notices that refer to them.

@@ -4,6 +4,7 @@ import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { SessionRange } from '../../../protocol/packets/layouts.ts'
 import { isGroup } from '../../../protocol/session.ts'
 import type { RouterParts } from '../leader/admission.ts'
+import { PieceRequests } from '../leader/channels/base-pieces.ts'
 import type { Proposals } from '../leader/proposals.ts'
 import type { SessionRoutes } from '../leader/session-routes.ts'
 import type { SetCall } from '../leader/set-calls.ts'
@@ -11,7 +12,7 @@ import { isCommandError } from '../state/commands/command.ts'
 import type { ArrivingSlot, MovedSession } from '../state/commands/slot-commands.ts'
 import { writeCommand } from '../state/commands.ts'
 import { decodeEra, encodeEra, eraKey } from '../state/eras.ts'
-import { firstAfter } from '../state/retention/bases.ts'
+import { firstAfter, isPiece } from '../state/retention/bases.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import type { BackgroundWork } from './background-work.ts'
 import { logSlotStep } from './step-proposal.ts'
@@ -71,6 +72,9 @@ export class SlotArrival {
    * Session → newest message that is stored or being logged, for the sessions seen by this arrival.
    */
   readonly #held = new Map<string, number>()
+  readonly #pieces: PieceRequests
+  /** A piece of a base is being logged. The next request depends on its result. */
+  #awaitsPiece = false
   /** The work in progress. After the seal two tasks run at once. */
   #tasks: Task[] = []
   #imports = 0
@@ -94,6 +98,7 @@ export class SlotArrival {
     this.lost = source.lost
     this.#source = source.setId
     this.#ports = ports
+    this.#pieces = new PieceRequests(ports.parts)
     this.#begin()
   }
 
@@ -141,11 +146,13 @@ export class SlotArrival {
 
   /** Requests the missing messages of these sessions, page by page. */
   #messages(task: Task, sessions: readonly MovedSession[], next: string): void {
+    if (this.#awaitsPiece) return
     const ranges: SessionRange[] = []
     for (const moved of sessions) {
       const from = this.#heldOf(moved) + 1
       if (from > moved.latest) continue
-      ranges.push({ session: moved.session, from, to: moved.latest })
+      const staged = this.#pieces.cursor(moved, this.#source)
+      ranges.push({ session: moved.session, from, to: moved.latest, staged })
       if (ranges.length === rangesMax) break
     }
     if (ranges.length === 0) {
@@ -181,14 +188,22 @@ export class SlotArrival {
       ...base,
       slot: this.#ports.routes.homeSlot(base.session)
     }))
-    this.#import(
-      task,
-      writer => writeCommand(writer, 'importBases', { ...this.head, bases }),
-      () => {
-        for (const { session, base } of bases) this.#held.set(session, firstAfter(base) - 1)
-        then()
+    const hasPiece = isPiece(bases.at(-1)!.base)
+    const write = (writer: ByteWriter): void => {
+      writeCommand(writer, 'importBases', { ...this.head, bases })
+      this.#awaitsPiece = hasPiece
+    }
+    const nextStep = (): void => {
+      for (const { session, base } of hasPiece ? bases.slice(0, -1) : bases) {
+        this.#held.set(session, firstAfter(base) - 1)
       }
-    )
+      // The pass takes long, so another one follows.
+      if (hasPiece) this.#copied += lagMessages
+      then()
+    }
+    this.#import(task, write, nextStep, () => {
+      if (hasPiece) this.#awaitsPiece = false
+    })
   }
 
   /** After the seal users wait, so there is no limit. Before it this is background work. */
@@ -386,11 +401,13 @@ export class SlotArrival {
     ranges: readonly SessionRange[],
     onAnswer: (answer: Answer) => void
   ): void {
-    const { calls } = this.#ports.parts
+    const { env, calls } = this.#ports.parts
+    const sentAtMs = env.nowMs()
     const { slot, move } = this.head
     const request = { slot, epoch: move, part, after, ranges: [...ranges] }
     task.read = calls.send(this.#source, 'SLOT_READ', request, { slot }, (result, call) => {
       task.read = undefined
+      if (ranges[0]?.staged) this.#pieces.ended(this.#source, sentAtMs, typeof result === 'string')
       // The arrival has started again since.
       if (!this.#tasks.includes(task)) return
       if (typeof result === 'string') this.#pause()

@@ -7,11 +7,12 @@ import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { hardLimits, type Message } from '../../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { RowPage } from '../../../raft/replica/store.ts'
+import { holdExpiry, readBase } from '../leader/channels/base-pieces.ts'
 import { headerOf } from '../leader/replies.ts'
 import type { SharedPorts } from '../leader/shared-ports.ts'
 import { isCommandError } from '../state/commands/command.ts'
 import { slotGroupRows } from '../state/groups/group-copies.ts'
-import { encodeBase } from '../state/retention/bases.ts'
+import { isPiece } from '../state/retention/bases.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import { copyOf } from '../state/sessions/session-state.ts'
 import { firstMessage } from '../state/sessions/timelines.ts'
@@ -105,13 +106,15 @@ export class SlotSource {
     const messages: { session: string; message: Message }[] = []
     const bases: { session: string; base: Buffer }[] = []
     let bytes = 0
-    for (const { session, from, to } of payload.ranges) {
+    for (const range of payload.ranges) {
+      const { session, from, to } = range
       const { slot } = this.#ports.routes.route(session)
       const row = machine.sessions.get(rows, slot, session)
-      const base = encodeBase(machine, rows, row, from)
+      const base = readBase(this.#ports.parts, row, range, this.#ports.limits.pageBytes)
       if (base !== undefined) {
         if (bytes > pageBytes) break
         bases.push({ session, base })
+        if (isPiece(base)) break
         bytes += base.length
       }
       for (let msgid = base === undefined ? from : row.first; msgid <= to; msgid++) {
@@ -157,11 +160,18 @@ export class SlotSource {
     this.#gather(from, request, [own, groups, `${prefix}/user-page/`], {
       take: (range, [key, value]) => {
         const { id } = slotRowName(key)
-        if (range === own) sessions.push(this.#stateOf(id))
+        if (range === own) sessions.push(this.#ownState(slot, id))
         else sessions.push(...this.#copiesOf(slot, range === groups ? [id] : sessionsOfPage(value)))
       },
       answer: next => ({ sessions, next })
     })
+  }
+
+  /** If the new set needed another base after the seal, users would wait for all its pieces. */
+  #ownState(slot: number, session: string): Answer['sessions'][number] {
+    const { parts } = this.#ports
+    holdExpiry(parts, parts.machine.sessions.get(parts.rows, slot, session))
+    return this.#stateOf(session)
   }
 
   #copiesOf(slot: number, sessions: readonly string[]): Answer['sessions'] {

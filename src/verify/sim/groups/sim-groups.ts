@@ -191,7 +191,16 @@ export class SimGroups implements GroupPlan {
     const slot = this.#view().slotOf(parseSession(session).routingKey)
     const catalog = new RowCatalog()
     const row = new Sessions(catalog).get(rows, slot, session)
-    return { rows, slot, latest: row.latest, members: [...new Groups(catalog).members(rows, row)] }
+    const groups = new Groups(catalog)
+    return {
+      rows,
+      slot,
+      latest: row.latest,
+      // A large group has 1,024 rows to read.
+      get members() {
+        return [...groups.members(rows, row)]
+      }
+    }
   }
 
   readonly #setOf = (key: string): string => {

@@ -71,10 +71,8 @@ function copyIn(world: World, setId: string, slot: number, session: string) {
   const messages = [...msgidsOf(rows, slot, session, latest, first)].flatMap(
     msgid => readMessage(rows, row, msgid) ?? []
   )
-  const sentTo = (uid: string): number =>
-    groups.info(rows, row).isLarge ? 0 : groups.activity(rows, row, uid).sentTo
   const roster = [...groups.members(rows, row)]
-    .map(member => ({ ...member, sentTo: sentTo(member.uid) }))
+    .map(member => ({ ...member, sentTo: groups.activity(rows, row, member.uid).sentTo }))
     .sort((a, b) => (a.uid < b.uid ? -1 : 1))
   const counts = [state, retention.base(rows, row).state].map(({ ordinal, preview, members }) => [
     ordinal,

@@ -1,10 +1,13 @@
 import { assert } from '../../../../base/errors.ts'
 import { backoffMs, withJitter } from '../../../../base/retry/backoff.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { OutboxItem } from '../../state/channels.ts'
 import { introductionOf } from '../../state/groups/group-copies.ts'
+import { eventWorkFactor } from '../../state/groups/group-events.ts'
 import { emptyState, outboxMessage } from '../../state/sessions/session-state.ts'
+import { kindOf } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import type { SetCall } from '../set-calls.ts'
 
@@ -21,6 +24,8 @@ interface Flight {
  * rows.
  */
 const freshMax = 2_048
+/** Smaller messages are not examined. An event of this size has few users. */
+const smallEventBytes = 256
 const firstBackoffMs = 50
 const backoffMaxMs = 2_000
 
@@ -140,7 +145,9 @@ export class OutgoingChannel {
     let bytes = 0
     for (let position = first; position < first + count; position++) {
       const item = this.#at(position)
-      bytes += item.session.length + item.message.length
+      const { length } = item.message
+      const isEvent = length > smallEventBytes && kindOf(item.message) === messageKinds.membership
+      bytes += item.session.length + (isEvent ? eventWorkFactor * length : length)
       if (items.length > 0 && bytes > this.#limits.channelBytes) break
       items.push(item)
     }

@@ -11,8 +11,9 @@ import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
 import { allMessages } from '../../state/participants/pair-participant.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
-import { encodeBase } from '../../state/retention/bases.ts'
+import { isPiece } from '../../state/retention/bases.ts'
 import type { Admission, RouterParts } from '../admission.ts'
+import { readBase } from '../channels/base-pieces.ts'
 import { checkAppend } from '../conversations/append-check.ts'
 import { findAddRefusals, readPins, readReactions } from '../conversations/conversation-reads.ts'
 import type { OrderBuilder } from '../conversations/order-builder.ts'
@@ -606,9 +607,10 @@ export class Reads {
     const row = machine.sessions.get(rows, this.#routes.homeSlot(session), session)
     const stale = machine.ownership.state(rows, row.slot) !== 'owned'
     if (isFrom(caller, 'router')) {
-      const base = encodeBase(machine, rows, row, from)
-      const { page } = this.#pages.page(row, session, from, limit, pageBytes)
-      return { ...page, stale, ...(base && { base }) }
+      const base = readBase(this.#parts, row, request, pageBytes)
+      // Before the last piece, a message only keeps the gap open.
+      const count = base !== undefined && isPiece(base) ? 1 : limit
+      return { ...this.#pages.ofCopy(row, from, count), stale, ...(base && { base }) }
     }
     const reader =
       uid === ''

@@ -25,6 +25,10 @@ export interface ExpiryPlan extends Expiry {
   readonly sizeBytes: number
 }
 
+function pause(pauseMs: number): ExpiryPlan {
+  return { first: 0, outcome: 'deleted', pauseMs, messages: 0, sizeBytes: 0 }
+}
+
 /** Whether the policy would delete what it used to move, because the archive's sink is gone. */
 function missesArchive(
   { machine: { retention }, rows, lacksArchive }: RouterParts,
@@ -48,10 +52,11 @@ function exportedBeforeMs({ machine: { journal }, rows }: RouterParts, row: Sess
 
 /** @param wallMs see `DeletionClock`. */
 export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number): ExpiryPlan {
-  if (missesArchive(parts, row)) {
-    return { first: 0, outcome: 'deleted', pauseMs: pauseMaxMs, messages: 0, sizeBytes: 0 }
-  }
-  const { env, machine, rows, archive } = parts
+  const { env, machine, rows, archive, baseReaders } = parts
+  if (missesArchive(parts, row)) return pause(pauseMaxMs)
+  // A base does not say that parts of the roster are still to come.
+  const isRestating = machine.groups.restatements.next(rows, row) !== undefined
+  if (isRestating || baseReaders.holds(row.session)) return pause(retryMs)
   const archives = machine.journal.hasArchive(rows)
   // The log may not have the archive of the configuration yet.
   const withoutArchiveMs = archive === undefined ? Number.POSITIVE_INFINITY : 0

@@ -2,11 +2,13 @@ import { assert } from '../../../../base/errors.ts'
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
 import type { Page } from '../../../../protocol/packets/layouts.ts'
-import { messageBytes } from '../../../../protocol/packets/message-header.ts'
+import { messageBytes, messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
+import { eventWorkFactor } from '../../state/groups/group-events.ts'
 import { allMessages } from '../../state/participants/pair-participant.ts'
 import type { Participant } from '../../state/participants/participant.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { messageViewOf } from '../conversations/user-views.ts'
@@ -72,6 +74,18 @@ export class MessagePages {
       }
     }
     return { page, bytes, whole: true }
+  }
+
+  /** The same for a copy, which applies the page in one entry. */
+  ofCopy(row: SessionRow, from: number, limit: number): Page {
+    const { pageBytes } = this.#limits
+    const { page } = this.page(row, row.session, from, limit, pageBytes)
+    let workBytes = 0
+    const excess = page.messages.findIndex(({ header, body }, i) => {
+      if (header?.kind === messageKinds.membership) workBytes += eventWorkFactor * body.length
+      return i > 0 && workBytes > pageBytes
+    })
+    return excess < 0 ? page : { ...page, messages: page.messages.slice(0, excess) }
   }
 
   /** The same as a user may see it. @param ranges not empty. */

@@ -242,7 +242,7 @@ function executeAppend(
   if (state.members.leaving(rows, row, localMembers, entry.space)) {
     return commandError('SLOT_SEALED')
   }
-  beginEra(state, entry, row, targetSets)
+  if (!beginEra(state, entry, row, targetSets)) return commandError('SLOT_SEALED')
   const msgid = row.latest + 1
   const ordinal = row.state.ordinal + Number(kind === messageKinds.content)
   const laid = layTimelineRow(msgid, wallMs, ordinal, sent)
@@ -372,17 +372,19 @@ function duplicateResult(
 /**
  * Must precede the assignment of a msgid. In a recovered or restored slot, a session of an earlier
  * era may have lost messages, also if it has none: their msgids are not assigned again.
+ * @returns false if it has begun to restate a large group: see `isBeingRestated`.
  */
 export function beginEra(
   state: RouterState,
   entry: AppliedEntry,
   row: SessionRow,
   targetSets: readonly string[]
-): void {
+): boolean {
   const era = state.eras.get(entry.rows, row.slot)
-  if (row.latest >= era * eraMessages) return
+  if (row.latest >= era * eraMessages) return true
   if (row.latest === 0) row.first = era * eraMessages
   appendBreak(state, entry, row, era, targetSets)
+  return state.groups.restatements.next(entry.rows, row) === undefined
 }
 
 /** Continues a session in a new era, with a break message for all its members. */
@@ -398,10 +400,20 @@ export function appendBreak(
   applyMessage(state, entry, row, row.localMembers, made.msgid, stored)
   announce(state, entry, row, stored, targetSets)
   if (!isGroup(row.session)) return
-  const fields = { from: '', clientMsgId: 0, type: messageTypes.bytes, kind: messageKinds.roster }
   for (const body of rosterParts({ groups: state.groups, rows: entry.rows, group: row })) {
-    appendOwnMessage(state, entry, row, { ...fields, body }, targetSets)
+    appendRosterPart(state, entry, row, body, targetSets)
   }
+}
+
+export function appendRosterPart(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  body: Buffer,
+  targetSets: readonly string[]
+): void {
+  const fields = { from: '', clientMsgId: 0, type: messageTypes.bytes, kind: messageKinds.roster }
+  appendOwnMessage(state, entry, row, { ...fields, body }, targetSets)
 }
 
 interface OwnMessage extends Pick<Message, 'from' | 'clientMsgId' | 'type' | 'body'> {

@@ -22,9 +22,15 @@ import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import { introductionId } from '../groups/group-copies.ts'
-import type { GroupRows } from '../groups/group-events.ts'
+import { type GroupRows, restatedPart } from '../groups/group-events.ts'
 import { reserveName, updateListing } from '../groups/group-records.ts'
-import { type ChangeRequest, decide, updateOutsiders } from '../groups/group-rules.ts'
+import {
+  type ChangeRequest,
+  decide,
+  isBeingRestated,
+  retryLater,
+  updateOutsiders
+} from '../groups/group-rules.ts'
 import { isPresent, type Member, mayRead } from '../groups/member.ts'
 import { unpack } from '../groups/packed-members.ts'
 import type { Replacement } from '../groups/replaced-buckets.ts'
@@ -37,7 +43,7 @@ import type { SessionRow } from '../sessions/sessions.ts'
 import { getMessage } from '../sessions/timelines.ts'
 import { FollowedThreads } from '../threads/followed-threads.ts'
 import { pairMember } from '../threads/pair-threads.ts'
-import { appendOwnMessage, beginEra } from './append.ts'
+import { appendOwnMessage, appendRosterPart, beginEra } from './append.ts'
 import { acceptsIntroductions, introduceMember } from './apply-message.ts'
 import {
   type AppliedEntry,
@@ -76,6 +82,10 @@ const changeLayout = struct(changeFields)
 
 /** Members whose slots one command examines. */
 const introducedPerEntry = 1_024
+/** Parts of a roster that one command appends. */
+const restatedPerEntry = 4
+/** In members. Reading a bucket takes time even if it is empty. */
+const bucketCost = 4
 
 /** The commands for groups: see docs/reference/rules.md. */
 export const groupCommands = {
@@ -138,11 +148,32 @@ export const groupCommands = {
   settleBuckets: command({
     number: 40,
     level: largeGroupsLevel,
-    layout: struct({ count: uint() }),
-    apply(state, { count }, entry) {
-      for (let i = 0; i < count; i++) {
-        const replaced = state.groups.replaced.take(entry.rows)
-        if (replaced !== undefined) settleBucket(state, entry, replaced)
+    layout: struct({ members: uint() }),
+    apply(state, { members }, entry) {
+      for (let left = members; left > 0; ) {
+        const replaced = state.groups.takeReplaced(entry.rows)
+        if (replaced === undefined) break
+        left -= bucketCost + settleBucket(state, entry, replaced)
+      }
+      return { done: true }
+    }
+  }),
+
+  /** Appends the next parts of the roster of a large group, after a break. */
+  restateSome: ownerCommand({
+    number: 41,
+    level: largeGroupsLevel,
+    layout: struct({ ...owned, session, targetSets: list(name) }),
+    apply(state, { slot, session, targetSets }, entry) {
+      const { groups, sessions } = state
+      const { rows } = entry
+      const row = sessions.get(rows, slot, session)
+      beginEra(state, entry, row, targetSets)
+      for (let i = 0; i < restatedPerEntry; i++) {
+        const next = groups.restatements.next(rows, row)
+        if (next === undefined) break
+        const body = restatedPart({ groups, rows, group: row }, next)
+        appendRosterPart(state, entry, row, body, targetSets)
       }
       return { done: true }
     }
@@ -246,6 +277,10 @@ function changeGroup(
   const request = { ...fields, wallMs }
   const event = decide(at, request)
   if (typeof event === 'string') return commandError(event)
+  if (event !== undefined && groups.info(rows, row).isLarge) {
+    beginEra(state, entry, row, targetSets)
+    if (isBeingRestated(at)) return commandError(retryLater)
+  }
   if (event?.action === 'create' && !reserveName(state, entry, row)) {
     return commandError('GROUP_EXISTS')
   }
@@ -289,19 +324,22 @@ function introduceMoved(
   return introduce(state, entry, row, uids, owners)
 }
 
-/** Corrects the rows that depend on the members of a bucket. */
-function settleBucket(state: RouterState, entry: AppliedEntry, replaced: Replacement): void {
+/** Corrects the rows that depend on the members of a bucket. Returns the number of members. */
+function settleBucket(state: RouterState, entry: AppliedEntry, replaced: Replacement): number {
   const { groups, sessions } = state
   const { rows } = entry
-  for (const { uid } of unpack(replaced.before)) {
+  const former = unpack(replaced.before)
+  for (const { uid } of former) {
     if (!groups.member(rows, replaced, uid)) groups.forgetActivity(rows, replaced, uid)
   }
-  if (!isGroup(replaced.session)) return
+  if (!isGroup(replaced.session)) return former.length
   const row = sessions.get(rows, replaced.slot, replaced.session)
-  for (const member of unpack(groups.bucket(rows, row, replaced.bucket))) {
+  const members = unpack(groups.bucket(rows, row, replaced.bucket))
+  for (const member of members) {
     // Heartbeats have skipped the group since it was marked.
     if (state.indexMember(entry, row, member)) state.ownChanged(row, member.uid)
   }
+  return Math.max(former.length, members.length)
 }
 
 /** A msgid outside the membership would reveal how active the group is. */

@@ -252,7 +252,7 @@ export const retentionCommands = {
   })
 }
 
-/** Continues a copy after the base of another one. False if the copy does not need that. */
+/** Continues a copy after the base of another one. False if the copy is still the same. */
 export function takeBase(
   state: RouterState,
   entry: AppliedEntry,
@@ -264,9 +264,7 @@ export function takeBase(
   const last = firstAfter(base) - 1
   // A slot move may have stored messages that are not visible yet.
   if (!isGroup(row.session)) publishStored(state, entry, row, last)
-  if (row.latest >= last) return false
-  installBase(state, entry, row, base)
-  return true
+  return row.latest < last && installBase(state, entry, row, base)
 }
 
 function appendNotice(

@@ -341,10 +341,10 @@ function dropSession(
   }
   if (row.latest > 0) state.counters.add(rows, 'sessions', -1)
   state.gaps.close(rows, row.session)
+  dropBase(state, rows, row)
   if (isGroup(row.session)) {
     state.groups.clear(rows, row)
     state.listener.membersChanged?.(row, undefined)
   } else if (mayHaveReplies(row)) forgetPairThreads({ groups: state.groups, rows, group: row })
-  dropBase(state, rows, row)
   state.sessions.clear(row)
 }

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
-import { blob, list, optional, struct, u8, u16 } from '../../../../base/fields.ts'
+import { blob, list, optional, struct, u8, u16, type ValueOf } from '../../../../base/fields.ts'
 import {
   decodeGroupEvent,
   type GroupEvent,
@@ -9,6 +9,7 @@ import {
 } from '../../../../protocol/packets/group-layouts.ts'
 import { hardLimits, type Message } from '../../../../protocol/packets/layouts.ts'
 import { isThreadOnly, messageKinds } from '../../../../protocol/packets/message-header.ts'
+import { isGroup } from '../../../../protocol/session.ts'
 import { type SlotSpace, slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import {
@@ -34,6 +35,9 @@ export interface GroupRows {
 export const formerMembersPerShard = 256
 export const formerMembersPerBucket = 32
 
+/** In a page or a batch, an event counts this often: a copy writes rows for its users. */
+export const eventWorkFactor = 8
+
 /** Replaces the shards `fromShard` to `toShard`. The last part has the other data. */
 const rosterPart = struct({
   fromShard: u8(),
@@ -50,7 +54,9 @@ const packedPart = struct({
 })
 /** No shard has this number. */
 const packedMark = 255
+type PackedPart = ValueOf<typeof packedPart>
 const packedPartBytes = 64 * 1024
+const packedPartBuckets = 256
 
 /**
  * Applies the next message of a group to its derived rows. Never fails: after damage, a timeline
@@ -80,7 +86,9 @@ function countContent({ groups, rows, group }: GroupRows, message: Message): voi
   const { msgid, from, header } = message
   if (groups.member(rows, group, from) !== undefined) {
     const sender = groups.activity(rows, group, from)
-    groups.activities.touch(Object.assign(sender, { sentTo: msgid, mentions: [] }))
+    // A piece of a base may have brought a later one.
+    const sentTo = Math.max(msgid, sender.sentTo)
+    groups.activities.touch(Object.assign(sender, { sentTo, mentions: [] }))
   }
   for (const uid of header?.mentions ?? []) {
     if (uid === from || !isPresent(groups.member(rows, group, uid))) continue
@@ -199,11 +207,11 @@ function changeMember(
 
 /**
  * The bodies of the messages that restate a group after a break. Copies may have applied events
- * that the home has lost.
+ * that the home has lost. For a large group it is only the first one: see `restatedPart`.
  */
 export function rosterParts({ groups, rows, group }: GroupRows): Buffer[] {
   const info = groups.info(rows, group)
-  if (info.isLarge) return packedParts({ groups, rows, group })
+  if (info.isLarge) return [restatedPart({ groups, rows, group }, 0)]
   const parts: Buffer[] = []
   let members: Member[] = []
   let fromShard = 0
@@ -220,31 +228,40 @@ export function rosterParts({ groups, rows, group }: GroupRows): Buffer[] {
   return parts
 }
 
-function packedParts({ groups, rows, group }: GroupRows): Buffer[] {
-  const parts: Buffer[] = []
-  for (let next = 0; next < bucketCount; ) {
-    const from = next
-    const buckets: Buffer[] = []
-    let sizeBytes = 0
-    while (next < bucketCount && sizeBytes < packedPartBytes) {
-      buckets.push(groups.bucket(rows, group, next++))
-      sizeBytes += buckets.at(-1)!.length
-    }
-    const writer = new ByteWriter(sizeBytes + 4_096)
-    writer.u8(packedMark)
-    const info = next === bucketCount ? groups.info(rows, group) : undefined
-    packedPart.write(writer, { from, buckets, info })
-    parts.push(writer.finish())
+/** The body of the message that restates a large group from this bucket on. */
+export function restatedPart({ groups, rows, group }: GroupRows, from: number): Buffer {
+  const buckets: Buffer[] = []
+  const end = Math.min(from + packedPartBuckets, bucketCount)
+  for (let sizeBytes = 0; from + buckets.length < end && sizeBytes < packedPartBytes; ) {
+    buckets.push(groups.bucket(rows, group, from + buckets.length))
+    sizeBytes += buckets.at(-1)!.length
   }
-  return parts
+  return encodePackedPart({ groups, rows, group }, from, buckets)
+}
+
+export function encodePackedPart(at: GroupRows, from: number, buckets: Buffer[]): Buffer {
+  const writer = new ByteWriter(buckets.reduce((sum, { length }) => sum + length + 3, 4_096))
+  writer.u8(packedMark)
+  const isLast = from + buckets.length === bucketCount
+  const info = isLast ? at.groups.info(at.rows, at.group) : undefined
+  packedPart.write(writer, { from, buckets, info })
+  return writer.finish()
+}
+
+/** Undefined for a part of a group that is not large. */
+export function decodePackedPart(body: Buffer | undefined): PackedPart | undefined {
+  return body?.[0] === packedMark ? packedPart.read(new ByteReader(body, 1)) : undefined
 }
 
 /** False if it is known that no member has changed. */
 export function applyRosterPart({ groups, rows, group }: GroupRows, body: Buffer): boolean {
-  groups.setLarge(rows, group, body[0] === packedMark)
-  if (body[0] === packedMark) {
-    const { from, buckets, info } = packedPart.read(new ByteReader(body, 1))
+  const part = decodePackedPart(body)
+  groups.setLarge(rows, group, part !== undefined)
+  if (part !== undefined) {
+    const { from, buckets, info } = part
     if (info !== undefined) groups.infos.touch(Object.assign(groups.info(rows, group), info))
+    const next = info === undefined ? from + buckets.length : undefined
+    if (isGroup(group.session)) groups.restatements.set(rows, group, next)
     const changes = buckets.map((packed, i) => groups.replaceBucket(rows, group, from + i, packed))
     return changes.includes(true)
   }

@@ -24,8 +24,6 @@ type Draft = Partial<GroupEvent> | ErrorCode | undefined
 /** Uids can be chosen to share a shard. This limit keeps its row below the size of a message. */
 export const membersPerShard = 1_024
 export const bucketBytesMax = 64 * 1024
-/** A base has the whole roster, and must fit into a frame. */
-export const packedBytesMax = 12 * 1024 * 1024
 
 /** Each request to join is an event for all members, so a user must pause between two. */
 export const requestPauseMs = 60_000
@@ -68,6 +66,11 @@ export function memberRefusal(at: GroupRows, uid: string): ErrorCode | undefined
   return dissolved ? 'GROUP_DISSOLVED' : undefined
 }
 
+/** Messages and changes wait meanwhile: a copy may still have members that the home has lost. */
+export function isBeingRestated({ groups, rows, group }: GroupRows): boolean {
+  return groups.restatements.next(rows, group) !== undefined
+}
+
 /** Why a user cannot send a message of this kind. A muted member may still recall. */
 export function postRefusal(
   at: GroupRows,
@@ -79,10 +82,12 @@ export function postRefusal(
   const refusal = memberRefusal(at, uid)
   const member = groups.member(rows, group, uid)
   if (refusal !== undefined || kind === messageKinds.recall) return refusal
-  if (groups.info(rows, group).settings.status === 'archived') return 'GROUP_ARCHIVED'
+  const info = groups.info(rows, group)
+  if (info.isLarge && isBeingRestated(at)) return retryLater
+  if (info.settings.status === 'archived') return 'GROUP_ARCHIVED'
   if (member === undefined) return undefined
   if (member.mutedUntilMs > wallMs) return 'MEMBER_MUTED'
-  const isAllowed = groups.info(rows, group).settings.posting === 'members'
+  const isAllowed = info.settings.posting === 'members'
   return isAllowed || member.role !== 'member' ? undefined : 'GROUP_MUTED'
 }
 
@@ -264,8 +269,7 @@ function add(context: Context, wanted: readonly string[]): Draft {
   if (uids.length > 0 && info.settings.status === 'archived') return 'GROUP_ARCHIVED'
   const lacksRoom = (uid: string): boolean =>
     info.isLarge
-      ? info.packedBytes >= packedBytesMax ||
-        groups.bucket(rows, group, bucketOf(uid)).length >= bucketBytesMax
+      ? groups.bucket(rows, group, bucketOf(uid)).length >= bucketBytesMax
       : groups.shard(rows, group, shardOf(uid)).size >= membersPerShard
   const isFull = info.memberCount + uids.length > membersMax || uids.some(lacksRoom)
   return isFull ? 'GROUP_FULL' : ofUsers(uids)

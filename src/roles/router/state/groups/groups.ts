@@ -1,7 +1,9 @@
+import { getOrInsert } from '../../../../base/collections/lookup.ts'
 import { crc32OfString } from '../../../../base/crc32.ts'
 import { bool, list, struct, u8, u16, uint, type ValueOf } from '../../../../base/fields.ts'
 import { defaultGroupSettings } from '../../../../protocol/group-settings.ts'
 import {
+  groupLimits,
   groupSettings,
   inviteCode,
   type MemberFilter
@@ -14,7 +16,8 @@ import type { SessionRef } from '../sessions/timelines.ts'
 import { allMembers, Threads } from '../threads/threads.ts'
 import { type Member, memberList } from './member.ts'
 import { findPacked, noMembers, pack, replacePacked, unpack } from './packed-members.ts'
-import { ReplacedBuckets } from './replaced-buckets.ts'
+import { ReplacedBuckets, type Replacement } from './replaced-buckets.ts'
+import { Restatements } from './restatements.ts'
 
 /** A group: its session, and the home slot of that. */
 export type GroupRef = SessionRef
@@ -54,9 +57,19 @@ export const blankInfo = (): InfoFields => ({
 export interface InfoRow extends Row, InfoFields {
   /** The shards of the roster that may have members, ascending. */
   shards: number[]
-  /** The roster is in buckets instead, which have `packedBytes` together. */
+  /** The roster is in buckets instead, whose keys have the number `area`. */
   isLarge: boolean
-  packedBytes: number
+  area: number
+}
+
+/** The first buckets of a roster that will replace the present one. */
+interface StagedRow extends Row {
+  /** Of the base that they belong to; 0 = there are none. */
+  first: number
+  next: number
+  area: number
+  /** Wall clock of the last piece. */
+  atMs: number
 }
 
 interface BucketRow extends Row {
@@ -103,7 +116,9 @@ export interface OutsiderRow extends Row {
 const outsiderFields = struct({ excludedUntilMs: uint(), requestedAtMs: uint() })
 const shardList = list(u8())
 const activityFields = struct({ sentTo: uint(), mentions: list(uint()) })
-const noRoster = () => ({ shards: [], isLarge: false, packedBytes: 0 })
+const noRoster = () => ({ shards: [], isLarge: false, area: 0 })
+const stagedFields = struct({ first: uint(), next: uint(), area: uint(), atMs: uint() })
+const nothingStaged = { first: 0, next: 0, area: 0, atMs: 0 }
 const noRows: RowReader = { get: () => undefined }
 
 export const shardOf = (uid: string): number => crc32OfString(uid) % shardCount
@@ -127,13 +142,17 @@ export class Groups {
   readonly outsiders: SlotTable<OutsiderRow>
   readonly threads: Threads
   readonly replaced: ReplacedBuckets
+  readonly restatements: Restatements
+  readonly #staged: SlotTable<StagedRow>
   readonly #shards: SlotTable<ShardRow>
   readonly #buckets: SlotTable<BucketRow>
 
   constructor(catalog: RowCatalog) {
     this.threads = new Threads(catalog)
     this.replaced = new ReplacedBuckets(catalog)
+    this.restatements = new Restatements(catalog)
     this.#buckets = bucketTable(catalog)
+    this.#staged = stagedTable(catalog)
     this.infos = new SlotTable<InfoRow>(catalog, {
       name: groupInfoRows,
       version: 1,
@@ -144,13 +163,13 @@ export class Groups {
       read: (row, reader) => {
         Object.assign(row, infoFields.read(reader), { shards: shardList.read(reader) })
         row.isLarge = reader.remaining > 0
-        if (row.isLarge) row.packedBytes = reader.varint()
+        if (row.isLarge) row.area = reader.varint()
       },
       write: (row, writer) => {
         if (row.version === 0 && row.shards.length === 0 && !row.isLarge) return
         infoFields.write(writer, row)
         shardList.write(writer, row.shards)
-        if (row.isLarge) writer.varint(row.packedBytes)
+        if (row.isLarge) writer.varint(row.area)
       }
     })
     this.#shards = new SlotTable<ShardRow>(catalog, {
@@ -230,7 +249,7 @@ export class Groups {
 
   /** The same for a bucket, packed. Empty unless the group is large. */
   bucket(rows: RowReader, group: GroupRef, bucket: number): Buffer {
-    return this.#bucketRow(rows, group, bucket).packed
+    return this.#bucketRow(rows, group, this.info(rows, group).area, bucket).packed
   }
 
   /**
@@ -276,17 +295,73 @@ export class Groups {
   setLarge(rows: RowReader, group: GroupRef, isLarge: boolean): void {
     const info = this.info(rows, group)
     if (info.isLarge === isLarge) return
-    const members = [...this.members(rows, group)]
+    // Only a restatement goes back, and it replaces all members that are dropped here.
+    const isTooLarge = !isLarge && info.memberCount > 2 * groupLimits.listedMembers
+    const members = isTooLarge ? [] : [...this.members(rows, group)]
+    if (!isLarge) {
+      this.#retire(rows, group, info.area)
+      this.restatements.set(rows, group, undefined)
+      this.infos.touch(Object.assign(info, noRoster()))
+      for (const member of members) this.put(rows, group, member)
+      return
+    }
     for (const shard of info.shards) {
       const row = this.#shardRow(rows, group, shard)
       row.members.clear()
       this.#shards.touch(row)
     }
-    const buckets = Array.from({ length: bucketCount }, (): Member[] => [])
-    if (isLarge) for (const member of members) buckets[bucketOf(member.uid)]!.push(member)
-    for (const [bucket, some] of buckets.entries()) this.#setBucket(rows, group, bucket, pack(some))
-    this.infos.touch(Object.assign(info, { shards: [], isLarge }))
-    if (!isLarge) for (const member of members) this.put(rows, group, member)
+    const area = this.replaced.newArea(rows)
+    this.infos.touch(Object.assign(info, { shards: [], isLarge, area }))
+    const buckets = new Map<number, Member[]>()
+    for (const member of members) getOrInsert(buckets, bucketOf(member.uid), () => []).push(member)
+    for (const [bucket, some] of buckets) this.#setBucket(rows, group, area, bucket, pack(some))
+  }
+
+  staged(rows: RowReader, group: GroupRef): Readonly<StagedRow> {
+    return this.#stagedRow(rows, group)
+  }
+
+  /** Adds the next buckets to the staged ones. No reader sees them. */
+  stage(
+    rows: RowReader,
+    group: GroupRef,
+    piece: Pick<StagedRow, 'first' | 'atMs'>,
+    buckets: readonly Buffer[]
+  ): void {
+    const row = Object.assign(this.#stagedRow(rows, group), piece)
+    row.area ||= this.replaced.newArea(rows)
+    this.#staged.touch(row)
+    for (const packed of buckets) {
+      this.#setBucket(rows, group, row.area, row.next++, Buffer.from(packed))
+    }
+  }
+
+  /** Replaces the group by its staged buckets, without a look at any of them. */
+  installStaged(rows: RowReader, group: GroupRef, fields: InfoFields): void {
+    const info = this.info(rows, group)
+    // The queue also indexes the new members.
+    if (!info.isLarge && isGroup(group.session)) this.#retire(rows, group, 0)
+    this.clear(rows, group)
+    const staged = this.#stagedRow(rows, group)
+    const slots = [...fields.slots]
+    this.infos.touch(Object.assign(info, fields, { slots, isLarge: true, area: staged.area }))
+    this.#staged.touch(Object.assign(staged, nothingStaged))
+  }
+
+  discardStaged(rows: RowReader, group: GroupRef): void {
+    const staged = this.#stagedRow(rows, group)
+    if (staged.first === 0) return
+    this.#retire(rows, group, staged.area)
+    this.#staged.touch(Object.assign(staged, nothingStaged))
+  }
+
+  /** The next bucket of `replaced`. Deletes its former row. */
+  takeReplaced(rows: RowReader): Replacement | undefined {
+    const item = this.replaced.take(rows)
+    if (!item?.area) return item
+    const before = this.#bucketRow(rows, item, item.area, item.bucket).packed
+    this.#setBucket(rows, item, item.area, item.bucket, noMembers)
+    return { ...item, before }
   }
 
   /** False if it was the same. The other rows of its members follow later: see `replaced`. */
@@ -294,7 +369,7 @@ export class Groups {
     const { slot, session } = group
     const before = this.bucket(rows, group, bucket)
     if (before.equals(packed)) return false
-    this.#setBucket(rows, group, bucket, Buffer.from(packed))
+    this.#setBucket(rows, group, this.info(rows, group).area, bucket, Buffer.from(packed))
     // The members of a base are in no index.
     if (before.length > 0 || isGroup(session))
       this.replaced.add(rows, { slot, session, bucket, before })
@@ -314,16 +389,21 @@ export class Groups {
 
   /** Deletes the data about a user that is not in the roster. */
   forgetActivity(rows: RowReader, group: GroupRef, uid: string): void {
+    const { area } = this.#stagedRow(rows, group)
+    // The rows came with the piece that has the user.
+    if (area > 0 && findPacked(this.#bucketRow(rows, group, area, bucketOf(uid)).packed, uid))
+      return
     this.threads.forget(rows, group, uid)
     const activity = this.activity(noRows, group, uid)
     this.activities.touch(Object.assign(activity, { sentTo: 0, mentions: [], pacedAtMs: 0 }))
   }
 
-  /** Deletes all derived rows. */
+  /** Deletes all derived rows. Those of a large roster follow later: see `replaced`. */
   clear(rows: RowReader, group: GroupRef): void {
-    if (this.info(rows, group).isLarge) {
-      for (let i = 0; i < bucketCount; i++) this.replaceBucket(rows, group, i, noMembers)
-    } else for (const { uid } of [...this.members(rows, group)]) this.forget(rows, group, uid)
+    const { isLarge, area } = this.info(rows, group)
+    if (isLarge) this.#retire(rows, group, area)
+    else for (const { uid } of [...this.members(rows, group)]) this.forget(rows, group, uid)
+    this.restatements.set(rows, group, undefined)
     this.threads.forget(rows, group, allMembers)
     this.infos.touch(Object.assign(this.info(rows, group), blankInfo(), noRoster()))
   }
@@ -331,24 +411,33 @@ export class Groups {
   #putPacked(rows: RowReader, group: GroupRef, uid: string, member: Member | undefined): void {
     const bucket = bucketOf(uid)
     const packed = replacePacked(this.bucket(rows, group, bucket), uid, member)
-    this.#setBucket(rows, group, bucket, packed)
+    this.#setBucket(rows, group, this.info(rows, group).area, bucket, packed)
   }
 
-  #setBucket(rows: RowReader, group: GroupRef, bucket: number, packed: Buffer): void {
-    const row = this.#bucketRow(rows, group, bucket)
-    if (row.packed.length + packed.length === 0) return
-    const info = this.info(rows, group)
-    info.packedBytes += packed.length - row.packed.length
-    this.infos.touch(info)
-    this.#buckets.touch(Object.assign(row, { packed }))
+  #retire(rows: RowReader, { slot, session }: GroupRef, area: number): void {
+    this.replaced.add(rows, { slot, session, bucket: bucketCount - 1, before: noMembers, area })
+  }
+
+  #setBucket(rows: RowReader, group: GroupRef, area: number, bucket: number, packed: Buffer): void {
+    const row = this.#bucketRow(rows, group, area, bucket)
+    if (row.packed.length + packed.length > 0) this.#buckets.touch(Object.assign(row, { packed }))
+  }
+
+  #stagedRow(rows: RowReader, { slot, session }: GroupRef): StagedRow {
+    return this.#staged.ofSlot(rows, slot, session)
   }
 
   #shardRow(rows: RowReader, { slot, session }: GroupRef, shard: number): ShardRow {
     return this.#shards.ofSlot(rows, slot, `${session}/${shard}`)
   }
 
-  #bucketRow(rows: RowReader, { slot, session }: GroupRef, bucket: number): BucketRow {
-    return this.#buckets.ofSlot(rows, slot, `${session}/${bucket}`)
+  #bucketRow(
+    rows: RowReader,
+    { slot, session }: GroupRef,
+    area: number,
+    bucket: number
+  ): BucketRow {
+    return this.#buckets.ofSlot(rows, slot, `${session}/${area}/${bucket}`)
   }
 }
 
@@ -363,5 +452,18 @@ function bucketTable(catalog: RowCatalog): SlotTable<BucketRow> {
       row.packed = Buffer.from(reader.raw(reader.remaining))
     },
     write: ({ packed }, writer) => writer.raw(packed)
+  })
+}
+
+function stagedTable(catalog: RowCatalog): SlotTable<StagedRow> {
+  return new SlotTable<StagedRow>(catalog, {
+    name: 'group-staged',
+    version: 1,
+    move: 'derived',
+    blank: key => ({ key, dirty: false, ...nothingStaged }),
+    read: (row, reader) => Object.assign(row, stagedFields.read(reader)),
+    write: (row, writer) => {
+      if (row.first > 0) stagedFields.write(writer, row)
+    }
   })
 }

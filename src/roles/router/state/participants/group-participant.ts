@@ -82,7 +82,8 @@ export class GroupParticipant implements Participant {
   }
 
   get sentTo(): number {
-    return this.#activity.sentTo
+    // A piece of a base may be ahead of the copy.
+    return Math.min(this.#activity.sentTo, this.row.latest)
   }
 
   /** A later join moves the cursor, although the member has not read the message. */

@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
-import { list, struct } from '../../../../base/fields.ts'
+import { list, struct, type ValueOf } from '../../../../base/fields.ts'
 import { isBreak } from '../../../../protocol/eras.ts'
 import { conversationLimits } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
@@ -125,28 +125,24 @@ function involve(
 }
 
 const sentInvolvements = list(struct({ uid, items: list(involvement) }))
-/** Keeps a base far below the size of a frame. */
+/** Keeps a base or a piece far below the size of a frame. */
 const sentInvolvementsMax = 65_536
 
-/** Adds to a base what a new copy cannot derive: the involvements in threads before `first`. */
+/** What a new copy cannot derive: the involvements of a user in threads before `first`. */
+export function involvementsBefore({ groups, rows, group }: GroupRows, first: number, uid: string) {
+  const all = groups.threads.involvements.peek(rows, group, uid)
+  return all.length === 0 ? [] : [{ uid, items: all.filter(entry => entry.root < first) }]
+}
+
+/** Adds them to a base. */
 export function writeInvolvements(
-  { groups, rows, group }: GroupRows,
-  first: number,
+  members: ValueOf<typeof sentInvolvements>,
   writer: ByteWriter
 ): void {
-  const present = [...groups.members(rows, group)].filter(isPresent).map(({ uid }) => uid)
-  const members = [...present, ...pairOf(group.session)]
-    .map(uid => ({ uid, all: groups.threads.involvements.peek(rows, group, uid) }))
-    .filter(({ all }) => all.length > 0)
   if (members.length === 0) return
   const share = Math.ceil(sentInvolvementsMax / members.length)
-  sentInvolvements.write(
-    writer,
-    members.map(({ uid, all }) => ({
-      uid,
-      items: all.filter(entry => entry.root < first).slice(-share)
-    }))
-  )
+  const bounded = members.map(({ uid, items }) => ({ uid, items: items.slice(-share) }))
+  sentInvolvements.write(writer, bounded)
 }
 
 export function readInvolvements({ groups, rows, group }: GroupRows, reader: ByteReader): void {
