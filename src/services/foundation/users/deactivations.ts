@@ -4,7 +4,6 @@ import { type GroupMember, groupLimits } from '../../../protocol/packets/group-l
 import type { RecordChange } from '../../../protocol/packets/record-kinds.ts'
 import { teamRecords } from '../../../protocol/records/team-records.ts'
 import { checkUid, isBotUid, parseSession } from '../../../protocol/session.ts'
-import type { Group, MemberPage } from '../../../sdk/client/groups/group-api.ts'
 import type { ServiceContext } from '../context/context.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'
@@ -14,6 +13,8 @@ import { conversationsOf } from './known-users.ts'
 const informedOwner = '#deactivations'
 /** Members whose state is read at once. */
 const candidatesAtOnce = 16
+
+type Group = ReturnType<ReturnType<ServiceContext['asBackend']>['group']>
 
 interface Outcome {
   /** The groups that the user owned. `owner` is still the user if no other member is active. */
@@ -187,14 +188,14 @@ export class Deactivations {
 
 /** The admins, and then the other members. Those of a large group come in several lists. */
 async function* candidatesOf(
-  group: Pick<Group, 'memberPage'>,
+  group: Group,
   admins: readonly GroupMember[]
 ): AsyncGenerator<readonly GroupMember[]> {
   yield admins
   for (let after: number | undefined = 0; after !== undefined; ) {
     const members: GroupMember[] = []
     while (after !== undefined && members.length <= groupLimits.listedMembers) {
-      const page: MemberPage = await group.memberPage({ after })
+      const page: Awaited<ReturnType<Group['memberPage']>> = await group.memberPage({ after })
       members.push(...page.members)
       after = page.next
     }
