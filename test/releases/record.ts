@@ -18,7 +18,6 @@ import { gzipSync } from 'node:zlib'
 import { version } from '../../src/base/version.ts'
 import { storedFilePath } from '../../src/config/data-folder.ts'
 import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
-import { groupLimits } from '../../src/protocol/packets/group-layouts.ts'
 import { Account, Files, Onboarding } from '../../src/sdk/client/sdk.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { get, post } from '../support/entry-harness.ts'
@@ -43,9 +42,11 @@ import {
 import { replayLogs } from './stored-kinds.ts'
 import {
   addBots,
+  addLargeGroup,
   type Clients,
   call,
   chat,
+  chatInPair,
   fillLibrary,
   importWorkspace,
   useBackEnds
@@ -53,18 +54,15 @@ import {
 import { addAccounts, addFactors, personalize, removeUsers } from './write-people.ts'
 
 /**
- * The kinds of rows and the collections that one process cannot write: they need a failed set, a
- * second entry point, or a large group that leaves a set. The recording fails if it lacks any
- * other.
+ * The kinds of rows and the collections that one process cannot write: they need a failed set or a
+ * second entry point. The recording fails if it lacks any other.
  */
 const unrecorded = [
   'era',
   'postponed-erasures',
   'record local-audit',
   'record stopped-task',
-  'record wanted-handle',
-  'replaced-bucket',
-  'replaced-buckets'
+  'record wanted-handle'
 ]
 
 if (releases.includes(version)) throw new Error(`version ${version} is recorded already`)
@@ -73,8 +71,11 @@ const [postgres, webhook, endpoint] = await Promise.all([
   new WebhookReceiver().start(),
   PushEndpoint.start()
 ])
-/** Accepts each sign-in, SMS and webhook. */
-const service = createServer((_, response) => response.end('{"uid":"sam"}')).listen(0, '127.0.0.1')
+/** Accepts each sign-in, SMS and webhook, and has a page for a link preview. */
+const service = createServer(({ url }, response) => {
+  if (url === '/page') response.setHeader('content-type', 'text/html').end('<title>Trails</title>')
+  else response.end('{"uid":"sam"}')
+}).listen(0, '127.0.0.1')
 await once(service, 'listening')
 const serviceUrl = `http://127.0.0.1:${(service.address() as AddressInfo).port}/`
 const layout = await releaseConfig(postgres.url)
@@ -82,6 +83,7 @@ const { config, entry } = layout
 const { url, secretFile } = webhook
 config.events!.sinks!.push({ id: 'hook', type: 'webhook', url, secretFile })
 Object.assign(config, allowLoopback, {
+  linkPreviews: { allowedNetworks: ['127.0.0.1'] },
   sms: { url: serviceUrl, from: 'Chat', allowedPrefixes: ['+1'] }
 })
 const directory = await releaseFolder(config)
@@ -170,8 +172,8 @@ async function writeServices(site: ReleaseSite) {
     const bots = await addBots(site, mei, serviceUrl)
     await call(mei, raj)
     await useBackEnds(site)
-    const members = Array.from({ length: groupLimits.listedMembers + 1 }, (_, i) => `m${i}`)
-    await site.test.cluster.control.api.createGroup({ group: 'large', owner: 'm0', members })
+    await chatInPair(mei, raj, `${serviceUrl}page`)
+    await addLargeGroup(site)
     await importWorkspace(site)
     await personalize(mei, endpoint)
     await removeUsers(site)

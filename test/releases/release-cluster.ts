@@ -99,7 +99,7 @@ export async function observe(client: BasicClient): Promise<unknown> {
       settings,
       group,
       info: await calls?.info(),
-      members: await calls?.members(),
+      members: await calls?.members({ limit: 10 }),
       messages: messages.map(({ msgid, from, type, text, atMs, recalled, reactions, pinned }) => {
         return { msgid, from, type, text, atMs, recalled, reactions, pinned }
       })

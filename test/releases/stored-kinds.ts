@@ -6,6 +6,8 @@ import { collections } from '../../src/protocol/records/collections.ts'
 import { decodeRow } from '../../src/raft/replica/row-format.ts'
 import type { LiveRow } from '../../src/raft/replica/state-machine.ts'
 import { entryKinds } from '../../src/raft/types.ts'
+import type { Handler } from '../../src/roles/router/state/commands/command.ts'
+import { commands } from '../../src/roles/router/state/commands.ts'
 import { recordRows, recordSeparator } from '../../src/roles/router/state/records/records.ts'
 import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
 import { openDatabase } from '../../src/storage/database.ts'
@@ -22,13 +24,34 @@ const newMachine = () =>
     unregistered: ignore
   })
 
+/** Calls `onUse` for each command with a feature level that is applied, until the disposal. */
+function watchLaterCommands(onUse: (name: string) => void) {
+  const later = Object.entries<Handler>(commands).filter(([, { level }]) => level !== undefined)
+  const restorers = later.map(([name, handler]) => {
+    const { execute } = handler
+    handler.execute = (...given) => {
+      onUse(name)
+      return execute(...given)
+    }
+    return () => Object.assign(handler, { execute })
+  })
+  return {
+    names: later.map(([name]) => name),
+    [Symbol.dispose]() {
+      for (const restore of restorers) restore()
+    }
+  }
+}
+
 /**
  * Applies the routers' logs of a stopped cluster of `releaseConfig` from their beginning, so that
  * finished tasks and expired records count too. Rejects if a record does not match its schema.
- * @returns the kinds of rows, and the collections, of which the logs have written nothing.
+ * @returns the kinds of rows, the collections and the commands with a level that the logs lack.
  */
 export async function replayLogs(directory: string): Promise<string[]> {
-  const missing = new Set([
+  using later = watchLaterCommands(name => missing.delete(`command ${name}`))
+  const missing: Set<string> = new Set([
+    ...later.names.map(name => `command ${name}`),
     ...newMachine().catalog.names(),
     ...collections.map(({ name }) => `record ${name}`)
   ])

@@ -1,6 +1,10 @@
+import assert from 'node:assert'
 import { join } from 'node:path'
 import { importSlack } from '../../src/operations/import/slack-import.ts'
 import type { CallUpdate } from '../../src/protocol/calls/call-types.ts'
+import { groupLimits } from '../../src/protocol/packets/group-layouts.ts'
+import { parseSession } from '../../src/protocol/session.ts'
+import { compileTable } from '../../src/protocol/table/compile-table.ts'
 import { type BasicClient, Bots, Files, Personal } from '../../src/sdk/client/sdk.ts'
 import { eventually } from '../support/eventually.ts'
 import { RawMqtt } from '../support/mqtt.ts'
@@ -84,18 +88,48 @@ export async function addBots({ test }: ReleaseSite, mei: BasicClient, webhookUr
   await api.setBotCommands({ uid, commands: [{ name: 'ask', description: 'Ask a question' }] })
   await mei.group('library').add([uid])
   await mei.send(library, '/ask why')
-  for (const index of [0, 1, 2, 3]) {
+  // They fill a block of digests.
+  const pieces = 34
+  for (let index = 0; index < pieces; index++) {
     await api.streamMessage({
       from: uid,
       to: 'raj',
       id: 'answer',
       index,
-      text: 'because '.repeat(300),
-      last: index === 3
+      text: 'because '.repeat(30),
+      last: index === pieces - 1
     })
   }
   const { url } = await new Bots(mei).createWebhook('library', 'CI')
+  await fetch(url, { method: 'POST', body: '{"text":"The build has passed"}' })
   return { botKey: key, webhookPath: new URL(url).pathname }
+}
+
+/** A thread of two, a link preview, levels of notifications and slow mode. */
+export async function chatInPair(mei: BasicClient, raj: BasicClient, link: string): Promise<void> {
+  const root = await mei.send({ to: 'raj' }, `see ${link}`)
+  assert(await new Personal(mei).addPreview(root, link), 'the link has a preview')
+  const reply = await raj.send({ to: 'mei' }, { text: 'read', thread: root.msgid })
+  await mei.markThreadRead(root.session, root.msgid, reply.msgid)
+  await raj.send({ to: 'mei' }, { text: 'unread', thread: root.msgid })
+  await mei.updateSettings(root.session, { notify: 'nothing' })
+  await mei.setNotifyLevel('mentions')
+  await raj.group('brief').update({ slowMode: '1h' })
+  await mei.send({ group: 'brief' }, 'slowly')
+}
+
+/** It grows in its home. Then another set gets a copy, which replaces all buckets there. */
+export async function addLargeGroup({ test }: ReleaseSite): Promise<void> {
+  const { control } = test.cluster
+  const view = compileTable(await control.any(node => node.table()))
+  const setOf = (key: string) => view.owner(view.slotOf(key))!.setId
+  const home = setOf(parseSession('group/large').routingKey)
+  const uids = Array.from({ length: 3 * groupLimits.listedMembers }, (_, i) => `m${i}`)
+  const members = uids.filter(uid => setOf(uid) === home).slice(0, groupLimits.listedMembers + 1)
+  await control.api.createGroup({ group: 'large', owner: members[0]!, members })
+  const guest = uids.find(uid => setOf(uid) !== home)!
+  await test.logicClient().group('large').add([guest, 'mei'])
+  await control.api.sendMessage({ from: guest, group: 'large', text: 'hello, all' })
 }
 
 export async function call(caller: BasicClient, callee: BasicClient): Promise<void> {

@@ -5,7 +5,7 @@ import type { RoutingTable } from './table.ts'
 export const oldestLevel = 3
 
 /**
- * The highest feature level that this program knows: that of version 1.2.0. A level stands for
+ * The highest feature level that this program knows: that of version 2.0.0. A level stands for
  * commands, rows, packets and sections of the table that older programs cannot process: see
  * docs/internals/extending.md.
  */
