@@ -1,14 +1,14 @@
 name: site-down
 topic: outages
-proves: With 150 ms between three sites, the leaders stay, and the loss of a site loses no message.
-seconds: 50
-leastSeconds: 50
+proves: The distance between three sites causes no election. The loss of a site loses no message, and its leaders return.
+seconds: 32
+leastSeconds: 32
 byNameOnly: true
+roundTripMs: 150
+workload: { users: 24, messagesPerSecond: 50 }
 faults:
-  - { do: delay, from: zone a, to: zone b, at: 1, seconds: 45, delayMs: 75, jitterMs: 2 }
-  - { do: delay, from: zone b, to: zone c, at: 1, seconds: 45, delayMs: 75, jitterMs: 2 }
-  - { do: delay, from: zone c, to: zone a, at: 1, seconds: 45, delayMs: 75, jitterMs: 2 }
-  - { do: kill, target: zone a, at: 30, seconds: 8 }
+  - { do: kill, target: zone a, at: 20, seconds: 8 }
 expect:
+  ackMs: 2s
   deliveryMs: 3s
   firstAckMs: 5s

@@ -10,6 +10,7 @@ import {
   longestWaitText,
   verdictText
 } from '../../src/verify/chaos/report/report-words.ts'
+import { pathCells, pathColumns } from '../../src/verify/chaos/report/sites.ts'
 import type { SuiteReport } from '../../src/verify/chaos/suite.ts'
 import { clean, note, paint, print, tableLines } from './terminal.ts'
 
@@ -30,6 +31,7 @@ export function contractOf(report: ChaosReport): object {
     delivery,
     live,
     rate: report.conditions.rate,
+    paths: report.paths,
     impact: report.impact,
     notTested: report.notTested,
     longestWait: report.longestWait,
@@ -103,6 +105,12 @@ export function printReport(report: ChaosReport, isVerbose: boolean): void {
   for (const { action, nodes, target, from, to } of faults) {
     if (action !== 'external') continue
     print(clean(`${nodes.join(', ')} ${target} from ${from.toFixed(1)} to ${to.toFixed(1)} s`))
+  }
+  const { paths, roundTripMs } = report
+  if (paths.length > 0 && (isVerbose || roundTripMs !== null)) {
+    const cells = paths.map(row => pathCells(row, roundTripMs))
+    for (const line of tableLines(pathColumns, cells)) print(line)
+    print()
   }
   if (impact.length > 0) {
     for (const line of tableLines(impactColumns, impact.map(impactCells))) print(line)

@@ -1,21 +1,110 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import { percentiles } from '../../src/verify/chaos/report/recovery.ts'
+import { pathCells, pathRows } from '../../src/verify/chaos/report/sites.ts'
+import type { UserEvent } from '../support/machines/site-users.ts'
+import { runOnMachines } from '../support/machines.ts'
+import { programPath } from '../support/programs.ts'
+import { readText } from '../tidy/files.ts'
 
-it('leaders stay in their home site, and return after its loss', async () => {
-  const config = await layoutConfig({ layout: 'three-machines' })
-  const cluster = await TestCluster.start({
-    ...config,
-    nodes: config.nodes.map(node => ({ ...node, zone: node.id })),
-    sets: config.sets.map(set => ({ ...set, zone: set.id === 's3' ? 'm1' : 'm2' })),
-    entry: {},
-    raft: { balanceAfterMs: 500 }
+/** The cluster is installed at the first. */
+const roundTripsMs = (process.env.RINGSET_ROUND_TRIPS ?? '150,30,2').split(',').map(Number)
+const runSeconds = 900
+/** As in sites.sh. */
+const outageMinMs = 25_000
+const sets = ['s1', 's2', 's3']
+/** Its home is the site that is lost. */
+const lostSet = 's1'
+
+function measurement(folder: string, roundTripMs: number) {
+  const events = ['marks', ...sets].flatMap(name =>
+    readFileSync(join(folder, `${name}-${roundTripMs}.jsonl`), 'utf8')
+      .trim()
+      .split('\n')
+      .map((line): UserEvent => JSON.parse(line))
+  )
+  const all = (name: string) => events.filter(({ event }) => event === name)
+  const timesOf = (name: string) => new Map(all(name).map(({ text, atMs }) => [text, atMs]))
+  const acked = timesOf('acknowledged')
+  const delivered = timesOf('delivered')
+  const messages = all('sent').map(({ text, atMs, path }) => ({
+    ...path!,
+    dueMs: atMs,
+    ackedMs: acked.get(text)!,
+    deliveredMs: delivered.get(text)!
+  }))
+  const mark = (name: string) => all(name)[0]!
+  const between = (from: string, to: string) =>
+    messages.filter(({ dueMs }) => dueMs > mark(from).atMs && dueMs < mark(to).atMs)
+  const outage = between('lost', 'repaired')
+  const ofLostSet = outage.filter(
+    ({ senderSet, receiverSet }) => senderSet === lostSet && receiverSet === lostSet
+  )
+  /** For each user: from the loss until a new message to a user of the same set has arrived. */
+  const servedMs = [...new Set(ofLostSet.map(({ sender }) => sender))].map(uid => {
+    const sent = ofLostSet.filter(({ sender }) => sender === uid)
+    return Math.min(...sent.map(({ deliveredMs }) => deliveredMs)) - mark('lost').atMs
   })
-  onTestFinished(() => cluster.close())
-  const leaders = async () => (await cluster.status()).sets.map(({ router }) => router.leader)
-  await expect.poll(leaders, { timeout: 60_000 }).toEqual(['m2', 'm2', 'm1'])
-  await cluster.killLeader('s1')
-  await cluster.leader('s1', 'm2')
-  await cluster.startAll()
-  await expect.poll(leaders, { timeout: 60_000 }).toEqual(['m2', 'm2', 'm1'])
-})
+  const deliveries = (some: typeof messages) =>
+    percentiles(some.map(({ dueMs, deliveredMs }) => Math.round(deliveredMs - dueMs)))
+  const unaffected = outage.filter(
+    ({ senderSet, receiverSet }) => ![senderSet, receiverSet].includes(lostSet)
+  )
+  return {
+    texts: (name: string) =>
+      all(name)
+        .map(({ text }) => text)
+        .sort(),
+    mark,
+    paths: pathRows(between('steady', 'measured')),
+    lostUsers: percentiles(servedMs.map(Math.round)),
+    otherUsers: deliveries(unaffected),
+    slowestMs: deliveries(messages).maxMs
+  }
+}
+
+it(
+  'a deployment in three sites serves all users without one of them, and its leaders return',
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'ringset-sites-'))
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+    programPath('Python')
+    mkdirSync(join(folder, 'programs'))
+    symlinkSync(programPath('SeaweedFS'), join(folder, 'programs', 'weed'))
+    writeFileSync(join(folder, 'round-trips'), `${roundTripsMs.join(' ')}\n`)
+    const script = readText('test/support/machines/sites.sh')
+    const { code, transcript } = await runOnMachines(folder, script, runSeconds, ['d', 'e'])
+    expect(code, transcript).toBe(0)
+
+    for (const roundTripMs of roundTripsMs) {
+      const measured = measurement(folder, roundTripMs)
+      const { texts, mark, paths, lostUsers, otherUsers, slowestMs } = measured
+      const lines = [
+        `${roundTripMs} ms between the sites, load average ${mark('load').text}`,
+        ...paths.map(row => pathCells(row, roundTripMs).join(' | ')),
+        `users of the lost site were served after ${lostUsers.p50Ms} ms, the last after ${lostUsers.maxMs} ms`,
+        `messages among the others took ${otherUsers.p50Ms} ms, at most ${otherUsers.maxMs} ms`,
+        `leaders were at home ${mark('home').atMs - mark('repaired').atMs} ms after the repair`,
+        `the slowest of ${texts('sent').length} messages took ${slowestMs} ms`
+      ]
+      console.log(lines.join('\n  '))
+      expect.soft(texts('failed')).toEqual([])
+      expect.soft(texts('delivered')).toEqual(texts('sent'))
+      expect.soft(mark('measured').text, 'leaders and terms').toBe(mark('steady').text)
+      expect.soft(slowestMs, 'no message waits for the repair').toBeLessThan(outageMinMs)
+      // At this distance, the speed of the machine does not change the number of round trips.
+      if (roundTripMs < 150) continue
+      const trips = paths.map(({ ack, delivery }) =>
+        [ack, delivery].map(({ p50Ms }) => Math.floor((2 * p50Ms) / roundTripMs) / 2)
+      )
+      expect.soft(trips).toEqual([
+        [1, 1],
+        [1, 2.5],
+        [2, 1.5]
+      ])
+    }
+  },
+  (runSeconds + 20) * 1_000
+)

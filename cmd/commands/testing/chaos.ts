@@ -11,7 +11,7 @@ import { setsOn } from '../../../src/verify/chaos/faults/targets.ts'
 import { compareReports } from '../../../src/verify/chaos/report/compare.ts'
 import { readReports } from '../../../src/verify/chaos/report/read-reports.ts'
 import { runChaos } from '../../../src/verify/chaos/run.ts'
-import { topics } from '../../../src/verify/chaos/scenario.ts'
+import { roundTripMaxMs, type Scenario, topics } from '../../../src/verify/chaos/scenario.ts'
 import { findScenario, shippedScenarios } from '../../../src/verify/chaos/scenario-files.ts'
 import { withDuration } from '../../../src/verify/chaos/scenario-length.ts'
 import { runSuite, seedMax } from '../../../src/verify/chaos/suite.ts'
@@ -49,6 +49,7 @@ interface SeedOptions extends JsonOptions {
 
 interface RunOptions extends SeedOptions, TargetOptions {
   readonly duration?: number
+  readonly roundTrip?: number
   readonly with?: string
   readonly keep?: true
   readonly verbose?: true
@@ -127,6 +128,11 @@ function configureRun(command: Command): void {
     .argument('<scenario>', 'name of a built-in scenario (see chaos list), or a YAML file')
     .addOption(seedOption())
     .option('--duration <s>', 'seconds of load; a shorter load has shorter faults', seconds)
+    .addOption(
+      new Option('--round-trip <ms>', 'distance between the sites of a scenario such as site-down')
+        .argParser(wholeNumber(2, roundTripMaxMs))
+        .conflicts('attach')
+    )
     .option(
       '--report <dir>',
       'folder for report.html, report.json, junit.xml, history.jsonl and logs'
@@ -241,7 +247,8 @@ async function listForCluster(options: JsonOptions & TargetOptions): Promise<voi
 
 async function runScenario(nameOrFile: string, options: RunOptions): Promise<void> {
   const { seed = drawnSeed(), duration, report, json } = options
-  const named = findScenario(nameOrFile, options.attach ? 'running' : 'temporary')
+  const found = findScenario(nameOrFile, options.attach ? 'running' : 'temporary')
+  const named = withRoundTrip(found, options.roundTrip)
   const scenario = duration === undefined ? named : withDuration(named, duration)
   const attach = attachOptions(options)
   if (report !== undefined) makeReportFolder(report)
@@ -277,6 +284,12 @@ async function runScenario(nameOrFile: string, options: RunOptions): Promise<voi
       note(`to remove it: ringset down --data ${kept} && rm -r ${kept}`)
     }
   }
+}
+
+function withRoundTrip(scenario: Scenario, roundTripMs: number | undefined): Scenario {
+  if (roundTripMs === undefined) return scenario
+  if (scenario.roundTripMs !== undefined) return { ...scenario, roundTripMs }
+  throw new RingsetError('USAGE', `--round-trip needs sites, and ${scenario.name} has none`)
 }
 
 /** Undefined without --attach. Throws USAGE for options that would have no effect. */

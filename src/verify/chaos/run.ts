@@ -1,7 +1,8 @@
 import { once } from 'node:events'
 import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
-import { pause } from '../../base/wait.ts'
+import { pause, waitUntil } from '../../base/wait.ts'
+import { homeNodesOf } from '../../config/rules/zone-rules.ts'
 import { compileTable } from '../../protocol/table/compile-table.ts'
 import { routerAddresses } from '../traffic/addresses.ts'
 import { calibrate } from '../traffic/calibration.ts'
@@ -86,6 +87,8 @@ class ChaosRun {
   readonly #arena: Arena
   readonly #history = new HistoryRecorder()
   readonly #watch: ClusterWatch
+  /** Group → node. */
+  readonly #leaders = new Map<string, string>()
   readonly #schedule: FaultSchedule
   #presence: PresenceWatch | undefined
   readonly #presenceLog = new PresenceLog()
@@ -115,7 +118,7 @@ class ChaosRun {
     const { scenario, seed, roll, signal } = options
     this.#options = options
     this.#arena = arena
-    const leaders = new Map<string, string>()
+    const leaders = this.#leaders
     this.#schedule = new FaultSchedule({
       arena,
       scenario,
@@ -132,8 +135,11 @@ class ChaosRun {
   }
 
   async whole(): Promise<ChaosReport> {
+    const { roundTripMs } = this.#options.scenario
+    if (roundTripMs !== undefined) await this.#schedule.separateZones(roundTripMs)
+    await this.#leadersAtHome()
     const workload = await this.#connect()
-    this.#throwIfStopped()
+    await this.#leadersAtHome()
     await this.#begin(workload)
     await this.#startProgram()
     const startMs = await this.#load(workload)
@@ -145,7 +151,7 @@ class ChaosRun {
     this.#progress()
     const missing = await workload.settle(this.#patienceMs, this.#options.signal)
     missing.push(...(await unfinished(this.#arena, this.#patienceMs, this.#options.signal)))
-    this.#throwIfStopped()
+    await this.#leadersAtHome()
     const endMs = performance.now()
     await this.#watch.end()
     await this.#presence?.end()
@@ -228,14 +234,16 @@ class ChaosRun {
       table: compileTable(await control.any(node => node.table())),
       plan: scenario.workload
     }
-    const entry = config.entry.publicUrl
+    const entries = await entryUrls(cluster)
+    // Only entry points lead users to the gateways in the home of their set.
+    const entry = scenario.roundTripMs === undefined ? config.entry.publicUrl : entries
     const history = this.#history
     const workload = new Workload({ ...shared, secret, credential, entry, history, seed })
     this.#workload = workload
     await workload.connect(() => this.#throwIfStopped())
     this.#features = new Features({
       ...shared,
-      entries: await entryUrls(cluster),
+      entries,
       invite: async uid => (await control.api.inviteAccount({ uid })).code,
       setOf: key => workload.setOf(key)
     })
@@ -250,6 +258,23 @@ class ChaosRun {
       await this.#presence.start()
     }
     return workload
+  }
+
+  /** Set → the nodes in its home. Empty unless the drill has made sites. */
+  get #homes(): Map<string, string[]> {
+    const { config } = this.#arena.cluster
+    const sets = this.#options.scenario.roundTripMs === undefined ? [] : config.sets
+    const homes = sets.map(({ id }) => [id, homeNodesOf(config, id)] as const)
+    return new Map(homes.filter(([, nodes]) => nodes.length > 0))
+  }
+
+  /** The check `homes` reports a leader that does not return in time. */
+  async #leadersAtHome(): Promise<void> {
+    const areHome = () =>
+      [...this.#homes].every(([set, nodes]) => nodes.includes(this.#leaders.get(set) ?? ''))
+    const { signal } = this.#options
+    await waitUntil(areHome, { timeoutMs: this.#patienceMs, intervalMs: 100, signal })
+    this.#throwIfStopped()
   }
 
   /** Starts the traffic, and chooses its rate. */
@@ -496,6 +521,7 @@ class ChaosRun {
       gatewaysOf: (uid, atMs) => this.#presenceLog.gatewaysOf(uid, atMs),
       electionMinMs: cluster.config.raft.electionMinMs,
       leaderChanges: this.#watch.leaderChanges,
+      homes: this.#homes,
       commitWaits: this.#watch.commitWaits.long,
       followings: this.#watch.followings,
       epochChanges: this.#watch.epochChanges,

@@ -122,6 +122,8 @@ const fault = z.strictObject({
 /** The groups of `ringset chaos list`, in its order. */
 export const topics = ['processes', 'outages', 'network', 'disks', 'operations', 'clients'] as const
 
+export const roundTripMaxMs = 500
+
 export const scenarioSchema = z.strictObject({
   name: z.string().regex(/^[a-z][a-z0-9-]{0,40}$/),
   topic: z.enum(topics).optional(),
@@ -143,6 +145,11 @@ export const scenarioSchema = z.strictObject({
    * `split`: gateways also run in their own processes, so that routers are alone.
    */
   layout: z.enum(['together', 'apart', 'split']).default('together'),
+  /**
+   * The zones of a temporary cluster are sites at this distance, and the sets have homes in them.
+   * A running cluster keeps its own distances.
+   */
+  roundTripMs: withUnits(timeUnits, z.number().int().min(2).max(roundTripMaxMs)).optional(),
   workload: z
     .strictObject({
       users: z.number().int().min(2).max(5_000).default(40),

@@ -41,8 +41,8 @@ export interface WorkloadOptions {
   readonly token?: (uid: string) => string | (() => Promise<string>)
   /** Prefix of the names of users, backends and sequences. */
   readonly prefix?: string
-  /** The public address. Users ask there for their gateways. Default: they know all gateways. */
-  readonly entry?: string | undefined
+  /** Entry points. Users ask there for their gateways. Default: they know all gateways. */
+  readonly entry?: string | readonly string[] | undefined
   readonly onName?: OnName
   /** The first routing table; see `Workload.adopt`. */
   readonly table: TableView

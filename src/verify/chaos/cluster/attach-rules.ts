@@ -80,7 +80,7 @@ export function fitted(scenario: Scenario, config: ClusterConfig): Scenario {
     if (stops(fault.do) && isWhole && sharesProcesses(target.group, config)) fault.do = 'isolate'
     return fault
   })
-  return { ...scenario, faults }
+  return { ...scenario, faults, roundTripMs: undefined }
 }
 
 function sharesProcesses(group: string, config: ClusterConfig): boolean {

@@ -37,12 +37,13 @@ export function mayHaveGateway(target: Target, layout: Scenario['layout']): bool
 
 /**
  * The cluster of a drill, on free ports. Every set and the arbiter group are spread over the zones
- * a, b and c. One arbiter is also an entry point, where test users sign in.
+ * a, b and c. One arbiter is also an entry point, where test users sign in. With sites, all
+ * are, and the sets have their homes in the zones with gateways.
  * @param tenantCount tenants with a slot each.
  * @param hasApi another arbiter is also a server of the API.
  */
 export async function clusterPlan(
-  { sets, layout }: Pick<Scenario, 'sets' | 'layout'>,
+  { sets, layout, roundTripMs }: Pick<Scenario, 'sets' | 'layout' | 'roundTripMs'>,
   tenantCount = 0,
   hasApi = false
 ): Promise<ClusterConfigInput> {
@@ -50,10 +51,12 @@ export async function clusterPlan(
   const alone = ({ role }: RoleInput): boolean => standAlone[layout].includes(role)
   const together = config.nodes.map((node, i) => ({ ...node, zone: zones[i % 3]! }))
   const ports = await portsBeside(together)
-  const entryPoint: RoleInput = { role: 'entry', id: 'e1', httpPort: ports.pop()! }
+  const hasSites = roundTripMs !== undefined
+  const entryNodes = hasSites ? ['a1', 'a2', 'a3'] : ['a1']
   const nodes = together.flatMap((node): NodeInput[] => {
     const rest = node.roles.filter(role => !alone(role))
-    if (node.id === 'a1') rest.push(entryPoint)
+    if (entryNodes.includes(node.id))
+      rest.push({ role: 'entry', id: node.id.replace('a', 'e'), httpPort: ports.pop()! })
     if (node.id === 'a2' && hasApi) rest.push({ role: 'api', id: 'api1', httpPort: ports.pop()! })
     const own = node.roles.filter(alone).map(role => ({
       id: 'id' in role ? role.id : node.id,
@@ -68,6 +71,7 @@ export async function clusterPlan(
     return { id: `t${i + 1}`, prefix: tenantPrefix(i + 1), slots: 1 }
   })
   const cluster = { name: 'chaos', faultControl: true, tenants }
+  if (hasSites) config.sets = config.sets.map((set, i) => ({ ...set, zone: zones[i % 2]! }))
   return { ...config, cluster, entry: { signIn: 'demo' }, files: { reserveBytes: 0 }, nodes }
 }
 

@@ -1,7 +1,8 @@
 import { hostPort } from '../../../base/host-port.ts'
+import { zonesIn } from '../../../config/rules/zone-rules.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { RequestOf } from '../../../services/control/control-source.ts'
-import type { LinkAction, NodeAction, ScenarioFault } from '../scenario.ts'
+import { type LinkAction, type NodeAction, plainFault, type ScenarioFault } from '../scenario.ts'
 
 type LinkFault = RequestOf<'setFaults'>['links'][number]
 type DiskFault = NonNullable<RequestOf<'setFaults'>['disk']>
@@ -91,6 +92,15 @@ export function linkDisturbances(
     }
   }
   return byNode
+}
+
+/** Delays all links between different zones. */
+export function distances(roundTripMs: number, config: ClusterConfig): Disturbances[] {
+  const delay = { ...plainFault('delay'), delayMs: Math.round(roundTripMs / 2), jitterMs: 0 }
+  const sites = zonesIn(config).map(site =>
+    config.nodes.flatMap(({ id, zone }) => (zone === site ? id : []))
+  )
+  return sites.map((nodes, i) => linkDisturbances(delay, config, nodes, sites.slice(i + 1).flat()))
 }
 
 /** The faults that nodes must apply to their disk, clock or process. */

@@ -13,7 +13,13 @@ import {
   type Scenario,
   type ScenarioFault
 } from '../scenario.ts'
-import { type Disturbances, isolation, linkDisturbances, nodeDisturbances } from './disturbances.ts'
+import {
+  type Disturbances,
+  distances,
+  isolation,
+  linkDisturbances,
+  nodeDisturbances
+} from './disturbances.ts'
 import { type FailStop, FaultInjector } from './fault-injector.ts'
 import { LeasedFaults } from './leased-faults.ts'
 import { OperatorActions, type RollWork } from './operations.ts'
@@ -111,6 +117,12 @@ export class FaultSchedule {
 
   get failStops(): readonly FailStop[] {
     return this.#injector.failStops
+  }
+
+  /** The distance lasts until `end`. It is no fault: the checks allow no outage for it. */
+  async separateZones(roundTripMs: number): Promise<void> {
+    const links = distances(roundTripMs, this.#cluster.config)
+    await Promise.all(links.map(disturbances => this.#leased.do(disturbances)))
   }
 
   /** @param quietSeconds time before the first fault. */

@@ -63,6 +63,8 @@ export interface RunFacts {
   readonly gatewaysOf: (uid: string, atMs: number) => string
   /** The setting `raft.electionMinMs` of the cluster. */
   readonly electionMinMs: number
+  /** Set → the nodes in its home site. */
+  readonly homes?: ReadonlyMap<string, readonly string[]>
   readonly leaderChanges: readonly LeaderChange[]
   readonly commitWaits: readonly CommitWait[]
   readonly followings: readonly FollowingChange[]

@@ -28,6 +28,7 @@ import {
 import { type SecondRow, secondRows } from './report-seconds.ts'
 import { type WorstMessage, worstMessages } from './report-worst.ts'
 import { resourceChecks } from './resource-checks.ts'
+import { homeChecks, type PathRow, pathRows } from './sites.ts'
 import { type Stall, stalls } from './stalls.ts'
 import { timeLimits } from './time-limits.ts'
 import { readChecks, sendingOrder, userChecks, usualWaits } from './user-checks.ts'
@@ -51,7 +52,7 @@ const safety = [
   'processes'
 ]
 /** These checks describe the state at the end, so an earlier result has no meaning. */
-const ofTheEnd = ['loss', 'settled', 'serving', 'features']
+const ofTheEnd = ['loss', 'settled', 'serving', 'features', 'homes']
 
 /** Marks checks that need a complete drill as undecided. */
 function untilInterrupted(checks: readonly ReportCheck[]): ReportCheck[] {
@@ -66,7 +67,7 @@ function untilInterrupted(checks: readonly ReportCheck[]): ReportCheck[] {
 }
 
 /** Changes with the fields of the report. */
-export const reportFormat = 8
+export const reportFormat = 9
 
 /** Times of two runs are comparable only if these are equal. */
 interface RunConditions {
@@ -112,6 +113,10 @@ export interface ChaosReport {
     /** From the acknowledgement to delivery on the last connected device; see `liveDeliveries`. */
     readonly live: Percentiles
   }
+  /** Of the messages before the first fault. */
+  readonly paths: readonly PathRow[]
+  /** The distance that the drill has put between the zones. */
+  readonly roundTripMs: number | null
   readonly impact: readonly ImpactRow[]
   /** Parts of the workload that the cluster does not offer, each with the reason. */
   readonly notTested: readonly string[]
@@ -168,18 +173,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
   const live = liveDeliveries(faults, found, samples)
   const usual = usualWaits(facts)
   const sending = sendingOrder(samples)
-  const own = [
-    ...ownChecks(facts, live, new Set(usual.slowMs.keys())),
-    ...userChecks(usual, sending, scenario.expect.ackMs),
-    ...readChecks(facts),
-    ...featureChecks(facts),
-    ...resourceChecks(facts),
-    ...timeLimits(facts, found),
-    ...(facts.programChecks ?? [])
-  ]
-  const all = [...judgeChecks(judgement), ...own]
-  const decided = facts.hasReachedRetention ? all.map(afterExpiry) : all
-  const checks = facts.interrupted ? untilInterrupted(decided) : decided
+  const checks = allChecks(facts, { found, live, usual, sending })
   const acked = samples.filter(({ ackedMs }) => ackedMs > 0)
   const delivered = samples.filter(({ deliveredMs }) => deliveredMs > 0)
   const ack = percentiles(acked.map(({ dueMs, ackedMs }) => ackedMs - dueMs))
@@ -211,6 +205,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
       delivery: percentiles(delivered.map(({ dueMs, deliveredMs }) => deliveredMs - dueMs)),
       live: percentiles(live.map(({ liveWaitMs }) => liveWaitMs))
     },
+    paths: pathRows(beforeFaults(facts)),
+    roundTripMs: scenario.roundTripMs ?? null,
     impact: impactRows(facts),
     notTested: facts.features?.omitted ?? [],
     longestWait: longestWait(facts, usual) ?? null,
@@ -238,6 +234,34 @@ export function buildReport(facts: RunFacts): ChaosReport {
     durationSeconds: second(endMs),
     historyLines: judgement.lines
   }
+}
+
+interface Findings {
+  readonly found: readonly Recovery[]
+  readonly live: ReturnType<typeof liveDeliveries>
+  readonly usual: ReturnType<typeof usualWaits>
+  readonly sending: ReturnType<typeof sendingOrder>
+}
+
+function allChecks(facts: RunFacts, { found, live, usual, sending }: Findings): ReportCheck[] {
+  const all = [
+    ...judgeChecks(facts.judgement),
+    ...ownChecks(facts, live, new Set(usual.slowMs.keys())),
+    ...userChecks(usual, sending, facts.scenario.expect.ackMs),
+    ...readChecks(facts),
+    ...featureChecks(facts),
+    ...resourceChecks(facts),
+    ...homeChecks(facts),
+    ...timeLimits(facts, found),
+    ...(facts.programChecks ?? [])
+  ]
+  const decided = facts.hasReachedRetention ? all.map(afterExpiry) : all
+  return facts.interrupted ? untilInterrupted(decided) : decided
+}
+
+function beforeFaults({ samples, faults, endMs }: RunFacts) {
+  const untilMs = faults[0]?.atMs ?? endMs
+  return samples.filter(({ deliveredMs }) => deliveredMs > 0 && deliveredMs < untilMs)
 }
 
 function conditionsOf({ scenario, rate, processors }: RunFacts): RunConditions {

@@ -4,6 +4,7 @@ import { impactCells, impactColumns } from '../impact.ts'
 import type { Percentiles } from '../recovery.ts'
 import type { ChaosReport } from '../report.ts'
 import { adviceText, faultText, longestWaitText, verdictText } from '../report-words.ts'
+import { pathCells, pathColumns } from '../sites.ts'
 import { timeline } from './report-chart.ts'
 import { type Content, duration, html, type Markup, table } from './report-html.ts'
 import { pageStyle } from './report-style.ts'
@@ -21,6 +22,7 @@ export function reportPage(report: ChaosReport): string {
 ${factList(report)}
 <p>These figures and the timeline describe the users of the load. The check <code>service</code> tries the functions of the messenger afterwards, with other users and messages.</p>
 ${impactTable(report)}
+${pathTable(report)}
 <h2>Timeline</h2>
 <p>Shaded periods are planned faults.${report.deaths.length > 0 ? ' A red line marks when a process was found dead.' : ''} The bars show the leader of each group; amber means that it was electing one, and red that it had no majority, so it could not store anything.</p>
 <div class="wide">${timeline(report)}</div>
@@ -135,6 +137,14 @@ function operationTable({ operations }: ChaosReport): Markup | string {
   if (operations.length === 0) return ''
   const rows = operations.map(({ action, text, ok }) => [ok ? 'done' : 'refused', action, text])
   return html`<h2>Operations</h2>${table(['result', 'operation', 'details'], rows)}`
+}
+
+function pathTable({ paths, roundTripMs }: ChaosReport): Markup | string {
+  if (paths.length === 0) return ''
+  const rows = paths.map(row => pathCells(row, roundTripMs))
+  return html`<h2>Paths of messages</h2>
+<p>Medians before the first fault. A conversation between users of two sets has its home in one of them.</p>
+${table(pathColumns, rows)}`
 }
 
 function impactTable({ impact }: ChaosReport): Markup | string {
