@@ -30,7 +30,6 @@ import { TestCluster } from '../support/test-cluster.ts'
 import {
   fileOf,
   keptMessages,
-  library,
   observe,
   observeServices,
   type ReleaseSite,
@@ -54,7 +53,7 @@ import {
 import { addAccounts, addFactors, personalize, removeUsers } from './write-people.ts'
 
 /**
- * The kinds of rows and the collections that one process cannot write: they need a failed set or a
+ * The kinds of rows, the collections and the commands that one process cannot write: they need a failed set or a
  * second entry point. The recording fails if it lacks any other.
  */
 const unrecorded = [
@@ -162,18 +161,19 @@ async function operate({ test, apiUrl }: ReleaseSite): Promise<string> {
   return key
 }
 
+const isArchived = (session: string, msgid: number): boolean =>
+  webhook.events.some(({ data }) => data.conversation === session && Number(data.first) > msgid)
+
 async function writeServices(site: ReleaseSite) {
   const [mei, raj] = await addAccounts(site)
   try {
     const apiKey = await operate(site)
-    await fillLibrary(mei, raj, msgid =>
-      webhook.events.some(({ data }) => data.conversation === library && Number(data.first) > msgid)
-    )
+    await fillLibrary(mei, raj, isArchived)
     const bots = await addBots(site, mei, serviceUrl)
     await call(mei, raj)
     await useBackEnds(site)
     await chatInPair(mei, raj, `${serviceUrl}page`)
-    await addLargeGroup(site)
+    await addLargeGroup(site, isArchived)
     await importWorkspace(site)
     await personalize(mei, endpoint)
     await removeUsers(site)
@@ -184,6 +184,8 @@ async function writeServices(site: ReleaseSite) {
       '--set',
       (await site.test.setOf('mei')) === 's1' ? 's2' : 's1'
     )
+    // The home of the group introduces her to the new set.
+    await mei.send({ group: 'large' }, 'from another set')
     await new Account(raj).changePassword(teamPassword, `${teamPassword} again`)
     return { apiKey, ...bots, ...(await addFactors(site, mei)) }
   } finally {

@@ -12,6 +12,7 @@ import { writeZip } from '../support/zip.ts'
 import { keptMessages, library, type ReleaseSite } from './release-cluster.ts'
 
 export type Clients = [BasicClient, BasicClient, BasicClient, BasicClient]
+type IsArchived = (session: string, msgid: number) => boolean
 
 /** The conversations of `users`. */
 export async function chat([ann, bob, cid, dan]: Clients): Promise<void> {
@@ -44,7 +45,7 @@ export async function chat([ann, bob, cid, dan]: Clients): Promise<void> {
 export async function fillLibrary(
   mei: BasicClient,
   raj: BasicClient,
-  isArchived: (msgid: number) => boolean
+  isArchived: IsArchived
 ): Promise<void> {
   const sendFile = async (session: string, text: string) => {
     const file = await new Files(mei).upload(session, new Blob([text]))
@@ -65,7 +66,7 @@ export async function fillLibrary(
     await mei.markThreadRead(library, kept, last.msgid - 1)
     return (await mei.threads()).some(thread => thread.readTo >= last.msgid - 1)
   })
-  await eventually('messages have left the routers', 30_000, () => isArchived(mistake + 1))
+  await eventually('messages have left the routers', 30_000, () => isArchived(library, mistake + 1))
   await mei.recall(library, recalled)
   await raj.edit(library, edited, 'an archived text')
   const root = await sendFile(library, 'a recent file')
@@ -118,8 +119,8 @@ export async function chatInPair(mei: BasicClient, raj: BasicClient, link: strin
   await mei.send({ group: 'brief' }, 'slowly')
 }
 
-/** It grows in its home. Then another set gets a copy, which replaces all buckets there. */
-export async function addLargeGroup({ test }: ReleaseSite): Promise<void> {
+/** It grows in its home. Another set gets a base, because the joins have left the routers. */
+export async function addLargeGroup({ test }: ReleaseSite, isArchived: IsArchived): Promise<void> {
   const { control } = test.cluster
   const view = compileTable(await control.any(node => node.table()))
   const setOf = (key: string) => view.owner(view.slotOf(key))!.setId
@@ -127,6 +128,9 @@ export async function addLargeGroup({ test }: ReleaseSite): Promise<void> {
   const uids = Array.from({ length: 3 * groupLimits.listedMembers }, (_, i) => `m${i}`)
   const members = uids.filter(uid => setOf(uid) === home).slice(0, groupLimits.listedMembers + 1)
   await control.api.createGroup({ group: 'large', owner: members[0]!, members })
+  for (let i = 0; i < 2 * keptMessages; i++)
+    await control.api.sendMessage({ from: members[0]!, group: 'large', text: `note ${i}` })
+  await eventually('the joins have left the routers', 30_000, () => isArchived('group/large', 1))
   const guest = uids.find(uid => setOf(uid) !== home)!
   await test.logicClient().group('large').add([guest, 'mei'])
   await control.api.sendMessage({ from: guest, group: 'large', text: 'hello, all' })

@@ -19,11 +19,12 @@ export function drillCalls(
       return {}
     },
     getDrillSettings: async () => {
-      const { limits, presence, raft } = config
+      const { limits, presence, raft, sets } = config
       const { signIn, publicUrl, accounts, requestsPerMinutePerAddress } = config.entry
       const entry = { signIn, publicUrl, accounts, requestsPerMinutePerAddress }
       const cluster = { faultControl: faults !== undefined }
-      return { json: JSON.stringify({ cluster, entry, limits, presence, raft }), zone: node.zone }
+      const json = JSON.stringify({ cluster, entry, limits, presence, raft, sets })
+      return { json, zone: node.zone }
     }
   }
 }

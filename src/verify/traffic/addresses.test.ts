@@ -16,6 +16,11 @@ function cluster(first: object, second: object, entry: object = {}): ClusterConf
   return parseConfig({ cluster: { name: 'test' }, sets: [{ id: 's1' }], nodes, entry })
 }
 
+function withHome(config: ClusterConfig): ClusterConfig {
+  const inParis = <T>(items: readonly T[]) => items.map(item => ({ ...item, zone: 'paris' }))
+  return { ...config, sets: inParis(config.sets), nodes: inParis(config.nodes) }
+}
+
 describe('gateways', () => {
   it('are equal if they have the same pool and weight', () => {
     expect(gatewaysAreEqual(cluster({}, {}))).toBe(true)
@@ -24,6 +29,7 @@ describe('gateways', () => {
   })
 
   it.each([
+    ['their set has a home', withHome(cluster({}, {}))],
     ['their pools differ', cluster({}, { pool: 'canary' })],
     ['their weights differ', cluster({}, { weight: 100 })],
     ['clients prefer a zone', cluster({}, {}, { networks: [{ cidr: '127.0.0.0/8' }] })]

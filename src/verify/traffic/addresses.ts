@@ -1,5 +1,6 @@
 import { hostPort, isWebSocket } from '../../base/host-port.ts'
 import { clientAddresses, isEncrypted } from '../../config/node-ports.ts'
+import { hasSites } from '../../config/rules/zone-rules.ts'
 import type { ClusterConfig, ClusterConfigInput } from '../../config/schema/schema.ts'
 
 /**
@@ -27,11 +28,13 @@ export function gatewayAddresses(
 }
 
 /** Whether entry points have no reason to prefer a gateway: no zone, pool or weight. */
-export function gatewaysAreEqual({ entry, nodes }: ClusterConfig): boolean {
+export function gatewaysAreEqual(config: ClusterConfig): boolean {
+  const { entry, nodes } = config
   const kinds = nodes.flatMap(({ roles }) =>
     roles.flatMap(role => (role.role === 'transfer' ? [`${role.pool} ${role.weight}`] : []))
   )
-  return entry.networks.length === 0 && new Set(kinds).size === 1
+  const prefersZones = entry.networks.length + entry.countries.length > 0 || hasSites(config)
+  return !prefersZones && new Set(kinds).size === 1
 }
 
 /** URL of an entry point where every name is accepted without a password, if there is one. */

@@ -22,6 +22,8 @@ export type Reached = Pick<Arena, 'cluster' | 'processes' | 'secret' | 'credenti
 
 interface NodeSettings extends Pick<ClusterConfig, 'limits' | 'presence' | 'raft'> {
   readonly zone: string
+  /** Version 1.1.0 omits them. */
+  readonly sets?: ClusterConfig['sets']
   readonly cluster: { readonly faultControl: boolean }
   readonly entry: Pick<ClusterConfig['entry'], 'signIn' | 'accounts'>
 }
@@ -77,9 +79,10 @@ export async function entryUrls({ config, control }: DrillCluster): Promise<stri
 async function remoteConfig(control: ClusterControl): Promise<ClusterConfig> {
   const config = reportedConfig(await control.sample())
   const all = await Promise.all(config.nodes.map(({ id }) => settingsOf(control.node(id))))
-  const { limits, presence, raft, entry } = all[0]!
+  const { limits, presence, raft, entry, sets: known } = all[0]!
+  const sets = config.sets.map(set => known?.find(({ id }) => id === set.id) ?? set)
   const nodes = config.nodes.map((node, i) => ({ ...node, zone: all[i]!.zone }))
-  return { ...config, limits, presence, raft, entry: { ...config.entry, ...entry }, nodes }
+  return { ...config, limits, presence, raft, entry: { ...config.entry, ...entry }, nodes, sets }
 }
 
 async function settingsOf(node: ControlClient): Promise<NodeSettings> {
