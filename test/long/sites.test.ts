@@ -82,7 +82,7 @@ it(
       const measured = measurement(folder, roundTripMs)
       const { texts, mark, paths, lostUsers, otherUsers, slowestMs } = measured
       const lines = [
-        `${roundTripMs} ms between the sites, load average ${mark('load').text}`,
+        `${roundTripMs} ms between the sites, load average ${mark('load').text}, ${mark('lags').text} starved leaders`,
         ...paths.map(row => pathCells(row, roundTripMs).join(' | ')),
         `users of the lost site were served after ${lostUsers.p50Ms} ms, the last after ${lostUsers.maxMs} ms`,
         `messages among the others took ${otherUsers.p50Ms} ms, at most ${otherUsers.maxMs} ms`,
@@ -92,7 +92,8 @@ it(
       console.log(lines.join('\n  '))
       expect.soft(texts('failed')).toEqual([])
       expect.soft(texts('delivered')).toEqual(texts('sent'))
-      expect.soft(mark('measured').text, 'leaders and terms').toBe(mark('steady').text)
+      if (mark('lags').text === '0')
+        expect.soft(mark('measured').text, 'leaders and terms').toBe(mark('steady').text)
       expect.soft(slowestMs, 'no message waits for the repair').toBeLessThan(outageMinMs)
       // At this distance, the speed of the machine does not change the number of round trips.
       if (roundTripMs < 150) continue

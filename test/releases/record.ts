@@ -53,8 +53,8 @@ import {
 import { addAccounts, addFactors, personalize, removeUsers } from './write-people.ts'
 
 /**
- * The kinds of rows, the collections and the commands that one process cannot write: they need a failed set or a
- * second entry point. The recording fails if it lacks any other.
+ * The kinds of rows, the collections and the commands that one process cannot write: they need a
+ * failed set or a second entry point. The recording fails if it lacks any other.
  */
 const unrecorded = [
   'era',

@@ -30,6 +30,8 @@ leaders() {
 }
 at_home() { until [[ $(leaders) =~ ^m1:[0-9]+\ m2:[0-9]+\ m3: ]]; do sleep 1; done; }
 mark() { echo "{\"event\": \"$1\", \"atMs\": $(date +%s%3N), \"text\": \"${2-}\"}" >>"marks-$round_trip.jsonl"; }
+# A leader that gets too little processor time hands over, at any distance.
+lags() { for name in a b c; do ssh $name.example.com 'cat /var/log/ringset*'; done | grep -c leader_lags || true; }
 count() { cat s?-"$round_trip.jsonl" | grep -c "$1"; }
 
 for round_trip in "${round_trips[@]}"; do
@@ -49,9 +51,11 @@ for round_trip in "${round_trips[@]}"; do
   for set in s1 s2 s3; do
     until grep -qs acknowledged "$set-$round_trip.jsonl"; do kill -0 "${users[@]}"; sleep 1; done
   done
+  lags_before=$(lags)
   mark steady "$(leaders)"
   sleep 20
   mark measured "$(leaders)"
+  mark lags $(($(lags) - lags_before))
   mark load "$(cut -d ' ' -f 1 /proc/loadavg)"
 
   echo "$round_trip frankfurt" >distance
