@@ -1,5 +1,6 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { groupLimits } from '../../src/protocol/packets/group-layouts.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -293,6 +294,21 @@ describe('four people on the chat page', () => {
     await ann.picture('room')
     await ann.choose('Leave the room')
     await ann.listed(/final/).waitFor({ state: 'detached' })
+  })
+
+  it('find a member of a large group who is not in the list', async () => {
+    const group = cluster.logicClient().group('crowd')
+    const others = Array.from({ length: groupLimits.listedMembers }, (_, i) => `member-${i}-x`)
+    await group.create({ members: ['ann', ...others] })
+    const lastPage = await group.memberPage({ after: 63 })
+    const { uid } = lastPage.members.findLast(({ role }) => role === 'member')!
+    await ann.go('group/crowd')
+    await ann.choose('Members and settings')
+    await ann.dialog.getByLabel('Find a member').fill(uid.slice(0, -1))
+    await ann.choose(`Actions for ${uid}`, 'Make an admin')
+    await ann.dialog.getByRole('listitem').filter({ hasText: uid }).getByText('admin').waitFor()
+    await ann.picture('large-group')
+    await ann.choose('Close')
   })
 
   it('do not join the group of demo mode again after leaving it', async () => {

@@ -118,6 +118,21 @@ describe('the console in Chromium', { timeout: 6 * stepMs }, () => {
     expect(await figure(page, 'Lost').textContent()).toMatch(/^0 of [\d,]+ checked$/)
   })
 
+  it('pages and searches the members of a group', async () => {
+    const members = Array.from({ length: 150 }, (_, i) => `member-${i}`)
+    await test.logicClient().group('crowd').create({ members })
+    await open('Groups')
+    await page.getByLabel('Name of a group').fill('crowd')
+    await press(page, 'Show group')
+    await press(page, 'Next')
+    await page.getByRole('button', { name: 'Previous' }).waitFor()
+    await page.getByLabel('Uid, @handle or name').fill('member-14')
+    await press(page, 'Find member')
+    const shown = () => page.getByRole('link', { name: /^member-/ }).allTextContents()
+    const found = members.filter(uid => uid.startsWith('member-14')).sort()
+    await expect.poll(async () => (await shown()).sort(), { timeout: stepMs }).toEqual(found)
+  })
+
   it('has the history, a trace, the audit log and reports, and axe finds nothing', async () => {
     const folder = join(test.directory, 'reports', 'today')
     mkdirSync(folder, { recursive: true })
