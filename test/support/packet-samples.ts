@@ -465,7 +465,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   EVENTS_READ: { fromMs: atMs, after: [{ slot: 627, position: 40 }], limit: 100 },
   EVENTS_READ_OK: { events, more: true },
   WEB_PUSH: { items: [notification] },
-  WEB_PUSH_OK: {},
+  WEB_PUSH_OK: { backlog: 300 },
   NOTIFICATION_READ: notified,
   NOTIFICATION_READ_OK: { notification },
   UNACKNOWLEDGED: { items: [notified] },

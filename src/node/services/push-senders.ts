@@ -38,8 +38,8 @@ function listen({ node, network, runner }: NodeParts, service: PushService): Pus
   const self = pushEndpoint(node.id)
   const onPacket = (from: EndpointId, received: Packet): void => {
     if (received.kind !== 'WEB_PUSH' || !isFrom(from, 'router')) return
-    service.notify(received.payload.items)
-    network.send(self, from, answer(received, 'WEB_PUSH_OK', {}))
+    const backlog = service.notify(received.payload.items)
+    network.send(self, from, answer(received, 'WEB_PUSH_OK', { backlog }))
   }
   const ignore = (): void => {}
   network.addLocal(self)

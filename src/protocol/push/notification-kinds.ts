@@ -60,7 +60,8 @@ export type Notification = ValueOf<typeof notification>
 export const notificationKinds = {
   /** From a leader to a sender of push notifications, which answers when it has queued them. */
   WEB_PUSH: kind(202, struct({ items: list(notification, notificationLimits.items) })),
-  WEB_PUSH_OK: kind(203, struct({})),
+  /** `backlog`: the notifications that wait for push services that work. */
+  WEB_PUSH_OK: kind(203, struct({ backlog: added(uint(), 0) })),
   /** The present form of a notification that has waited; none if it is no longer wanted. */
   ...request(
     'NOTIFICATION_READ',

@@ -52,6 +52,10 @@ export class PushSender {
       metrics.count(`push_${name}_total`, 0)
   }
 
+  get backlog(): number {
+    return this.#queue.backlog
+  }
+
   add(notification: Notification): void {
     const subscription = JSON.parse(notification.subscription) as Subscription
     const { service, address } = subscription

@@ -117,9 +117,10 @@ export class PushService {
     this.#tests = new RateLimit(() => testsPerMinute, clock.nowMs)
   }
 
-  /** The items of a WEB_PUSH. */
-  notify(notifications: readonly Notification[]): void {
+  /** Takes the items of a WEB_PUSH, and returns the `backlog` of its answer. */
+  notify(notifications: readonly Notification[]): number {
     for (const notification of notifications) this.#sender.add(notification)
+    return this.#sender.backlog
   }
 
   /** Adds the routes to an entry point. */

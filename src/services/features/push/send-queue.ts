@@ -5,8 +5,8 @@ export const queueLimits = {
   /** Notifications that wait. Above it, the oldest one of the host with the most is dropped. */
   waiting: 16_384,
   /** Requests in progress: to all hosts, and to one host. */
-  requests: 256,
-  requestsPerHost: 32,
+  requests: 384,
+  requestsPerHost: 128,
   /** The same for hosts whose last request has failed or was slow, and for new ones. */
   doubtfulRequests: 128,
   requestsPerDoubtfulHost: 2,
@@ -55,7 +55,7 @@ export interface SendQueueOptions<T> {
 
 /**
  * Sends items to hosts, with retries. Hosts take turns, and those that are not known to work share
- * half of the requests. So a host that hangs delays only its own items.
+ * a third of the requests. So a host that hangs delays only its own items.
  */
 export class SendQueue<T> {
   readonly #options: SendQueueOptions<T>
@@ -69,6 +69,13 @@ export class SendQueue<T> {
 
   constructor(options: SendQueueOptions<T>) {
     this.#options = options
+  }
+
+  /** Items that wait for their turn. A host that hangs must not slow down the leaders. */
+  get backlog(): number {
+    let count = 0
+    for (const { ready, isDoubtful } of this.#turns) if (!isDoubtful) count += ready.size
+    return count
   }
 
   /** Replaces a waiting item with the same key, and follows one that is being sent. */

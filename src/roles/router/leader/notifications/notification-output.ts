@@ -18,6 +18,8 @@ export const handOversMax = 15
 /** Limit of the notifications that wait for the answer of a sender. */
 export const unansweredMax = 16_384
 const batchBytes = 256 * 1024
+/** A sender with this backlog is busy for about half a second. */
+export const busyBacklog = 512
 
 interface Batch {
   readonly refs: readonly NotificationRef[]
@@ -37,6 +39,8 @@ export class NotificationOutput {
   #unansweredCount = 0
   /** Senders that have not answered their last packet. */
   readonly #silent = new Set<EndpointId>()
+  /** Senders with a backlog. Each is asked again as soon as it has answered. */
+  readonly #busy = new Set<EndpointId>()
   #sequence = 0
 
   constructor(parts: RouterParts, proposals: Proposals) {
@@ -47,6 +51,7 @@ export class NotificationOutput {
   clear(): void {
     this.#unanswered.clear()
     this.#unansweredCount = 0
+    this.#busy.clear()
   }
 
   /** The next `tick` sends it. */
@@ -57,24 +62,36 @@ export class NotificationOutput {
     else this.#forJournal.push(refOf(notification))
   }
 
-  onAnswer(from: EndpointId, { sequence }: Packet<'WEB_PUSH_OK'>): void {
+  onAnswer(from: EndpointId, { sequence, payload }: Packet<'WEB_PUSH_OK'>): void {
+    if (payload.backlog >= busyBacklog) this.#busy.add(from)
+    else this.#busy.delete(from)
     this.#silent.delete(from)
     this.#remove(sequence)
   }
 
   get isIdle(): boolean {
-    return this.#unanswered.size === 0
+    return this.#unanswered.size + this.#busy.size === 0
+  }
+
+  /** Whether further notifications would only wait, in front of more urgent ones. */
+  get isBusy(): boolean {
+    const answering = this.#answering()
+    return answering.length > 0 && answering.every(sender => this.#busy.has(sender))
   }
 
   tick(): void {
     if (this.#forJournal.length > 0) this.#log(this.#forJournal.splice(0))
     if (this.#forSenders.length > 0) this.#send(this.#forSenders.splice(0), 0)
+    if (this.#unanswered.size === 0) for (const sender of this.#busy) this.#hand(sender, [], 0)
     // One batch in a tick: each notification is read again.
     const [oldest] = this.#unanswered
     if (oldest === undefined || oldest[1].dueAtMs > this.#parts.env.nowMs()) return
     const [sequence, { refs, sender, attempts }] = oldest
     this.#remove(sequence)
-    if (sender !== undefined) this.#silent.add(sender)
+    if (sender !== undefined) {
+      this.#silent.add(sender)
+      this.#busy.delete(sender)
+    }
     this.#send(
       refs.flatMap(ref => currentNotification(this.#parts, ref) ?? []),
       attempts
@@ -100,32 +117,34 @@ export class NotificationOutput {
         return bytes > batchBytes || i === notificationLimits.items
       })
       const items = all.splice(0, end < 0 ? all.length : end)
-      const sender = this.#nextSender()
-      const sequence = ++this.#sequence
       const isWaited = attempts < handOversMax && this.#unansweredCount < unansweredMax
-      if (!isWaited) {
-        env.metrics.count('push_dropped_total', items.length)
-        continue
-      }
-      if (sender) env.send(sender, packet('WEB_PUSH', { items }, { bootId: env.bootId, sequence }))
-      const dueAtMs = env.nowMs() + answerMs
-      this.#unanswered.set(sequence, {
-        refs: items.map(refOf),
-        sender,
-        attempts: attempts + 1,
-        dueAtMs
-      })
-      this.#unansweredCount += items.length
+      if (isWaited) this.#hand(this.#nextSender(), items, attempts)
+      else env.metrics.count('push_dropped_total', items.length)
     }
+  }
+
+  #hand(sender: EndpointId | undefined, items: Notification[], attempts: number): void {
+    const { env } = this.#parts
+    const sequence = ++this.#sequence
+    if (sender) env.send(sender, packet('WEB_PUSH', { items }, { bootId: env.bootId, sequence }))
+    const dueAtMs = env.nowMs() + answerMs
+    const refs = items.map(refOf)
+    this.#unanswered.set(sequence, { refs, sender, attempts: attempts + 1, dueAtMs })
+    this.#unansweredCount += items.length
   }
 
   /** In turn. A silent sender gets another chance when all are silent, and now and then. */
   #nextSender(): EndpointId | undefined {
-    const all = this.#parts.notifications!.senders
-    const answering = all.filter(sender => !this.#silent.has(sender))
-    const senders = answering.length > 0 ? answering : all
+    const answering = this.#answering()
+    const ready = answering.filter(sender => !this.#busy.has(sender))
+    const senders =
+      [ready, answering].find(some => some.length > 0) ?? this.#parts.notifications!.senders
     if (this.#sequence % 64 === 63) this.#silent.clear()
     return senders[this.#sequence % senders.length]
+  }
+
+  #answering(): EndpointId[] {
+    return this.#parts.notifications!.senders.filter(sender => !this.#silent.has(sender))
   }
 
   #remove(sequence: number): void {

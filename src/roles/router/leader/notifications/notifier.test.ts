@@ -12,6 +12,7 @@ import type { QuietHours } from '../../../../protocol/push/quiet-hours.ts'
 import { pushRecords, type Subscription } from '../../../../protocol/records/device-records.ts'
 import { personalRecords } from '../../../../protocol/records/personal-records.ts'
 import { groupSession, p2pSession } from '../../../../protocol/session.ts'
+import { busyBacklog } from './notification-output.ts'
 
 const delayMs = 200
 const pauseMs = 1_000
@@ -21,6 +22,8 @@ const { deviceId } = route({})
 
 class PushWorld extends UserWorld {
   readonly options
+  /** What the senders answer. */
+  backlog = 0
   #writes = 0
 
   constructor(transferLeaseMs = 1e12) {
@@ -70,7 +73,9 @@ class PushWorld extends UserWorld {
     this.pass(ms)
     for (const { from, to, packet } of this.outside) {
       if (packet.kind === 'WEB_PUSH')
-        this.nodes.get(from)!.router.onPacket(to, answer(packet, 'WEB_PUSH_OK', {}))
+        this.nodes
+          .get(from)!
+          .router.onPacket(to, answer(packet, 'WEB_PUSH_OK', { backlog: this.backlog }))
     }
     return this.take('WEB_PUSH').flatMap(({ payload }) => payload.items)
   }
@@ -371,6 +376,26 @@ describe('a group', () => {
     world.mention(ann, 'c', [uids[0]!])
     expect(world.texts(400)).toEqual(['c'])
     expect(world.notifications(later)).toHaveLength(149)
+  })
+
+  it('slows down while the senders are busy, and other conversations do not wait', () => {
+    const { world, say, ann, bob, uids } = group(150)
+    for (const uid of uids) world.subscribe(uid)
+    const direct = () => world.send(ann, p2pSession(ann, bob), 'direct')
+    const during = (ms: number) => Array.from({ length: ms / 100 }, () => world.texts(100)).flat()
+    world.backlog = busyBacklog
+    for (const _ of world.options.senders) {
+      direct()
+      during(later)
+    }
+    say('a')
+    direct()
+    const texts = during(600)
+    expect(texts).toContain('direct')
+    expect(texts.length).toBeGreaterThan(10)
+    expect(texts.length).toBeLessThan(100)
+    world.backlog = 0
+    expect([...texts, ...during(400)].filter(text => text === 'a')).toHaveLength(150)
   })
 
   it('examines only interested members of a crowded group, but all for a mention of all', () => {

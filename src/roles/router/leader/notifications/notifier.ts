@@ -27,6 +27,8 @@ export const watchesMax = 65_536
 export const examinationsPerTick = 64
 /** Rounds pause while this many examinations wait, so that other notifications stay prompt. */
 const roundBacklog = 1_024
+/** Members that rounds pass on in a tick while all senders are busy. No sender can stop them. */
+const busyPassesPerTick = 2
 /** A gateway reports a device that does not acknowledge within this time. */
 const acknowledgementMs = 5_000
 const sealedRetryMs = 1_000
@@ -165,7 +167,9 @@ export class Notifier {
   tick(): number {
     if (this.#options?.enabled !== true) return restMs
     this.#recent.tick()
-    if (this.#due.size < roundBacklog) this.groups.tick()
+    const isBusy = !this.groups.isIdle && this.output.isBusy
+    if (this.#due.size < roundBacklog)
+      this.groups.tick(isBusy ? busyPassesPerTick : examinationsPerTick)
     this.#wheel?.advance(this.#ports.parts.env.nowMs(), watch => this.#due.add(watch))
     let room = examinationsPerTick
     for (const watch of this.#due) {

@@ -135,6 +135,7 @@ export class GroupRounds {
   #cached = 0
   #ownershipChanges = 0
   #stepsLeft = 0
+  #passesLeft = 0
 
   constructor(
     parts: RouterParts,
@@ -205,7 +206,8 @@ export class GroupRounds {
     return this.#active.size === 0
   }
 
-  tick(): void {
+  /** @param passesMax members that it may pass on. */
+  tick(passesMax: number): void {
     const { env, machine, rows } = this.#parts
     if (machine.ownership.changes !== this.#ownershipChanges) {
       // Users have arrived with their subscriptions.
@@ -223,11 +225,15 @@ export class GroupRounds {
     this.#changed.clear()
     const nowMs = env.nowMs()
     this.#stepsLeft = stepsPerTick
+    this.#passesLeft = passesMax
     for (const audience of this.#active) {
       const isDue = audience.from !== undefined && audience.dueAtMs <= nowMs
       if (audience.round === undefined && !isDue && !hasDueAlert(audience, nowMs)) continue
       while (this.#stepsLeft-- > 0 && this.#step(audience));
-      if (this.#stepsLeft <= 0) return
+      if (this.#stepsLeft > 0) continue
+      // The round of a large group must not delay those of the others.
+      if (this.#active.delete(audience)) this.#active.add(audience)
+      return
     }
   }
 
@@ -240,6 +246,7 @@ export class GroupRounds {
       const uid = round.uids.pop()
       if (uid !== undefined) {
         this.#pass(uid, session, round.from)
+        if (--this.#passesLeft === 0) this.#stepsLeft = 0
         return true
       }
       audience.round = undefined
