@@ -106,6 +106,7 @@ function configureFanOut(command: Command): void {
     .addOption(layoutOption('three-machines'))
     .option('--members <list>', 'members in each measurement', numberList, [5_000, 100_000])
     .option('--online <count>', 'members who are online', wholeNumber(1, onlineMax), 2_000)
+    .option('--passive <count>', 'further ones, who do not show it', wholeNumber(0, onlineMax), 0)
     .addOption(transportOption())
   withExample(sizes, 'ringset bench group-sizes', 'ringset bench group-sizes --online 200')
   const rooms = addSuite(command, 'rooms', benchRooms)

@@ -20,6 +20,7 @@ const decodedMax = 256
 const random = new Prng(Date.now())
 
 interface Member {
+  readonly isPassive: boolean
   readonly inbox: Inbox
   readonly catchUp: CatchUp
   listener: Listener
@@ -40,12 +41,15 @@ export class GroupMembers implements ListenerScript {
   /** Packets that the members have sent, and errors that they have received. */
   readonly counts = { acks: 0, pings: 0, reads: 0, errors: 0 }
   readonly #session: string
+  readonly #viewers: number
   readonly #meter: FanOutMeter
   readonly #members: (Member | undefined)[] = []
   readonly #decoded = new Map<string, readonly Page[]>()
   readonly #driver = new Driver()
 
-  constructor(session: string, meter: FanOutMeter) {
+  /** @param viewers the further members are passive, and do not show the group. */
+  constructor(session: string, meter: FanOutMeter, viewers = Number.POSITIVE_INFINITY) {
+    this.#viewers = viewers
     this.#session = session
     this.#meter = meter
     this.#driver.sweep(this.#members, tickMs, member => this.#tick(member))
@@ -97,20 +101,23 @@ export class GroupMembers implements ListenerScript {
   #addMember(listener: Listener): Member {
     const meter = this.#meter
     const isSampled = listener.index % sampleEvery === 0
+    const isPassive = listener.index >= this.#viewers
     const inbox = new Inbox((_session, message) => {
+      if (isPassive) return 'done'
       meter.deliveries++
       if (isSampled && isContent(message) && message.type === messageTypes.bytes) {
         meter.latencies.record(performance.now() - message.body.readDoubleBE())
       }
       return 'done'
     })
-    const catchUp = new CatchUp({ random, onStarted: () => {} }, inbox, ping => {
+    const shown = isPassive ? () => [] : undefined
+    const catchUp = new CatchUp({ random, onStarted: () => {}, shown }, inbox, ping => {
       this.counts.pings++
       return request(member, packet('PING', ping))
     })
     const reading = { readTo: 0, readAtMs: 0, isReading: false }
     const ackAtMs = Number.POSITIVE_INFINITY
-    const member: Member = { inbox, catchUp, listener, sequence: 0, ackAtMs, ...reading }
+    const member: Member = { isPassive, inbox, catchUp, listener, sequence: 0, ackAtMs, ...reading }
     this.#members[listener.index] = member
     return member
   }
@@ -133,7 +140,7 @@ export class GroupMembers implements ListenerScript {
     const nowMs = performance.now()
     member.catchUp.tick(nowMs)
     this.#acknowledge(member, nowMs)
-    this.#markRead(member, nowMs)
+    if (!member.isPassive) this.#markRead(member, nowMs)
   }
 
   #acknowledge(member: Member, nowMs: number): void {

@@ -17,6 +17,8 @@ export interface GroupSizesOptions extends FanOutOptions {
   /** Members of the group, for one cluster each. */
   readonly members: readonly number[]
   readonly online: number
+  /** Further members who are online, and do not show the group; as many as the group has. */
+  readonly passive: number
 }
 
 /** The time of single operations in groups of different sizes, with equally many members online. */
@@ -36,18 +38,25 @@ async function measureSize(
   { seconds, transport, onProgress, ...options }: GroupSizesOptions
 ): Promise<BenchRun> {
   const online = Math.min(options.online, count - 1)
-  const members = new GroupMembers(groupSession(group), meter)
+  const passive = Math.min(options.passive, count - 1 - online)
+  const members = new GroupMembers(groupSession(group), meter, online)
   const listeners = new Listeners(meter.own, transport, members)
   try {
     onProgress(`creating a group of ${grouped(count)}`)
     await createGroup(meter.backend, count)
-    await listeners.signIn(online, done => onProgress(`${grouped(done)} members are online`))
+    await listeners.signIn(online + passive, done =>
+      onProgress(`${grouped(done)} members are online`)
+    )
     const rows: BenchRow[] = []
     for (const [name, operation] of Object.entries(operationsOf(meter, count, online))) {
       onProgress(name)
       rows.push(await repeated(`${grouped(count)}: ${name}`, seconds, operation))
     }
-    return { name: `${grouped(count)} members`, rows, facts: { online, layout: options.layout } }
+    return {
+      name: `${grouped(count)} members`,
+      rows,
+      facts: { online, passive, layout: options.layout }
+    }
   } finally {
     members.close()
     listeners.close()
