@@ -79,8 +79,11 @@ export class FaultyTransport implements Transport, TransportOwner {
     return this.transport.writable
   }
 
+  /** Data that is only delayed has left the process, as on a long link. */
   get pendingBytes(): number {
-    return this.#out.bytes + this.transport.pendingBytes
+    const { cut, bytesPerSecond } = this.#out.plan
+    const waitingBytes = cut || bytesPerSecond > 0 ? this.#out.bytes : 0
+    return waitingBytes + this.transport.pendingBytes
   }
 
   get full(): boolean {
