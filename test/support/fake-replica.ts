@@ -106,6 +106,10 @@ export class FakeReplica implements ReplicaApi {
     return this.#group.term
   }
 
+  roundTripMs(): number {
+    return 0
+  }
+
   appending(): boolean {
     return this.diskBusy
   }

@@ -66,6 +66,8 @@ export interface ReplicaApi {
    * so a role can collect more commands first. The role is flushed again when the write is done.
    */
   appending(): boolean
+  /** To the farthest voter. 0 while it is unknown. */
+  roundTripMs(): number
   /**
    * @param to undefined: the voter that lacks the fewest entries, preferably one that accepts
    * leadership.

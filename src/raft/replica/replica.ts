@@ -305,6 +305,10 @@ class Replica implements ReplicaApi {
     return undefined
   }
 
+  roundTripMs(): number {
+    return this.#distance.roundTripMs
+  }
+
   appending(): boolean {
     return this.#appending > 0
   }

@@ -17,6 +17,7 @@ interface Flight {
   readonly call: SetCall
   /** Position of its last item. */
   readonly last: number
+  readonly sizeBytes: number
 }
 
 /**
@@ -26,6 +27,9 @@ interface Flight {
 const freshMax = 2_048
 /** Smaller messages are not examined. An event of this size has few users. */
 const smallEventBytes = 256
+/** The window of small batches grows once for each such part of the round trip (ADR 243). */
+const windowStepMs = 20
+const windowStepsMax = 8
 const firstBackoffMs = 50
 const backoffMaxMs = 2_000
 
@@ -48,6 +52,8 @@ export class OutgoingChannel {
   redirecting = false
   #retryAtMs = 0
   #failures = 0
+  /** Of the last result of `nextBatch`. */
+  #batchBytes = 0
   /** After a failure the channel sends one small batch at a time, until one is acknowledged. */
   #probing = false
   #fresh: ChannelItem[] = []
@@ -76,13 +82,26 @@ export class OutgoingChannel {
 
   /** The next batch to send now, or undefined. It counts as in flight after `launched`. */
   nextBatch(nowMs: number): { firstPosition: number; items: ChannelItem[] } | undefined {
-    const { channelWindow, channelItems } = this.#limits
+    const { channelItems } = this.#limits
     const { last } = this.#parts.machine.channels.outbox(this.#parts.rows, this.targetSet)
     if (this.sent >= last || nowMs < this.#retryAtMs) return undefined
-    if (this.flights.length >= (this.#probing ? 1 : channelWindow)) return undefined
+    if (this.flights.length >= (this.#probing ? 1 : this.#window())) return undefined
     const count = Math.min(last - this.sent, this.#probing ? 64 : channelItems)
     const firstPosition = this.sent + 1
     return { firstPosition, items: this.#collect(firstPosition, count) }
+  }
+
+  /** Between sites, a fixed window would make messages wait for the answers to earlier ones. */
+  #window(): number {
+    const { channelWindow, channelBytes } = this.#limits
+    if (this.flights.length < channelWindow) return channelWindow
+    const steps = Math.min(
+      Math.ceil(this.#parts.replica.roundTripMs() / windowStepMs),
+      windowStepsMax
+    )
+    if (steps <= 1) return channelWindow
+    const sizeBytes = this.flights.reduce((sum, flight) => sum + flight.sizeBytes, 0)
+    return sizeBytes < channelBytes ? steps * channelWindow : channelWindow
   }
 
   /** Whether a late answer to the next batch could delay further items. */
@@ -97,7 +116,7 @@ export class OutgoingChannel {
       this.#fresh.splice(0, used)
       this.#freshFirst += used
     }
-    this.flights.push({ call, last: this.sent })
+    this.flights.push({ call, last: this.sent, sizeBytes: this.#batchBytes })
   }
 
   /** The target has applied everything up to `position`; this answers `call`. */
@@ -150,6 +169,7 @@ export class OutgoingChannel {
       bytes += item.session.length + (isEvent ? eventWorkFactor * length : length)
       if (items.length > 0 && bytes > this.#limits.channelBytes) break
       items.push(item)
+      this.#batchBytes = bytes
     }
     return items
   }
