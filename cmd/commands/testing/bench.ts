@@ -50,7 +50,7 @@ function configureConnections(command: Command): void {
   command
     .description('Measures many connections: silent, with messages, and after all gateways died.')
     .hook('preAction', serveIfGenerator)
-    .option('--connections <count>', 'one for each user', wholeNumber(10, 1_000_000), 100_000)
+    .option('--connections <count>', 'one for each user', wholeNumber(100, 1_000_000), 100_000)
     .option('--gateways <count>', gateways, wholeNumber(1, 64))
     .option('--replicas <count>', 'processes with a router', wholeNumber(1, 5), 3)
     .option('--heartbeat <seconds>', 'interval of heartbeats', seconds, 60)

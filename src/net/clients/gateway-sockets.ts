@@ -43,13 +43,18 @@ export function contextTrusting(ca: string | undefined): SecureContext | undefin
 /**
  * Connects clients in Node to `tcp://host:port` and `tls://host:port`.
  * @param ca PEM certificates of further authorities to trust.
+ * @param localAddress returns the source address of the next connection.
  */
-export function gatewaySockets(ca?: string): ClientTransports {
+export function gatewaySockets(ca?: string, localAddress?: () => string): ClientTransports {
   const secureContext = contextTrusting(ca)
-  return { turn: sharedTurn, open: address => open(address, secureContext) }
+  return { turn: sharedTurn, open: address => open(address, secureContext, localAddress?.()) }
 }
 
-function open(address: string, secureContext: SecureContext | undefined): Promise<Transport> {
+function open(
+  address: string,
+  secureContext: SecureContext | undefined,
+  localAddress: string | undefined
+): Promise<Transport> {
   return new Promise((resolve, reject) => {
     const isTls = address.startsWith('tls://')
     const { host, port } = parseAddress(isTls ? address.slice('tls://'.length) : address)
@@ -63,7 +68,7 @@ function open(address: string, secureContext: SecureContext | undefined): Promis
         return true
       }
     }
-    const endpoint = { host, port, onread }
+    const endpoint = { host, port, onread, ...(localAddress && { localAddress }) }
     const socket: Socket = isTls
       ? connectTls({
           ...endpoint,

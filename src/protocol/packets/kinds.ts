@@ -191,8 +191,9 @@ export const kinds = {
   BYE: kind(29, empty),
   /**
    * The gateways of the user's set: after CONNECTED, and with a PING after the list has changed.
+   * `reconnectMs` replaces that of CONNECTED.
    */
-  GATEWAYS: kind(30, struct({ addresses })),
+  GATEWAYS: kind(30, struct({ addresses, reconnectMs: added(optional(uint()), undefined) })),
   /** The connection is closed after this time unless a newer TOKEN has arrived. */
   TOKEN_EXPIRES: kind(31, struct({ withinMs: uint() })),
   /** Not answered. What a device misses arrives before the next PONG. */

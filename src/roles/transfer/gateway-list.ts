@@ -3,6 +3,7 @@ import type { ClientLinks } from '../../protocol/client-links.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../protocol/role.ts'
 import type { Connection } from './connections/connection.ts'
+import { reconnectWindowMs } from './connections/drain.ts'
 import { addressesOf } from './gateway-addresses.ts'
 
 /**
@@ -19,6 +20,7 @@ export class GatewayList {
    * the same packet, so that it is encoded once.
    */
   readonly #newest = new Map<ClientScheme, { epoch: number; list: Packet<'GATEWAYS'> }>()
+  #reconnectMs = reconnectWindowMs(0)
 
   constructor(env: RoleEnv, links: ClientLinks, setId: string, standbys?: readonly string[]) {
     this.#env = env
@@ -27,8 +29,14 @@ export class GatewayList {
     this.#standbys = standbys
   }
 
-  /** Sends the list, unless the client has it already. */
-  tell(connection: Connection): void {
+  /** Sends the list, unless the client has it already. @param connections of this gateway. */
+  tell(connection: Connection, connections: number): void {
+    const windowMs = reconnectWindowMs(connections)
+    // Each change costs a packet to each client.
+    if (windowMs >= 1.5 * this.#reconnectMs || 2 * windowMs <= this.#reconnectMs) {
+      this.#reconnectMs = windowMs
+      this.#newest.clear()
+    }
     const list = this.#listFor(connection.scheme)
     if (connection.gateways === list) return
     if (this.#links.send(connection.connId, list)) connection.gateways = list
@@ -42,7 +50,10 @@ export class GatewayList {
     const known = newest?.list.payload.addresses
     const same =
       known?.length === addresses.length && addresses.every((address, i) => address === known[i])
-    const list = newest !== undefined && same ? newest.list : packet('GATEWAYS', { addresses })
+    const list =
+      newest !== undefined && same
+        ? newest.list
+        : packet('GATEWAYS', { addresses, reconnectMs: this.#reconnectMs })
     this.#newest.set(scheme, { epoch: view.epoch, list })
     return list
   }

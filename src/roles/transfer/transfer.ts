@@ -20,6 +20,7 @@ import { ConnectionTable } from './connections/connection-table.ts'
 import { CutOff } from './connections/cut-off.ts'
 import { Departure } from './connections/departure.ts'
 import { RouteCloser } from './connections/route-closer.ts'
+import { SignInQueue } from './connections/sign-in-queue.ts'
 import { TokenLifetimes } from './connections/token-lifetimes.ts'
 import { Traces } from './connections/traces.ts'
 import { FanOut } from './delivery/fan-out.ts'
@@ -75,6 +76,7 @@ export class Transfer implements TransferRole {
   readonly #fanOut: FanOut
   readonly #rounds: PageRounds
   readonly #closer: RouteCloser
+  readonly #signIns: SignInQueue
   readonly #instance: Instance
   readonly #announcer: Announcer
   readonly #wheel: TimerWheel<Connection>
@@ -107,6 +109,7 @@ export class Transfer implements TransferRole {
       attemptMs: times.attemptMs
     })
     this.#closer = new RouteCloser(this.#caller, env, times.requestDeadlineMs)
+    this.#signIns = new SignInQueue(env, (connection, error) => this.#openFailed(connection, error))
     this.#gateways = new GatewayList(env, links, setId, options.standbys)
     const fanOut = new FanOut(env)
     this.#fanOut = fanOut
@@ -162,6 +165,7 @@ export class Transfer implements TransferRole {
     this.#route.tick()
     this.#caller.tick()
     this.#closer.tick()
+    this.#signIns.tick(nowMs)
     this.#ticks.tick(nowMs)
     this.#announcer.tick()
     this.#instance.tick(this.#connections.size)
@@ -246,7 +250,7 @@ export class Transfer implements TransferRole {
     } else if (connection.phase === 'open') {
       this.#serve(connection, received)
       if (received.kind === 'PING') {
-        this.#gateways.tell(connection)
+        this.#gateways.tell(connection, this.connections)
         this.#watch(connection, connection.heardAtMs + connection.idleMs)
       }
     } else this.#requests.refuse(connection, received, 'UNEXPECTED_PACKET', 0)
@@ -310,14 +314,15 @@ export class Transfer implements TransferRole {
       return
     }
     connection.phase = 'opening'
-    this.#open(connection, issuedAtMs)
-  }
-
-  #open(connection: Connection, issuedAtMs: number): void {
     // From here on the deadline of REGISTER limits the wait, not the handshake timeout.
     this.#watch(connection, this.#env.nowMs() + connection.idleMs)
     this.#watchToken(connection)
+    this.#signIns.add(connection, onDone => this.#register(connection, issuedAtMs, onDone))
+  }
+
+  #register(connection: Connection, issuedAtMs: number, onDone: () => void): void {
     this.#closer.open(connection, issuedAtMs, result => {
+      onDone()
       if (result instanceof RingsetError) {
         if (connection.phase === 'opening') this.#openFailed(connection, result)
         else if (result.outcome === 'unknown') this.#closer.close(connection)
@@ -349,7 +354,7 @@ export class Transfer implements TransferRole {
       this.departure.opened(connection)
       const welcome = welcomeOf(this.#options, this.#env, this.#connections.size)
       this.#links.send(connection.connId, packet('CONNECTED', { ...welcome, position }))
-      this.#gateways.tell(connection)
+      this.#gateways.tell(connection, this.connections)
       this.#watchToken(connection)
     })
   }
@@ -461,6 +466,7 @@ export class Transfer implements TransferRole {
     for (const connection of connections) {
       this.#links.close(connection.connId)
       this.#connections.remove(connection)
+      this.#signIns.remove(connection)
       this.departure.closed(connection)
     }
   }
@@ -516,6 +522,7 @@ export class Transfer implements TransferRole {
   #forget(connection: Connection): void {
     const { phase } = connection
     this.#connections.remove(connection)
+    this.#signIns.remove(connection)
     this.#wheel.cancel(connection)
     this.departure.closed(connection)
     // While it is opening, the answer to REGISTER decides whether there is a route to unregister.

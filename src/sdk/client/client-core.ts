@@ -250,6 +250,7 @@ export class ClientCore {
         break
       case 'GATEWAYS':
         this.#book.learn(received.payload.addresses)
+        this.#delay.setWindow(received.payload.reconnectMs)
         break
       case 'TOKEN_EXPIRES':
         if (this.#options.freshTokens) this.#renewal.fetchToken()

@@ -9,6 +9,8 @@ const firstMs = 100
 const usualMaxMs = 2_000
 /** Limit while the servers respond, but have no capacity. */
 const overloadedMaxMs = 60_000
+/** The clients of a crowded gateway spread their attempts over this part of its limit. */
+const crowdShare = 0.25
 const maxLeaveMs = 60_000
 /** A connection that ends earlier counts as a failed attempt: a packet may have caused the end. */
 const stableMs = 1_000
@@ -29,7 +31,8 @@ export class ReconnectDelay {
   #attempts = 0
   /** Time from which the present connection counts as stable. */
   #stableAtMs = 0
-  #spreadMs = spreadMs
+  /** Defined after the gateway has asked the client to leave. */
+  #leftAfterMs: number | undefined
   #maxMs = usualMaxMs
 
   constructor(random: Random) {
@@ -43,9 +46,14 @@ export class ReconnectDelay {
 
   /** @param maxMs limit of the later delays. */
   connected(nowMs: number, maxMs: number): void {
-    this.#maxMs = Math.min(Math.max(maxMs, firstMs), overloadedMaxMs)
+    this.setWindow(maxMs)
     this.#stableAtMs = nowMs + stableMs
-    this.#spreadMs = spreadMs
+    this.#leftAfterMs = undefined
+  }
+
+  /** The gateway has named another limit of the delays, if any. */
+  setWindow(maxMs = this.#maxMs): void {
+    this.#maxMs = Math.min(Math.max(maxMs, firstMs), overloadedMaxMs)
   }
 
   /** Must be called only while connected. */
@@ -56,7 +64,7 @@ export class ReconnectDelay {
   /** The gateway asks the client to leave within this time. Returns the delay. */
   leave(withinMs: number): number {
     const delayMs = Math.min(withinMs, maxLeaveMs) * this.#random.float()
-    this.#spreadMs = Math.max(delayMs, 1)
+    this.#leftAfterMs = Math.max(delayMs, 1)
     return delayMs
   }
 
@@ -67,8 +75,9 @@ export class ReconnectDelay {
     const jitter = this.#random.float()
     // After a stable connection the first delay is short but random: many clients reconnect at
     // once.
-    if (this.#attempts === 0) return leastMs + this.#spreadMs * jitter
-    const delayMs = backoffMs(this.#attempts - 1, firstMs, maxMs)
+    const crowdMs = crowdShare * Math.max(this.#maxMs - usualMaxMs, 0)
+    if (this.#attempts === 0) return leastMs + (this.#leftAfterMs ?? spreadMs + crowdMs) * jitter
+    const delayMs = Math.max(backoffMs(this.#attempts - 1, firstMs, maxMs), crowdMs)
     return Math.max(withJitter(delayMs, jitter), leastMs * (1 + jitter))
   }
 }

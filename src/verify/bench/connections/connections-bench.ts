@@ -41,6 +41,8 @@ const usedShare = 0.9
 const warmupSeconds = 10
 /** Messages per second during the storm, of each of both kinds. */
 const stormRate = 25
+/** The last generator has only these users. A busy one would delay the messages that it times. */
+const witnesses = 200
 const stallTimeoutMs = 120_000
 const pollMs = 500
 /** A sample delays the messages of each process. */
@@ -55,14 +57,15 @@ export async function benchConnections(options: ConnectionsOptions): Promise<Ben
   onProgress(`starting ${gateways} gateways`)
   const config = await configOf(options, gateways)
   const own = await startBenchCluster(config, undefined, program ? [program] : undefined)
-  const generators = Array.from({ length: processes }, () => new Generator())
+  const generators = Array.from({ length: processes + 1 }, () => new Generator())
   try {
     const shape = { online: connections, conversationsEach: 2 }
     await new StoredPopulation(shape, '').complete(own, new ConversationGraph(shape), onProgress)
+    const others = connections - Math.min(witnesses, connections >> 1)
+    const firstUserOf = (generator: number): number => Math.round((generator * others) / processes)
     const crowd = new Crowd(own, generators, options)
     const signIn = await crowd.signIn((generator, i) => {
-      const [from, to] = [i, i + 1].map(n => Math.round((n * connections) / processes))
-      const range = { from: from!, to: to! }
+      const range = { from: firstUserOf(i), to: i === processes ? connections : firstUserOf(i + 1) }
       return generator.call('signIn', { config, secret: own.secret, shape, range, transport })
     })
     const facts = { connections, gateways, replicas: options.replicas, transport, ...signIn.facts }
@@ -200,7 +203,7 @@ class Crowd {
     rate: number,
     during: () => Promise<void>
   ): Promise<Sent> {
-    const generators = this.#generators
+    const generators = among === 'all' ? this.#generators.slice(0, -1) : this.#generators.slice(-1)
     const perSecond = rate / generators.length
     await Promise.all(generators.map(each => each.call('beginLoad', { among, perSecond })))
     await during()

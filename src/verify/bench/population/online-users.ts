@@ -28,6 +28,9 @@ const messageTimeoutMs = 30_000
 const stallTimeoutMs = 60_000
 /** As in the SDK. */
 const tickMs = 100
+/** The ticks of more users would take most of a core. */
+const crowdAbove = 25_000
+const crowdTickMs = 300
 const expiriesPerSecond = 100
 const copiedMax = 1_024
 const triesMax = 1_000
@@ -83,9 +86,13 @@ export class OnlineUsers {
       .onlineConversations()
       .filter(at => isOwn(graph.starters[at]!) && isOwn(graph.partners[at]!))
     this.#sessions = this.#conversations.map(() => '')
+    const isCrowd = graph.online > crowdAbove
     const tokens = new Map<string, string>()
     const host: ClientHost = {
-      transports: transport === 'ws' ? webSockets() : gatewaySockets(),
+      transports:
+        transport === 'ws'
+          ? webSockets()
+          : gatewaySockets(undefined, isCrowd ? sources(from) : undefined),
       addresses: [...gatewayAddresses(config, transport === 'ws').keys()],
       random: this.#random,
       token: uid => {
@@ -112,7 +119,7 @@ export class OnlineUsers {
       (_, i) => new LightClient(host, uidOf(from + i))
     )
     this.#behind = new Set(this.#clients)
-    this.#driver.sweep(this.#clients, tickMs, client => client.tick())
+    this.#driver.sweep(this.#clients, isCrowd ? crowdTickMs : tickMs, client => client.tick())
     this.#driver.pace(expiriesPerSecond, () => this.#expire())
   }
 
@@ -279,4 +286,17 @@ export class OnlineUsers {
       onDone(new RingsetError('TIMEOUT', 'the message was not delivered'))
     }
   }
+}
+
+/**
+ * A source address for each connection. With one address, Linux searches long for a free port
+ * beyond 14,000 connections to a gateway. Other systems have only one loopback address.
+ */
+function sources(first: number): (() => string) | undefined {
+  let next = first
+  const address = (): string => {
+    const n = next++ % 2 ** 21
+    return `127.${1 + (n >> 14)}.${(n >> 7) & 127}.${1 + (n & 127)}`
+  }
+  return process.platform === 'linux' ? address : undefined
 }
