@@ -346,6 +346,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   DELIVER: { transferBootId: bootId, items: [{ connIds: [130, 131], page }] },
   NOTIFY: { transferBootId: bootId, items: [{ connIds: [130, 131], notice }] },
   INTEREST: { items: [{ session, uid, transferBootId: 7, connId: 3, interest: 'hidden' }] },
+  QUEUED: { withinMs: 60_000 },
   RECEIPTS: { items: [{ uid, session, msgid: 300 }] },
   EVICT: { transferBootId: bootId, connId: 130, reason: 'kicked', by: undefined },
   CLOCK: {},

@@ -123,9 +123,13 @@ export const kinds = {
       deviceId,
       class: oneOf(deviceClasses),
       sdkVersion: text(32),
-      connSeq: uint()
+      connSeq: uint(),
+      /** The client understands QUEUED. */
+      canWait: added(optional(bool()), undefined)
     })
   ),
+  /** Many clients sign in, and this one has its place. The next packet follows within this time. */
+  QUEUED: kind(36, struct({ withinMs: uint() })),
   /**
    * `reconnectMs`: longest delay between attempts to connect, after the connection is lost.
    * `position`: for a device that has none. `restoredEra`: 0 unless the cluster was restored.

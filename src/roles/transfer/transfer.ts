@@ -109,7 +109,9 @@ export class Transfer implements TransferRole {
       attemptMs: times.attemptMs
     })
     this.#closer = new RouteCloser(this.#caller, env, times.requestDeadlineMs)
-    this.#signIns = new SignInQueue(env, (connection, error) => this.#openFailed(connection, error))
+    this.#signIns = new SignInQueue(env, links, (connection, error) =>
+      this.#openFailed(connection, error)
+    )
     this.#gateways = new GatewayList(env, links, setId, options.standbys)
     const fanOut = new FanOut(env)
     this.#fanOut = fanOut
@@ -317,12 +319,18 @@ export class Transfer implements TransferRole {
     // From here on the deadline of REGISTER limits the wait, not the handshake timeout.
     this.#watch(connection, this.#env.nowMs() + connection.idleMs)
     this.#watchToken(connection)
-    this.#signIns.add(connection, onDone => this.#register(connection, issuedAtMs, onDone))
+    this.#signIns.add(connection, admission.canWait === true, onDone =>
+      this.#register(connection, issuedAtMs, onDone)
+    )
   }
 
-  #register(connection: Connection, issuedAtMs: number, onDone: () => void): void {
+  #register(
+    connection: Connection,
+    issuedAtMs: number,
+    onDone: (isAnswered: boolean) => void
+  ): void {
     this.#closer.open(connection, issuedAtMs, result => {
-      onDone()
+      onDone(!(result instanceof RingsetError && errorCodes[result.code].retry))
       if (result instanceof RingsetError) {
         if (connection.phase === 'opening') this.#openFailed(connection, result)
         else if (result.outcome === 'unknown') this.#closer.close(connection)

@@ -65,6 +65,16 @@ describe('staying connected', () => {
     expect(harness.states).toHaveLength(states)
   })
 
+  it('waits longer after QUEUED', () => {
+    const harness = new ClientHarness()
+    const link = harness.open()
+    link.events.onPacket(packet('QUEUED', { withinMs: 20_000 }))
+    harness.pass(19_000)
+    expect(link.closed).toBe(false)
+    harness.pass(2_000)
+    expect(link.closed).toBe(true)
+  })
+
   it('tries at once when it is woken, also instead of an attempt that gets no answer', () => {
     const harness = new ClientHarness()
     for (let i = 0; i < 8; i++) {

@@ -15,6 +15,7 @@ import type { Outbox, Outgoing } from './sending/outbox.ts'
 
 const sdkVersion = '1'
 const connectTimeoutMs = 8_000
+const queuedMaxMs = 120_000
 /** An older attempt may wait for a network that is gone. */
 const freshAttemptMs = 1_000
 const redirectsAtOnce = 3
@@ -213,7 +214,8 @@ export class ClientCore {
         this.#connSeq = Math.max(this.#connSeq + 1, Math.floor(this.#env.wallMs()))
         const { deviceId, class: deviceClass } = this.#options
         const connSeq = this.#connSeq
-        link.send(packet('CONNECT', { token, deviceId, class: deviceClass, sdkVersion, connSeq }))
+        const connect = { token, deviceId, class: deviceClass, sdkVersion, connSeq, canWait: true }
+        link.send(packet('CONNECT', connect))
       },
       onPacket: received => {
         if (current()) this.#onPacket(received)
@@ -247,6 +249,10 @@ export class ClientCore {
         break
       case 'CONNECTED':
         if (this.#state === 'connecting') this.#onConnected(received.payload)
+        break
+      case 'QUEUED':
+        if (this.#state === 'connecting')
+          this.#dueAtMs = now + Math.min(received.payload.withinMs, queuedMaxMs)
         break
       case 'GATEWAYS':
         this.#book.learn(received.payload.addresses)

@@ -17,12 +17,8 @@ import {
   type SendResult
 } from '../../sdk/client/sending/outbox.ts'
 
-/**
- * A client uses each of this many ticks after an event, and then only one in `idleTicks`. Otherwise
- * the ticks of silent clients would be most of the generator's work.
- */
+/** A client is busy for this many ticks after an event. */
 const busyTicks = 10
-const idleTicks = 5
 
 /** What the clients of a benchmark share. */
 export interface ClientHost {
@@ -34,6 +30,8 @@ export interface ClientHost {
   onMessage(body: Buffer): void
   /** A client has compared its cursors with those of its set, and lacks no message. */
   onCaughtUp(client: LightClient): void
+  /** It needs frequent ticks now. The ticks of all would be most of the generator's work. */
+  onBusy(client: LightClient): void
   /** A connection has ended. */
   onDisconnected(client: LightClient): void
   /** A client has ended and does not connect again. */
@@ -70,7 +68,7 @@ export class LightClient {
       token: done => done(host.token(uid)),
       onState: (state, error) => {
         if (this.#connected && state !== 'closed') host.onDisconnected(this)
-        this.#busyTicks = busyTicks
+        if (state === 'waiting' && this.#connected) this.#setBusy()
         this.#connected = state === 'connected'
         if (state === 'kicked' || state === 'failed') host.onFailed(error!)
       },
@@ -91,14 +89,16 @@ export class LightClient {
     this.#core.start()
   }
 
-  tick(): void {
-    if (--this.#busyTicks >= 0 || this.#busyTicks % idleTicks === 0) this.#core.tick()
+  /** Returns whether the client is still busy. */
+  tick(): boolean {
+    this.#core.tick()
+    return --this.#busyTicks > 0
   }
 
   /** @param deadlineAtMs by `performance.now()`. */
   send(session: string, body: Buffer, deadlineAtMs: number, onDone: (r: SendResult) => void): void {
     this.#outbox.add(new Outgoing(session, messageTypes.bytes, body, deadlineAtMs, onDone))
-    this.#busyTicks = busyTicks
+    this.#setBusy()
     this.#core.pump()
   }
 
@@ -111,6 +111,11 @@ export class LightClient {
     this.#core.close()
   }
 
+  #setBusy(): void {
+    if (this.#busyTicks <= 0) this.#host.onBusy(this)
+    this.#busyTicks = busyTicks
+  }
+
   #dial(address: string, events: DialEvents): void {
     this.#events = events
     connectFirst(this.#host.transports, [address], {
@@ -118,7 +123,7 @@ export class LightClient {
       onClose: error => events.onClose(error),
       onPacket: received => {
         const pings = this.#pings
-        this.#busyTicks = busyTicks
+        if (received.kind === 'PUSH' || received.kind === 'ERROR') this.#setBusy()
         events.onPacket(received)
         const isLast = received.kind === 'PONG' && !received.payload.more && this.#pings === pings
         if (isLast) this.#host.onCaughtUp(this)

@@ -10,14 +10,15 @@ const sweepStepMs = 10
 export async function signInAll<User>(
   users: Iterable<User>,
   connect: (user: User) => Promise<unknown>,
-  onProgress: (done: number) => void = () => {}
+  onProgress: (done: number) => void = () => {},
+  atOnce = signInsAtOnce
 ): Promise<void> {
   let done = 0
   const signIn = async (user: User): Promise<void> => {
     await connect(user)
     if (++done % signInsAtOnce === 0) onProgress(done)
   }
-  await pMap(users, signIn, { concurrency: signInsAtOnce })
+  await pMap(users, signIn, { concurrency: atOnce })
   onProgress(done)
 }
 

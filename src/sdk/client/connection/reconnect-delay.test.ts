@@ -26,3 +26,15 @@ describe('the delay between connection attempts', () => {
     expect(ms).toBeGreaterThan(mostMs / 2)
   })
 })
+
+it.each([
+  [2_000, 200],
+  [34_000, 8_200]
+])('after a gateway has named %i ms, its clients return within %i ms', (limitMs, spreadMs) => {
+  const delay = new ReconnectDelay(new Prng(1, 'delays'))
+  delay.connected(0, 2_000)
+  delay.setWindow(limitMs)
+  const delays = Array.from({ length: 100 }, () => delay.nextMs(new RingsetError('UNREACHABLE')))
+  expect(Math.max(...delays)).toBeLessThanOrEqual(spreadMs)
+  expect(Math.max(...delays)).toBeGreaterThan(0.9 * spreadMs)
+})

@@ -39,6 +39,8 @@ const descriptorsMax = 20_000
 /** Connections do not spread evenly. */
 const usedShare = 0.9
 const warmupSeconds = 10
+/** The garbage of the sign-in is collected in this time. */
+const settleSeconds = 20
 /** Messages per second during the storm, of each of both kinds. */
 const stormRate = 25
 /** The last generator has only these users. A busy one would delay the messages that it times. */
@@ -131,11 +133,11 @@ class Crowd {
     })
   }
 
-  /** One interval passes first: all devices have just connected, and report their cursors. */
   async silence(): Promise<BenchRun> {
     const { seconds, heartbeat, onProgress } = this.#options
-    onProgress(`silence: ${heartbeat} s to settle, ${seconds} s measured`)
-    await pause(heartbeat * 1_000)
+    const settle = Math.min(heartbeat, settleSeconds)
+    onProgress(`silence: ${settle} s to settle, ${seconds} s measured`)
+    await pause(settle * 1_000)
     return await this.#measure('silence', async () => {
       await pause(seconds * 1_000)
       return {}
@@ -148,7 +150,9 @@ class Crowd {
     await this.#load('all', rate, () => pause(warmupSeconds * 1_000))
     return await this.#measure('steady', async () => {
       const sent = await this.#load('all', rate, () => pause(seconds * 1_000))
-      return { rows: [rowOf('steady', sent, seconds)] }
+      const row = rowOf('steady', sent, seconds)
+      onProgress(`p50 ${Math.round(row.p50Ms)} ms, p99 ${Math.round(row.p99Ms)} ms`)
+      return { rows: [row] }
     })
   }
 

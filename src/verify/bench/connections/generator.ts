@@ -9,6 +9,8 @@ import { type BenchTransport, OnlineUsers, type UserRange } from '../population/
 
 /** Longer than any storm that is worth measuring. */
 const messageTimeoutMs = 600_000
+/** Enough for full batches in all gateways. */
+const signInsAtOnce = 400
 /** Set in the environment of a generator. */
 const variable = 'RINGSET_BENCH_GENERATOR'
 
@@ -46,7 +48,7 @@ class UserProcess {
   async signIn({ config, secret, shape, range, transport }: GeneratorPlan): Promise<void> {
     const cluster = { config, secret: Buffer.from(secret) }
     this.#users = new OnlineUsers(cluster, new ConversationGraph(shape), transport, range)
-    await this.#users.signIn(() => {})
+    await this.#users.signIn(() => {}, signInsAtOnce)
   }
 
   state(): GeneratorState {

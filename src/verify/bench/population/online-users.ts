@@ -25,12 +25,12 @@ const untrackedBody = Buffer.alloc(bodyBytes, 'x').fill(0, 0, idBytes)
 const oneDayMs = 86_400_000
 const messageTimeoutMs = 30_000
 /** A wait for clients fails if none of them has caught up in this time. */
-const stallTimeoutMs = 60_000
+const stallTimeoutMs = 120_000
 /** As in the SDK. */
 const tickMs = 100
-/** The ticks of more users would take most of a core. */
+/** More users get their idle ticks less often. */
 const crowdAbove = 25_000
-const crowdTickMs = 300
+const idleTickMs = { few: 500, crowd: 3_000 }
 const expiriesPerSecond = 100
 const copiedMax = 1_024
 const triesMax = 1_000
@@ -87,6 +87,7 @@ export class OnlineUsers {
       .filter(at => isOwn(graph.starters[at]!) && isOwn(graph.partners[at]!))
     this.#sessions = this.#conversations.map(() => '')
     const isCrowd = graph.online > crowdAbove
+    const busy = new Set<LightClient>()
     const tokens = new Map<string, string>()
     const host: ClientHost = {
       transports:
@@ -106,6 +107,7 @@ export class OnlineUsers {
         this.#waiting.get(client)?.()
         this.#waiting.delete(client)
       },
+      onBusy: client => busy.add(client),
       onDisconnected: client => {
         this.disconnections++
         this.#behind.add(client)
@@ -119,7 +121,12 @@ export class OnlineUsers {
       (_, i) => new LightClient(host, uidOf(from + i))
     )
     this.#behind = new Set(this.#clients)
-    this.#driver.sweep(this.#clients, isCrowd ? crowdTickMs : tickMs, client => client.tick())
+    this.#driver.sweep(this.#clients, idleTickMs[isCrowd ? 'crowd' : 'few'], client => {
+      if (!busy.has(client)) client.tick()
+    })
+    this.#driver.pace(1_000 / tickMs, () => {
+      for (const client of busy) if (!client.tick()) busy.delete(client)
+    })
     this.#driver.pace(expiriesPerSecond, () => this.#expire())
   }
 
@@ -150,9 +157,10 @@ export class OnlineUsers {
   }
 
   /** Connects all users. Returns the time that each took to catch up. */
-  async signIn(onProgress: (done: number) => void): Promise<LatencySummary> {
+  async signIn(onProgress: (done: number) => void, atOnce?: number): Promise<LatencySummary> {
     const latencies = new LatencyRecorder()
-    void signInAll(this.#clients, client => this.#catchUp(client, 'start', latencies))
+    const start = (client: LightClient) => this.#catchUp(client, 'start', latencies)
+    void signInAll(this.#clients, start, undefined, atOnce)
     await this.allCaughtUp(onProgress)
     return latencies.summary()
   }
