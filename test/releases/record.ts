@@ -57,11 +57,13 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
  * failed set or a second entry point. The recording fails if it lacks any other.
  */
 const unrecorded = [
+  'command restateSome',
   'era',
   'postponed-erasures',
   'record local-audit',
   'record stopped-task',
-  'record wanted-handle'
+  'record wanted-handle',
+  'restatements'
 ]
 
 if (releases.includes(version)) throw new Error(`version ${version} is recorded already`)

@@ -81,7 +81,7 @@ export class ClientHarness {
   /** @param heartbeatMaxMs the longest interval that the gateway accepts. */
   online(heartbeatMaxMs = 60_000): Dialed {
     const link = this.open()
-    const bounds = { heartbeatMinMs: 1_000, heartbeatMaxMs, reconnectMs: 10_000, restoredEra: 0 }
+    const bounds = { heartbeatMinMs: 1_000, heartbeatMaxMs, reconnectMs: 2_000, restoredEra: 0 }
     const welcome = {
       bootId: 1,
       connId: 1,

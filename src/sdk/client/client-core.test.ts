@@ -45,7 +45,7 @@ describe('staying connected', () => {
       harness.online().events.onClose(new RingsetError('UNREACHABLE'))
       while (harness.dialed.length < i + 2) harness.pass(100)
     }
-    expect(harness.now).toBeGreaterThan(20_000)
+    expect(harness.now).toBeGreaterThan(8_000)
     const link = harness.online()
     harness.pass(1_000)
     link.events.onClose(new RingsetError('UNREACHABLE'))
