@@ -136,7 +136,7 @@ export const base = blob(hardLimits.frameBytes)
  * The base of a large group is sent in pieces. The copy has those before the bucket `next` of the
  * base that ends before the msgid `first`, and asks for about `sizeBytes` more.
  */
-const baseCursor = struct({ first: uint(), next: uint(), sizeBytes: uint() })
+const baseCursor = record({ first: uint(), next: uint(), sizeBytes: uint() })
 export type BaseCursor = ValueOf<typeof baseCursor>
 export const stagedBase = added(optional(baseCursor), undefined)
 
