@@ -56,7 +56,7 @@ export async function personalize(client: BasicClient, endpoint: PushEndpoint): 
 }
 
 /** Users with these names are banned, deactivated and erased. */
-export async function removeUsers({ test }: ReleaseSite): Promise<void> {
+export async function removeUsers({ test, entry }: ReleaseSite): Promise<void> {
   const { api } = test.cluster.control
   for (const uid of ['banned', 'deactivated', 'erased']) {
     await api.updateProfile({ uid, name: uid })
@@ -65,6 +65,11 @@ export async function removeUsers({ test }: ReleaseSite): Promise<void> {
   await api.banUser({ uid: 'banned' })
   await api.deactivateUser({ uid: 'deactivated' })
   await api.eraseUser({ uid: 'erased' })
+  // A task removes the profile. It must not change what is observed later.
+  const directory = new Directory(test.client('mei', { entry }))
+  await eventually('the erasure', 60_000, async () => {
+    return !JSON.stringify(await directory.list()).includes('"erased"')
+  })
 }
 
 /** Adds an authenticator app and a passkey. Returns a recovery code. */
