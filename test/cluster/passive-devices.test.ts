@@ -53,10 +53,16 @@ it('a passive device gets counts and mentions, and all messages while it shows t
   await expect.poll(bob.listed, slowly).toMatchObject({ unread: 2, latest: { text: 'two' } })
   await expect.poll(() => bob.seen.notified, slowly).toEqual(['answer'])
 
+  // A heartbeat overtakes the digest.
+  for (const text of ['second', 'third']) await say(text, { thread: root.msgid })
+  bob.client.reconnect()
+  const replies = ['answer', 'second', 'third']
+  await expect.poll(() => bob.seen.notified, slowly).toEqual(replies)
+
   await say('three')
   const mention = await say('look', { mentions: ['bob'] })
   await expect.poll(bob.listed, slowly).toMatchObject({ unread: 4, unreadMentions: 1 })
-  await expect.poll(() => bob.seen.notified, slowly).toEqual(['answer', 'look'])
+  await expect.poll(() => bob.seen.notified, slowly).toEqual([...replies, 'look'])
   expect(bob.seen.texts.filter(text => text !== 'question')).toEqual(['look'])
   expect(bob.seen.skips).toBeGreaterThan(0)
 
@@ -85,7 +91,7 @@ it('a passive device gets counts and mentions, and all messages while it shows t
   expect(bob.seen.events).toBe(0)
 
   await expect.poll(() => bot.seen, slowly).toMatchObject({ events: 10, skips: 0 })
-  await expect.poll(() => bot.seen.texts, slowly).toEqual(texts.toSpliced(3, 0, 'answer'))
+  await expect.poll(() => bot.seen.texts, slowly).toEqual(texts.toSpliced(3, 0, ...replies))
   await expect.poll(() => eve.seen.notified.slice(-4), slowly).toEqual(texts.slice(-4))
 
   live.close()

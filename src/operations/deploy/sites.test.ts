@@ -55,3 +55,12 @@ it('two sites get a warning, and a proxy prefers the servers of its site', async
   expect(nginx.match(/[\d.]+(?=:7080;)/g)).toEqual(['10.0.0.1', '10.0.0.3'])
   expect(nginx).toContain('10.0.0.2:7080 backup')
 })
+
+it.each([
+  [4, 1_024],
+  [30, 8_192]
+])('a deployment of %i sets has %i slots', (sets, slotCount) => {
+  const hosts = ['a.test', 'b.test', 'c.test']
+  const text = clusterFile({ name: 'c', publicUrl: 'https://c.test', proxies: [], hosts, sets })
+  expect(checkConfigText(text).config!.cluster.slotCount).toBe(slotCount)
+})

@@ -60,6 +60,8 @@ const eventsOfMessages = [
   'skip',
   'conversation'
 ]
+/** Of one thread in one summary, the newest ones. */
+const notifiedReplies = 20
 const eventName = oneOf(Object.keys(names))
 const listenerRule = callable<(value: never) => unknown>()
 
@@ -112,18 +114,23 @@ export function dispatch(sources: EventSources, session: string, message: Messag
   if (events.hasListener('notify')) notifyOf(sources, session, message)
 }
 
-/** The newest reply of each followed thread is read for its notification. */
+/** The replies in followed threads are read for their notifications. */
 function skipped(sources: EventSources, session: string, message: Message, summary: Summary): void {
   const { events, threads, call } = sources
-  events.emit('skip', { session, first: message.clientMsgId + 1, last: message.msgid })
-  if (!events.hasListener('notify') || !sources.notifies()) return
-  for (const { root, msgid } of summary.replies) {
-    threads.notifyIfUnread({ session, root, msgid }, async () => {
-      const page = await call('HISTORY', { session, from: msgid, limit: 1 }, {}).catch(() => {})
-      const reply = page?.messages[0]
-      if (reply?.msgid === msgid && isContent(reply)) notifyOf(sources, session, reply)
-    })
+  const { clientMsgId: after, msgid: last } = message
+  events.emit('skip', { session, first: after + 1, last })
+  const mayHaveReplies = summary.covers === 'unlisted' || summary.replies.length > 0
+  if (!mayHaveReplies || !events.hasListener('notify') || !sources.notifies()) return
+  const onUnread = async ({ root }: { readonly root: number }): Promise<void> => {
+    const range = { msgid: last + 1, backward: true, limit: notifiedReplies }
+    const request = { uid: sources.uid(), session, root, ...range }
+    const answer = await call('THREAD', request, {}).catch(() => {})
+    for (const reply of answer?.page.messages ?? []) {
+      const isSkipped = after < reply.msgid && reply.msgid <= last && reply.header?.thread
+      if (isSkipped && isContent(reply)) notifyOf(sources, session, reply)
+    }
   }
+  threads.findUnread({ session, after, summary, onUnread })
 }
 
 function notifyOf(sources: EventSources, session: string, message: Message): void {

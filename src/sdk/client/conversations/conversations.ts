@@ -471,7 +471,7 @@ export class Conversations {
     this.#followers.get(session)?.(false)
     if (isGroup(session)) this.#options.shown?.setNotifying(session, this.#notifiesOfAll(entry))
     if (!this.#isListed(entry)) return
-    if (entry.message === undefined) {
+    if (entry.message === undefined || (entry.group === undefined && isGroup(session))) {
       if (!this.#outdatedEntries.has(session)) this.#markOutdated(session)
       return
     }

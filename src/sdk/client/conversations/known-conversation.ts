@@ -3,6 +3,7 @@ import {
   chosenLevel,
   defaultConversationSettings
 } from '../../../protocol/packets/conversation-layouts.ts'
+import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import type { Message, ReadState } from '../../../protocol/packets/layouts.ts'
 import {
   isContent,
@@ -10,7 +11,7 @@ import {
   isThreadOnly,
   messageKinds
 } from '../../../protocol/packets/message-header.ts'
-import { levelInForce } from '../../../protocol/push/notify-level.ts'
+import { isCrowded, levelInForce } from '../../../protocol/push/notify-level.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
 import type { Conversation } from '../api.ts'
 import type { GroupSummary } from '../groups/group-api.ts'
@@ -44,7 +45,6 @@ export class KnownConversation {
   /** A request for the state. */
   reading: Promise<void> | undefined
   isResettingMark = false
-  /** Whether a summary has arrived. Heartbeats then correct the counts, which saves reads. */
   hasSummaries = false
   /** Unread messages above `state.latest`. An entry with `counted` stands for these messages. */
   #newer: {
@@ -59,6 +59,11 @@ export class KnownConversation {
 
   get newestMsgid(): number {
     return Math.max(this.latestMsgid, this.state.latest)
+  }
+
+  /** Heartbeats correct the counts of a large group. Its members must not all ask at once. */
+  get #isLarge(): boolean {
+    return this.hasSummaries || isCrowded(this.group?.memberCount ?? 0)
   }
 
   /** A notice can overtake an older answer. */
@@ -108,7 +113,7 @@ export class KnownConversation {
       // The notice keeps the place in the list, and is not shown.
       if (isGone)
         this.message = { ...message, msgid: this.message!.msgid, atMs: this.message!.atMs }
-      return follows && this.state.unread === 0 && this.#newer.length === 0
+      return follows && (this.#isLarge || (this.state.unread === 0 && this.#newer.length === 0))
     }
     if (!isContent(message)) {
       this.message &&= amended(this.message, message, uid)
@@ -118,7 +123,7 @@ export class KnownConversation {
         (this.#dropMention(header.target) && !header.thread?.broadcast)
       // The messages of an erased user are no longer unread.
       const isUnread = isErasure(message) && msgid > latest && header!.target > this.state.readTo
-      const isExact = this.hasSummaries || (isCounted && !isUnread)
+      const isExact = this.#isLarge || (isCounted && !isUnread)
       return follows && isExact && !(event && changesMembership(event, uid))
     }
     if (isThreadOnly(message)) return follows
@@ -181,7 +186,7 @@ export class KnownConversation {
       latest: isVisible ? new ReceivedMessage(session, message) : undefined,
       atMs: message?.atMs ?? 0,
       unread: blocked ? 0 : (known?.unread ?? 0) + newerCount,
-      unreadMentions: (known?.mentions ?? 0) + mentions.length,
+      unreadMentions: Math.min((known?.mentions ?? 0) + mentions.length, groupLimits.mentions),
       isBlocked: blocked
     }
   }

@@ -4,6 +4,7 @@ import type { MessageHeader } from '../../../protocol/packets/message-header.ts'
 import type { ClientEvents } from '../api.ts'
 import type { Call } from '../calls.ts'
 import type { Emitter } from '../emitter.ts'
+import { changesMembership, groupEventOf } from '../groups/group-state.ts'
 import { RepeatedRead } from '../live/repeated-read.ts'
 import type { FollowedThread } from '../message-api.ts'
 
@@ -14,6 +15,14 @@ interface Reply {
   readonly session: string
   readonly root: number
   readonly msgid: number
+}
+
+/** The messages after `after` that a summary has replaced. */
+interface Skipped {
+  readonly session: string
+  readonly after: number
+  readonly summary: Summary
+  readonly onUnread: (thread: FollowedThread) => void
 }
 
 /** Keeps the followed threads up to date, while the application listens to them or to `notify`. */
@@ -30,6 +39,7 @@ export class ThreadList {
   /** Messages since the running request. They may concern threads that only its answer has. */
   #arrivals: [string, Message][] | undefined
   #undecided: { reply: Reply; notify: () => void }[] = []
+  #skipped: Skipped[] = []
 
   constructor(call: Call, uid: () => string, events: Emitter<ClientEvents>) {
     this.#call = call
@@ -58,6 +68,8 @@ export class ThreadList {
     const summary = summaryIn(message)
     if (summary) this.#refreshSummarized(session, summary)
     else if (message.header) this.#refreshAffected(session, message.header)
+    const event = groupEventOf(session, message)
+    if (event && changesMembership(event, this.#uid())) this.refresh(session)
     // Sending moves the read cursor of the main timeline without a notice.
     const isOwn = this.#threads.length > 0 && message.from === this.#uid()
     if (isOwn && this.#hasBroadcasts(session)) this.refresh(session)
@@ -72,11 +84,9 @@ export class ThreadList {
     return this.#arrivals !== undefined || this.#hasBroadcasts(session)
   }
 
-  #refreshSummarized(session: string, { covers, replies }: Summary): void {
-    const isAffected = (thread: FollowedThread) =>
-      thread.session === session &&
-      (covers === 'unlisted' || replies.some(({ root }) => root === thread.root))
-    if (this.#threads.some(isAffected)) this.refresh(session)
+  #refreshSummarized(session: string, summary: Summary): void {
+    if (this.#threads.some(thread => mayHaveReplies(thread, session, summary)))
+      this.refresh(session)
   }
 
   #refreshAffected(session: string, header: MessageHeader): void {
@@ -93,13 +103,20 @@ export class ThreadList {
     this.update()
   }
 
+  /** Calls `onUnread` for each followed thread that may have unread replies among them. */
+  findUnread(skipped: Skipped): void {
+    this.#skipped = [...this.#skipped, skipped].slice(-undecidedMax)
+    this.update()
+  }
+
   end(): void {
     this.#ended.abort()
   }
 
   /** Reads the outdated sessions. */
   update(): void {
-    if (!this.#events.hasListener('threads') && this.#undecided.length === 0) return
+    if (!this.#events.hasListener('threads') && this.#undecided.length + this.#skipped.length === 0)
+      return
     void this.#read.run(async () => {
       for (const session of this.#outdated) {
         this.#outdated.delete(session)
@@ -120,6 +137,12 @@ export class ThreadList {
         this.#events.emit('threads', this.#threads)
         for (const arrival of arrivals) this.received(...arrival)
       }
+      for (const { session, after, summary, onUnread } of this.#skipped.splice(0)) {
+        for (const thread of this.#threads) {
+          const hasNews = thread.unread > 0 && thread.latest > after
+          if (hasNews && mayHaveReplies(thread, session, summary)) onUnread(thread)
+        }
+      }
       this.#undecided = this.#undecided.filter(({ reply, notify }) => {
         const thread = this.#threads.find(
           thread => thread.session === reply.session && thread.root === reply.root
@@ -129,4 +152,9 @@ export class ThreadList {
       })
     })
   }
+}
+
+function mayHaveReplies(thread: FollowedThread, session: string, summary: Summary): boolean {
+  if (thread.session !== session) return false
+  return summary.covers === 'unlisted' || summary.replies.some(({ root }) => root === thread.root)
 }

@@ -45,6 +45,10 @@ export class Audience {
     return this.dueAtMs <= nowMs && !this.passive?.shown.isFull && !this.passive?.hidden.isFull
   }
 
+  has(uid: string): boolean {
+    return this.#lists().some(([, listeners]) => listeners.has(uid))
+  }
+
   /** Replaces what is known of a user. Connections keep their interest. */
   set(uid: string, listener: Listener | undefined): void {
     if (listener !== undefined && this.passive !== undefined) {

@@ -99,8 +99,10 @@ export class GroupDelivery {
       this.#cached -= audience.size
       const change = audience.setInterest(uid, connection, interest)
       this.#cached += audience.size
-      if (change === undefined || interest === 'hidden' || change.before === 'all') continue
-      this.#sendNewest(audience, change.listener, interest)
+      if (change === undefined) continue
+      const hasMissed =
+        interest === 'hidden' ? audience.passive!.hidden.isEmpty : change.before !== 'all'
+      if (hasMissed) this.#sendNewest(audience, change.listener, interest)
     }
   }
 
@@ -115,7 +117,9 @@ export class GroupDelivery {
     const listener = this.#listener(group, uid)
     if (listener === undefined || !this.#isServed(group, listener.slot, latest)) return
     const { page } = this.#pages.page(group, group.session, latest, 1, pageBytes)
-    if (page.messages.length === 0) return
+    const [newest] = page.messages
+    // The gateway passes a mention of all members on in any case.
+    if (newest === undefined || (interest === 'hidden' && newest.header?.mentionsAll)) return
     const views = new PageViews(page)
     views.add(listener.member, routes)
     this.#sendViews(views, interest)
@@ -261,6 +265,7 @@ export class GroupDelivery {
     const listenersWith = (interest: 'shown' | 'hidden') =>
       new PassiveListeners(this.#parts, group, interest, {
         send: views => this.#sendViews(views, interest),
+        isListener: uid => audience.has(uid),
         isServed: (userSlot, msgid) => this.#isServed(group, userSlot, msgid)
       })
     audience.passive = { shown: listenersWith('shown'), hidden: listenersWith('hidden') }

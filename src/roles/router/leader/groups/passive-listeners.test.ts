@@ -96,6 +96,28 @@ describe('a device that does not show a large group', () => {
     expect(news().map(shapeOf)).toEqual([start + 1])
   })
 
+  it('gets the first message of a leader that follows many joins', () => {
+    const { made, news } = groupWith('hidden')
+    for (let at = 0; at < 4_200; at += groupLimits.changeUsers) {
+      const uids = Array.from({ length: groupLimits.changeUsers }, (_, i) => `m${at + i}`)
+      made.change(owner, 'add', { uids })
+    }
+    made.pass(2_100)
+    made.lead('s2', 2)
+    const msgid = made.send(owner)
+    news()
+    made.report(bob, 'hidden')
+    expect(summaryIn(news(3_000).at(-1)!)!.counted).toContain(msgid)
+  })
+
+  it('gets the newest message if a digest was sent before its gateway reported it', () => {
+    const { made, news } = groupWith('all')
+    const msgid = made.send(owner)
+    news(3_000)
+    made.report(bob, 'hidden')
+    expect(news().map(shapeOf)).toEqual([msgid])
+  })
+
   it('gets from a new leader what the old one has not sent', () => {
     const { made, start, news } = groupWith('hidden')
     made.send(owner)

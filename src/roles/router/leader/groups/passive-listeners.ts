@@ -14,6 +14,8 @@ const listenersPerTurn = 2_048
 
 export interface PassiveOutput {
   send(views: PageViews): void
+  /** Whether the user has a connection with any interest. */
+  isListener(uid: string): boolean
   /** Whether the users of a slot may get the messages up to this one now. */
   isServed(userSlot: number, msgid: number): boolean
 }
@@ -69,6 +71,11 @@ export class PassiveListeners {
     return this.#digest.isFull || (this.#digest.isShown && this.#digest.urgency === 'now')
   }
 
+  /** Whether all messages so far are in digests that were sent. */
+  get isEmpty(): boolean {
+    return this.#digest.last === 0
+  }
+
   /** Messages that an earlier leader may not have sent. The next digest covers them too. */
   begin(earlier: readonly Message[]): void {
     for (const [uid, msgids] of this.#take(earlier)) this.#digest.sentTo.set(uid, msgids.at(-1)!)
@@ -121,7 +128,10 @@ export class PassiveListeners {
     if (start < 0) return new Map()
     if (!this.#digest.isContinuedBy(messages[start]!)) this.#digest = this.#newDigest()
     const { preview } = machine.sessions.get(rows, slot, session).state
-    return this.#digest.add(messages.slice(start), preview)
+    const personal = this.#digest.add(messages.slice(start), preview)
+    // The others catch up when they connect.
+    for (const uid of personal.keys()) if (!this.#output.isListener(uid)) personal.delete(uid)
+    return personal
   }
 
   #newDigest(): Digest {
