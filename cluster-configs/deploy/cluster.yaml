@@ -2,6 +2,8 @@
 # `ringset config explain` describes all fields.
 cluster:
   name: {{name}}
+  # At least 256 for each set. It cannot be changed after the first start.
+  slotCount: {{slotCount}}
   origins: [{{publicUrl}}]
   # The addresses from which nginx connects.
   proxies: &proxies {{proxies}}

@@ -65,7 +65,8 @@ export function clusterFile(layout: Layout): string {
     zones ? `  - { id: s${i + 1}, zone: ${homeOf(zones, i)} }` : `  - id: s${i + 1}`
   )
   return render('cluster.yaml', {
-    name: JSON.stringify(layout.name) + slotLine(layout.sets),
+    name: JSON.stringify(layout.name),
+    slotCount: `${2 ** Math.ceil(Math.log2(256 * Math.max(layout.sets, 4)))}`,
     publicUrl: JSON.stringify(layout.publicUrl),
     proxies: JSON.stringify(layout.proxies),
     sets: sets.join('\n'),
@@ -166,9 +167,4 @@ export function nodeLines(machine: Machine): string[] {
 /** One word for a POSIX shell. */
 export function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`
-}
-
-/** The default suits four sets, and cannot be changed later. */
-function slotLine(sets: number): string {
-  return sets > 4 ? `\n  slotCount: ${2 ** Math.ceil(Math.log2(256 * sets))}` : ''
 }
