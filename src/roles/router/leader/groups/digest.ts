@@ -47,13 +47,15 @@ export class Digest {
    * user, so that no summary hides its loss.
    */
   readonly sentTo = new Map<string, number>()
+  readonly #isListener: (uid: string) => boolean
   readonly #kept: number[] = []
   readonly #routineEvents: number[] = []
   /** Target → its newest reaction. */
   readonly #reactions = new Map<number, number>()
 
   /** @param isShown whether the devices show the group. */
-  constructor(isShown: boolean) {
+  constructor(isShown: boolean, isListener: (uid: string) => boolean) {
+    this.#isListener = isListener
     this.isShown = isShown
   }
 
@@ -103,7 +105,7 @@ export class Digest {
     if (!this.#noteRoutineEvent(message)) return this.#keep(msgid, 'now')
     this.#routineEvents.push(msgid)
     this.#raise('soon')
-    return usersConcerned(message)
+    return this.#listenersIn(message)
   }
 
   #addHidden(message: Message, preview: number): readonly string[] {
@@ -118,7 +120,7 @@ export class Digest {
       this.#raise('soon')
       return usersConcerned(message)
     }
-    if (this.#noteRoutineEvent(message)) return usersConcerned(message)
+    if (this.#noteRoutineEvent(message)) return this.#listenersIn(message)
     const changesPreview = kind === messageKinds.edit && header!.target === preview
     const isOmitted = isAmendment(kind) && kind !== messageKinds.recall && !changesPreview
     if (isOmitted || kind === messageKinds.roster) return []
@@ -132,6 +134,11 @@ export class Digest {
     const isRoutine = routineActions.has(action) && owner !== ''
     this.hasEvents ||= isRoutine
     return isRoutine
+  }
+
+  /** The others would fill the digest. A page has the join and the leave of its reader anyway. */
+  #listenersIn(event: Message): readonly string[] {
+    return usersConcerned(event).filter(this.#isListener)
   }
 
   #keep(msgid: number, urgency: Urgency): readonly string[] {

@@ -128,14 +128,11 @@ export class PassiveListeners {
     if (start < 0) return new Map()
     if (!this.#digest.isContinuedBy(messages[start]!)) this.#digest = this.#newDigest()
     const { preview } = machine.sessions.get(rows, slot, session).state
-    const personal = this.#digest.add(messages.slice(start), preview)
-    // The others catch up when they connect.
-    for (const uid of personal.keys()) if (!this.#output.isListener(uid)) personal.delete(uid)
-    return personal
+    return this.#digest.add(messages.slice(start), preview)
   }
 
   #newDigest(): Digest {
-    return new Digest(this.#interest === 'shown')
+    return new Digest(this.#interest === 'shown', this.#output.isListener)
   }
 
   /** @returns the number of connections that get anything. */
