@@ -111,6 +111,8 @@ interface Audience extends GroupRef {
   /** Users to look up, and the page of the roster from which on they are not among them yet. */
   readonly unread: Set<string>
   next: number | undefined
+  /** Subscribers who are looked up again after the round for a mention of all has begun. */
+  readonly postponed: string[]
   /** The oldest message of the next round; undefined while there is none. */
   from: number | undefined
   dueAtMs: number
@@ -231,6 +233,8 @@ export class GroupRounds {
       if (audience.round === undefined && !isDue && !hasDueAlert(audience, nowMs)) continue
       while (this.#stepsLeft-- > 0 && this.#step(audience));
       if (this.#stepsLeft > 0) continue
+      // Without a packet, the process would count as idle and skip most ticks.
+      env.flushIn(0)
       // The round of a large group must not delay those of the others.
       if (this.#active.delete(audience)) this.#active.add(audience)
       return
@@ -268,6 +272,7 @@ export class GroupRounds {
       audience.round = { from: audience.alertFrom!, uids: [...audience.subscribers] }
       audience.alertFrom = undefined
       audience.alertDueAtMs = nowMs + alertPauseMs
+      for (const uid of audience.postponed.splice(0)) audience.unread.add(uid)
       return
     }
     const uids = [...(audience.attentive ?? audience.subscribers)]
@@ -283,8 +288,10 @@ export class GroupRounds {
     if (this.#subscribers.has(uid)) subscribers.add(uid)
     else subscribers.delete(uid)
     this.#cached += subscribers.size
-    if (attentive && subscribers.has(uid) && this.#isAttentive(audience, uid)) attentive.add(uid)
-    else attentive?.delete(uid)
+    if (attentive === undefined || !subscribers.has(uid)) attentive?.delete(uid)
+    else if (hasDueAlert(audience, this.#parts.env.nowMs())) audience.postponed.push(uid)
+    else if (this.#isAttentive(audience, uid)) attentive.add(uid)
+    else attentive.delete(uid)
   }
 
   /** The user wants all messages, may follow a thread, or has a mention that could be withdrawn. */
@@ -325,6 +332,7 @@ export class GroupRounds {
       dueAtMs: 0,
       subscribers: new Set(),
       unread: new Set(),
+      postponed: [],
       round: undefined
     }
     this.#audiences.set(session, audience)
