@@ -46,15 +46,15 @@ interface SessionQueue {
 export class OrderedAppends {
   readonly #env: RouteEnv
   readonly #route: RouteClient
-  readonly #stream: number
+  #stream: number
   readonly #queues = new Map<string, SessionQueue>()
   #highestPosition = 0
   #closed = false
 
-  constructor(env: RouteEnv, route: RouteClient) {
+  constructor(env: RouteEnv, route: RouteClient, stream = env.random.id48()) {
     this.#env = env
     this.#route = route
-    this.#stream = env.random.id48()
+    this.#stream = stream
   }
 
   /** Needs a routing table. Throws BAD_SESSION. */
@@ -65,6 +65,11 @@ export class OrderedAppends {
     else queue.last!.next = append
     queue.last = append
     this.#pump(queue)
+  }
+
+  /** Changes the stream. A session with open calls keeps the old one, and so its order. */
+  renew(stream: number): void {
+    this.#stream = stream
   }
 
   /** Sends nothing more. All calls end when the route client cancels its requests. */

@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
+import { firstKeyId } from '../../protocol/message-key.ts'
 import { AppendIdentity, type AppendOptions } from './append.ts'
 
 describe('the identity of an appended message', () => {
@@ -7,10 +8,22 @@ describe('the identity of an appended message', () => {
   it('is unique for each call, also for equal messages and in another process', () => {
     const identity = new AppendIdentity()
     const first = identity.message(options)
-    expect(first).toMatchObject({ session: 'p2p/ann/shop', uid: 'shop', type: 0, clientMsgId: 1 })
+    expect(first).toMatchObject({ session: 'p2p/ann/shop', uid: 'shop', type: 0 })
     expect(first.body).toEqual(Buffer.from('on its way'))
-    expect(identity.message(options)).toMatchObject({ deviceId: first.deviceId, clientMsgId: 2 })
+    const second = identity.message(options)
+    expect(second.deviceId).toBe(first.deviceId)
+    expect(second.clientMsgId).toBeGreaterThan(first.clientMsgId)
     expect(new AppendIdentity().message(options).deviceId).not.toBe(first.deviceId)
+  })
+
+  it('belongs to a new device before the ids of the old one reach those of keys', () => {
+    const identity = new AppendIdentity()
+    const clock = vi.spyOn(process, 'hrtime').mockReturnValue([0, firstKeyId - 2])
+    const first = identity.message(options)
+    clock.mockRestore()
+    const second = identity.message(options)
+    expect(second.deviceId).not.toBe(first.deviceId)
+    expect(second.clientMsgId).toBeLessThan(firstKeyId)
   })
 
   it('can be given by the caller', () => {

@@ -1,8 +1,8 @@
-import { randomUUID } from 'node:crypto'
 import * as rules from '../../protocol/arguments.ts'
 import { contentHeader, encodeBody } from '../../protocol/content/content.ts'
 import type { Body } from '../../protocol/content/content-types.ts'
 import { sentTypes } from '../../protocol/content/message-types.ts'
+import { firstKeyId } from '../../protocol/message-key.ts'
 import { defaultWindow } from '../../protocol/message-order.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
 import { plainHeader } from '../../protocol/packets/message-header.ts'
@@ -10,6 +10,7 @@ import type { BackendMessage } from '../../roles/route/ordered-appends.ts'
 import { sessionOf } from '../client/client-arguments.ts'
 import { encodeAmendment } from '../client/conversations/amendments.ts'
 import { idOfKey } from '../client/sending/message-key.ts'
+import { freshDeviceId } from './fresh-ids.ts'
 
 /** A conversation, as one of its members names it. It has one of `to`, `group` and `session`. */
 export interface MemberPlace {
@@ -97,13 +98,33 @@ function sessionAt(uid: string, place: { readonly to?: unknown }, call: string):
   return sessionOf(uid, place, `${call}.to`)
 }
 
+/** The largest difference between two successive message ids. */
+const idStepMax = 1_000_000_000
+
 /**
  * Gives each message its identity. Messages without one get ids of a device that is unique to this
  * process.
+ *
+ * The copies of a process that are restored from a snapshot of its memory have one device, and the
+ * same random numbers. A router would take a message with an equal id for a retry, so the ids rise
+ * in steps that come from the nanoseconds of the clock (ADR 250).
  */
 export class AppendIdentity {
-  readonly #deviceId = randomUUID()
+  #deviceId = freshDeviceId()
   #lastId = 0
+
+  /** Begins a new device. */
+  renew(): void {
+    this.#deviceId = freshDeviceId()
+    this.#lastId = 0
+  }
+
+  #ids(key: string | undefined): Pick<BackendMessage, 'deviceId' | 'clientMsgId'> {
+    if (key !== undefined) return { deviceId: this.#deviceId, clientMsgId: idOfKey(key) }
+    if (this.#lastId + idStepMax >= firstKeyId) this.renew()
+    this.#lastId += 1 + process.hrtime()[1]
+    return { deviceId: this.#deviceId, clientMsgId: this.#lastId }
+  }
 
   /** Throws like `message`. */
   amendment(
@@ -117,8 +138,7 @@ export class AppendIdentity {
       msgid,
       options.emoji ?? options.body
     )
-    const clientMsgId = key === undefined ? ++this.#lastId : idOfKey(key)
-    return { ...amendment, uid, deviceId: this.#deviceId, clientMsgId }
+    return { ...amendment, uid, ...this.#ids(key) }
   }
 
   /** Throws INVALID_ARGUMENT, BAD_UID, BAD_SESSION, BODY_TOO_LARGE. */
@@ -133,18 +153,13 @@ export class AppendIdentity {
     const marks = (notice || uncounted) && { notice, ...(uncounted && { uncounted }) }
     const header = marks ? { ...(plain ?? plainHeader), ...marks } : plain
     const place = { session, uid, ...encoded, header }
+    if (deviceId === undefined && clientMsgId === undefined) return { ...place, ...this.#ids(key) }
     if (key !== undefined) {
-      if (deviceId === undefined && clientMsgId === undefined) {
-        return { ...place, deviceId: this.#deviceId, clientMsgId: idOfKey(key) }
-      }
       throw rules.invalid('append.key', 'given without `deviceId` and `clientMsgId`', key)
     }
     if (deviceId !== undefined && clientMsgId !== undefined) {
       // The application may repeat calls that have ended.
       return { ...place, deviceId, clientMsgId, minWindow: defaultWindow }
-    }
-    if (deviceId === undefined && clientMsgId === undefined) {
-      return { ...place, deviceId: this.#deviceId, clientMsgId: ++this.#lastId }
     }
     const missing = deviceId === undefined ? 'deviceId' : 'clientMsgId'
     throw rules.invalid(

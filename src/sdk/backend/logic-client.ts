@@ -11,7 +11,7 @@ import { parseSession } from '../../protocol/session.ts'
 import type { Tenant } from '../../protocol/table/table.ts'
 import { findReaders } from '../../roles/route/group-readers.ts'
 import { HistoryReads } from '../../roles/route/history-reads.ts'
-import { OrderedAppends } from '../../roles/route/ordered-appends.ts'
+import { type BackendMessage, OrderedAppends } from '../../roles/route/ordered-appends.ts'
 import type { RouteClient } from '../../roles/route/route-client.ts'
 import type { RequestOptions, RouteCounters, RouteEnv } from '../../roles/route/route-types.ts'
 import { UserChanges } from '../../roles/route/user-changes.ts'
@@ -42,6 +42,7 @@ import {
   type RecallOptions
 } from './append.ts'
 import * as rooms from './backend-rooms.ts'
+import { freshId48 } from './fresh-ids.ts'
 import {
   type BackendLink,
   closedError,
@@ -134,7 +135,7 @@ export class BackendCalls {
     this.#env = env
     this.#route = route
     this.#history = new HistoryReads(env, route)
-    this.#appends = new OrderedAppends(env, route)
+    this.#appends = new OrderedAppends(env, route, freshId48())
     this.#users = new UserChanges(env, route)
   }
 
@@ -152,8 +153,7 @@ export class BackendCalls {
   async append(options: AppendOptions): Promise<Sent> {
     const message = this.#identity.message(options)
     const { session } = message
-    const { payload } = await this.#start<'APPEND'>(call => this.#appends.append(message, call))
-    const { msgid, duplicate, atMs } = payload
+    const { msgid, duplicate, atMs } = await this.#store(message)
     return { session, msgid, duplicate, atMs }
   }
 
@@ -184,8 +184,21 @@ export class BackendCalls {
   }
 
   async #amend(...amendment: Parameters<AppendIdentity['amendment']>): Promise<void> {
-    const message = this.#identity.amendment(...amendment)
-    await this.#start<'APPEND'>(call => this.#appends.append(message, call))
+    await this.#store(this.#identity.amendment(...amendment))
+  }
+
+  async #store(message: BackendMessage): Promise<PayloadOf<'APPEND_OK'>> {
+    try {
+      return (await this.#start<'APPEND'>(call => this.#appends.append(message, call))).payload
+    } catch (error) {
+      const code = error instanceof RingsetError && (error.facts.reason ?? error.code)
+      // Unless the caller chose the id, only a copy of this process can have stored a later one.
+      if (code === 'DUPLICATE_EXPIRED' && message.minWindow === undefined) {
+        this.#identity.renew()
+        this.#appends.renew(freshId48())
+      }
+      throw error
+    }
   }
 
   /**

@@ -20,6 +20,7 @@ import { routeTicker } from '../client/ticker.ts'
 import { nodeAddresses, pemText } from './backend-arguments.ts'
 import { clientCredential } from './client-credential.ts'
 import { FirstTable } from './first-table.ts'
+import { freshId48 } from './fresh-ids.ts'
 
 /** How the calls of a back end reach the routers. */
 export interface BackendLink {
@@ -96,8 +97,8 @@ export class NodeLinks implements BackendLink {
     this.#credential = clientCredential(checked)
     this.deadlineMs = deadlineMs
     this.#firstTable = new FirstTable(addresses.map(address => parseDialed(address).address))
-    const random = new Prng(Math.floor(Math.random() * Number.MAX_SAFE_INTEGER))
-    const bootId = random.id48()
+    const random = new Prng(freshId48())
+    const bootId = freshId48()
     const name = checked.name ?? `logic-client-${randomUUID()}`
     this.#ownEndpoint = `client/${name}`
     const nowMs = (): number => performance.now()

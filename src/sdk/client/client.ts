@@ -106,7 +106,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   protected readonly parts: ConversationParts
   readonly #options: CheckedOptions
   readonly #clock: Clock = { nowMs: () => performance.now(), wallMs: () => Date.now() }
-  readonly #random = new Prng(Math.floor(Math.random() * Number.MAX_SAFE_INTEGER))
+  readonly #random = new Prng(crypto.getRandomValues(new Uint32Array(1))[0]!)
   readonly #place: DeviceEnv
   readonly #network: Network
   readonly #saved: SavedState | undefined

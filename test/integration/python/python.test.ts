@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { dataFolder } from '../../../src/config/data-folder.ts'
 import { p2pSession, parseSession } from '../../../src/protocol/session.ts'
+import { withEqualEntropy } from '../../support/equal-entropy.ts'
 import { programPath } from '../../support/programs.ts'
 import { pythonConsole, pythonEnv, pythonPackage } from '../../support/python.ts'
 import { builtProgram, TestCluster } from '../../support/test-cluster.ts'
@@ -71,6 +72,23 @@ describe('the logic client for Python', () => {
       client.evaluate(`await LogicClient(["${address}"], ${file}, timeout_s=1).__aenter__()`)
     expect(await opened('127.0.0.1:1', 'credential')).toEqual(refused('UNREACHABLE'))
     expect(await opened('127.0.0.1:1', '"/none"')).toEqual(refused('BAD_CREDENTIAL'))
+  })
+
+  it('works in forked workers, threads and event loops, and by indirect addresses', async () => {
+    const script = join(root, 'test/integration/python/servers_test.py')
+    const nodes = ['m1', 'm2', 'm3'].map(node => test.peerAddress(node))
+    const { credentialFile } = dataFolder(test.directory)
+    const { stderr } = await python('-X', 'dev', script, credentialFile, ...nodes)
+    expect(stderr).toMatch(/^\.+\n-+\nRan 14 tests in .*\n\nOK\n$/)
+  })
+
+  it('has a counterpart for Node, whose copies store or refuse each message', async () => {
+    const [first, second] = withEqualEntropy(() => test.logicClient())
+    const message = { uid: 'shop', to: 'copied', body: 'the same text' }
+    expect(await first.append(message)).toMatchObject({ msgid: 1, duplicate: false })
+    await expect(second.append(message)).rejects.toMatchObject({ code: 'DUPLICATE_EXPIRED' })
+    expect(await second.append(message)).toMatchObject({ msgid: 2, duplicate: false })
+    expect(await first.append(message)).toMatchObject({ msgid: 3, duplicate: false })
   })
 
   it('stores each message once and in order while its slot moves and a leader is killed', async () => {

@@ -1,11 +1,14 @@
 """A logic client for ringset. See docs/build/python.md."""
 
-from .client import Device, LogicClient, Sent
+from .calls import Sent
+from .client import BlockingLogicClient, LogicClient
 from .errors import RingsetError
+from .packets import Device
 from .routing import Counters, Route
 from .sessions import group_session, p2p_session
 
 __all__ = [
+    "BlockingLogicClient",
     "Counters",
     "Device",
     "LogicClient",

@@ -1,47 +1,22 @@
-import asyncio
-import itertools
-import secrets
-import uuid
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, replace
+"""The public clients. Both pass their calls to a thread that belongs to the calling process."""
+
+import os
+import weakref
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from os import PathLike
-from typing import TypeVar
-from weakref import WeakValueDictionary
+from typing import Any, Self
 
-from . import packets
+from .calls import Calls, Sent, Settings
+from .dialer import Credential, split_address
 from .errors import RingsetError
-from .link import split_address, tls_context
-from .packets import Device as Device
-from .packets import Kind, Order
-from .routing import Counters, Route, Routing
-from .sessions import checked, checked_uid, id_of_key, routing_key
-from .wire import Reader, texts
-
-T = TypeVar("T")
-
-_LIST_ITEMS = 1000
-_BODY_BYTES = 1024 * 1024
-_KEY_BYTES = 1024
+from .io_thread import IoThread, process_key
+from .packets import Device
+from .routing import Counters, Route
+from .sessions import checked
 
 
-@dataclass(frozen=True)
-class Sent:
-    msgid: int
-    duplicate: bool
-    """An earlier attempt or call has stored the message."""
-    at_ms: int
-
-
-class LogicClient:
-    """A client for back ends. It holds the routing table, and sends directly to the routers.
-
-    Use it in one event loop. All methods raise `RingsetError`.
-
-    `addresses` are the peer ports of some nodes, as HOST:PORT. `credential_file` is written by
-    `ringset pki issue backend NAME`. `timeout_s` limits each call, with all its retries.
-    """
-
+class _Client:
     def __init__(
         self,
         addresses: Sequence[str],
@@ -54,14 +29,52 @@ class LogicClient:
             raise RingsetError("INVALID_ARGUMENT", "give a list of addresses and a timeout above 0")
         for address in addresses:
             split_address(address)
-        self._routing = Routing(addresses, tls_context(credential_file), checked(name, 120))
-        self._timeout_s = timeout_s
-        self._device_id = str(uuid.uuid4())
-        self._stream = secrets.randbits(48)
-        self._positions = itertools.count(1)
-        self._turns: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        credential = Credential(os.path.abspath(credential_file))
+        self._settings = Settings(tuple(addresses), credential, checked(name, 120), timeout_s)
+        self._threads: dict[tuple[int, int], IoThread] = {}
+        self._is_closed = False
 
-    async def __aenter__(self) -> "LogicClient":
+    def __reduce__(self) -> tuple[Any, ...]:
+        """`pickle` and `copy` make a new client with the same arguments, and so with other ids."""
+        settings = self._settings
+        arguments = settings.addresses, settings.credential.path, settings.name, settings.timeout_s
+        return _rebuild, (type(self), *arguments)
+
+    @property
+    def counters(self) -> Counters:
+        """The cost of the calls of this process."""
+        thread = self._threads.get(process_key())
+        return replace(thread.calls.counters) if thread else Counters()
+
+    def _thread(self) -> IoThread:
+        key = process_key()
+        if key not in self._threads:
+            made = IoThread(Calls(self._settings))
+            # `setdefault` is atomic. A lock could be inherited by a child while it is held.
+            if self._threads.setdefault(key, made) is made:
+                weakref.finalize(self, made.stop).atexit = False
+        if self._is_closed:
+            self._threads[key].stop()
+        return self._threads[key]
+
+
+def _rebuild(
+    kind: type[_Client], addresses: Sequence[str], path: str, name: str, timeout_s: float
+) -> _Client:
+    return kind(addresses, path, name=name, timeout_s=timeout_s)
+
+
+class LogicClient(_Client):
+    """A client for back ends. It holds the routing table, and sends directly to the routers.
+
+    Any number of threads, event loops and forked processes may share one client. Each process
+    connects at its first call, and has its own message ids. All methods raise `RingsetError`.
+
+    `addresses` are the peer ports of some nodes, as HOST:PORT. `credential_file` is written by
+    `ringset pki issue backend NAME`. `timeout_s` limits each call, with all its retries.
+    """
+
+    async def __aenter__(self) -> Self:
         try:
             await self.ready()
         except BaseException:
@@ -72,21 +85,18 @@ class LogicClient:
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    @property
-    def counters(self) -> Counters:
-        return replace(self._routing.counters)
-
     async def ready(self) -> None:
         """Waits for the first routing table. The other methods do that too."""
-        await self._routing.ready(self._deadline())
+        await self._thread().run(Calls.ready)
 
     async def close(self) -> None:
-        """Ends all calls with CLIENT_CLOSED."""
-        await self._routing.close()
+        """Ends all calls of this process with CLIENT_CLOSED, and closes its connections."""
+        self._is_closed = True
+        await self._thread().closed()
 
     async def route(self, uid: str) -> Route:
         """The slot, set and leader of a user in the client's table. Sends no request."""
-        return self._routing.route(await self._routing.ready(self._deadline()), checked_uid(uid))
+        return await self._thread().run(Calls.route, uid)
 
     async def append(
         self, uid: str, session: str, body: str | bytes, *, key: str | None = None
@@ -94,69 +104,76 @@ class LogicClient:
         """Adds a message to a session on behalf of the user `uid`.
 
         Calls with the same `key`, from any process, store one message. The messages of a session
-        are sent one at a time, in the order of the calls.
+        are sent one at a time, in the order of the calls in this process.
         """
-        deadline = self._deadline()
-        route_key = routing_key(session)
-        if not isinstance(body, (str, bytes)):
-            raise RingsetError("INVALID_ARGUMENT", "the body must be str or bytes")
-        try:
-            if len(body.encode() if isinstance(body, str) else body) > _BODY_BYTES:
-                raise RingsetError("BODY_TOO_LARGE")
-        except UnicodeEncodeError:
-            raise RingsetError("INVALID_ARGUMENT", "the body has a lone surrogate") from None
-        order = Order(self._stream, next(self._positions))
-        message_id = order.position if key is None else id_of_key(checked(key, _KEY_BYTES))
-        checked_uid(uid)
-        payload = packets.append(session, uid, self._device_id, message_id, body, order)
-        # Earlier calls have earlier deadlines, so this wait needs none.
-        turn = self._turns.setdefault(session, asyncio.Lock())
-        async with turn:
-            answer = await self._routing.call(route_key, Kind.APPEND, payload, deadline)
-        return Sent(*packets.read_append_ok(answer))
+        return await self._thread().run(Calls.append, uid, session, body, key)
 
     async def latest(self, sessions: Iterable[str]) -> dict[str, int]:
         """The newest msgid of each session; 0 for a session without messages."""
-        return await self._read(Kind.LATEST, sessions, routing_key, packets.read_latest_ok)
+        return await self._thread().run(Calls.latest, _listed(sessions))
 
     async def lookup(self, uids: Iterable[str]) -> dict[str, list[Device]]:
         """The connected devices of each user. A user without any is offline."""
-        return await self._read(Kind.LOOKUP, uids, checked_uid, packets.read_lookup_ok)
+        return await self._thread().run(Calls.lookup, _listed(uids))
 
     async def sequence(self, name: str, count: int = 1) -> range:
         """Reserves up to 1,000,000 numbers of a sequence. They are never reused, but have gaps."""
-        if not isinstance(count, int) or not 1 <= count <= 1_000_000:
-            raise RingsetError("INVALID_ARGUMENT", "count must be 1 to 1,000,000")
-        payload = packets.sequence(checked(name, 128), count)
-        answer = await self._routing.call(name, Kind.SEQUENCE, payload, self._deadline())
-        return packets.read_sequence_ok(answer)
+        return await self._thread().run(Calls.sequence, name, count)
 
-    async def _read(
-        self,
-        kind: Kind,
-        names: Iterable[str],
-        key_of: Callable[[str], str],
-        read: Callable[[Reader], dict[str, T]],
-    ) -> dict[str, T]:
-        """One request per slot, because the slots of a set can move to different sets."""
-        deadline = self._deadline()
-        if isinstance(names, str):
-            raise RingsetError("INVALID_ARGUMENT", "give a list, not a single text")
-        keys = {name: key_of(name) for name in names}
-        if len(keys) > _LIST_ITEMS:
-            raise RingsetError("INVALID_ARGUMENT", f"a list has at most {_LIST_ITEMS} items")
-        table = await self._routing.ready(deadline)
-        by_slot = defaultdict[int, list[str]](list)
-        for name, key in keys.items():
-            by_slot[table.slot_of(key)].append(name)
-        calls = (
-            self._routing.call(keys[group[0]], kind, texts(group), deadline)
-            for group in by_slot.values()
-        )
-        found: dict[str, T] = {}
-        for answer in await asyncio.gather(*calls):
-            found |= read(answer)
-        return {name: found[name] for name in keys}
 
-    def _deadline(self) -> float:
-        return asyncio.get_running_loop().time() + self._timeout_s
+class BlockingLogicClient(_Client):
+    """`LogicClient` for code without asyncio, with the same arguments and guarantees.
+
+    A call blocks the calling thread. Under gevent and eventlet it blocks only the greenlet.
+    """
+
+    def __enter__(self) -> Self:
+        try:
+            self.ready()
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def ready(self) -> None:
+        """Waits for the first routing table. The other methods do that too."""
+        self._thread().run_blocking(Calls.ready)
+
+    def close(self) -> None:
+        """Ends all calls of this process with CLIENT_CLOSED, and closes its connections."""
+        self._is_closed = True
+        self._thread().join()
+
+    def route(self, uid: str) -> Route:
+        """The slot, set and leader of a user in the client's table. Sends no request."""
+        return self._thread().run_blocking(Calls.route, uid)
+
+    def append(self, uid: str, session: str, body: str | bytes, *, key: str | None = None) -> Sent:
+        """Adds a message to a session on behalf of the user `uid`.
+
+        Calls with the same `key`, from any process, store one message. The messages of a session
+        are sent one at a time, in the order of the calls in this process.
+        """
+        return self._thread().run_blocking(Calls.append, uid, session, body, key)
+
+    def latest(self, sessions: Iterable[str]) -> dict[str, int]:
+        """The newest msgid of each session; 0 for a session without messages."""
+        return self._thread().run_blocking(Calls.latest, _listed(sessions))
+
+    def lookup(self, uids: Iterable[str]) -> dict[str, list[Device]]:
+        """The connected devices of each user. A user without any is offline."""
+        return self._thread().run_blocking(Calls.lookup, _listed(uids))
+
+    def sequence(self, name: str, count: int = 1) -> range:
+        """Reserves up to 1,000,000 numbers of a sequence. They are never reused, but have gaps."""
+        return self._thread().run_blocking(Calls.sequence, name, count)
+
+
+def _listed(names: Iterable[str]) -> list[str]:
+    """Runs in the caller's thread, because an iterable such as a query set may depend on it."""
+    if isinstance(names, str):
+        raise RingsetError("INVALID_ARGUMENT", "give a list, not a single text")
+    return list(names)

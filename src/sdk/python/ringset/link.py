@@ -3,16 +3,15 @@
 import asyncio
 import ssl
 from dataclasses import replace
-from os import PathLike
 from typing import Any, Protocol
 
 from . import packets
+from .dialer import HANDSHAKE_S, Dialer
 from .errors import RingsetError
 from .packets import Hint, Kind
 from .table import Table
 from .wire import FRAME_BYTES, Frame, Reader, decode_frame, encode_frame
 
-_HANDSHAKE_S = 2.0
 _PING_S = 0.5
 _SILENCE_S = 1.5
 
@@ -26,50 +25,27 @@ class LinkOwner(Protocol):
     def on_hint(self, hint: Hint) -> None:
         ...
 
-    def on_close(self, link: "Link") -> None:
+    def on_open(self) -> None:
         ...
 
-
-def tls_context(credential_file: str | PathLike[str]) -> ssl.SSLContext:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.minimum_version = ssl.TLSVersion.TLSv1_3
-    # `Link` compares the role and the name of the node instead.
-    context.check_hostname = False
-    context.set_alpn_protocols(["ringset"])
-    try:
-        context.load_cert_chain(credential_file)
-        context.load_verify_locations(credential_file)
-    except OSError as error:
-        raise RingsetError("BAD_CREDENTIAL", f"{credential_file}: {error}") from error
-    return context
-
-
-def split_address(address: str) -> tuple[str, int]:
-    host, _, port = address.rpartition(":")
-    if not (host and port.isdecimal() and 0 < int(port) < 65536) or "/" in host:
-        raise RingsetError("INVALID_ARGUMENT", f"{address!r} is not HOST:PORT")
-    return host.strip("[]"), int(port)
+    def on_close(self, link: "Link") -> None:
+        ...
 
 
 class Link:
     """Begins to connect at once. It is not used again after its end."""
 
-    def __init__(self, owner: LinkOwner, address: str, tls: ssl.SSLContext, hello: bytes) -> None:
+    def __init__(self, owner: LinkOwner, address: str, dialer: Dialer, hello: bytes) -> None:
         self.address = address
         self.node_id = ""
         self.endpoints: dict[str, int] = {}
         self.error: RingsetError | None = None
         """The reason of its end."""
-        self.settled = asyncio.Event()
-        """Set when the link is open or has ended."""
+        self.is_open = False
         self._owner = owner
         self._writer: asyncio.StreamWriter | None = None
         self._ping: asyncio.TimerHandle | None = None
-        self.task = asyncio.create_task(self._run(tls, hello))
-
-    @property
-    def is_open(self) -> bool:
-        return self.settled.is_set() and self.error is None
+        self.task = asyncio.create_task(self._run(dialer, hello))
 
     def send(self, frame: Frame) -> None:
         if table := self._owner.table:
@@ -77,14 +53,13 @@ class Link:
         if self._writer and not self._writer.is_closing():
             self._writer.write(encode_frame(frame))
 
-    async def _run(self, tls: ssl.SSLContext, hello: bytes) -> None:
+    async def _run(self, dialer: Dialer, hello: bytes) -> None:
         try:
-            async with asyncio.timeout(_HANDSHAKE_S):
-                host, port = split_address(self.address)
-                reader, self._writer = await asyncio.open_connection(host, port, ssl=tls)
+            reader, self._writer = await dialer.connect(self.address)
+            async with asyncio.timeout(HANDSHAKE_S):
                 self.node_id = _node_of(self._writer.get_extra_info("peercert"))
                 self.send(Frame(Kind.HELLO, hello))
-                while not self.settled.is_set():
+                while not self.is_open:
                     self._handle(await _read_frame(reader))
             while True:
                 self._handle(await _read_frame(reader))
@@ -92,11 +67,11 @@ class Link:
             self.error = RingsetError(error.code, f"{self.address}: {error.text}")
         except ssl.SSLCertVerificationError as error:
             self.error = RingsetError("UNAUTHENTICATED", f"{self.address}: {error.verify_message}")
-        except (OSError, EOFError, UnicodeError) as error:
+        except (OSError, EOFError, UnicodeError, RuntimeError) as error:
             self.error = RingsetError("UNREACHABLE", f"{self.address}: {error!r}")
         finally:
             self.error = self.error or RingsetError("UNREACHABLE", f"{self.address}: closed")
-            self.settled.set()
+            self.is_open = False
             if self._ping:
                 self._ping.cancel()
             if self._writer:
@@ -110,12 +85,13 @@ class Link:
             self.endpoints |= welcome.endpoints
             for hint in welcome.hints:
                 self._owner.on_hint(hint)
-            if not self.settled.is_set():
-                self.settled.set()
+            if not self.is_open:
+                self.is_open = True
                 self._keep_alive()
+                self._owner.on_open()
         elif frame.kind == Kind.LINK_PING:
             self.send(Frame(Kind.LINK_PONG))
-        elif frame.kind == Kind.ERROR and not self.settled.is_set():
+        elif frame.kind == Kind.ERROR and not self.is_open:
             raise packets.read_error(Reader(frame.payload)).error
 
     def _keep_alive(self) -> None:

@@ -4,13 +4,13 @@ import asyncio
 import itertools
 import random
 import secrets
-import ssl
 from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from . import packets
+from .dialer import Dialer
 from .errors import RingsetError
 from .link import Link
 from .packets import Hint, Kind, Refusal
@@ -23,6 +23,7 @@ _LAST_ATTEMPT_S = 3.0
 _FIRST_BACKOFF_S = 0.01
 _LAST_BACKOFF_S = 0.25
 _SEARCH_S = 0.25
+_SEED_TURNS = 4
 _DEADLINE_MAX_MS = 0xFFFF
 _ASK_ANOTHER = {"NOT_LEADER", "NO_LEADER", "ROUTER_BEHIND", "TIMEOUT", "UNREACHABLE", "WRONG_NODE"}
 
@@ -75,11 +76,11 @@ class Request:
 
 
 class Routing:
-    def __init__(self, seeds: Sequence[str], tls: ssl.SSLContext, name: str) -> None:
+    def __init__(self, seeds: Sequence[str], dialer: Dialer, name: str) -> None:
         self.table: Table | None = None
         self.counters = Counters()
         self._seeds = list(seeds)
-        self._tls = tls
+        self._dialer = dialer
         self._boot_id = secrets.randbelow(2**48 - 1) + 1
         self._hello = packets.hello(name, self._boot_id)
         self._sequences = itertools.count(1)
@@ -89,6 +90,7 @@ class Routing:
         self._windows = defaultdict[str, asyncio.Semaphore](lambda: asyncio.Semaphore(_WINDOW))
         self._failures: dict[str, RingsetError] = {}
         self._decided = asyncio.Event()
+        self._links_changed = asyncio.Event()
         self._search: asyncio.Task[None] | None = None
         self._may_be_stale = False
         self._is_closed = False
@@ -143,6 +145,7 @@ class Routing:
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
+        self._notify_of_links()
         for request in self._pending.values():
             request.woken.set()
 
@@ -175,8 +178,12 @@ class Routing:
         if hint.replica_id != 0 and hint.term >= self._leader(hint.set_id).term:
             self._leaders[hint.set_id] = hint
 
+    def on_open(self) -> None:
+        self._notify_of_links()
+
     def on_close(self, link: Link) -> None:
         del self._links[link.address]
+        self._notify_of_links()
         if self.table is None and link.error:
             self._failures[link.address] = link.error
             errors = [self._failures.get(seed) for seed in self._seeds]
@@ -221,10 +228,10 @@ class Routing:
         slot = table.slot_of(request.key)
         owner = table.owners[slot]
         timeout_s = min(_FIRST_ATTEMPT_S * 2 ** min(request.timeouts, 8), _LAST_ATTEMPT_S)
-        link = self._link(router.address)
-        if not link.is_open:
+        link = self._open_link(router.node_id)
+        if link is None:
             request.error = RingsetError("UNREACHABLE", f"{router.address}: no response")
-            await _wait(link.settled, _now() + timeout_s)
+            link = await self._connect(router, _now() + timeout_s)
         to = link.endpoints.get(f"router/{owner.set_id}/{router.replica_id}")
         if request.answer is not None:
             return None
@@ -260,9 +267,27 @@ class Routing:
     def _leader(self, set_id: str) -> Hint:
         return self._leaders.get(set_id) or Hint(set_id, 0, 0)
 
+    def _open_link(self, node_id: str) -> Link | None:
+        """Its address may differ from that in the table, as with a forwarded port."""
+        links = self._links.values()
+        return next((link for link in links if link.is_open and link.node_id == node_id), None)
+
+    async def _connect(self, router: Router, deadline: float) -> Link:
+        """Returns an open link to the node of the router, or else the link to its address."""
+        dialed = self._link(router.address)
+        while not (dialed.is_open or dialed.error or self._is_closed) and _now() < deadline:
+            await _wait(self._links_changed, deadline)
+            if link := self._open_link(router.node_id):
+                return link
+        return dialed
+
+    def _notify_of_links(self) -> None:
+        self._links_changed.set()
+        self._links_changed = asyncio.Event()
+
     def _link(self, address: str) -> Link:
         if address not in self._links:
-            self._links[address] = Link(self, address, self._tls, self._hello)
+            self._links[address] = Link(self, address, self._dialer, self._hello)
         return self._links[address]
 
     def _adopt(self, data: bytes) -> None:
@@ -282,16 +307,21 @@ class Routing:
         self._decided.set()
 
     async def _search_tables(self) -> None:
-        """Tables arrive only over links. Opens another link while the present ones do not help."""
-        while True:
-            if self.table is None:
+        """Tables arrive only over links. Opens another link while the present ones do not help.
+
+        The given addresses stay connected, because they may be the only way to their nodes.
+        """
+        for turn in itertools.count():
+            is_linked = any(link.is_open for link in self._links.values())
+            needs_link = self._may_be_stale or not is_linked
+            self._may_be_stale = False
+            if needs_link or self.table is None or turn % _SEED_TURNS == 0:
                 for seed in self._seeds:
                     self._link(seed)
-            elif self._may_be_stale or not self._links:
+            if needs_link and self.table:
                 routers = itertools.chain(*self.table.routers.values())
-                addresses = self._seeds + [each.address for each in routers if each.address]
-                self._link(random.choice(addresses))
-                self._may_be_stale = False
+                if addresses := [each.address for each in routers if each.address]:
+                    self._link(random.choice(addresses))
             await asyncio.sleep(_SEARCH_S)
 
 

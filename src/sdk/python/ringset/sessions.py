@@ -6,6 +6,9 @@ import zlib
 
 from .errors import RingsetError
 
+FIRST_KEY_ID = 1 << 52
+"""Message ids from this value on stand for idempotency keys."""
+
 _UID_BYTES = 64
 _CONTROL = re.compile("[\x00-\x1f\x7f-\x9f]")
 
@@ -52,7 +55,7 @@ def routing_key(session: str) -> str:
 
 def id_of_key(key: str) -> int:
     digest = hashlib.sha256(key.encode()).digest()
-    return (1 << 52) + (int.from_bytes(digest[:8], "big") >> 12)
+    return FIRST_KEY_ID + (int.from_bytes(digest[:8], "big") >> 12)
 
 
 def _escape(name: str) -> str:
