@@ -7,7 +7,7 @@ import { createClient } from '../src/sdk/client/node/node.ts'
 import type { ClusterControl } from '../src/services/control/cluster-control.ts'
 import { claimDevice } from './device.ts'
 import type { TargetOptions } from './options.ts'
-import { resetText } from './output/message-text.ts'
+import { gapText, resetText } from './output/message-text.ts'
 import { note } from './output/terminal.ts'
 import { lookUpUser, openTarget, withControl } from './target.ts'
 
@@ -56,7 +56,10 @@ export async function asUser(
       if (state === 'closed') lost.abort(error ?? new RingsetError('KICKED'))
     })
     client.on('reset', ({ restored }) => note(resetText(restored)))
-    if (listener !== undefined) client.on('message', listener, { signal: enough })
+    if (listener !== undefined) {
+      client.on('message', listener, { signal: enough })
+      client.on('gap', gap => note(gapText(gap)), { signal: enough })
+    }
     if (onChange !== undefined) {
       client.on('update', onChange, { signal: enough })
       client.on('membership', onChange, { signal: enough })

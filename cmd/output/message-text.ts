@@ -1,5 +1,5 @@
 import { isGroup, parseSession } from '../../src/protocol/session.ts'
-import type { History, Message, MessageUpdate } from '../../src/sdk/client/api.ts'
+import type { ClientEvents, History, Message, MessageUpdate } from '../../src/sdk/client/api.ts'
 import type { GroupEvent } from '../../src/sdk/client/groups/group-api.ts'
 import type { RoomMessage } from '../../src/sdk/client/rooms/room-api.ts'
 import { bytesText, clean, paint } from './terminal.ts'
@@ -13,6 +13,11 @@ export function resetText(restored: boolean): string {
   return restored
     ? 'reset: the cluster was restored from a backup, and may lack messages that were shown before'
     : 'reset: the cluster was created again, and its earlier messages are gone'
+}
+
+/** Shown for the `gap` event. */
+export function gapText({ session, first, last }: ClientEvents['gap']): string {
+  return `gap: this device has missed the messages ${first} to ${last} of ${session}, which were deleted or archived`
 }
 
 type Change = MessageUpdate | GroupEvent

@@ -74,6 +74,10 @@ export function isFrom(endpoint: EndpointId, kind: SenderKind): boolean {
   return endpoint.startsWith(kind) && endpoint[kind.length] === '/'
 }
 
+export function isRouterOf(endpoint: EndpointId, setId: string): boolean {
+  return endpoint.startsWith(`router/${setId}/`)
+}
+
 /** Undefined for an endpoint that has no rights at a router. */
 export function actorOf(endpoint: EndpointId): Actor | undefined {
   const slash = endpoint.indexOf('/')

@@ -1,6 +1,6 @@
 import { platformBytes } from '../base/platform-bytes.ts'
 import type { Message } from './packets/layouts.ts'
-import { isSummary } from './packets/message-header.ts'
+import { isSummary, messageKinds, plainHeader } from './packets/message-header.ts'
 
 /**
  * After the loss of a set, its slots are recovered from one replica (docs/internals/slot-moves.md).
@@ -71,6 +71,19 @@ export function isBreak({ from, type }: Message): boolean {
 /** Whether a break stands for lost messages within an era. A refill may bring them back. */
 export function isGap(message: Message): boolean {
   return isBreak(message) && message.msgid % eraMessages !== 0
+}
+
+/**
+ * Stands for messages that were meant for a device, but had left the routers before it could get
+ * them. The device makes it for its own listener; it is never stored or sent.
+ */
+export function missedRange(firstMsgid: number, lastMsgid: number): Message {
+  const header = { ...plainHeader, kind: messageKinds.hidden }
+  return { ...breakAt(lastMsgid, firstMsgid - 1, 0), header }
+}
+
+export function isMissedRange(message: Message): boolean {
+  return message.header?.kind === messageKinds.hidden && isBreak(message)
 }
 
 /** The number of content messages up to this one; undefined for a break, which has no ordinal. */

@@ -519,6 +519,7 @@ routerScript.push(
   step('slotStep', { step: 'take', slot: club.slot, move: 50, epoch: 51 }),
   step('restateSome', { slot: club.slot, slotEpoch: 51, session: 'group/club', targetSets: [] })
 )
+routerScript.push(step('beginBranch', { id: 0xb1c2d3e4f5a6 }))
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {

@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -136,6 +136,31 @@ it('ringset and nginx accept their configurations in the chart', () => {
   // The image has the module built in.
   const module = `load_module ${programPath('the stream module of nginx')};`
   run('nginx', '-t', '-g', module, '-e', 'stderr', '-c', join(proxy, 'nginx.conf'))
+})
+
+it('the proxy tells an EventSource to come again while no server is reachable', async () => {
+  const [port, closed] = await freePorts(2)
+  const proxy = join(folder, 'lonely-proxy')
+  cpSync(join(machine, 'proxy'), proxy, { recursive: true })
+  const config = readFileSync(join(proxy, 'nginx.conf'), 'utf8')
+    .replace(/^include .*|^# MQTT[\s\S]*/gm, '')
+    .replaceAll(/^ *server \d\S+\d/gm, `server 127.0.0.1:${closed}`)
+    .replace(/(^ *listen .*\n)+/m, `listen 127.0.0.1:${port} ssl;\n`)
+    .replaceAll('/tmp/', `${proxy}/`)
+  writeFileSync(join(proxy, 'nginx.conf'), config)
+  const words = ['-g', 'daemon off;', '-e', 'stderr', '-c', join(proxy, 'nginx.conf')]
+  const nginx = spawn(programPath('nginx'), words, { stdio: 'ignore' })
+  onTestFinished(async () => void (nginx.kill() && (await once(nginx, 'exit'))))
+  const get = async (accept: string) => {
+    const options = { rejectUnauthorized: false, headers: { accept } }
+    const url = `https://127.0.0.1:${port}/api/v1/events?device=d`
+    const [answer] = await once(request(url, options).end(), 'response')
+    return [answer.statusCode, answer.headers['content-type'], await readAll(answer)]
+  }
+  await expect
+    .poll(() => get('text/event-stream'))
+    .toEqual([200, 'text/event-stream', 'retry: 1000\n\n'])
+  expect((await get('application/json'))[0]).toBe(503)
 })
 
 it.each([3, 4, 8])('with %d cores, the chart has the nodes of `deploy init`', cores => {

@@ -86,7 +86,7 @@ it('a message stays within its budget of packets, entries, syncs and bytes', () 
 })
 
 /** All nodes of a simulation have links to each other. */
-function idleCluster(sets: number) {
+function idleCluster(sets: number, seconds: number) {
   const shape = { sets, users: 0, tickMs: 50, tenants: false }
   const world = new World(1, new Trace(undefined), undefined, { ...calm, ...shape })
   world.kernel.runUntil(15_000)
@@ -94,13 +94,14 @@ function idleCluster(sets: number) {
   watchPackets(world, (_packet, _to, from) => {
     if (from.nodeId.startsWith('s')) packets++
   })
-  world.kernel.runUntil(17_000)
-  return { world, packetsPerSet: packets / sets }
+  world.kernel.runUntil(15_000 + 1_000 * seconds)
+  return { world, packetsPerSet: packets / sets / seconds }
 }
 
 it('an idle set of 64 sends no more than one of 2, and a change decodes only its own set', () => {
-  const { world, packetsPerSet } = idleCluster(64)
-  expect(packetsPerSet).toBeLessThan(1.05 * idleCluster(2).packetsPerSet)
+  const { world, packetsPerSet } = idleCluster(64, 2)
+  // The periodic packets of a set repeat every 6 s. Only many sets average that in less time.
+  expect(packetsPerSet).toBeLessThan(1.05 * idleCluster(2, 6).packetsPerSet)
 
   const { keeper } = world.node('s40-a')
   const before = keeper.view().table!

@@ -102,7 +102,8 @@ const append = { session, uid, deviceId, clientMsgId: 7, type: 0, body: Buffer.f
 const order = { stream: 0xa1b2c3d4e5f6, position: 12, after: 10, window: 4 }
 const appended = { msgid: 300, duplicate: false, atMs }
 const cursors = [{ session, msgid: 299 }]
-const position = { slotEpoch: 3, index: 9_000 }
+const mark = { index: 9_000, branch: 0xb1c2d3e4f5a6 }
+const position = { slotEpoch: 3, ...mark }
 const sync = {
   uid,
   share: wholeShare,
@@ -207,7 +208,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   REDIRECT: { addresses },
   SEND: { clientMsgId: 7, session, type: 0, body: Buffer.from('héllo'), order },
   ACK: { clientMsgId: 7, session, ...appended },
-  PUSH: { pages: [pageWithBreak] },
+  PUSH: { pages: [{ ...pageWithBreak, wantedFrom: 1 }], mark },
   PUSH_ACK: { cursors },
   PING: {
     intervalMs: 30_000,
@@ -343,7 +344,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   SEQUENCE_OK: { first: 1_001, count: 100 },
   RENEW: { transferId: 't1', transferBootId: bootId, connections: 130 },
   RENEW_OK: { leaseMs: 10_000 },
-  DELIVER: { transferBootId: bootId, items: [{ connIds: [130, 131], page }] },
+  DELIVER: { transferBootId: bootId, items: [{ connIds: [130, 131], page }], mark },
   NOTIFY: { transferBootId: bootId, items: [{ connIds: [130, 131], notice }] },
   INTEREST: { items: [{ session, uid, transferBootId: 7, connId: 3, interest: 'hidden' }] },
   QUEUED: { withinMs: 60_000 },

@@ -102,7 +102,7 @@ export const requestErrors = {
   WRONG_CLUSTER: refusal(
     44,
     'The peer belongs to another cluster.',
-    'Check `--data` / `--connect`; cluster ids must match.'
+    'Check `--data` / `--connect`; cluster ids must match. After a restore, restart the back ends that use a logic client.'
   ),
   BANNED: refusal(
     47,

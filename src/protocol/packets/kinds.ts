@@ -33,8 +33,11 @@ import {
   deviceId,
   evictionReasons,
   hardLimits,
+  highWaterMark,
   historyPage,
+  isRolledBack,
   leaderHint,
+  logMark,
   message,
   messageHeader,
   name,
@@ -125,7 +128,8 @@ export const kinds = {
       sdkVersion: text(32),
       connSeq: uint(),
       /** The client understands QUEUED. */
-      canWait: added(optional(bool()), undefined)
+      canWait: added(optional(bool()), undefined),
+      highWaterMark
     })
   ),
   /** Many clients sign in, and this one has its place. The next packet follows within this time. */
@@ -146,13 +150,14 @@ export const kinds = {
       position,
       restoredEra: added(uint(), 0),
       /** How long after sending a user may edit or recall a message; 0 or none: no limit. */
-      editWindowMs: added(optional(uint()), undefined)
+      editWindowMs: added(optional(uint()), undefined),
+      isRolledBack
     })
   ),
   REDIRECT: kind(18, struct({ addresses })),
   SEND: kind(19, send),
   ACK: kind(20, ack),
-  PUSH: kind(21, struct({ pages: list(page, hardLimits.listItems) })),
+  PUSH: kind(21, struct({ pages: list(page, hardLimits.listItems), mark: logMark })),
   PUSH_ACK: kind(22, struct({ cursors })),
   /**
    * `intervalMs`: maximum time until the next PING. `share`: the sessions of which these are all
@@ -244,7 +249,8 @@ export const kinds = {
           interest: added(optional(interest), undefined)
         }),
         hardLimits.listItems
-      )
+      ),
+      mark: logMark
     })
   ),
   NOTIFY: kind(

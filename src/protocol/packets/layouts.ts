@@ -99,18 +99,39 @@ export type Cursor = ValueOf<typeof cursor>
 
 /**
  * A place in the log of a user's set: the ownership epoch of the user's slot, which identifies the
- * log, and an index in it. Clients treat it as opaque.
+ * log, an index in it, and the branch that has this index (ADR 246). Clients treat it as opaque.
  */
-export const position = record({ slotEpoch: uint(), index: uint() }, 'position')
+export const position = record(
+  { slotEpoch: uint(), index: uint(), branch: added(optional(id48()), undefined) },
+  'position'
+)
 export type Position = ValueOf<typeof position>
 
-/**
- * Consecutive messages of one session in ascending order; `first` is the oldest msgid that is still
- * stored, `latest` the newest.
- */
+/** The furthest position of which a device may have messages. See "Rollbacks" in protocol.md. */
+export const highWaterMark = added(optional(position), undefined)
+
+/** How far the log of a set was applied when a message left its leader. */
+const logMarkRecord = record({ index: uint(), branch: id48() }, 'logMark')
+export type LogMark = ValueOf<typeof logMarkRecord>
+export const logMark = added(optional(logMarkRecord), undefined)
+
+/** The log of the set does not contain the `highWaterMark` of the device. */
+export const isRolledBack = added(optional(bool()), undefined)
+
 const messages = list(message, hardLimits.listItems)
 const pageFields = { session, first: uint(), latest: uint(), messages }
-export const page = record(pageFields, 'page', pageCodec(hardLimits, messages))
+const wantedFrom = added(optional(uint()), undefined)
+/**
+ * Consecutive messages of one session in ascending order.
+ * - `first`: the oldest msgid that is still stored. `latest`: the newest.
+ * - `wantedFrom`: only in the answer to a heartbeat. Earlier messages were not for the device.
+ *   If it is below `first`, the device has missed the messages between the two.
+ */
+export const page = record(
+  { ...pageFields, wantedFrom },
+  'page',
+  pageCodec(hardLimits, messages, wantedFrom)
+)
 export type Page = ValueOf<typeof page>
 
 const historyFields = {

@@ -82,20 +82,26 @@ interface PageFields<T> {
   first: number
   latest: number
   messages: T[]
+  wantedFrom?: number | undefined
 }
 
-export const pageCodec = <T>(limits: Limits, messages: Codec<T[]>): Codec<PageFields<T>> => ({
+export const pageCodec = <T>(
+  limits: Limits,
+  messages: Codec<T[]>,
+  wantedFrom: Codec<number | undefined>
+): Codec<PageFields<T>> => ({
   write(w, page) {
     w.string(page.session)
     w.varint(page.first)
     w.varint(page.latest)
     messages.write(w, page.messages)
+    wantedFrom.write(w, page.wantedFrom)
   },
   read(r) {
     const session = r.string(limits.sessionBytes)
     const first = r.varint()
     const latest = r.varint()
-    return { session, first, latest, messages: messages.read(r) }
+    return { session, first, latest, messages: messages.read(r), wantedFrom: wantedFrom.read(r) }
   }
 })
 

@@ -22,6 +22,8 @@ import {
   cursor,
   deviceId,
   hardLimits,
+  highWaterMark,
+  isRolledBack,
   messageHeader,
   name,
   page,
@@ -63,7 +65,7 @@ const users = list(
 )
 const connection = struct({ uid, route })
 /** `issuedAtMs`: of the connect token. */
-const registration = struct({ uid, route, issuedAtMs: uint() })
+const registration = struct({ uid, route, issuedAtMs: uint(), highWaterMark })
 const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
 const counted = added(optional(bool()), undefined)
@@ -87,7 +89,7 @@ const append = struct(
  * `newerConnSeq`: above 0 nothing was registered, because the device has a connection with this
  * higher connSeq. `position`: of the log entry.
  */
-const registered = struct({ newerConnSeq: uint(), position })
+const registered = struct({ newerConnSeq: uint(), position, isRolledBack })
 /** Set by a logic if a hook has changed the message. */
 export const rewritten = added(optional(rewrittenBody), undefined)
 const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint(), rewritten })

@@ -21,7 +21,13 @@ const mqttSession = z.object({
   expiresAtMs: z.number(),
   subscriptions: z.array(mqttSubscription),
   /** Signs the positions of an HTTP client. */
-  secret: z.string().optional()
+  secret: z.string().optional(),
+  /** The cluster in which the client has last continued this session. A backup keeps the old id. */
+  clusterId: z.number().optional(),
+  /** Identifies the positions that an HTTP client has confirmed: their number and their hash. */
+  revision: z.object({ count: z.number(), digest: z.string() }).optional(),
+  /** After a reset, the HTTP client may already have the messages up to this time. */
+  skipToMs: z.number().optional()
 })
 
 export type SessionValue = z.infer<typeof mqttSession>

@@ -207,6 +207,13 @@ export class RouteClient {
     }
   }
 
+  /** Ends all requests with this error, or with CANCELLED if they may have taken effect. */
+  refuseAll(error: RingsetError): void {
+    for (const pending of this.#pending.values()) {
+      this.#finish(pending, refusal(error, pending.maybeDone || pending.phase === 'sent'))
+    }
+  }
+
   readonly #due = (pending: Pending): void => {
     if (this.#isRefused(pending)) {
       this.#refuse(pending)

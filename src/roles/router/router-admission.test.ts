@@ -99,8 +99,8 @@ describe('the status matrix', () => {
     const other = new RouterWorld(oneSetTable(), ['s1'], { rows: ownershipRows('sealed', 1) })
     const entry = world.groups.get('s1')!.log.at(-1)!.data
     const before = new Map(other.leader('s1').disk.rows)
-    // The first entry of a leader notes its time.
-    expect(other.groups.get('s1')!.log).toHaveLength(1)
+    // The first entries of a leader note its branch and its time.
+    expect(other.groups.get('s1')!.log).toHaveLength(2)
     other.leader('s1').replica.propose(entry, outcome => {
       expect(outcome).toEqual({ results: [{ error: 'SLOT_SEALED' }] })
     })

@@ -204,7 +204,8 @@ describe('batching', () => {
     world.lead('s1', 1)
     replica.diskBusy = false
     world.settle()
-    expect(group.log.slice(before)).toEqual([])
+    // The new leader has begun its branch.
+    expect(group.log.slice(before)).toHaveLength(1)
     expect(world.append(leader, 'ann', 'bob', 2).payload).toMatchObject({ msgid: 1 })
   })
 
@@ -345,12 +346,13 @@ it('takes the slots of the first table once, and only its own', () => {
   )
   const world = new RouterWorld(table, ['s1'])
   const { log } = world.groups.get('s1')!
-  // The slots, and the time of the leader.
+  // The slots with the branch, and the time of the leader.
   expect(log).toHaveLength(2)
   world.lead('s1', 2)
   world.adopt(table)
   world.pass(100)
-  expect(log).toHaveLength(2)
+  // Only the branch of the new leader.
+  expect(log).toHaveLength(3)
   const [mine] = uidsOf(table, 's1', 1) as [string]
   const asked = world.ask('router/s1/2', 'LOOKUP', { uids: [mine] }, world.routedBy(mine))
   expect(asked.kind).toBe('LOOKUP_OK')

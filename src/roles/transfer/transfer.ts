@@ -6,7 +6,7 @@ import { TimerWheel } from '../../base/timer-wheel.ts'
 import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
 import type { ClientLinks, TransferRole } from '../../protocol/client-links.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
-import { isFrom } from '../../protocol/endpoint.ts'
+import { isFrom, isRouterOf } from '../../protocol/endpoint.ts'
 import { clientError } from '../../protocol/packets/client-errors.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import type { Device, EvictionReason, Route } from '../../protocol/packets/layouts.ts'
@@ -320,16 +320,16 @@ export class Transfer implements TransferRole {
     this.#watch(connection, this.#env.nowMs() + connection.idleMs)
     this.#watchToken(connection)
     this.#signIns.add(connection, admission.canWait === true, onDone =>
-      this.#register(connection, issuedAtMs, onDone)
+      this.#register(connection, admission, onDone)
     )
   }
 
   #register(
     connection: Connection,
-    issuedAtMs: number,
+    admission: Admission,
     onDone: (isAnswered: boolean) => void
   ): void {
-    this.#closer.open(connection, issuedAtMs, result => {
+    this.#closer.open(connection, admission, result => {
       onDone(!(result instanceof RingsetError && errorCodes[result.code].retry))
       if (result instanceof RingsetError) {
         if (connection.phase === 'opening') this.#openFailed(connection, result)
@@ -342,7 +342,7 @@ export class Transfer implements TransferRole {
       }
       const { uid, connId } = connection
       const { deviceId, connSeq } = connection.route!
-      const { position } = result.payload
+      const { position, isRolledBack } = result.payload
       const current = this.#connections.ofDevice(uid, deviceId)
       const newerConnSeq = Math.max(result.payload.newerConnSeq, current?.route?.connSeq ?? 0)
       if (result.payload.newerConnSeq > 0 || newerConnSeq > connSeq) {
@@ -361,7 +361,7 @@ export class Transfer implements TransferRole {
       }
       this.departure.opened(connection)
       const welcome = welcomeOf(this.#options, this.#env, this.#connections.size)
-      this.#links.send(connection.connId, packet('CONNECTED', { ...welcome, position }))
+      this.#links.send(connId, packet('CONNECTED', { ...welcome, position, isRolledBack }))
       this.#gateways.tell(connection, this.connections)
       this.#watchToken(connection)
     })
@@ -416,7 +416,8 @@ export class Transfer implements TransferRole {
     else this.#requests.notices.forward(order.payload, this.#connections)
   }
 
-  #deliver(leader: EndpointId, { items }: PayloadOf<'DELIVER'>): void {
+  #deliver(leader: EndpointId, { items, mark }: PayloadOf<'DELIVER'>): void {
+    if (isRouterOf(leader, this.#options.setId)) this.#requests.pushes.mark = mark
     const dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
     for (let i = 0; i < items.length; i++) {
       const { connIds, page } = items[i]!

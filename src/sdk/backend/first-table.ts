@@ -15,7 +15,7 @@ export class FirstTable {
   onDial(address: string, failure: DialFailure | undefined): void {
     if (!this.#attempts.has(address)) return
     this.#attempts.set(address, failure ?? 'open')
-    const error = this.#finalError()
+    const error = this.finalError()
     if (error !== undefined) this.end(error)
   }
 
@@ -24,7 +24,7 @@ export class FirstTable {
    * permanently, otherwise after `deadlineMs` with the reason.
    */
   wait(deadlineMs: number): Promise<void> {
-    const known = this.#finalError()
+    const known = this.finalError()
     if (known !== undefined) return Promise.reject(known)
     return new Promise((resolve, reject) => {
       const end = (error?: RingsetError): void => {
@@ -43,7 +43,8 @@ export class FirstTable {
     for (const end of this.#waiting) end(error)
   }
 
-  #finalError(): RingsetError | undefined {
+  /** Defined while all addresses refuse the client for a reason that a retry does not change. */
+  finalError(): RingsetError | undefined {
     let first: RingsetError | undefined
     for (const attempt of this.#attempts.values()) {
       if (attempt === undefined || attempt === 'open' || !attempt.final) return undefined

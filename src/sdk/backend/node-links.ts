@@ -87,6 +87,8 @@ export class NodeLinks implements BackendLink {
   readonly route: RouteClient
   readonly #ownEndpoint: EndpointId
   #knownRouters = new Set<EndpointId>()
+  /** The endpoints that have an open link. */
+  readonly #linked = new Set<EndpointId>()
   readonly #firstTable: FirstTable
   #closed = false
 
@@ -113,7 +115,11 @@ export class NodeLinks implements BackendLink {
       metrics: noMetrics,
       clock: { nowMs, wallMs: () => Date.now() },
       random,
-      onDial: (address, failure) => this.#firstTable.onDial(address, failure),
+      onDial: (address, failure) => {
+        this.#firstTable.onDial(address, failure)
+        const refusal = this.#finalRefusal()
+        if (refusal !== undefined) this.route.refuseAll(refusal)
+      },
       onHints: hints => {
         for (const hint of hints) this.route.learn(hint)
       },
@@ -121,7 +127,11 @@ export class NodeLinks implements BackendLink {
         traced?.trace.received(to, from, packet)
         this.route.onPacket(from, packet)
       },
-      onPeer: (peer, up) => this.route.onPeer(peer, up)
+      onPeer: (peer, up) => {
+        if (up) this.#linked.add(peer)
+        else this.#linked.delete(peer)
+        this.route.onPeer(peer, up)
+      }
     })
     this.events = new Emitter((event, error) =>
       log.warn('client_listener_failed', { event, error: `${error}` })
@@ -155,6 +165,13 @@ export class NodeLinks implements BackendLink {
     if (this.#closed) throw notSent(closedError())
     if (this.#keeper.view().epoch === 0) await this.#firstTable.wait(this.deadlineMs)
     if (this.#closed) throw closedError()
+    const refusal = this.#finalRefusal()
+    if (refusal !== undefined) throw refusal
+  }
+
+  /** Why no node accepts this client. After a restore, the nodes are of another cluster. */
+  #finalRefusal(): RingsetError | undefined {
+    return this.#linked.size === 0 ? this.#firstTable.finalError() : undefined
   }
 
   async close(): Promise<void> {
@@ -181,7 +198,10 @@ export class NodeLinks implements BackendLink {
       }
     }
     for (const endpoint of this.#knownRouters)
-      if (!present.has(endpoint)) this.#network.forget(endpoint)
+      if (!present.has(endpoint)) {
+        this.#network.forget(endpoint)
+        this.#linked.delete(endpoint)
+      }
     this.#knownRouters = present
     this.route.onTable()
     this.#firstTable.end()

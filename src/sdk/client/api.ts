@@ -131,12 +131,17 @@ export interface ClientEvents {
    * ones, so an application that stores messages reads them again.
    */
   skip: { readonly session: string; readonly first: number; readonly last: number }
+  /**
+   * The device cannot receive these messages: they were deleted, cleared or moved to the archive
+   * before it came for them. `history` has those that still exist.
+   */
+  gap: { readonly session: string; readonly first: number; readonly last: number }
   state: ConnectionStatus
   /**
-   * The device is connected to another cluster than before. Read again what the application shows.
-   * `restored`: it was restored from a backup and may lack the newest messages; the device receives
-   * all that it does not have yet. Otherwise it was created again: the earlier messages are gone,
-   * and the msgids of all sessions begin again.
+   * The cluster has another history than before. Read again what the application shows.
+   * `restored`: it was restored from a backup or from copies of its folders, and may lack the
+   * newest messages; the device receives all new ones, and none twice. Otherwise it was created
+   * again: the earlier messages are gone, and the msgids of all sessions begin again.
    */
   reset: { readonly restored: boolean }
   /** The store has begun to fail, or works again (`error` is undefined). See `storeError`. */

@@ -85,6 +85,11 @@ export class ClientCore {
     return this.#state === 'connected' ? this.#address : undefined
   }
 
+  /** Whether the device has, or is processing, all that its set had at the last heartbeat. */
+  get isCurrent(): boolean {
+    return this.#state === 'connected' && this.#catchUp.isCompared && !this.#inbox.hasGaps
+  }
+
   get connSeq(): number {
     return this.#connSeq
   }
@@ -215,7 +220,8 @@ export class ClientCore {
         const { deviceId, class: deviceClass } = this.#options
         const connSeq = this.#connSeq
         const connect = { token, deviceId, class: deviceClass, sdkVersion, connSeq, canWait: true }
-        link.send(packet('CONNECT', connect))
+        const highWaterMark = this.#inbox.highWaterMark.value?.position
+        link.send(packet('CONNECT', { ...connect, highWaterMark }))
       },
       onPacket: received => {
         if (current()) this.#onPacket(received)
@@ -237,6 +243,7 @@ export class ClientCore {
         this.pump(now)
         break
       case 'PUSH':
+        this.#inbox.highWaterMark.pushed(received.payload)
         this.#catchUp.pushed(now, this.#inbox.acceptAll(received.payload.pages))
         // The next tick may be a minute away, and the sender waits for the receipt.
         if (this.#ticksRarely) this.#acknowledge()
@@ -279,6 +286,7 @@ export class ClientCore {
 
   #onPong(now: number, { sequence, payload }: Packet<'PONG'>): void {
     const { reads } = payload
+    this.#inbox.highWaterMark.answered(payload)
     this.#catchUp.pong(now, sequence, payload)
     if (reads.length > 0) this.#env.onNotice?.(packet('NOTICE', { reads, signals: [] }))
     if (this.#ticksRarely) this.#env.tickIn?.(this.#catchUp.untilHeartbeatMs(now))
@@ -322,7 +330,9 @@ export class ClientCore {
     this.#editWindowMs = welcome.editWindowMs || undefined
     this.#delay.connected(this.#env.nowMs(), welcome.reconnectMs)
     const start = this.#env.onCluster?.(welcome)
+    if (this.#hasFinalState()) return
     if (start !== undefined) this.#catchUp.restart(start.onStarted)
+    this.#inbox.highWaterMark.connected(welcome)
     this.#redirects = 0
     this.#tokenRefused = false
     this.#dueAtMs = Number.POSITIVE_INFINITY

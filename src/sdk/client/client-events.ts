@@ -1,5 +1,6 @@
 import { callable, oneOf } from '../../protocol/arguments.ts'
 import { type Summary, summaryIn } from '../../protocol/content/summary.ts'
+import { isMissedRange, lastBefore } from '../../protocol/eras.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
 import { isContent } from '../../protocol/packets/message-header.ts'
 import { disappearanceIn, expiryIn } from '../../protocol/packets/retention-kinds.ts'
@@ -15,6 +16,7 @@ import type { LiveConversations } from './live/live-conversation.ts'
 import type { Consumer } from './receiving/deliveries.ts'
 import { ReceivedMessage } from './receiving/received-message.ts'
 import type { Receiver } from './receiving/receiver.ts'
+import type { DeviceStart } from './store/device.ts'
 
 export interface EventSources {
   readonly events: Emitter<ClientEvents>
@@ -24,6 +26,7 @@ export interface EventSources {
   readonly live: LiveConversations
   readonly threads: ThreadList
   readonly call: Call
+  readonly start: Pick<DeviceStart, 'takeEarlyReset'>
   uid(): string
   /** Whether this tab of a browser emits `notify`. */
   notifies(): boolean
@@ -38,6 +41,7 @@ const names: Readonly<Record<keyof ClientEvents, true>> = {
   expiry: true,
   disappearance: true,
   skip: true,
+  gap: true,
   state: true,
   reset: true,
   storage: true,
@@ -58,6 +62,7 @@ const eventsOfMessages = [
   'expiry',
   'disappearance',
   'skip',
+  'gap',
   'conversation'
 ]
 /** Of one thread in one summary, the newest ones. */
@@ -81,6 +86,8 @@ export function listen(
   const isFirst = !events.hasListener(event)
   const remove = events.on(event, listener as (value: unknown) => unknown)
   if (event === 'conversation' && isFirst) conversations.refresh()
+  const earlyReset = event === 'reset' && sources.start.takeEarlyReset()
+  if (earlyReset) queueMicrotask(() => events.emitTo(listener as () => unknown, event, earlyReset))
   if (event === 'threads') sources.threads.refresh()
   if (event === 'visibility' && isFirst) sources.presence.refresh()
   if (!eventsOfMessages.includes(event)) return remove
@@ -94,6 +101,10 @@ export function listen(
 /** Passes a message of any kind to the conversations, and emits the events that it causes. */
 export function dispatch(sources: EventSources, session: string, message: Message): void {
   const { events, conversations, live } = sources
+  if (isMissedRange(message)) {
+    events.emit('gap', { session, first: lastBefore(message) + 1, last: message.msgid })
+    return
+  }
   conversations.received(session, message)
   live.received(session, message)
   sources.threads.received(session, message)

@@ -200,6 +200,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       receiver: this.#receiver,
       conversations: this.#conversations,
       events: this.#events,
+      log,
       connSeq: () => this.#core!.connSeq
     })
     this.#presence = new Presence({
@@ -440,6 +441,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       threads: new ThreadList(this.parts.call, () => this.uid, this.#events),
       uid: () => this.uid,
       call: this.parts.call,
+      start: this.#start,
       notifies: () => this.#network.primary
     }
   }

@@ -60,10 +60,12 @@ export interface CoreEnv extends Clock {
   onCluster?(cluster: ConnectedCluster): Start | undefined
 }
 
-/** The fields of CONNECTED that identify a cluster. */
+/** The fields of CONNECTED that identify a cluster and its history. */
 export interface ConnectedCluster {
   readonly clusterId: number
   readonly restoredEra: number
+  readonly serverTimeMs: number
+  readonly isRolledBack?: boolean | undefined
 }
 
 /** How a device without positions begins. */

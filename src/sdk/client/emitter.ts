@@ -28,15 +28,20 @@ export class Emitter<Events extends object> {
   }
 
   emit<E extends keyof Events & string>(event: E, value: Events[E]): void {
-    for (const { call } of this.#listeners.get(event) ?? []) {
-      try {
-        const result = call(value as never)
-        if (isThenable(result)) {
-          Promise.resolve(result).catch(error => this.#onFailure(event, error))
-        }
-      } catch (error) {
-        this.#onFailure(event, error)
-      }
+    for (const { call } of this.#listeners.get(event) ?? []) this.emitTo(call, event, value)
+  }
+
+  /** Emits an event to one listener. */
+  emitTo<E extends keyof Events & string>(
+    listener: (value: never) => unknown,
+    event: E,
+    value: Events[E]
+  ): void {
+    try {
+      const result = listener(value as never)
+      if (isThenable(result)) Promise.resolve(result).catch(error => this.#onFailure(event, error))
+    } catch (error) {
+      this.#onFailure(event, error)
     }
   }
 }

@@ -40,7 +40,11 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
         connection: { ...connection, stream },
         read: async (schema, defaults) => requestOfJson(schema, queryOf(request), defaults)
       })
-      if (response.headersSent) stream.end('problem' in outcome ? outcome.problem : undefined)
+      const problem = 'problem' in outcome ? outcome.problem : undefined
+      // An EventSource never connects again after any status but 200.
+      const isEventSource = header('accept')?.includes('text/event-stream') === true
+      const mayPass = problem?.retry === true || problem?.status === 500
+      if (response.headersSent || (isEventSource && mayPass)) stream.end(problem)
       else respond(response, outcome)
     } else if (request.method === 'GET' && path === descriptionPath) {
       response.writeHead(200, { 'content-type': 'application/json' }).end(description)

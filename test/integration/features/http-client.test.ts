@@ -154,6 +154,20 @@ describe('sync', () => {
     await expect.poll(resumed, { timeout: 30_000 }).toMatchObject({ events: [{ msgid: 4 }] })
   })
 
+  it.for([
+    ['the device that has issued it', () => near],
+    ['another server', () => far]
+  ] as const)('reports a position from before confirmed events, at %s', async ([name, url]) => {
+    const uid = `old-${name.length}`
+    const user = new HttpUser(uid)
+    const start = await user.begin()
+    for (const text of ['a', 'b', 'c', 'd']) await api.sendMessage({ from: 'shop', to: uid, text })
+    const { next } = await user.receive(start, 3, { limit: 1 })
+    await user.sync({ since: next, waitSeconds: 0 })
+    const { events } = await user.receive(start, 2, {}, [url()])
+    expect(events).toMatchObject([{ type: 'reset' }, { message: { text: 'd' } }])
+  })
+
   it('gives a backlog of many conversations once and in order, in short positions', async () => {
     const uid = '"'.repeat(64)
     const user = new HttpUser(uid)
@@ -244,6 +258,22 @@ describe('sync', () => {
     await api[change]({ uid: change })
     expect(JSON.parse((await stream.next()).value!.data!)).toMatchObject({ code })
     await expect.poll(() => user.post('list-conversations', {})).toMatchObject({ code })
+  })
+
+  it('gives an EventSource a temporary error as an event, and a final one as a status', async () => {
+    const open = (token: string) => {
+      const headers = { authorization: `Bearer ${token}`, accept: 'text/event-stream' }
+      return fetch(`${near}/v1/events?device=d`, { headers })
+    }
+    const token = cluster.token('hasty')
+    const answers = await Promise.all(Array.from({ length: 30 }, () => open(token)))
+    await new HttpUser('hasty', token).sync({ waitSeconds: 0 })
+    const texts = await Promise.all(answers.map(answer => answer.text()))
+    expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200]))
+    expect(texts).toContainEqual(
+      expect.stringMatching(/^retry: \d+\nevent: problem\n.*"retry":true/)
+    )
+    expect((await open(cluster.token('hasty', -1))).status).toBe(401)
   })
 
   it('serves a bot, until its key is replaced', async () => {

@@ -194,6 +194,15 @@ http {
       proxy_read_timeout 320s;
       proxy_next_upstream error http_503 timeout non_idempotent;
       proxy_next_upstream_tries 2;
+      error_page 502 503 504 = @ringset_unavailable;
+    }
+    # No server has answered. An EventSource never connects again after any status but 200.
+    location @ringset_unavailable {
+      default_type text/event-stream;
+      if ($http_accept ~ text/event-stream) {
+        return 200 "retry: 1000\n\n";
+      }
+      return 503;
     }
     location /gateway/ {
       proxy_read_timeout {{ add 60 (div (dig "presence" "heartbeatMaxMs" 300000 .Values.config) 500) }}s;

@@ -43,6 +43,7 @@ import { StorageQuota } from './retention/storage-quota.ts'
 import { RoomHome } from './rooms/room-home.ts'
 import { SessionRoutes } from './session-routes.ts'
 import type { SharedPorts } from './shared-ports.ts'
+import { BranchStart } from './sync/branch-start.ts'
 import { ChangeIndex } from './sync/change-index.ts'
 import { StartTimes } from './sync/start-times.ts'
 
@@ -126,6 +127,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     requests,
     // Fails the unlogged commands of a term before later parts propose those of the next one.
     proposals,
+    branchStart: new BranchStart(parts, proposals),
     groups,
     online,
     rosters: new RosterUpkeep(shared, groups),

@@ -1,6 +1,7 @@
 import { errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Metrics } from '../../../base/ports.ts'
+import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import type { LogicCaller, LogicResult } from '../requests/logic-caller.ts'
 import type { Connection } from './connection.ts'
@@ -41,15 +42,15 @@ export class RouteCloser {
     this.#deadlineMs = deadlineMs
   }
 
-  /** @param issuedAtMs of the connect token. */
+  /** `issuedAtMs` is that of the connect token. */
   open(
     connection: Connection,
-    issuedAtMs: number,
+    { issuedAtMs, highWaterMark }: Omit<PayloadOf<'REGISTER'>, 'uid' | 'route'>,
     onDone: (result: LogicResult<'REGISTER'>) => void
   ): void {
     const { uid, route } = connection
     const sinceMs = this.#nowMs()
-    const payload = { uid, route: route!, issuedAtMs }
+    const payload = { uid, route: route!, issuedAtMs, highWaterMark }
     this.#caller.request('REGISTER', payload, this.#deadlineMs, result => {
       const nowMs = this.#nowMs()
       if (nowMs - sinceMs >= doubtMs) this.#copies.set(connection, nowMs + copyMs)

@@ -38,7 +38,8 @@ export class GroupRepeats implements FanOutSource {
     const last = page.messages.at(-1)!
     // The body is a part of a larger buffer, which must not stay in memory.
     const messages = [{ ...last, body: Buffer.from(last.body) }]
-    const push = packet('PUSH', { pages: [{ session, first, latest, messages }] })
+    const pages = [{ session, first, latest, messages }]
+    const push = packet('PUSH', { pages, mark: this.#pushes.mark })
     const sizeBytes = pushSizeBytes(push) + entryBytes
     const kept = { push, sizeBytes, untilMs: this.#env.nowMs() + keptMs }
     this.#ofPage.set(page, kept)

@@ -1,7 +1,7 @@
 import { Queue } from '../../../base/collections/queue.ts'
 import type { Metrics } from '../../../base/ports.ts'
 import type { ClientLinks } from '../../../protocol/client-links.ts'
-import type { Page } from '../../../protocol/packets/layouts.ts'
+import type { LogMark, Page } from '../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../protocol/packets/message-header.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { Connection } from '../connections/connection.ts'
@@ -14,6 +14,8 @@ const messageOverheadBytes = 48
  * encoded once.
  */
 export class Pushes {
+  /** That of the last DELIVER. A push carries it, because it may have messages up to there. */
+  mark: LogMark | undefined
   readonly #links: ClientLinks
   readonly #metrics: Metrics
   readonly #maxBytes: number
@@ -66,8 +68,9 @@ export class Pushes {
 
   /** The pages in their order, in packets of bounded size. */
   pack(pages: Page[]): Packet<'PUSH'>[] {
+    const { mark } = this
     if (pages.length === 1 && pageBytes(pages[0]!) <= this.#maxBytes)
-      return [packet('PUSH', { pages })]
+      return [packet('PUSH', { pages, mark })]
     const pushes: Packet<'PUSH'>[] = []
     let roomBytes = -1
     for (const page of pages) {
@@ -78,7 +81,7 @@ export class Pushes {
         continue
       }
       const parts = sizeBytes > this.#maxBytes ? splitPage(page, this.#maxBytes) : [page]
-      for (const part of parts) pushes.push(packet('PUSH', { pages: [part] }))
+      for (const part of parts) pushes.push(packet('PUSH', { pages: [part], mark }))
       roomBytes = this.#maxBytes - sizeBytes
     }
     return pushes

@@ -310,7 +310,8 @@ export class TabNetwork implements Network, Tabs {
       this.#tabsToAdopt.add(from)
       this.#post({ to: from })
     } else if (packet.kind === 'CONNECT') {
-      if (this.#welcome !== undefined) this.#post({ to: from, packet: this.#welcome })
+      const welcome = this.#welcome
+      if (welcome !== undefined) this.#post({ to: from, packet: welcomeFor(packet, welcome) })
     } else if (packet.kind === 'PING') {
       // The gateway expects heartbeats at the interval of this tab. Pages without messages, which
       // move a device to the newest ones, would reach all tabs.
@@ -376,6 +377,13 @@ export class TabNetwork implements Network, Tabs {
   #post(message: Request | Notice): void {
     if (!this.#isReleased) this.#channel?.postMessage(message)
   }
+}
+
+/** A tab that was opened after a rollback, or has handled it, must not get the report of it. */
+function welcomeFor(connect: Packet<'CONNECT'>, welcome: Packet<'CONNECTED'>): Packet<'CONNECTED'> {
+  const { highWaterMark } = connect.payload
+  const isAffected = highWaterMark && highWaterMark.branch !== welcome.payload.position.branch
+  return isAffected ? welcome : { ...welcome, payload: { ...welcome.payload, isRolledBack: false } }
 }
 
 /** Undefined if the browser refuses it. Some do while cookies are blocked. */

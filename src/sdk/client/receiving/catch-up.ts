@@ -49,6 +49,8 @@ interface CatchUpEnv {
  * since.
  */
 export class CatchUp {
+  /** The last answer on this connection has completed the comparison, and had all messages. */
+  isCompared = false
   readonly #env: CatchUpEnv
   readonly #inbox: Inbox
   readonly #send: (ping: PayloadOf<'PING'>) => number
@@ -125,6 +127,7 @@ export class CatchUp {
   }
 
   disconnected(): void {
+    this.isCompared = false
     this.#sequence = 0
     this.#heartbeatAtMs = Number.POSITIVE_INFINITY
     this.#pausedUntilMs = Number.POSITIVE_INFINITY
@@ -199,6 +202,7 @@ export class CatchUp {
     else if (position !== undefined) inbox.advance(position)
 
     const { isComplete } = inbox.position
+    this.isCompared = isComplete && !more
     const unfinished = more || inbox.hasGaps || isRepeated
     const hasProgress = this.#progress > this.#progressAtPing
     const hasNewGaps = inbox.hasGaps && !this.#hadGapsAtPing

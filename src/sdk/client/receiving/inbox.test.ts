@@ -1,8 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { summaryIn, summaryMessage } from '../../../protocol/content/summary.ts'
-import { breakMessage, eraMessages } from '../../../protocol/eras.ts'
+import { breakMessage, eraMessages, isMissedRange, lastBefore } from '../../../protocol/eras.ts'
 import type { Message, Page } from '../../../protocol/packets/layouts.ts'
+import { HighWaterMark } from './high-water-mark.ts'
 import { type Deliver, Inbox } from './inbox.ts'
 
 const message = (msgid: number): Message => ({
@@ -351,5 +352,48 @@ describe('a summary', () => {
     const inbox = new Inbox(() => 'done')
     inbox.acceptAll([page('s', 9, 9), summary(0, 9)])
     expect([inbox.cursor('s'), inbox.hasGaps]).toEqual([9, false])
+  })
+})
+
+describe('messages that are no longer stored', () => {
+  function inboxAt(cursor: number, branch: number | undefined) {
+    const got: string[] = []
+    const inbox = new Inbox(
+      (_, received) => {
+        const first = isMissedRange(received) ? `${lastBefore(received) + 1}..` : ''
+        got.push(`${first}${received.msgid}`)
+        return 'done'
+      },
+      [{ session: 's', msgid: cursor }]
+    )
+    inbox.highWaterMark = new HighWaterMark({
+      position: { slotEpoch: 1, index: 1, branch },
+      atMs: 0
+    })
+    return { inbox, got }
+  }
+
+  it.for([
+    ['after the cursor', 1, ['3..8', '9']],
+    ['after the user has joined', 6, ['6..8', '9']],
+    ['never, if the user has joined later', 9, ['9']]
+  ] as const)('are reported %s', ([, wantedFrom, expected]) => {
+    const { inbox, got } = inboxAt(2, 7)
+    inbox.accept({ ...page('s', 9, 9, 9), wantedFrom })
+    expect(got).toEqual(expected)
+  })
+
+  it('hold back a push until a heartbeat has explained them', () => {
+    const { inbox, got } = inboxAt(2, 7)
+    inbox.accept(page('s', 9, 9, 9))
+    expect([got, inbox.hasGaps]).toEqual([[], true])
+    inbox.accept({ ...page('s', 9, 8, 9), wantedFrom: 1 })
+    expect([got, inbox.hasGaps]).toEqual([['3..8', '9'], false])
+  })
+
+  it('are skipped if the set is too old to explain them', () => {
+    const { inbox, got } = inboxAt(2, undefined)
+    inbox.accept(page('s', 9, 9, 9))
+    expect(got).toEqual(['9'])
   })
 })

@@ -1,12 +1,13 @@
 import { Link, LinkedSet } from '../../../base/collections/linked-set.ts'
 import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { platformBytes } from '../../../base/platform-bytes.ts'
-import { isNext, nextEra } from '../../../protocol/eras.ts'
+import { eraMessages, isNext, missedRange, nextEra } from '../../../protocol/eras.ts'
 import type { Cursor, Message, Page, Position } from '../../../protocol/packets/layouts.ts'
 import { isSummary } from '../../../protocol/packets/message-header.ts'
 import { isGroup } from '../../../protocol/session.ts'
 import { isInShare } from '../../../protocol/share.ts'
 import { DevicePosition } from './device-position.ts'
+import { HighWaterMark } from './high-water-mark.ts'
 
 /**
  * Delivers a message of any kind. `done`: it is complete. `pending`: `settled` will be
@@ -21,9 +22,15 @@ export interface InboxOptions {
    */
   readonly aheadPerSession: number
   readonly ahead: number
+  /** Whether the listener gets a `missedRange` in place of messages that are no longer stored. */
+  readonly reportsMissed?: boolean
 }
 
-export const defaultInboxOptions: InboxOptions = { aheadPerSession: 512, ahead: 10_000 }
+export const defaultInboxOptions: InboxOptions = {
+  aheadPerSession: 512,
+  ahead: 10_000,
+  reportsMissed: true
+}
 
 const noMessages = new Map<number, Message>()
 const noCursors: readonly Cursor[] = []
@@ -96,6 +103,8 @@ class CursorList {
  */
 export class Inbox {
   readonly position: DevicePosition
+  /** An owner that stores the cursors stores it with them, and assigns it before the start. */
+  highWaterMark = new HighWaterMark()
   readonly #deliver: Deliver
   readonly #options: InboxOptions
   readonly #sessions = new Map<string, SessionState>()
@@ -193,6 +202,14 @@ export class Inbox {
     this.position.restart(undefined)
   }
 
+  /** Continues after these cursors, which its owner has found after the construction. */
+  restore(cursors: Iterable<Cursor>): void {
+    for (const { session, msgid } of cursors) {
+      const first = msgid + 1
+      this.accept({ session, first, latest: msgid, messages: [], wantedFrom: first })
+    }
+  }
+
   cursor(session: string): number {
     return this.#sessions.get(session)?.cursor ?? 0
   }
@@ -215,9 +232,7 @@ export class Inbox {
     const state = this.#state(page.session)
     const before = state.cursor
     state.latest = Math.max(state.latest, page.latest)
-    // Messages before `first` are no longer stored anywhere.
-    if (page.first > state.cursor + 1 && state.offered === undefined)
-      this.#moveCursor(state, page.first - 1)
+    if (page.first > state.cursor + 1 && state.offered === undefined) this.#skip(state, page)
     // Summaries are not acknowledged.
     const isSilent = page.messages[0]?.from === '' && this.#needsNoAck(state, page)
     let kept = false
@@ -230,6 +245,23 @@ export class Inbox {
     } else if (isSilent) this.#unreportedSessions.delete(state.unreportedLink)
     else this.#unreportedSessions.add(state.unreportedLink)
     return kept || state.cursor > before
+  }
+
+  /**
+   * Moves the cursor over messages that the set no longer has, or that are not for this device.
+   * Only the answer to a heartbeat tells which is the case. A set that names the branches of its
+   * log gives such answers, so the messages of its other pages wait for one.
+   */
+  #skip(state: SessionState, { first, wantedFrom }: Page): void {
+    const { reportsMissed } = this.#options
+    const awaitsAnswer = this.highWaterMark.value?.position.branch !== undefined
+    if (reportsMissed && awaitsAnswer && wantedFrom === undefined) return
+    // The break at the start of an era is a report itself.
+    const isReported = reportsMissed && first % eraMessages !== 0
+    const missedFrom = isReported ? Math.max(wantedFrom ?? first, state.cursor + 1) : first
+    const cursor = Math.min(missedFrom, first) - 1
+    if (cursor > state.cursor) this.#moveCursor(state, cursor)
+    if (missedFrom < first) this.#takeMessage(state, missedRange(missedFrom, first - 1))
   }
 
   #needsNoAck(state: SessionState, { messages }: Page): boolean {

@@ -4,6 +4,7 @@ import type { Delivery } from '../api.ts'
 import { withTimeout } from '../promises.ts'
 import {
   cursorKey,
+  markKey,
   type Progress,
   positionKey,
   positionText,
@@ -11,6 +12,7 @@ import {
 } from '../store/device-state.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import { type Consumer, Deliveries, type DeliveriesOptions } from './deliveries.ts'
+import { HighWaterMark, markText } from './high-water-mark.ts'
 import { type Deliver, defaultInboxOptions, Inbox } from './inbox.ts'
 import { MessageLoop } from './message-loop.ts'
 
@@ -49,12 +51,16 @@ export class Receiver {
     this.#inbox = this.#newInbox(progress)
   }
 
-  /** The positions belong to another cluster. */
-  forget(): void {
+  /**
+   * The positions belong to another cluster, or to another history of this one.
+   * @param startMs the device wants no message up to this time; 0: it wants all.
+   */
+  forget(startMs = 0): void {
     for (const session of this.#inbox.clear()) this.#saved?.set(cursorKey(session), undefined)
     this.#saved?.set(positionKey, undefined)
-    this.#saved?.set(startKey, undefined)
-    this.#inbox.position.startMs = 0
+    this.#saved?.set(startKey, startMs > 0 ? `${startMs}` : undefined)
+    this.#saved?.set(markKey, undefined)
+    this.#inbox.position.startMs = startMs
   }
 
   /** Saves where a device has started at the newest messages. */
@@ -93,11 +99,13 @@ export class Receiver {
 
   saveCursors(): void {
     if (this.#saved === undefined) return
-    for (const { session, msgid } of this.#inbox.takeChanged()) {
-      this.#saved.set(cursorKey(session), `${msgid}`)
-    }
+    const changed = this.#inbox.takeChanged()
+    for (const { session, msgid } of changed) this.#saved.set(cursorKey(session), `${msgid}`)
     const position = this.#inbox.takePosition()
     if (position !== undefined) this.#saved.set(positionKey, positionText(position))
+    // The mark must cover all that is stored.
+    const mark = (changed.length > 0 || position) && this.#inbox.highWaterMark.value
+    if (mark) this.#saved.set(markKey, markText(mark))
   }
 
   async flush(): Promise<void> {
@@ -117,10 +125,11 @@ export class Receiver {
     await withTimeout(this.#deliveries.close(), listenerPatienceMs).catch(() => {})
   }
 
-  #newInbox({ cursors, position, startMs = 0 }: Progress): Inbox {
+  #newInbox({ cursors, position, startMs = 0, highWaterMark }: Progress): Inbox {
     const deliver: Deliver = (session, message) => this.#deliveries.offer(session, message)
     const inbox = new Inbox(deliver, cursors, defaultInboxOptions, position)
     inbox.position.startMs = startMs
+    inbox.highWaterMark = new HighWaterMark(highWaterMark)
     return inbox
   }
 }

@@ -12,6 +12,19 @@ export function freshKeyId(): number {
   return idOf(crypto.getRandomValues(new Uint8Array(8)))
 }
 
+/** No device uses more ids in a millisecond. */
+const idsPerMs = 1_024
+
+/**
+ * The first counted clientMsgId of a run that starts at this time of the wall clock. It is above
+ * the ids of all runs that have started earlier. A random part separates simultaneous runs.
+ */
+export function firstIdAt(wallMs: number): number {
+  const id = Math.floor(wallMs) * idsPerMs + (freshKeyId() % idsPerMs)
+  // A clock far in the future must leave room for the counter.
+  return Math.min(id, firstKeyId - 2 ** 40)
+}
+
 /** A random `MessageOrder.stream`. */
 export function freshStream(): number {
   return freshKeyId() % 2 ** 48

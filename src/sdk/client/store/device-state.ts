@@ -1,5 +1,6 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { Cursor, Position } from '../../../protocol/packets/layouts.ts'
+import { type Mark, markOf } from '../receiving/high-water-mark.ts'
 import type { StoredValues } from './store.ts'
 
 /** What a device has received. */
@@ -9,6 +10,7 @@ export interface Progress {
   readonly position: Position | undefined
   /** The device has skipped the messages up to this time, also in sessions without a cursor. */
   readonly startMs?: number
+  readonly highWaterMark?: Mark | undefined
 }
 
 /** The stored identity and progress of one device. */
@@ -18,6 +20,8 @@ export interface DeviceState extends Progress {
   readonly deviceId: string | undefined
   /** Id of the cluster that the cursors belong to. */
   readonly cluster: string | undefined
+  /** Ids of the clusters to which the device was connected before that one. */
+  readonly formerClusters: readonly string[]
   /** Lower bound of the unused message ids. */
   readonly nextClientMsgId: number
   /** Sequence of the last connection; 0: the device has not started yet. */
@@ -33,6 +37,7 @@ const cursorPrefix = 'cursor/'
 
 export const startKey = 'startMs'
 export const positionKey = 'position'
+export const markKey = 'highWaterMark'
 
 export function positionText({ slotEpoch, index }: Position): string {
   return `${slotEpoch}/${index}`
@@ -64,11 +69,13 @@ export function deviceState(values: StoredValues): DeviceState {
     uid: values.get('uid'),
     deviceId: values.get('deviceId'),
     cluster: values.get('cluster'),
+    formerClusters: values.get('formerClusters')?.split(' ') ?? [],
     nextClientMsgId: count(values, 'nextClientMsgId', 1),
     connSeq: count(values, 'connSeq', 0),
     cursors,
     startMs: count(values, startKey, 0),
-    position: positionOf(values.get(positionKey))
+    position: positionOf(values.get(positionKey)),
+    highWaterMark: markOf(values.get(markKey))
   }
 }
 

@@ -6,7 +6,7 @@ import type { Conversations } from '../conversations/conversations.ts'
 import type { ConnectedCluster, Start } from '../core-env.ts'
 import type { Emitter } from '../emitter.ts'
 import type { Receiver } from '../receiving/receiver.ts'
-import { freshKeyId } from '../sending/message-key.ts'
+import { firstIdAt, freshKeyId } from '../sending/message-key.ts'
 import type { Outbox } from '../sending/outbox.ts'
 import { deviceState, type Progress } from './device-state.ts'
 import type { SavedState } from './saved-state.ts'
@@ -17,6 +17,7 @@ interface DeviceStartOptions {
   readonly receiver: Receiver
   readonly conversations: Conversations
   readonly events: Emitter<ClientEvents>
+  readonly log: Log
   /** Sequence of the present connection. */
   readonly connSeq: () => number
 }
@@ -27,6 +28,8 @@ export class DeviceStart {
   restoredFrom = 0
   readonly #options: DeviceStartOptions
   #done = Promise.resolve()
+  #hasResetListener = false
+  #earlyReset: ClientEvents['reset'] | undefined
 
   constructor(options: DeviceStartOptions) {
     this.#options = options
@@ -51,16 +54,49 @@ export class DeviceStart {
   }
 
   /** See `CoreEnv.onCluster`. */
-  onCluster({ clusterId, restoredEra }: ConnectedCluster): Start | undefined {
-    const { device, receiver, conversations, events } = this.#options
+  onCluster(cluster: ConnectedCluster): Start | undefined {
+    const { device, receiver, conversations } = this.#options
+    const { clusterId, restoredEra, isRolledBack } = cluster
     const restored = restoredEra > 0
     this.restoredFrom = restoredEra * eraMessages
-    if (device.joined(clusterId, restored)) return undefined
+    const change = device.joined(clusterId, restored)
+    if (change === 'returned' || (change === 'none' && isRolledBack)) this.#onRollback(cluster)
+    if (change !== 'replaced') return undefined
     if (restored) receiver.continueBefore(this.restoredFrom)
     else receiver.forget()
     conversations.forget()
-    events.emit('reset', { restored })
+    this.#emitReset({ restored })
     return restored ? undefined : this.begin()
+  }
+
+  /**
+   * The cluster has gone back to a state that the device has left. The msgids of the cursors may
+   * name other messages now. All new messages are stored after those that the device has, so it
+   * continues by time.
+   */
+  #onRollback({ serverTimeMs }: ConnectedCluster): void {
+    const { receiver, conversations, log } = this.#options
+    const markMs = receiver.inbox.highWaterMark.value?.atMs ?? 0
+    receiver.forget(Math.min(markMs, Math.floor(serverTimeMs)))
+    conversations.forget()
+    log.warn('client_cluster_rolled_back', {})
+    this.#emitReset({ restored: true })
+  }
+
+  /**
+   * The application has added a listener for `reset`. Returns the event that it has missed: the
+   * first connection emits it before `connect` resolves.
+   */
+  takeEarlyReset(): ClientEvents['reset'] | undefined {
+    const event = this.#earlyReset
+    this.#hasResetListener = true
+    this.#earlyReset = undefined
+    return event
+  }
+
+  #emitReset(event: ClientEvents['reset']): void {
+    if (!this.#hasResetListener) this.#earlyReset = event
+    this.#options.events.emit('reset', event)
   }
 }
 
@@ -114,6 +150,7 @@ interface DeviceOptions {
 }
 
 const idBytes = 16
+const formerClustersMax = 8
 
 /** The identity of a client, which it keeps across restarts if it has a store. */
 export class Device {
@@ -124,6 +161,7 @@ export class Device {
   #id = ''
   #uid = ''
   #cluster: string | undefined
+  #formerClusters: readonly string[] = []
   /** Sequence of the last connection of earlier runs. */
   connSeq = 0
   /** Set while a device that starts at the newest messages does not know them all yet. */
@@ -149,12 +187,16 @@ export class Device {
     const state = deviceState(values)
     this.#uid = state.uid ?? ''
     this.#cluster = state.cluster
+    this.#formerClusters = state.formerClusters
     if (uid !== '') this.claim(uid)
     this.#id = deviceId ?? state.deviceId ?? randomId()
     // Without a store, the ids of earlier runs of this device are unknown. It then uses random ids
     // instead of a counter.
     const unknown = this.#saved === undefined && deviceId !== undefined
-    const firstId = unknown ? freshKeyId() : state.nextClientMsgId
+    // The store may be a copy, or may have been put back, so ids above its own may have been used.
+    const isNew = deviceId === undefined && state.deviceId === undefined
+    const nextId = Math.max(state.nextClientMsgId, isNew ? 1 : firstIdAt(Date.now()))
+    const firstId = unknown ? freshKeyId() : nextId
     const idCeiling = this.#saved ? firstId + idBlock : Number.MAX_SAFE_INTEGER
     this.connSeq = state.connSeq
     // A store that was cleared during a run has only the later changes, and no id.
@@ -184,19 +226,25 @@ export class Device {
   }
 
   /**
-   * The device is connected to this cluster. Returns false if its positions belong to another one,
-   * where the same sessions had other messages. It then starts anew, unless this one is `restored`.
+   * The device is connected to this cluster. Unless the result is `none`, its positions belong to
+   * another one, where the same sessions had other messages.
+   * - `replaced`: the device starts anew, unless this cluster is `restored`.
+   * - `returned`: the device was in this cluster before, as when a restore is taken back.
    */
-  joined(clusterId: number, restored: boolean): boolean {
+  joined(clusterId: number, restored: boolean): 'none' | 'replaced' | 'returned' {
     const before = this.#cluster
     const cluster = clusterId.toString(16).padStart(12, '0')
-    if (cluster === before) return true
+    if (cluster === before) return 'none'
     this.#cluster = cluster
     this.#saved?.set('cluster', cluster)
-    if (before === undefined) return true
+    if (before === undefined) return 'none'
+    const hasReturned = this.#formerClusters.includes(cluster)
+    this.#formerClusters = [before, ...this.#formerClusters].slice(0, formerClustersMax)
+    this.#saved?.set('formerClusters', this.#formerClusters.join(' '))
+    if (hasReturned) return 'returned'
     if (!restored) this.starting = this.#options.startAt === 'newest'
     this.#options.log.warn('client_cluster_replaced', { before, cluster, restored })
-    return false
+    return 'replaced'
   }
 
   /** The positions of all sessions are in the store. */

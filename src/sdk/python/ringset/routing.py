@@ -184,19 +184,27 @@ class Routing:
     def on_close(self, link: Link) -> None:
         del self._links[link.address]
         self._notify_of_links()
-        if self.table is None and link.error:
+        if link.error and (self.table is None or link.address in self._seeds):
             self._failures[link.address] = link.error
-            errors = [self._failures.get(seed) for seed in self._seeds]
-            if all(error and not error.retry for error in errors):
+            if self._final_refusal():
                 self._decided.set()
         for request in self._pending.values():
             if request.link is link:
                 request.woken.set()
 
+    def _final_refusal(self) -> RingsetError | None:
+        """The reason why all given addresses refuse this client, as they do after a restore."""
+        errors = [self._failures.get(seed) for seed in self._seeds]
+        is_linked = any(link.is_open for link in self._links.values())
+        is_refused = all(error and not error.retry for error in errors)
+        return errors[0] if is_refused and not is_linked else None
+
     async def _step(self, request: Request, table: Table) -> None:
         """Makes one attempt, and pauses unless there is a better destination."""
         if self._is_closed:
             raise RingsetError("CLIENT_CLOSED", in_doubt=request.in_doubt)
+        if final := self._final_refusal():
+            raise RingsetError(final.code, final.text, request.in_doubt)
         set_id = table.owners[table.slot_of(request.key)].set_id
         leader = self._leader(set_id)
         routers = [each for each in table.routers[set_id] if each.address and each.is_voter]

@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto'
 import type { IPublishPacket } from 'mqtt-packet'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Clock, Metrics } from '../../../base/ports.ts'
+import { isBreak, lastBefore, missedRange } from '../../../protocol/eras.ts'
 import type { Cursor, Message, Page } from '../../../protocol/packets/layouts.ts'
 import type { RoomMessage } from '../../../protocol/packets/room-kinds.ts'
 import { p2pSession } from '../../../protocol/session.ts'
@@ -30,6 +31,12 @@ interface DeliveriesParts {
   readonly metrics: Metrics
 }
 
+interface Unsent {
+  readonly packet: IPublishPacket
+  readonly place: Cursor
+  readonly isGap: boolean
+}
+
 /**
  * The messages for a client. The inbox orders them and finds missing ones. Its cursors move when a
  * message is written; those of `takeAcknowledged` stay before each message that lacks its PUBACK.
@@ -40,7 +47,7 @@ export class Deliveries {
   #isOpen = false
   readonly #waiting = new WaitingMessages()
   /** The packets of one message that are not written yet. */
-  readonly #unsent: { readonly packet: IPublishPacket; readonly place: Cursor }[] = []
+  readonly #unsent: Unsent[] = []
   /** By packet identifier. */
   readonly #inFlight = new Map<number, Cursor>()
   /** Random, because some clients send the PUBACKs of their previous connection. */
@@ -48,6 +55,11 @@ export class Deliveries {
   /** Conversations with a PUBACK since the last `takeAcknowledged`. */
   readonly #acknowledged = new Set<string>()
   #progressAtMs = 0
+  /**
+   * Stored cursors lag behind the PUBACKs, so any message that a resumed session finds waiting may
+   * have been sent before. It gets the flag DUP.
+   */
+  #mayRepeat = false
 
   constructor(parts: DeliveriesParts) {
     this.#parts = parts
@@ -59,10 +71,14 @@ export class Deliveries {
 
   /** Continues at the cursors of a stored session. */
   restore(cursors: Iterable<Cursor>): void {
-    for (const { session, msgid } of cursors) {
-      this.inbox.accept({ session, first: msgid + 1, latest: msgid, messages: [] })
-    }
+    this.inbox.restore(cursors)
     this.inbox.takeChanged()
+    this.#mayRepeat = true
+  }
+
+  /** The inbox knows all messages that existed when the connection began. */
+  caughtUp(): void {
+    if (this.#waiting.size === 0) this.#mayRepeat = false
   }
 
   /** Messages are written only between `open` and `stop`. */
@@ -157,18 +173,29 @@ export class Deliveries {
   }
 
   #write(session: string, message: Message): void {
-    const place = { session, msgid: message.msgid }
-    for (const [publication, match] of this.#matchesOf(session, message)) {
-      this.#unsent.push({ packet: packetOf(publication, match), place })
-    }
+    this.#unsent.push(...this.#packetsOf(session, message))
     this.#writeUnsent()
+  }
+
+  #packetsOf(session: string, message: Message): Unsent[] {
+    // A gap without its PUBACK must be reported again from its start.
+    const place = { session, msgid: isBreak(message) ? lastBefore(message) + 1 : message.msgid }
+    return this.#matchesOf(session, message).map(([publication, match]) => {
+      const packet = { ...packetOf(publication, match), dup: this.#mayRepeat && match.qos === 1 }
+      return { packet, place, isGap: isBreak(message) }
+    })
   }
 
   #writeUnsent(): void {
     while (this.#unsent.length > 0 && this.#mayWrite()) {
-      const { packet, place } = this.#unsent.shift()!
+      const { packet, place, isGap } = this.#unsent.shift()!
       if (packet.qos === 1) packet.messageId = this.#nextPacketId()
-      if (this.#send(packet) && packet.qos === 1) this.#inFlight.set(packet.messageId!, place)
+      const isSent = this.#send(packet)
+      if (!isSent && !isGap) {
+        const { session, msgid } = place
+        this.#unsent.unshift(...this.#packetsOf(session, missedRange(msgid, msgid)))
+      }
+      if (isSent && packet.qos === 1) this.#inFlight.set(packet.messageId!, place)
       else {
         this.#acknowledged.add(place.session)
         this.#progressAtMs = this.#parts.clock.nowMs()

@@ -4,7 +4,7 @@ import type { Clock, Metrics, Random } from '../../../base/ports.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import { ClientCore } from '../../../sdk/client/client-core.ts'
 import { AddressBook } from '../../../sdk/client/connection/address-book.ts'
-import type { DialEvents } from '../../../sdk/client/core-env.ts'
+import type { ConnectedCluster, DialEvents } from '../../../sdk/client/core-env.ts'
 import { freshStream } from '../../../sdk/client/sending/message-key.ts'
 import { defaultOutboxOptions, Outbox } from '../../../sdk/client/sending/outbox.ts'
 import type { SessionStore, StoredSession } from '../../foundation/devices/stored-session.ts'
@@ -112,11 +112,7 @@ export class MqttSession {
    * a stored session continues. It may not settle after `end`.
    */
   async start(connected: Packet<'CONNECTED'>): Promise<boolean> {
-    const { uid, deviceId, assignedClientId, sessionSeconds } = this.#request
-    const isAnonymous = assignedClientId !== undefined && sessionSeconds === 0
-    const stored = isAnonymous
-      ? undefined
-      : await this.#env.store.open(uid, deviceId, this.#request)
+    const stored = await this.#open(connected.payload)
     if (this.#phase === 'ended') return false
     this.#stored = stored
     if (stored?.isResumed) {
@@ -135,6 +131,21 @@ export class MqttSession {
     return stored?.isResumed === true
   }
 
+  /**
+   * A session from a backup would repeat all that its client has acknowledged since. It is replaced
+   * by a new one, which MQTT reports as Session Present 0.
+   */
+  async #open(cluster: ConnectedCluster): Promise<StoredSession | undefined> {
+    const { uid, deviceId, assignedClientId, cleanStart, sessionSeconds } = this.#request
+    if (assignedClientId !== undefined && sessionSeconds === 0) return undefined
+    const open = (cleanStart: boolean) =>
+      this.#env.store.open(uid, deviceId, { cleanStart, sessionSeconds })
+    const found = await open(cleanStart)
+    const stored = found?.isRestored(cluster) ? await open(true) : found
+    stored?.setHistory({ clusterId: cluster.clusterId })
+    return stored
+  }
+
   /** Pushes before the start are ignored: the first PING finds their messages. */
   onGatewayPacket(received: Packet): void {
     if (this.#core.state !== 'connected') return
@@ -142,6 +153,7 @@ export class MqttSession {
       received.payload.pages = this.deliveries.admit(received.payload.pages)
     }
     this.#gateway!.onPacket(received)
+    if (this.#core.isCurrent) this.deliveries.caughtUp()
   }
 
   /** SUBACK follows the joins of rooms, and the save of a persistent session. */

@@ -4,7 +4,7 @@ import { RingsetError } from '../../../base/errors.ts'
 import { parseJson } from '../../../base/parse-json.ts'
 import { decodeBody, type Encoded, encodeBody } from '../../../protocol/content/content.ts'
 import { messageTypes } from '../../../protocol/content/message-check.ts'
-import { isBreak } from '../../../protocol/eras.ts'
+import { isBreak, lastBefore } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import type { RoomMessage } from '../../../protocol/packets/room-kinds.ts'
@@ -35,19 +35,20 @@ export function encodedOf(publish: IPublishPacket): Encoded {
   return encodeBody(bodyOf(publish), 'payload')
 }
 
-/** A message, an amendment or a message of a room, as subscribers get it. */
+/** An amendment, or a range of messages that cannot be delivered. */
+type Update =
+  | { readonly kind: string; readonly target: number }
+  | { readonly kind: 'gap'; readonly firstMsgid: number; readonly lastMsgid: number }
+
+/** A message, an update or a message of a room, as subscribers get it. */
 export class Publication {
   /** Without the prefix for JSON. */
   readonly topic: string
   readonly #message: Encoded & { readonly from: string; readonly atMs: number }
   readonly #id: number
-  readonly #update: { readonly kind: string; readonly target: number } | undefined
+  readonly #update: Update | undefined
 
-  constructor(
-    topic: string,
-    message: Message | RoomMessage,
-    update?: { readonly kind: string; readonly target: number }
-  ) {
+  constructor(topic: string, message: Message | RoomMessage, update?: Update) {
     this.topic = topic
     this.#message = message
     this.#id = 'msgid' in message ? message.msgid : message.id
@@ -77,6 +78,7 @@ export class Publication {
   #content(): object {
     const { body } = this.#message
     const kind = this.#update?.kind ?? 'edit'
+    if (kind === 'gap') return {}
     if (kind !== 'edit') return body.length === 0 ? {} : { emoji: body.toString() }
     const { type, content } = decodeBody(this.#message)
     return type === 'bytes' || type === 'other' ? { type, body } : { type, ...content }
@@ -94,12 +96,16 @@ export function publicationOf(
   message: Message,
   uid: string
 ): Publication | undefined {
+  if (isBreak(message)) {
+    const range = { firstMsgid: lastBefore(message) + 1, lastMsgid: message.msgid }
+    return new Publication(inboxTopic(session, uid, 'updates'), message, { kind: 'gap', ...range })
+  }
   const kind = amendmentKind(message)
   if (kind !== undefined) {
     const update = { kind, target: message.header!.target }
     return new Publication(inboxTopic(session, uid, 'updates'), message, update)
   }
-  const isShown = isContent(message) && !isBreak(message) && statusOf(message).recalledAtMs === 0
+  const isShown = isContent(message) && statusOf(message).recalledAtMs === 0
   return isShown ? new Publication(inboxTopic(session, uid, 'messages'), message) : undefined
 }
 

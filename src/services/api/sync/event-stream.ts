@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http'
-import { EventSchema } from '../../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { EventSchema, type Problem } from '../../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '../../../net/rpc/plain.ts'
 import { jsonOf } from '../wire.ts'
 import type { SyncEvent } from './events.ts'
 
@@ -25,21 +26,26 @@ export class EventStream {
 
   /** Without an event, it only keeps proxies from closing the connection. */
   write(position: string, event: SyncEvent | undefined): void {
-    const response = this.#response
-    if (!response.headersSent) {
-      response.writeHead(200, {
-        'content-type': 'text/event-stream',
-        'cache-control': 'no-store',
-        'x-content-type-options': 'nosniff',
-        'x-accel-buffering': 'no'
-      })
-      response.write(`retry: ${retryMs}\n`)
-    }
+    if (!this.#response.headersSent) this.#writeHead(retryMs)
     const data = event && `data: ${JSON.stringify(jsonOf(EventSchema, event))}\n`
-    response.write(`id: ${position}\n${data ?? ''}\n`)
+    this.#response.write(`id: ${position}\n${data ?? ''}\n`)
   }
 
-  end(problem: object | undefined): void {
+  /** The client connects again after the pause that the problem asks for. */
+  end(problem: Plain<Problem> | undefined): void {
+    const pauseMs = Math.max(problem?.retryAfterMs ?? 0, retryMs)
+    if (!this.#response.headersSent) this.#writeHead(pauseMs)
+    else if (pauseMs > retryMs) this.#response.write(`retry: ${pauseMs}\n`)
     this.#response.end(problem && `event: problem\ndata: ${JSON.stringify(problem)}\n\n`)
+  }
+
+  #writeHead(pauseMs: number): void {
+    this.#response.writeHead(200, {
+      'content-type': 'text/event-stream',
+      'cache-control': 'no-store',
+      'x-content-type-options': 'nosniff',
+      'x-accel-buffering': 'no'
+    })
+    this.#response.write(`retry: ${pauseMs}\n`)
   }
 }

@@ -5,19 +5,21 @@ import type { Message } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import { ClientCore } from '../../../sdk/client/client-core.ts'
 import { AddressBook } from '../../../sdk/client/connection/address-book.ts'
-import type { ClientState, DialEvents } from '../../../sdk/client/core-env.ts'
-import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
+import type { ClientState, ConnectedCluster, DialEvents } from '../../../sdk/client/core-env.ts'
+import { HighWaterMark } from '../../../sdk/client/receiving/high-water-mark.ts'
+import { type Deliver, defaultInboxOptions, Inbox } from '../../../sdk/client/receiving/inbox.ts'
 import { defaultOutboxOptions, Outbox } from '../../../sdk/client/sending/outbox.ts'
 import { type ReadReceived, readMissed } from '../../features/bots/missed-messages.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'
 import { cursorBytes, type StoredSession } from '../../foundation/devices/stored-session.ts'
 import { WaitingMessages } from '../../foundation/devices/waiting-messages.ts'
-import { eventOf, type SyncEvent } from './events.ts'
+import { confirm, type Presented, resume, revisionOf } from './confirmations.ts'
+import { eventOf, resetEvent, type SyncEvent } from './events.ts'
 import { linkGateway } from './gateway-link.ts'
 import { cursorsBytesMax, decodePosition, encodePosition } from './position.ts'
 
-/** That of two uids which consist of quotation marks. */
+/** The size of the largest cursor as JSON: both uids of its session consist of quotation marks. */
 const longestCursorBytes = 300
 
 export interface DeviceParts {
@@ -27,6 +29,7 @@ export interface DeviceParts {
   readonly uid: string
   readonly deviceId: string
   readonly stored: StoredSession
+  readonly presented: Presented
   /** The token or the key with which it was opened. */
   readonly secret: string
   /** Makes connect tokens if `secret` is a key. */
@@ -51,8 +54,11 @@ interface Step {
 export class SyncDevice {
   /** Why it has no connection. */
   error: RingsetError | undefined
-  /** False until a new session has a cursor in each conversation. `save` and `take` need that. */
-  isStarted: boolean
+  /**
+   * False until the set has checked the presented position, and until a new session has a cursor in
+   * each conversation. `save`, `take` and `position` need that.
+   */
+  isStarted = false
   readonly #parts: DeviceParts
   readonly #issuer: number
   readonly #inbox: Inbox
@@ -65,18 +71,25 @@ export class SyncDevice {
   /** The cursors of the events that the client has not confirmed. */
   readonly #given = new Map<string, number>()
   #givenBytes = 0
-  #isCompared = false
+  /** Undefined before the first connection. */
+  #clusterId: number | undefined
+  #reset: 'none' | 'due' | 'given' = 'none'
 
   constructor(parts: DeviceParts) {
-    const { context, random, deviceId, stored, secret, issue } = parts
+    const { context, random, deviceId, stored, presented, secret, issue } = parts
     const { nowMs, wallMs } = context.clock
     this.#parts = parts
     this.#issuer = random.id48()
-    this.isStarted = stored.isResumed
-    this.#inbox = new Inbox((session, message) => {
+    const deliver: Deliver = (session, message) => {
       this.#waiting.set(session, message)
       return 'pending'
-    }, stored.cursors)
+    }
+    // `#readSkipped` finds the missed messages, because the archive may have them.
+    const options = { ...defaultInboxOptions, reportsMissed: false }
+    this.#inbox = new Inbox(deliver, stored.cursors, options)
+    if (typeof presented !== 'string') {
+      this.#inbox.highWaterMark = new HighWaterMark(presented.basis?.mark)
+    }
     this.#core = new ClientCore(
       {
         random,
@@ -85,6 +98,7 @@ export class SyncDevice {
         token: done => done(issue?.() ?? secret),
         dial: (_, events) => this.#dial(events),
         onState: (state, error) => this.#onState(state, error),
+        onCluster: cluster => void this.#onCluster(cluster),
         onStarted: stored.isResumed ? undefined : () => this.#onStarted()
       },
       { deviceId, class: 'bot', connSeq: 0, freshTokens: issue !== undefined },
@@ -109,8 +123,7 @@ export class SyncDevice {
 
   /** Whether the lack of an event means that nothing has happened. */
   get isCurrent(): boolean {
-    const isBehind = this.#inbox.hasGaps || !this.#isCompared
-    return this.isStarted && this.isConnected && !isBehind
+    return this.isStarted && this.#core.isCurrent
   }
 
   /** Whether a position could not hold the cursor of a further conversation. */
@@ -120,8 +133,10 @@ export class SyncDevice {
 
   /** Confirms all events that it has given. */
   get position(): string {
-    const position = { issuer: this.#issuer, cursors: this.#given }
-    return encodePosition(this.#parts.stored.secret, position)
+    const { stored } = this.#parts
+    const mark = this.#inbox.highWaterMark.value
+    const basis = { clusterId: this.#clusterId!, revision: revisionOf(stored), mark }
+    return encodePosition(stored.secret, { issuer: this.#issuer, cursors: this.#given, basis })
   }
 
   start(): void {
@@ -139,13 +154,15 @@ export class SyncDevice {
   /** Confirms the given events, if the client has all of them. Otherwise it needs a new device. */
   continues(secret: string, since: string | undefined): boolean {
     const { stored } = this.#parts
-    if (this.hasEnded || secret !== this.secret) return false
-    if (since === undefined) return this.#given.size === 0
+    if (this.hasEnded || !this.isStarted || secret !== this.secret) return false
+    if (since === undefined) {
+      return this.#given.size === 0 && this.#reset === 'none'
+    }
     const position = decodePosition(stored.secret, since)
     if (position?.issuer !== this.#issuer) return false
-    const given = [...this.#given].map(([session, msgid]) => ({ session, msgid }))
-    if (given.some(({ session, msgid }) => position.cursors.get(session) !== msgid)) return false
-    stored.advance(given)
+    const hasAll = [...this.#given].every(([id, msgid]) => position.cursors.get(id) === msgid)
+    if (!hasAll || !confirm(stored, position, this.#clusterId!)) return false
+    this.#reset = 'none'
     this.#given.clear()
     this.#givenBytes = 0
     return true
@@ -159,14 +176,20 @@ export class SyncDevice {
 
   /** The next event, unless there is none or `isFull`. Rejects with the errors of the set. */
   async take(): Promise<{ event: SyncEvent; sizeBytes: number } | undefined> {
-    const { uid, stored } = this.#parts
+    const { context, uid, stored } = this.#parts
+    if (this.#reset === 'due') {
+      this.#reset = 'given'
+      return { event: resetEvent(context.clock.wallMs()), sizeBytes: 0 }
+    }
+    const { skipToMs = 0 } = stored.history
     while (!this.isFull) {
       const skipped = this.#missed.length === 0 ? this.#findSkipped() : undefined
       if (skipped !== undefined) this.#missed = await this.#readSkipped(skipped)
       const step = this.#missed.shift() ?? this.#takeWaiting()
       if (step === undefined) break
       const { session, msgid, message } = step
-      const event = message && eventOf(uid, session, message)
+      const isWanted = message !== undefined && message.atMs > skipToMs
+      const event = isWanted ? eventOf(uid, session, message) : undefined
       if (this.#given.has(session)) this.#given.set(session, msgid)
       else if (event === undefined) stored.advance([step])
       else {
@@ -239,11 +262,24 @@ export class SyncDevice {
     }
     const wasCurrent = this.isCurrent
     events.onPacket(received)
-    if (kind === 'PONG')
-      this.#isCompared = this.#inbox.position.isComplete && !received.payload.more
     if (kind === 'NOTICE' || (kind === 'PONG' && wasCurrent && this.isCurrent)) return
     this.#parts.onActivity()
     this.#parts.onChange()
+  }
+
+  #onCluster(cluster: ConnectedCluster): void {
+    const { stored, presented } = this.#parts
+    if (this.#clusterId !== undefined) {
+      // The history has changed since the first connection. The next call gets the reset.
+      if (cluster.clusterId !== this.#clusterId || cluster.isRolledBack) this.close()
+      return
+    }
+    this.#clusterId = cluster.clusterId
+    if (!resume(stored, presented, cluster)) this.#reset = 'due'
+    else if (typeof presented !== 'string') {
+      this.#inbox.restore([...presented.cursors].map(([session, msgid]) => ({ session, msgid })))
+    }
+    this.isStarted = stored.isResumed
   }
 
   #onStarted(): void {
@@ -254,7 +290,6 @@ export class SyncDevice {
   #onState(state: ClientState, error: RingsetError | undefined): void {
     if (state === 'kicked') this.error = new RingsetError('SYNC_INTERRUPTED')
     else if (state === 'connected' || error !== undefined) this.error = error
-    this.#isCompared = false
     this.#parts.onActivity()
     this.#parts.onChange()
   }

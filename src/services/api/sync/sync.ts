@@ -9,7 +9,7 @@ import {
   sessionSecondsMax
 } from '../../foundation/devices/stored-session.ts'
 import type { EventStream } from './event-stream.ts'
-import { resetEvent, type SyncEvent } from './events.ts'
+import type { SyncEvent } from './events.ts'
 import { checkPosition, decodePosition } from './position.ts'
 import { SyncDevice } from './sync-device.ts'
 
@@ -200,12 +200,11 @@ export class SyncDevices {
     const { stream, hold } = call.connection
     turn.check()
     const continues = slot.device?.continues(call.secret, call.since) === true
-    const isKnown = continues || (await this.#open(slot, turn, call))
+    if (!continues) await this.#open(slot, turn, call)
     const device = slot.device!
-    const first = isKnown ? [] : [resetEvent(clock.wallMs())]
     if (stream === undefined) {
       hold(call.waitMs)
-      const events = await this.#collect(device, turn, call, first)
+      const events = await this.#collect(device, turn, call)
       return { events, next: device.position }
     }
     stream.onDrain(turn.wake)
@@ -213,12 +212,7 @@ export class SyncDevices {
     // The first id shows the client that its device exists.
     for (let waitMs = 0; clock.nowMs() < endMs && !device.isFull; waitMs = keepAliveMs) {
       hold(waitMs)
-      const [event] = await this.#collect(
-        device,
-        turn,
-        { ...call, waitMs, limit: 1 },
-        first.splice(0)
-      )
+      const [event] = await this.#collect(device, turn, { ...call, waitMs, limit: 1 })
       stream.write(device.position, event)
       // The deadline of the connection ends this.
       while (stream.isFull) await turn.sleep(keepAliveMs)
@@ -226,8 +220,8 @@ export class SyncDevices {
     return { events: [], next: device.position }
   }
 
-  /** Replaces the device by one at the position of the call. False if that is unknown. */
-  async #open(slot: Slot, turn: Turn, call: SyncCall): Promise<boolean> {
+  /** Replaces the device by one at the position of the call. */
+  async #open(slot: Slot, turn: Turn, call: SyncCall): Promise<void> {
     const { uid, secret, since } = call
     const deviceId = httpPrefix + call.device
     this.#closeDevice(slot)
@@ -236,8 +230,6 @@ export class SyncDevices {
     const lifetime = { cleanStart: false, sessionSeconds: sessionSecondsMax }
     const stored = (await this.#store.open(uid, deviceId, lifetime))!
     turn.check()
-    const position = since === undefined ? undefined : decodePosition(stored.secret, since)
-    stored.advance([...(position?.cursors ?? [])].map(([session, msgid]) => ({ session, msgid })))
     slot.device = new SyncDevice({
       context: this.#context,
       forwarder: this.#options.forwarder,
@@ -245,6 +237,8 @@ export class SyncDevices {
       uid,
       deviceId,
       stored,
+      presented:
+        since === undefined ? 'nothing' : (decodePosition(stored.secret, since) ?? 'unknown'),
       secret,
       issue: call.key?.issue,
       onChange: () => slot.turn?.wake(),
@@ -252,17 +246,16 @@ export class SyncDevices {
     })
     this.#bySecret.set(secret, slot.device)
     slot.device.start()
-    return since === undefined || position !== undefined
   }
 
   /** Waits until there are events, or until the time has passed and there are certainly none. */
   async #collect(
     device: SyncDevice,
     turn: Turn,
-    { waitMs, limit, key }: SyncCall,
-    events: SyncEvent[]
+    { waitMs, limit, key }: SyncCall
   ): Promise<SyncEvent[]> {
     const { clock, metrics } = this.#context
+    const events: SyncEvent[] = []
     const endMs = clock.nowMs() + waitMs
     let failAtMs = Number.POSITIVE_INFINITY
     for (;;) {

@@ -1,5 +1,7 @@
 import { randomBytes, randomInt } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '../../../base/errors.ts'
+import { eraMessages } from '../../../protocol/eras.ts'
 import type { Cursor } from '../../../protocol/packets/layouts.ts'
 import { type RecordChange, recordLimits } from '../../../protocol/packets/record-kinds.ts'
 import type { ValueOfCollection } from '../../../protocol/records/declaration.ts'
@@ -8,6 +10,7 @@ import {
   mqttRecords,
   type SessionValue
 } from '../../../protocol/records/device-records.ts'
+import type { ConnectedCluster } from '../../../sdk/client/core-env.ts'
 import type { Collection, Item } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 
@@ -101,6 +104,9 @@ interface Chunk {
   sizeBytes: number
 }
 
+/** The fields of a session that say which history its cursors belong to. */
+type SessionHistory = Pick<SessionValue, 'clusterId' | 'revision' | 'skipToMs'>
+
 /** A persistent session while one connection has it. */
 export class StoredSession {
   readonly isResumed: boolean
@@ -140,6 +146,26 @@ export class StoredSession {
   /** Only for the devices of `Sync`. */
   get secret(): string {
     return this.#value.secret!
+  }
+
+  get history(): SessionHistory {
+    return this.#value
+  }
+
+  /** The next save stores these fields, no later than any cursor. No save may be in progress. */
+  setHistory(fields: SessionHistory): void {
+    const value = { ...this.#value, ...fields }
+    if (isDeepStrictEqual(value, this.#value)) return
+    this.#value = value
+    this.#renewAtMs = 0
+  }
+
+  /** Whether the session came with a backup. Its client may then be further than its cursors. */
+  isRestored({ clusterId, restoredEra }: ConnectedCluster): boolean {
+    if (!this.isResumed) return false
+    if (this.#value.clusterId !== undefined) return this.#value.clusterId !== clusterId
+    // Versions before 2.1.0 store no id. Only a restored cluster has the msgids of its era.
+    return restoredEra > 0 && this.cursors.every(({ msgid }) => msgid < restoredEra * eraMessages)
   }
 
   cursorOf(session: string): number {

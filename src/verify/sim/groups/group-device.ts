@@ -2,7 +2,7 @@ import { getOrInsert } from '../../../base/collections/lookup.ts'
 import type { RingsetError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
 import { summaryIn } from '../../../protocol/content/summary.ts'
-import { isBreak, lastBefore } from '../../../protocol/eras.ts'
+import { isBreak, isMissedRange, lastBefore } from '../../../protocol/eras.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
 import type { ThreadLink } from '../../../protocol/packets/conversation-layouts.ts'
 import {
@@ -123,6 +123,7 @@ export class GroupDevice implements ClientEnd {
     const cursors = [...this.#cursors].map(([session, msgid]) => ({ session, msgid }))
     const deliver = (session: string, message: Message): 'done' => {
       this.#cursors.set(session, message.msgid)
+      if (isMissedRange(message)) return 'done'
       if (this.#recordSummary(session, message, true)) return 'done'
       if (isContent(message) && !message.header?.thread && message.msgid % 4 === 3) {
         this.#roots.set(session, [...(this.#roots.get(session) ?? []), message.msgid].slice(-3))

@@ -2,7 +2,7 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { Random } from '../../../base/ports.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { DeviceClass } from '../../../protocol/device-class.ts'
-import { isBreak } from '../../../protocol/eras.ts'
+import { isBreak, isMissedRange, isNext } from '../../../protocol/eras.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
 import type { Cursor, Message, Position } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
@@ -138,7 +138,9 @@ export class SimDevice implements ClientEnd {
     const cursors: Cursor[] = [...this.#cursors].map(([session, msgid]) => ({ session, msgid }))
     this.#unfinished = 0
     const deliver: Deliver = (session, message) => this.#deliver(session, message)
+    const { highWaterMark } = this.#inbox
     this.#inbox = new Inbox(deliver, cursors, defaultInboxOptions, this.#position)
+    this.#inbox.highWaterMark = highWaterMark
     this.reader.started()
     this.#outbox = new Outbox(kernel.nowMs(), random.id48(), firstId, this.#idCeiling, {
       ...defaultOutboxOptions,
@@ -227,6 +229,9 @@ export class SimDevice implements ClientEnd {
 
   #judge(received: Packet): void {
     const { accessWatch } = this.#world
+    if (received.kind === 'CONNECTED' && received.payload.isRolledBack) {
+      throw new SimFailure('rollback', `${this.name} got the report of a rollback without one`)
+    }
     if (received.kind === 'PUSH') this.#judgePush(received)
     if (received.kind === 'PUSH' || received.kind === 'ACK') accessWatch.served(this.uid, this.name)
     else if (received.kind === 'KICK' && received.payload.reason === 'kicked') {
@@ -239,6 +244,15 @@ export class SimDevice implements ClientEnd {
     const foreign = received.payload.pages.find(({ session }) => !this.#sessions.includes(session))
     if (foreign === undefined) return
     throw new SimFailure('foreign', `${this.name} received messages of ${foreign.session}`)
+  }
+
+  /** A device gets each message, or a report that it has missed it. */
+  #judgeSequence(session: string, message: Message): void {
+    const cursor = this.#cursors.get(session) ?? 0
+    // The break of a session that begins in a later era follows no message.
+    if (isNext(message, cursor) || (isBreak(message) && !isMissedRange(message))) return
+    const text = `received message ${message.msgid} of ${session} directly after ${cursor}`
+    throw new SimFailure('skipped', `${this.name} ${text}`)
   }
 
   /** A message has the time at which it was accepted, by the clock of a node. */
@@ -356,6 +370,7 @@ export class SimDevice implements ClientEnd {
   #deliver(session: string, message: Message): 'done' {
     const { uid, deviceId, name } = this
     const { msgid, from: sender, deviceId: senderDevice, type, body } = message
+    this.#judgeSequence(session, message)
     this.held.set(session, msgid)
     this.receivedMs = this.#world.kernel.nowMs()
     this.#cursors.set(session, msgid)

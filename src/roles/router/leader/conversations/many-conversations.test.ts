@@ -158,7 +158,9 @@ it('a device that starts by a time gets exactly the later messages', () => {
   // A device that has no time to start by.
   expect(world.sync({ share: 1, fromNewest: true }).pages).toHaveLength(41)
   const { pages, startMs } = world.start()
-  expect(pages).toEqual([{ session: withPeer(1), first: 3, latest: 2, messages: [] }])
+  expect(pages).toEqual([
+    { session: withPeer(1), first: 3, latest: 2, wantedFrom: 3, messages: [] }
+  ])
 
   for (const peer of [1, 2, 2, 99]) world.write(peer)
   world.send(owner)

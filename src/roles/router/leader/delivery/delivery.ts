@@ -201,10 +201,12 @@ export class Delivery {
   #send(outgoing: Outgoing): void {
     const { transferBootId, items } = outgoing
     if (items === undefined) return
-    const { env } = this.#parts
+    const { env, machine, rows } = this.#parts
+    const branch = machine.branches.current(rows)
+    const mark = branch === undefined ? undefined : { index: machine.index, branch }
     const sent = env.send(
       transferEndpoint(outgoing.transferId),
-      packet('DELIVER', { transferBootId, items })
+      packet('DELIVER', { transferBootId, items, mark })
     )
     env.metrics.count(sent ? 'router_deliveries_total' : 'router_deliveries_dropped_total')
     outgoing.items = undefined

@@ -53,6 +53,7 @@ import { checkRetention, needsQuota, retentionOf } from '../retention/policy-req
 import type { StorageQuota } from '../retention/storage-quota.ts'
 import type { SessionRoute } from '../session-routes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
+import { isRolledBack } from '../sync/branch-start.ts'
 import type { ReadAhead } from './read-ahead.ts'
 import { type SequenceAllocator, sequenceCountMax } from './sequence-allocator.ts'
 
@@ -568,11 +569,16 @@ export class Requests {
 
   #registered(caller: EndpointId, request: Packet<'REGISTER'>, result: Registration): void {
     const { leases, parts, replies } = this.#with
-    const { route } = request.payload
+    const { route, highWaterMark } = request.payload
     const newerConnSeq = 'newerConnSeq' in result ? result.newerConnSeq : 0
     if (newerConnSeq === 0) leases.registered(route.transferId, route.transferBootId)
-    const position = { slotEpoch: request.slotEpoch, index: parts.machine.index }
-    replies.ok(caller, request, 'REGISTER_OK', { newerConnSeq, position })
+    const { index, branches } = parts.machine
+    const position = { slotEpoch: request.slotEpoch, index, branch: branches.current(parts.rows) }
+    replies.ok(caller, request, 'REGISTER_OK', {
+      newerConnSeq,
+      position,
+      isRolledBack: isRolledBack(parts, highWaterMark, position) || undefined
+    })
   }
 
   /**

@@ -149,7 +149,7 @@ export class DeviceSync {
       ofUser
     )
     const { index, sessions, groups } = changes
-    found.position = { slotEpoch, index }
+    found.position = { slotEpoch, index, branch: machine.branches.current(rows) }
     found.compare = sessions === undefined
     if (found.compare) env.metrics.count('router_unknown_positions_total')
     for (const session of new Set([...(sessions ?? []), ...groups])) {
@@ -211,14 +211,14 @@ export class DeviceSync {
     if (latest <= cursor) return
     if (found.roomBytes <= 0) found.more = true
     else if (skips) {
-      found.pages.push({ session, first: latest + 1, latest, messages: [] })
+      found.pages.push({ session, first: latest + 1, latest, messages: [], wantedFrom: latest + 1 })
       found.roomBytes -= messageOverheadBytes
     } else {
       // A page has one period of membership. Its `first` moves the cursor to that period.
       const { from, to } = participant.received.find(period => period.to > skipped)!
       const next = { from: skipped > cursor ? Math.max(from, skipped + 1) : from, to }
       const read = this.#read(found, request, participant, next, cursor)
-      found.pages.push(read.page)
+      found.pages.push({ ...read.page, wantedFrom: next.from })
       found.roomBytes -= read.bytes
       found.more ||= !read.whole
     }

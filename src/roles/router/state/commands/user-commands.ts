@@ -1,6 +1,7 @@
 import { bool, id48, oneOf, struct, u8, uint, type ValueOf } from '../../../../base/fields.ts'
 import type { DisconnectReason } from '../../../../protocol/packets/event-kinds.ts'
 import { name, route, signInIds, uid, userChanges } from '../../../../protocol/packets/layouts.ts'
+import { branchesLevel } from '../branches.ts'
 import type { RouterState } from '../router-state.ts'
 import { type AppliedEntry, command, commandError, owned, ownerCommand } from './command.ts'
 
@@ -64,6 +65,17 @@ export const userCommands = {
     apply: ({ transfers }, { transferId, transferBootId }, { rows }) => ({
       expired: transfers.expire(rows, transferId, transferBootId)
     })
+  }),
+
+  /** The first command of a leader. The positions of devices name its branch. */
+  beginBranch: command({
+    number: 220,
+    level: branchesLevel,
+    layout: struct({ id: id48() }),
+    apply({ branches, index }, { id }, { rows }) {
+      branches.begin(rows, id, index)
+      return {}
+    }
   }),
 
   /** Ends all connections of a user, revokes tokens, or bans and unbans the user. */

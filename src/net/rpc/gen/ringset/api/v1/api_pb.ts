@@ -3086,8 +3086,8 @@ export type Event = Message$1<"ringset.api.v1.Event"> & {
    * Ignore a type that you do not know.
    * `message`: a new message. `edit`, `recall`, `react`, `unreact`, `pin`, `unpin`: a change of the
    * message `target`. `group`: a change of the members or settings. `delete`: retention has deleted
-   * a range of messages. `gap`: a range of messages cannot be delivered. `reset`: the position is
-   * unknown, so events of any conversation may be missing.
+   * a range of messages. `gap`: a range of messages cannot be delivered. `reset`: the device
+   * cannot continue at its position, so events of any conversation may be missing.
    *
    * @generated from field: string type = 1;
    */

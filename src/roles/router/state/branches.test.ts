@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest'
+import { MapRows } from '../../../../test/support/map-rows.ts'
+import { Branches, branchesKept } from './branches.ts'
+import { RowCatalog } from './rows/row-kind.ts'
+
+function logWith(...firstIndexes: number[]) {
+  const rows = new MapRows()
+  const branches = new Branches(new RowCatalog())
+  for (const [i, firstIndex] of firstIndexes.entries()) branches.begin(rows, i + 1, firstIndex)
+  return (branch: number, index: number) => branches.contains(rows, { branch, index }, 1_000_000)
+}
+
+it('contains the entries of each branch up to the start of the next one', () => {
+  const contains = logWith(10, 100)
+  expect([contains(1, 50), contains(2, 1_000_000)]).toEqual([true, true])
+  // The first branch went on in another history, and so did the second.
+  expect([contains(1, 101), contains(2, 1_000_001)]).toEqual([false, false])
+})
+
+it('lacks an unknown branch, unless it may have forgotten it', () => {
+  expect(logWith(10, 100)(7, 5)).toBe(false)
+  const contains = logWith(...Array.from({ length: branchesKept + 1 }, (_, i) => 10 * (i + 1)))
+  expect([contains(1, 15), contains(9_999, 25)]).toEqual([true, false])
+})

@@ -1,0 +1,68 @@
+import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
+import type { Position } from '../../../protocol/packets/layouts.ts'
+
+/** What a device keeps of its high-water mark. */
+export interface Mark {
+  readonly position: Position
+  /** Wall clock of the cluster. The device has no message that was stored later. */
+  readonly atMs: number
+}
+
+/** A mark as text, for stores and for the positions of HTTP clients. */
+export function markText({ position: { slotEpoch, index, branch }, atMs }: Mark): string {
+  return [slotEpoch, index, branch ?? 0, atMs].map(value => value.toString(36)).join('/')
+}
+
+/** Undefined unless the text is a result of `markText`. */
+export function markOf(text = ''): Mark | undefined {
+  if (!/^([\da-z]{1,10}\/){3}[\da-z]{1,10}$/.test(text)) return undefined
+  const [slotEpoch = 0, index = 0, branch, atMs = 0] = text.split('/').map(n => parseInt(n, 36))
+  return { position: { slotEpoch, index, branch: branch || undefined }, atMs }
+}
+
+/**
+ * The furthest place in the log of its set from which a device may have messages. The device
+ * presents it when it connects. If the log does not contain it, the set was started from older
+ * copies of its folders, and the device's cursors may name other messages now (ADR 246).
+ */
+export class HighWaterMark {
+  #position: Position | undefined
+  #atMs = 0
+
+  constructor(stored?: Mark) {
+    this.#position = stored?.position
+    this.#atMs = stored?.atMs ?? 0
+  }
+
+  /** Undefined before the first connection of a new device. */
+  get value(): Mark | undefined {
+    return this.#position && { position: this.#position, atMs: this.#atMs }
+  }
+
+  /** Replaces the mark: the set has either confirmed it, or has refuted it. */
+  connected({ position, serverTimeMs }: PayloadOf<'CONNECTED'>): void {
+    this.#position = position
+    this.#atMs = Math.floor(serverTimeMs)
+  }
+
+  pushed({ pages, mark }: PayloadOf<'PUSH'>): void {
+    for (const { messages } of pages) this.#raiseTime(messages.at(-1)?.atMs ?? 0)
+    const position = this.#position
+    if (position && mark && mark.index > position.index) {
+      this.#position = { slotEpoch: position.slotEpoch, index: mark.index, branch: mark.branch }
+    }
+  }
+
+  answered({ position, serverTimeMs }: PayloadOf<'PONG'>): void {
+    this.#raiseTime(serverTimeMs)
+    // After a move, another set may answer before the gateway ends the connection.
+    const own = this.#position
+    if (own && position?.slotEpoch === own.slotEpoch && position.index > own.index) {
+      this.#position = position
+    }
+  }
+
+  #raiseTime(atMs: number): void {
+    this.#atMs = Math.max(this.#atMs, Math.floor(atMs))
+  }
+}

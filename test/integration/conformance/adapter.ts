@@ -1,0 +1,49 @@
+/*
+ * A kind of client joins the conformance suite with an `Adapter`, an entry in conformance.test.ts
+ * and a column in docs/build/guarantees.md. An adapter uses its client as the documentation tells
+ * an application to. It must not remove repeated messages, or hide what the client reports.
+ */
+
+/** What an application learns from its client. */
+export type Observation =
+  /** `isFlagged`: the client has said that it may be a repetition. */
+  | { readonly type: 'message'; readonly text: string; readonly isFlagged?: boolean }
+  | { readonly type: 'gap' | 'reset' }
+  /** The client has ended, and receives nothing more. */
+  | { readonly type: 'error'; readonly code: string }
+
+export type Report = (observation: Observation) => void
+
+export interface Setup {
+  readonly uid: string
+  /** Signs in. A client does that when it starts. */
+  token(): string
+  readonly credentialFile: string
+  /** `tcp://host:port` of gateways. */
+  readonly gateways: readonly string[]
+  /** `host:port` of the peer ports of nodes. */
+  readonly peers: readonly string[]
+  /** The ports of load balancers on loopback, for clients that have one address. */
+  readonly httpPort: number
+  readonly mqttPort: number
+}
+
+/** Starts a client. Resolves when a new device would get any message that is sent from now on. */
+export type Start = (report: Report) => Promise<Client>
+
+export interface Client {
+  /** Resolves when the message is stored. Rejects with an error that has a `code`. */
+  send(to: string, text: string): Promise<void>
+  /** Copies all that the client keeps. The result starts a client from that copy, once. */
+  copy(): Promise<Start>
+  stop(): Promise<void>
+}
+
+export interface Adapter {
+  /** The heading of its column. */
+  readonly name: string
+  /** Where the position of a device is kept. `none`: the client only sends. */
+  readonly position: 'client' | 'server' | 'none'
+  /** A new device. It reports the messages of other users. */
+  create(setup: Setup): Start
+}

@@ -1,0 +1,95 @@
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { isLongRun } from '../../support/sample.ts'
+import { readText } from '../../tidy/files.ts'
+import { eventSourceAdapter, syncAdapter } from './http-adapters.ts'
+import { type Cast, Life } from './life.ts'
+import { mqttAdapter } from './mqtt-adapter.ts'
+import { pythonAdapter } from './python-adapter.ts'
+import { type Play, scenarios } from './scenarios.ts'
+import { logicAdapter, sdkAdapter } from './sdk-adapters.ts'
+import { Stage } from './stage.ts'
+
+const adapters = [
+  sdkAdapter,
+  syncAdapter,
+  eventSourceAdapter,
+  mqttAdapter,
+  logicAdapter,
+  pythonAdapter
+]
+
+/** The table of the documentation is what the suite expects. */
+const [[, ...columns] = [], , ...rows] = readText('docs/build/guarantees.md')
+  .split('\n## Outcomes\n')[1]!
+  .split('\n## ')[0]!
+  .split('\n')
+  .filter(line => line.startsWith('|'))
+  .map(line =>
+    line
+      .split('|')
+      .slice(1, -1)
+      .map(cell => cell.trim())
+  )
+
+/** The signals of a cell are its words in backticks. Those after "possibly" need not occur. */
+function promiseOf(scenario: string, adapter: string) {
+  const cell = rows.find(([name]) => name === scenario)![1 + columns.indexOf(adapter)]!
+  const wordsOf = (text: string) => [...text.matchAll(/`(\w+)`/g)].map(([, word]) => word!)
+  return {
+    isComplete: cell.startsWith('once'),
+    certain: wordsOf(cell.split('possibly')[0]!),
+    possible: wordsOf(cell)
+  }
+}
+
+/** The user is in the set `s1`, and has a peer in each set. */
+async function castOf({ cluster }: Stage, name: string): Promise<Cast> {
+  const [uid, near] = await cluster.usersOf('s1', 2, name)
+  const [far] = await cluster.usersOf('s2', 1, name)
+  return { uid: uid!, peers: [near!, far!] }
+}
+
+it('the table has a row for each scenario, and a column for each client', () => {
+  expect(columns).toEqual(adapters.map(({ name }) => name))
+  expect(rows.map(([name]) => name)).toEqual(scenarios.map(({ name }) => name))
+})
+
+describe.for(['three servers', 'one server'] as const)('on %s', layout => {
+  let stage: Stage
+  beforeAll(async () => {
+    stage = await Stage.start(layout)
+  })
+  afterAll(() => stage?.close())
+
+  const chosen = scenarios.filter(
+    scenario => scenario.layout === layout && (isLongRun || !scenario.isForLongRuns)
+  )
+  it.for(chosen.map(scenario => [scenario.name, scenario] as const))('%s', async ([, scenario]) => {
+    const { name, prefix = '', run } = scenario
+    const lives = await Promise.all(
+      adapters.map(async (adapter, i) => {
+        const cast = await castOf(stage, `${prefix}u${scenarios.indexOf(scenario)}-${i}`)
+        return new Life(stage, adapter, cast)
+      })
+    )
+    const play: Play = { stage, each: step => Promise.all(lives.map(step)) }
+    onTestFinished(async () => void (await play.each(life => life.stop())))
+    await run(play)
+    await play.each(life => life.exchange())
+    await play.each(life => life.checkStored())
+
+    for (const { adapter, outcomes } of lives) {
+      const { isComplete, certain, possible } = promiseOf(name, adapter.name)
+      const check = <T>(value: T, what: string) => expect.soft(value, `${adapter.name}: ${what}`)
+      for (const { missed, repeated, misstored, signals } of outcomes) {
+        const isReported = !isComplete && signals.some(signal => signal !== 'DUP')
+        check(isReported ? [] : missed, 'missed').toEqual([])
+        check(repeated, 'repeated').toEqual([])
+        check(misstored, 'not stored once').toEqual([])
+        check(possible, 'documented signals').toEqual(expect.arrayContaining(signals))
+      }
+      const signals = outcomes.flatMap(outcome => outcome.signals)
+      check(signals, 'signals').toEqual(expect.arrayContaining(certain))
+    }
+  })
+})

@@ -1,0 +1,204 @@
+import { once } from 'node:events'
+import { cpSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { dataFolder } from '../../../src/config/data-folder.ts'
+import type { NodeInput, RoleInput } from '../../../src/config/schema/schema.ts'
+import { createBackup } from '../../../src/operations/backup/create-backup.ts'
+import { restoreBackup } from '../../../src/operations/backup/restore-backup.ts'
+import { freePorts } from '../../../src/operations/launch/free-ports.ts'
+import type { LogicClient } from '../../../src/sdk/backend/logic-client.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
+import type { Setup } from './adapter.ts'
+
+/**
+ * - `one server`: one process has all roles.
+ * - `three servers`: each has a replica of the set `s1`. The first also has the arbiter and the
+ *   set `s2`, so that `s1` can be lost alone.
+ */
+export type Layout = 'one server' | 'three servers'
+
+/** The conversations of the uids with this prefix keep only their newest messages. */
+export const shortPrefix = 'short-'
+
+/** A port on loopback whose connections go to `onSocket`. */
+export async function listen(onSocket: (socket: Socket) => void) {
+  const sockets = new Set<Socket>()
+  const server = createServer(socket => {
+    sockets.add(socket.on('error', () => {}).once('close', () => sockets.delete(socket)))
+    onSocket(socket)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return {
+    port: (server.address() as AddressInfo).port,
+    close(): void {
+      server.close()
+      for (const socket of sockets) socket.destroy()
+    }
+  }
+}
+
+/**
+ * A TCP load balancer that prefers the first of its ports.
+ * @param refusals it ends this many connections at once.
+ * @param rotates it prefers another port for each connection.
+ */
+export function balance(ports: readonly number[], { refusals = 0, rotates = false } = {}) {
+  let count = 0
+  const pass = (client: Socket, [port, ...others]: readonly number[]): void => {
+    if (port === undefined) return void client.destroy()
+    const server = connect(port, '127.0.0.1')
+    const next = () => pass(client, others)
+    server.once('error', next).once('connect', () => {
+      server.off('error', next).on('error', () => client.destroy())
+      client.once('close', () => server.destroy())
+      client.pipe(server).pipe(client)
+    })
+  }
+  return listen(client => {
+    const first = rotates ? count % ports.length : 0
+    pass(client, ++count > refusals ? [...ports.slice(first), ...ports.slice(0, first)] : [])
+  })
+}
+
+/** A cluster of real processes that can go back in time, and keeps its addresses when it does. */
+export class Stage {
+  cluster: TestCluster
+  readonly #nodes: readonly NodeInput[]
+  readonly #balancers: Awaited<ReturnType<typeof listen>>[]
+  #backend: LogicClient | undefined
+  #copies = 0
+
+  private constructor(
+    cluster: TestCluster,
+    nodes: readonly NodeInput[],
+    balancers: Awaited<ReturnType<typeof listen>>[]
+  ) {
+    this.cluster = cluster
+    this.#nodes = nodes
+    this.#balancers = balancers
+  }
+
+  static async start(layout: Layout): Promise<Stage> {
+    const free = await freePorts(20)
+    const port = (): number => free.pop()!
+    const ports = { http: [] as number[], mqtt: [] as number[] }
+    const rolesOf = (set: string, replica: number): RoleInput[] => {
+      const mqttPort = port()
+      ports.mqtt.push(mqttPort)
+      return [
+        { role: 'router', set, replica },
+        { role: 'logic', set, id: `${set}-l${replica}` },
+        { role: 'transfer', set, id: `${set}-t${replica}`, tcpPort: port(), mqttPort }
+      ]
+    }
+    const nodes = (layout === 'one server' ? [1] : [1, 2, 3]).map((replica): NodeInput => {
+      const httpPort = port()
+      ports.http.push(httpPort)
+      const roles = rolesOf('s1', replica)
+      roles.push({ role: 'api', id: `api${replica}`, httpPort })
+      if (replica === 1) roles.push({ role: 'arbiter', replica }, ...rolesOf('s2', 1))
+      return { id: `m${replica}`, peerPort: port(), controlPort: port(), roles }
+    })
+    const tenants = [{ id: 'short', prefix: shortPrefix, slots: 2 }]
+    const cluster = await TestCluster.startIn(mkdtempSync(join(tmpdir(), 'ringset-stage-')), {
+      cluster: { name: 'conformance', slotCount: 64, tenants },
+      retention: { graceMs: 0, tenants: [{ tenant: 'short', maxCount: 4 }] },
+      sets: [{ id: 's1' }, { id: 's2' }],
+      nodes
+    })
+    // The gateway of a removed set refuses MQTT clients.
+    const balancers = [balance(ports.http), balance(ports.mqtt, { rotates: true })]
+    return new Stage(cluster, nodes, await Promise.all(balancers))
+  }
+
+  get nodeIds(): string[] {
+    return this.#nodes.map(({ id }) => id)
+  }
+
+  /** A client of the present cluster, for the other users. */
+  get backend(): LogicClient {
+    this.#backend ??= this.cluster.logicClient({ deadlineMs: 60_000 })
+    return this.#backend
+  }
+
+  setupOf(uid: string): Setup {
+    const { cluster } = this
+    const [http, mqtt] = this.#balancers
+    return {
+      uid,
+      token: () => cluster.token(uid),
+      credentialFile: dataFolder(cluster.directory).credentialFile,
+      gateways: cluster.gateways().filter(address => address.startsWith('tcp:')),
+      peers: this.nodeIds.map(id => cluster.peerAddress(id)),
+      httpPort: http!.port,
+      mqttPort: mqtt!.port
+    }
+  }
+
+  /** Returns the folder of the backup. */
+  async backUp(): Promise<string> {
+    const folder = this.#newFolder()
+    await createBackup(this.cluster.cluster.control, folder)
+    return folder
+  }
+
+  /** Restores a backup in place of the cluster. Returns the former folders of the nodes. */
+  restore(backupDirectory: string): Promise<string> {
+    const { directory: dataDirectory } = this.cluster
+    const { configFile } = dataFolder(dataDirectory)
+    return this.#replaceNodes(() => restoreBackup({ backupDirectory, configFile, dataDirectory }))
+  }
+
+  /** Copies the folders of all nodes at one moment, as the snapshot of a disk does. */
+  async snapshot(): Promise<string> {
+    const folder = this.#newFolder()
+    const { cluster, directory } = this.cluster
+    for (const id of this.nodeIds) cluster.pauseNode(id)
+    // The locks of the running nodes are sockets.
+    const filter = (path: string) => !/\.lock|lock-\d/.test(path)
+    cpSync(dataFolder(directory).nodesFolder, folder, { recursive: true, filter })
+    for (const id of this.nodeIds) cluster.resumeNode(id)
+    return folder
+  }
+
+  /** Starts the nodes from other folders; undefined: from none. Returns the former ones. */
+  startFrom(folder: string | undefined): Promise<string> {
+    const { nodesFolder } = dataFolder(this.cluster.directory)
+    return this.#replaceNodes(async () => folder && renameSync(folder, nodesFolder))
+  }
+
+  /** Stops all nodes in an orderly way, and starts them again. */
+  async restart(): Promise<void> {
+    await Promise.all(this.nodeIds.map(id => this.cluster.cluster.stopNode(id)))
+    await this.cluster.startAll()
+  }
+
+  /** Kills a node and deletes its disk. */
+  async destroy(nodeId: string): Promise<void> {
+    await this.cluster.cluster.killNode(nodeId)
+    rmSync(dataFolder(this.cluster.directory).nodeFolder(nodeId), { recursive: true })
+  }
+
+  async close(): Promise<void> {
+    for (const balancer of this.#balancers) balancer.close()
+    await this.cluster.close()
+  }
+
+  async #replaceNodes(fill: () => Promise<unknown>): Promise<string> {
+    const { directory } = this.cluster
+    const { nodesFolder, configFile } = dataFolder(directory)
+    const former = this.#newFolder()
+    await this.cluster.stop({ timeoutMs: 0 })
+    this.#backend = undefined
+    renameSync(nodesFolder, former)
+    await fill()
+    this.cluster = await TestCluster.startIn(directory, configFile)
+    return former
+  }
+
+  #newFolder(): string {
+    return join(this.cluster.directory, `copy-${++this.#copies}`)
+  }
+}
