@@ -42,6 +42,12 @@ export function parseAddress(address: string): HostPort {
 }
 
 /**
+ * Connections that the kernel accepts before the process takes them. It lowers this to its own
+ * limit. Beyond Node's default of 511, the clients of a storm would wait for a repeated SYN.
+ */
+export const listenBacklog = 65_535
+
+/**
  * Resolves with the used port (port 0 selects a free one). Rejects with a `listenFailure`. Later
  * errors of the server are logged.
  */
@@ -52,7 +58,7 @@ export function listenOn(server: Server, at: HostPort, log: Log): Promise<HostPo
       log.error('listener_failed', { ...facts, cause: cause.message })
       reject(listenFailure(cause, at))
     })
-    server.listen(at.port, at.host, () => {
+    server.listen(at.port, at.host, listenBacklog, () => {
       const address = server.address()
       assert(typeof address === 'object' && address !== null, 'a listening server has a port')
       resolve({ host: at.host, port: address.port })

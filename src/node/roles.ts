@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os'
 import type { Duplex } from 'node:stream'
 import { hostPort, isMqtt, schemeOf } from '../base/host-port.ts'
 import { logWith, type Metrics } from '../base/ports.ts'
@@ -15,7 +16,7 @@ import { homeNodesOf } from '../config/rules/zone-rules.ts'
 import { refusesUnknownUsers } from '../config/schema/directory-schema.ts'
 import { archiveOf, sinksOf } from '../config/schema/events-schema.ts'
 import { hookWants } from '../config/schema/hook-schema.ts'
-import type { RoleConfigOf } from '../config/schema/schema.ts'
+import type { ClusterConfig, RoleConfigOf } from '../config/schema/schema.ts'
 import type { ClientListener, ClientPort, Translate } from '../net/clients/client-listener.ts'
 import { verifyToken } from '../net/clients/token.ts'
 import type { RelayPort } from '../net/relay/relay-port.ts'
@@ -47,7 +48,11 @@ import type { Logic } from '../roles/logic/logic.ts'
 import { defaultLogicLimits } from '../roles/logic/logic-options.ts'
 import type { Router } from '../roles/router/router.ts'
 import type { Transfer } from '../roles/transfer/transfer.ts'
-import { defaultTransferLimits, defaultTransferTimes } from '../roles/transfer/transfer-options.ts'
+import {
+  defaultTransferLimits,
+  defaultTransferTimes,
+  signInsPerCore
+} from '../roles/transfer/transfer-options.ts'
 import type { HookService } from '../services/adapters/hooks/hooks.ts'
 import type { MqttService } from '../services/adapters/mqtt/mqtt.ts'
 import { GatewayLoads } from '../services/entry/gateway-loads.ts'
@@ -407,6 +412,7 @@ class RoleBuilder implements NodeRoles {
           ...defaultTransferLimits,
           connections: connections(),
           handshakeTimeoutMs: limits.handshakeMs,
+          signInsPerSecond: signInsPerCore * coresOfGateway(this.#parts.config, node.host),
           readBytesPerSecond: limits.readBytesPerSecondPerUser,
           bodyBytes: limits.bodyBytes,
           editWindowMs: limits.editWindowMs,
@@ -561,4 +567,11 @@ function clientEventsOf(role: Transfer, runner: RoleRunner): ClientEvents {
     onClientPacket: (connId, packet) => runner.run(role, onPacket, connId, packet),
     onClientClosed: connId => runner.run(role, () => role.onClientClosed(connId))
   }
+}
+
+/** The gateways of a machine share its cores. One of them keeps at most two busy. */
+function coresOfGateway({ nodes }: ClusterConfig, host: string): number {
+  const roles = nodes.flatMap(node => (node.host === host ? node.roles : []))
+  const gateways = roles.filter(({ role }) => role === 'transfer').length
+  return Math.min(availableParallelism() / gateways, 2)
 }

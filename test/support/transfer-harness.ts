@@ -24,6 +24,8 @@ interface FromTransfer<K extends KindName> {
 
 /** A gateway `t1` of set `s1` on node `n1`. The test simulates clients, logics and the router. */
 export class TransferHarness {
+  /** Whether the set answers RENEW while time passes. */
+  renewsLease = true
   readonly env = new FakeRoleEnv('transfer/t1', 55)
   readonly links = new FakeClientLinks()
   view = imTable(2)
@@ -116,7 +118,9 @@ export class TransferHarness {
     for (const end = this.env.now + ms; this.env.now < end; ) {
       this.env.now += 10
       this.transfer.tick()
-      for (const renew of this.take('RENEW')) this.reply(renew, 'RENEW_OK', { leaseMs: 3_000 })
+      for (const renew of this.take('RENEW')) {
+        if (this.renewsLease) this.reply(renew, 'RENEW_OK', { leaseMs: 3_000 })
+      }
       this.take('ANNOUNCE')
       this.transfer.flush()
     }

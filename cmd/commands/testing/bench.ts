@@ -48,7 +48,7 @@ export function configureBench(command: Command): void {
 function configureConnections(command: Command): void {
   const gateways = 'processes with a gateway (default: one for 17,000 connections)'
   command
-    .description('Measures many connections: silent, with messages, and after all gateways died.')
+    .description('Measures many connections: silent, with messages, and after their gateways died.')
     .hook('preAction', serveIfGenerator)
     .option('--connections <count>', 'one for each user', wholeNumber(100, 1_000_000), 100_000)
     .option('--gateways <count>', gateways, wholeNumber(1, 64))

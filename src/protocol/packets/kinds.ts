@@ -129,11 +129,18 @@ export const kinds = {
       connSeq: uint(),
       /** The client understands QUEUED. */
       canWait: added(optional(bool()), undefined),
-      highWaterMark
+      highWaterMark,
+      /** A user waits for this connection, or it has something to send. */
+      isUrgent: added(optional(bool()), undefined)
     })
   ),
-  /** Many clients sign in, and this one has its place. The next packet follows within this time. */
-  QUEUED: kind(36, struct({ withinMs: uint() })),
+  /**
+   * Many clients sign in, and this one has its place. The next packet follows within this time.
+   * `mayHurry`: the gateway understands HURRY.
+   */
+  QUEUED: kind(36, struct({ withinMs: uint(), mayHurry: added(optional(bool()), undefined) })),
+  /** A queued sign-in has become urgent. It is not answered. */
+  HURRY: kind(37, empty),
   /**
    * `reconnectMs`: longest delay between attempts to connect, after the connection is lost.
    * `position`: for a device that has none. `restoredEra`: 0 unless the cluster was restored.
@@ -200,9 +207,17 @@ export const kinds = {
   BYE: kind(29, empty),
   /**
    * The gateways of the user's set: after CONNECTED, and with a PING after the list has changed.
-   * `reconnectMs` replaces that of CONNECTED.
+   * `reconnectMs` replaces that of CONNECTED. `idleReconnectMs`: a device whose sign-in is not
+   * urgent spreads its return over this time.
    */
-  GATEWAYS: kind(30, struct({ addresses, reconnectMs: added(optional(uint()), undefined) })),
+  GATEWAYS: kind(
+    30,
+    struct({
+      addresses,
+      reconnectMs: added(optional(uint()), undefined),
+      idleReconnectMs: added(optional(uint()), undefined)
+    })
+  ),
   /** The connection is closed after this time unless a newer TOKEN has arrived. */
   TOKEN_EXPIRES: kind(31, struct({ withinMs: uint() })),
   /** Not answered. What a device misses arrives before the next PONG. */

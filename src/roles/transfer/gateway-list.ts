@@ -20,7 +20,7 @@ export class GatewayList {
    * the same packet, so that it is encoded once.
    */
   readonly #newest = new Map<ClientScheme, { epoch: number; list: Packet<'GATEWAYS'> }>()
-  #reconnectMs = reconnectWindowMs(0)
+  #windows = { reconnectMs: reconnectWindowMs(0), idleReconnectMs: 0 }
 
   constructor(env: RoleEnv, links: ClientLinks, setId: string, standbys?: readonly string[]) {
     this.#env = env
@@ -29,12 +29,16 @@ export class GatewayList {
     this.#standbys = standbys
   }
 
-  /** Sends the list, unless the client has it already. @param connections of this gateway. */
-  tell(connection: Connection, connections: number): void {
-    const windowMs = reconnectWindowMs(connections)
-    // Each change costs a packet to each client.
-    if (windowMs >= 1.5 * this.#reconnectMs || 2 * windowMs <= this.#reconnectMs) {
-      this.#reconnectMs = windowMs
+  /**
+   * Sends the list, unless the client has it already.
+   * @param connections of this gateway.
+   * @param idleReconnectMs see GATEWAYS.
+   */
+  tell(connection: Connection, connections: number, idleReconnectMs: number): void {
+    const reconnectMs = reconnectWindowMs(connections)
+    const told = this.#windows
+    if (differs(reconnectMs, told.reconnectMs) || differs(idleReconnectMs, told.idleReconnectMs)) {
+      this.#windows = { reconnectMs, idleReconnectMs }
       this.#newest.clear()
     }
     const list = this.#listFor(connection.scheme)
@@ -53,8 +57,13 @@ export class GatewayList {
     const list =
       newest !== undefined && same
         ? newest.list
-        : packet('GATEWAYS', { addresses, reconnectMs: this.#reconnectMs })
+        : packet('GATEWAYS', { addresses, ...this.#windows })
     this.#newest.set(scheme, { epoch: view.epoch, list })
     return list
   }
+}
+
+/** Each change costs a packet to each client, so small ones are not told. */
+function differs(nowMs: number, toldMs: number): boolean {
+  return Math.abs(nowMs - toldMs) >= 500 && (nowMs >= 1.2 * toldMs || 2 * nowMs <= toldMs)
 }

@@ -16,6 +16,8 @@ export interface TransferLimits {
   /** Client connections. The listener enforces it. */
   readonly connections: number
   readonly handshakeTimeoutMs: number
+  /** An estimate of the capacity of this gateway, until it has measured a higher one. */
+  readonly signInsPerSecond: number
   /** Unanswered requests of one connection. */
   readonly unackedPerConnection: number
   /**
@@ -72,9 +74,13 @@ export interface TransferOptions {
   readonly times: TransferTimes
 }
 
+/** Sign-ins per second that a slow core takes beside its other work, with all roles on it. */
+export const signInsPerCore = 350
+
 export const defaultTransferLimits: TransferLimits = {
   connections: 50_000,
   handshakeTimeoutMs: 5_000,
+  signInsPerSecond: 2 * signInsPerCore,
   unackedPerConnection: 1_000,
   readBytesPerSecond: 2 * 1024 * 1024,
   bodyBytes: 64 * 1024,

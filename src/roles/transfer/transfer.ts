@@ -19,8 +19,9 @@ import { Connection } from './connections/connection.ts'
 import { ConnectionTable } from './connections/connection-table.ts'
 import { CutOff } from './connections/cut-off.ts'
 import { Departure } from './connections/departure.ts'
+import { ReturnPace } from './connections/return-pace.ts'
 import { RouteCloser } from './connections/route-closer.ts'
-import { SignInQueue } from './connections/sign-in-queue.ts'
+import { SignInQueue, type Urgency } from './connections/sign-in-queue.ts'
 import { TokenLifetimes } from './connections/token-lifetimes.ts'
 import { Traces } from './connections/traces.ts'
 import { FanOut } from './delivery/fan-out.ts'
@@ -30,7 +31,7 @@ import { addressesOf } from './gateway-addresses.ts'
 import { GatewayList } from './gateway-list.ts'
 import { Instance } from './instance.ts'
 import { ClientRequests } from './requests/client-requests.ts'
-import { LogicCaller } from './requests/logic-caller.ts'
+import { LogicCaller, type LogicResult } from './requests/logic-caller.ts'
 import { withinTenant } from './requests/tenant-isolation.ts'
 import { Rooms } from './rooms/rooms.ts'
 import type { TokenClaim, TransferOptions, VerifyToken } from './transfer-options.ts'
@@ -48,6 +49,17 @@ function admitted(received: Packet, verifyToken: VerifyToken): Admission | Error
   if (typeof claim === 'string') return claim
   if (badDeviceId.test(connect.deviceId)) return 'BAD_PACKET'
   return { ...connect, ...claim }
+}
+
+/** A set whose leader has not renewed the lease for this time is unavailable. */
+const setSilentMs = 10_000
+/** A registration of a client that can wait is repeated for this time. It keeps its turn. */
+const patientRegisterMs = 30_000
+
+/** An MQTT client has a timeout of its own, which QUEUED does not extend. */
+function urgencyOf({ canWait, isUrgent }: Admission, { scheme }: Connection): Urgency {
+  if (!canWait || isMqtt(scheme)) return 'impatient'
+  return isUrgent ? 'urgent' : 'idle'
 }
 
 /** The route of a new connection. `place` identifies the connection at its gateway. */
@@ -77,6 +89,7 @@ export class Transfer implements TransferRole {
   readonly #rounds: PageRounds
   readonly #closer: RouteCloser
   readonly #signIns: SignInQueue
+  readonly #returnPace: ReturnPace
   readonly #instance: Instance
   readonly #announcer: Announcer
   readonly #wheel: TimerWheel<Connection>
@@ -106,12 +119,15 @@ export class Transfer implements TransferRole {
       nodeId,
       maxPending: limits.pending,
       maxHeldBytes: limits.heldBytes,
-      attemptMs: times.attemptMs
+      attemptMs: times.attemptMs,
+      onMessageAnswered: tookMs => this.#signIns.messageAnswered(tookMs)
     })
     this.#closer = new RouteCloser(this.#caller, env, times.requestDeadlineMs)
-    this.#signIns = new SignInQueue(env, links, (connection, error) =>
-      this.#openFailed(connection, error)
-    )
+    this.#signIns = new SignInQueue(env, links, {
+      isSetWorking: () => this.#instance.silentMs < setSilentMs,
+      refuse: (connection, error) => this.#openFailed(connection, error)
+    })
+    this.#returnPace = new ReturnPace(limits.signInsPerSecond)
     this.#gateways = new GatewayList(env, links, setId, options.standbys)
     const fanOut = new FanOut(env)
     this.#fanOut = fanOut
@@ -180,6 +196,7 @@ export class Transfer implements TransferRole {
     this.#cutOff.tick(this.#instance.silentMs)
     this.traces.tick()
     this.#env.metrics.gauge('transfer_connections', this.#connections.size)
+    this.#env.metrics.gauge('transfer_waiting_sign_ins', this.#signIns.size)
     this.#env.metrics.gauge('transfer_logic_pending', this.#caller.pending)
     return restMs
   }
@@ -247,12 +264,13 @@ export class Transfer implements TransferRole {
     this.traces.received(connection, received)
     if (received.kind === 'BYE') this.#end(connection)
     else if (connection.phase === 'new') this.#connect(connection, received)
+    else if (received.kind === 'HURRY') this.#signIns.hurry(connection)
     else if (connection.phase === 'open' && received.kind === 'TOKEN') {
       this.#renewToken(connection, received)
     } else if (connection.phase === 'open') {
       this.#serve(connection, received)
       if (received.kind === 'PING') {
-        this.#gateways.tell(connection, this.connections)
+        this.#tellGateways(connection)
         this.#watch(connection, connection.heardAtMs + connection.idleMs)
       }
     } else this.#requests.refuse(connection, received, 'UNEXPECTED_PACKET', 0)
@@ -319,52 +337,57 @@ export class Transfer implements TransferRole {
     // From here on the deadline of REGISTER limits the wait, not the handshake timeout.
     this.#watch(connection, this.#env.nowMs() + connection.idleMs)
     this.#watchToken(connection)
-    this.#signIns.add(connection, admission.canWait === true, onDone =>
-      this.#register(connection, admission, onDone)
-    )
+    const urgency = urgencyOf(admission, connection)
+    this.#signIns.add(connection, urgency, onDone => {
+      const deadlineMs = urgency === 'impatient' ? undefined : patientRegisterMs
+      const onResult = (result: LogicResult<'REGISTER'>): void => {
+        onDone(!(result instanceof RingsetError && errorCodes[result.code].retry))
+        this.#registered(connection, result)
+      }
+      this.#closer.open(connection, admission, onResult, deadlineMs)
+    })
   }
 
-  #register(
-    connection: Connection,
-    admission: Admission,
-    onDone: (isAnswered: boolean) => void
-  ): void {
-    this.#closer.open(connection, admission, result => {
-      onDone(!(result instanceof RingsetError && errorCodes[result.code].retry))
-      if (result instanceof RingsetError) {
-        if (connection.phase === 'opening') this.#openFailed(connection, result)
-        else if (result.outcome === 'unknown') this.#closer.close(connection)
-        return
-      }
-      if (connection.phase !== 'opening') {
-        this.#closer.close(connection)
-        return
-      }
-      const { uid, connId } = connection
-      const { deviceId, connSeq } = connection.route!
-      const { position, isRolledBack } = result.payload
-      const current = this.#connections.ofDevice(uid, deviceId)
-      const newerConnSeq = Math.max(result.payload.newerConnSeq, current?.route?.connSeq ?? 0)
-      if (result.payload.newerConnSeq > 0 || newerConnSeq > connSeq) {
-        this.#refuseOlder(connection, newerConnSeq)
-        // The answers for two connections have overtaken each other.
-        if (result.payload.newerConnSeq === 0) this.#closer.close(connection)
-        return
-      }
-      if (current) this.#kick(current, 'same-device', connection.route)
-      this.#connections.open(connection)
-      this.#links.authenticated(connId, uid)
-      // The set may have had no leader for a long time.
-      if (this.#tokens.isExpired(connection)) {
-        this.#end(connection, 'TOKEN_EXPIRED')
-        return
-      }
-      this.departure.opened(connection)
-      const welcome = welcomeOf(this.#options, this.#env, this.#connections.size)
-      this.#links.send(connId, packet('CONNECTED', { ...welcome, position, isRolledBack }))
-      this.#gateways.tell(connection, this.connections)
-      this.#watchToken(connection)
-    })
+  #registered(connection: Connection, result: LogicResult<'REGISTER'>): void {
+    if (result instanceof RingsetError) {
+      if (connection.phase === 'opening') this.#openFailed(connection, result)
+      else if (result.outcome === 'unknown') this.#closer.close(connection)
+      return
+    }
+    if (connection.phase !== 'opening') {
+      this.#closer.close(connection)
+      return
+    }
+    const { uid, connId } = connection
+    const { deviceId, connSeq } = connection.route!
+    const { position, isRolledBack } = result.payload
+    const current = this.#connections.ofDevice(uid, deviceId)
+    const newerConnSeq = Math.max(result.payload.newerConnSeq, current?.route?.connSeq ?? 0)
+    if (result.payload.newerConnSeq > 0 || newerConnSeq > connSeq) {
+      this.#refuseOlder(connection, newerConnSeq)
+      // The answers for two connections have overtaken each other.
+      if (result.payload.newerConnSeq === 0) this.#closer.close(connection)
+      return
+    }
+    if (current) this.#kick(current, 'same-device', connection.route)
+    this.#connections.open(connection)
+    this.#links.authenticated(connId, uid)
+    // The set may have had no leader for a long time.
+    if (this.#tokens.isExpired(connection)) {
+      this.#end(connection, 'TOKEN_EXPIRED')
+      return
+    }
+    this.departure.opened(connection)
+    this.#returnPace.admitted(this.#env.nowMs())
+    const welcome = welcomeOf(this.#options, this.#env, this.#connections.size)
+    this.#links.send(connId, packet('CONNECTED', { ...welcome, position, isRolledBack }))
+    this.#tellGateways(connection)
+    this.#watchToken(connection)
+  }
+
+  #tellGateways(connection: Connection): void {
+    const { connections } = this
+    this.#gateways.tell(connection, connections, this.#returnPace.spreadMs(connections))
   }
 
   #openFailed(connection: Connection, error: RingsetError): void {

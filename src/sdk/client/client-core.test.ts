@@ -75,6 +75,51 @@ describe('staying connected', () => {
     expect(link.closed).toBe(true)
   })
 
+  it.for([
+    ['is woken', (harness: ClientHarness) => harness.core.wake()],
+    ['becomes visible', (harness: ClientHarness) => harness.core.setVisible(true)]
+  ] as const)('keeps its place in the queue and hurries when it %s', ([, change]) => {
+    const harness = new ClientHarness()
+    harness.online().events.onClose(undefined)
+    harness.pass(300)
+    const link = harness.open()
+    expect(harness.take(link, 'CONNECT')).toMatchObject([{ payload: { isUrgent: false } }])
+    link.events.onPacket(packet('QUEUED', { withinMs: 60_000, mayHurry: true }))
+    harness.pass(2_000)
+    change(harness)
+    harness.pass(2_000)
+    expect([link.closed, harness.take(link, 'HURRY').length]).toEqual([false, 1])
+  })
+
+  it('returns before its turn in a crowd when it has something to send', () => {
+    const harness = new ClientHarness()
+    const link = harness.online()
+    link.events.onPacket(packet('GATEWAYS', { addresses: [], idleReconnectMs: 100_000 }))
+    link.events.onClose(undefined)
+    harness.pass(1_000)
+    expect(harness.dialed).toHaveLength(1)
+    harness.core.request('HISTORY', { session: 's', from: 1, limit: 1 }, 10_000, () => {})
+    harness.pass(100)
+    expect(harness.take(harness.open(), 'CONNECT')).toMatchObject([{ payload: { isUrgent: true } }])
+  })
+
+  it.for([true, false])('asks a silent gateway for a sign of life if visible is %s', isVisible => {
+    const harness = new ClientHarness()
+    harness.core.setVisible(isVisible)
+    const link = harness.online()
+    const answerPings = () => harness.take(link, 'PING').map(ping => harness.pong(link, ping))
+    while (answerPings().length > 0);
+    let signs = 0
+    for (let ms = 0; ms < 60_000; ms += 100) {
+      harness.pass(100)
+      answerPings()
+      if (harness.take(link, 'LINK_PING').length === 0) continue
+      signs++
+      link.events.onPacket(packet('LINK_PONG', {}))
+    }
+    expect(signs >= 4 && signs <= 6 ? true : signs).toBe(isVisible || 0)
+  })
+
   it('tries at once when it is woken, also instead of an attempt that gets no answer', () => {
     const harness = new ClientHarness()
     for (let i = 0; i < 8; i++) {

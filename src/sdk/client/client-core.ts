@@ -6,7 +6,7 @@ import { type Packet, packet, priorities } from '../../protocol/packets/packet.t
 import { type CallKind, type CallResult, Calls } from './calls.ts'
 import type { AddressBook } from './connection/address-book.ts'
 import { connectError, isFinal, kickError, refusedTokens } from './connection/final-errors.ts'
-import { ReconnectDelay } from './connection/reconnect-delay.ts'
+import { type Need, ReconnectDelay } from './connection/reconnect-delay.ts'
 import { TokenRenewal } from './connection/token-renewal.ts'
 import type { ClientLink, ClientState, CoreEnv, CoreOptions } from './core-env.ts'
 import { CatchUp } from './receiving/catch-up.ts'
@@ -28,6 +28,8 @@ const ackDelayMs = 200
 /** Groups have no receipts, and acknowledgements are most of the cost of a large one. */
 export const groupAckDelayMs = 500
 const maxCalls = 1_000
+/** After this silence, a visible device asks its gateway for a sign of life. */
+export const visibleSilenceMs = 9_000
 
 /**
  * The state machine of one client: connects, reconnects, and moves messages between outbox,
@@ -58,9 +60,18 @@ export class ClientCore {
   #connSeq: number
   #sequence = 0
   #ticksRarely = false
+  #isVisible = false
+  /** While `waiting`: the start of the next attempt, for each need. */
+  #attemptAtMs: Record<Need, number> | undefined
+  /** The present attempt waits in the queue of its gateway. `idle`: HURRY would shorten that. */
+  #queuedAs: 'idle' | 'urgent' | undefined
+  /** Whether the CONNECT of the present attempt was urgent. */
+  #wasUrgent = false
+  /** When the silence of the connection is checked, if the device is visible. */
+  #silentAtMs = 0
   /** When received messages are acknowledged. */
   #ackAtMs = Number.POSITIVE_INFINITY
-  /** Deadline of the present state: end of an attempt, of a pause or of the farewell. */
+  /** Deadline of the present state: the end of an attempt, or of the farewell. */
   #dueAtMs = Number.POSITIVE_INFINITY
 
   constructor(env: CoreEnv, options: CoreOptions, book: AddressBook, inbox: Inbox, outbox: Outbox) {
@@ -141,13 +152,16 @@ export class ClientCore {
 
   tick(now = this.#env.nowMs()): void {
     const due = now >= this.#dueAtMs
-    if (due && this.#state === 'waiting') this.#connect()
-    else if (due && this.#state === 'connecting') {
+    if (this.#state === 'waiting') {
+      if (this.#attemptAtMs && now >= this.#attemptAtMs[this.#need()]) this.#connect()
+    } else if (due && this.#state === 'connecting') {
       this.#onConnectionLost(new RingsetError('TIMEOUT', 'the gateway did not respond in time'))
     } else if (due && this.#state === 'connected') {
       this.#dropConnection()
       this.#connect()
     }
+    if (this.#queuedAs === 'idle' && this.#need() !== 'idle') this.#hurry()
+    if (this.#isVisible && now >= this.#silentAtMs) this.#checkSilence(now)
     if (this.#outbox.tick(now)) this.pump(now)
     if (this.#state === 'connected') {
       this.#delay.tick(now)
@@ -169,11 +183,20 @@ export class ClientCore {
   wake(): void {
     const nowMs = this.#env.nowMs()
     if (this.#state === 'connected') this.#catchUp.probe(nowMs)
-    else if (this.#state === 'connecting' && nowMs < this.#startedAtMs + freshAttemptMs) return
+    else if (this.#queuedAs !== undefined) {
+      // A new attempt would lose the place in the queue.
+      if (this.#queuedAs === 'idle') this.#hurry()
+      this.#checkSilence(nowMs)
+    } else if (this.#state === 'connecting' && nowMs < this.#startedAtMs + freshAttemptMs) return
     else if (!this.#hasFinalState()) {
       this.#dropConnection()
       this.#connect()
     }
+  }
+
+  /** Whether a user sees the application. It then returns sooner, and notices a failure sooner. */
+  setVisible(isVisible: boolean): void {
+    this.#isVisible = isVisible
   }
 
   /** `CoreEnv.shown` has another result. */
@@ -190,6 +213,26 @@ export class ClientCore {
   close(): void {
     if (this.#state === 'connected') this.#link?.send(packet('BYE', {}))
     this.#end('closed', new RingsetError('CANCELLED', 'the client was closed'))
+  }
+
+  #need(): Need {
+    if (this.#outbox.queued + this.#outbox.unacked + this.#calls.size > 0) return 'sending'
+    // A program waits for its first connection.
+    return this.#isVisible || !this.#wasConnected ? 'visible' : 'idle'
+  }
+
+  #hurry(): void {
+    this.#queuedAs = 'urgent'
+    this.#link?.send(packet('HURRY', {}))
+  }
+
+  /**
+   * The link closes itself if LINK_PING gets no answer. During a catch-up, PING has that task: its
+   * pages may take long.
+   */
+  #checkSilence(nowMs: number): void {
+    this.#silentAtMs = nowMs + visibleSilenceMs
+    if (this.isCurrent || this.#queuedAs !== undefined) this.#link?.send(packet('LINK_PING', {}))
   }
 
   #connect(): void {
@@ -219,9 +262,12 @@ export class ClientCore {
         this.#connSeq = Math.max(this.#connSeq + 1, Math.floor(this.#env.wallMs()))
         const { deviceId, class: deviceClass } = this.#options
         const connSeq = this.#connSeq
-        const connect = { token, deviceId, class: deviceClass, sdkVersion, connSeq, canWait: true }
+        const { canWait = true } = this.#options
+        const isUrgent = this.#need() !== 'idle'
+        const connect = { token, deviceId, class: deviceClass, sdkVersion, connSeq, canWait }
         const highWaterMark = this.#inbox.highWaterMark.value?.position
-        link.send(packet('CONNECT', { ...connect, highWaterMark }))
+        this.#wasUrgent = isUrgent
+        link.send(packet('CONNECT', { ...connect, highWaterMark, isUrgent }))
       },
       onPacket: received => {
         if (current()) this.#onPacket(received)
@@ -237,6 +283,7 @@ export class ClientCore {
   #onPacket(received: Packet): void {
     const now = this.#env.nowMs()
     this.#catchUp.packetReceived(now)
+    this.#silentAtMs = now + visibleSilenceMs
     switch (received.kind) {
       case 'ACK':
         this.#outbox.acked(now, received.sequence, received.payload)
@@ -258,12 +305,13 @@ export class ClientCore {
         if (this.#state === 'connecting') this.#onConnected(received.payload)
         break
       case 'QUEUED':
-        if (this.#state === 'connecting')
-          this.#dueAtMs = now + Math.min(received.payload.withinMs, queuedMaxMs)
+        if (this.#state === 'connecting') this.#onQueued(now, received.payload)
+        break
+      case 'LINK_PONG':
         break
       case 'GATEWAYS':
         this.#book.learn(received.payload.addresses)
-        this.#delay.setWindow(received.payload.reconnectMs)
+        this.#delay.setWindow(received.payload.reconnectMs, received.payload.idleReconnectMs)
         break
       case 'TOKEN_EXPIRES':
         if (this.#options.freshTokens) this.#renewal.fetchToken()
@@ -282,6 +330,11 @@ export class ClientCore {
           this.#calls.done(received.sequence, received.payload)
         } else this.#env.onNotice?.(received)
     }
+  }
+
+  #onQueued(nowMs: number, { withinMs, mayHurry }: PayloadOf<'QUEUED'>): void {
+    this.#dueAtMs = nowMs + Math.min(withinMs, queuedMaxMs)
+    this.#queuedAs ??= mayHurry && !this.#wasUrgent ? 'idle' : 'urgent'
   }
 
   #onPong(now: number, { sequence, payload }: Packet<'PONG'>): void {
@@ -327,6 +380,7 @@ export class ClientCore {
 
   #onConnected(welcome: PayloadOf<'CONNECTED'>): void {
     this.#wasConnected = true
+    this.#queuedAs = undefined
     this.#editWindowMs = welcome.editWindowMs || undefined
     this.#delay.connected(this.#env.nowMs(), welcome.reconnectMs)
     const start = this.#env.onCluster?.(welcome)
@@ -373,12 +427,15 @@ export class ClientCore {
   }
 
   #scheduleAttempt(error: RingsetError): void {
-    this.#dueAtMs = this.#env.nowMs() + this.#delay.nextMs(error)
+    const nowMs = this.#env.nowMs()
+    const { sending, visible, idle } = this.#delay.nextMs(error)
+    this.#attemptAtMs = { sending: nowMs + sending, visible: nowMs + visible, idle: nowMs + idle }
     this.#enterState('waiting', error)
   }
 
   #dropConnection(): void {
     this.#attempt++
+    this.#queuedAs = undefined
     this.#link?.close()
     this.#link = undefined
     this.#catchUp.disconnected()

@@ -490,6 +490,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     clientTicker.add(this)
     this.#network.start({
       wake: () => core.wake(),
+      setVisible: isVisible => core.setVisible(isVisible),
       ticksRarely: rarely => {
         core.ticksRarely(rarely)
         // A page is hidden before it ends, and may end without another event.

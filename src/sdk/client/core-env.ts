@@ -83,4 +83,6 @@ export interface CoreOptions {
   readonly connSeq: number
   /** Whether a new token may be fetched after a rejected one. */
   readonly freshTokens: boolean
+  /** False if the owner gives up after a few seconds, however long the queue is. Default: true. */
+  readonly canWait?: boolean
 }

@@ -50,6 +50,8 @@ export interface NetworkEvents {
   wake(): void
   /** @param rarely timers run only once a minute. */
   ticksRarely(rarely: boolean): void
+  /** Whether a user sees the application. Without a call, no user does. */
+  setVisible(isVisible: boolean): void
   /** The unsent messages of another client of the same user, which has ended. */
   adopt(values: StoredValues): void
 }

@@ -42,16 +42,20 @@ export class RouteCloser {
     this.#deadlineMs = deadlineMs
   }
 
-  /** `issuedAtMs` is that of the connect token. */
+  /**
+   * `issuedAtMs` is that of the connect token.
+   * @param deadlineMs default: that of other requests.
+   */
   open(
     connection: Connection,
     { issuedAtMs, highWaterMark }: Omit<PayloadOf<'REGISTER'>, 'uid' | 'route'>,
-    onDone: (result: LogicResult<'REGISTER'>) => void
+    onDone: (result: LogicResult<'REGISTER'>) => void,
+    deadlineMs = this.#deadlineMs
   ): void {
     const { uid, route } = connection
     const sinceMs = this.#nowMs()
     const payload = { uid, route: route!, issuedAtMs, highWaterMark }
-    this.#caller.request('REGISTER', payload, this.#deadlineMs, result => {
+    this.#caller.request('REGISTER', payload, deadlineMs, result => {
       const nowMs = this.#nowMs()
       if (nowMs - sinceMs >= doubtMs) this.#copies.set(connection, nowMs + copyMs)
       onDone(result)

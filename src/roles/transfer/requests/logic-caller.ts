@@ -37,6 +37,8 @@ export interface LogicCallerOptions {
   readonly maxHeldBytes: number
   /** Shortest timeout of an attempt; slow answers and failures raise it up to four times. */
   readonly attemptMs: number
+  /** The gateway's own set has acknowledged a message after this time. */
+  onMessageAnswered?(tookMs: number): void
 }
 
 const minBackoffMs = 20
@@ -51,7 +53,7 @@ const waitsForSet = new Set<LogicRequest>(['REGISTER', 'UNREGISTER', 'SYNC'])
 interface SetCalls {
   readonly quota: SetQuota
   readonly load: SetLoad
-  /** Sign-ins and reads that wait for a shorter queue, oldest first. */
+  /** Reads and other requests that wait for a shorter queue, oldest first. */
   readonly deferred: Set<Call>
 }
 
@@ -169,7 +171,8 @@ export class LogicCaller {
     call.sizeBytes = bytes
     this.#heldBytes += bytes
     quota.heldBytes += bytes
-    const isDeferrable = kind !== 'APPEND' && kind !== 'SYNC'
+    // A sign-in has already waited in the `SignInQueue`.
+    const isDeferrable = kind !== 'APPEND' && kind !== 'SYNC' && kind !== 'REGISTER'
     if (isDeferrable && (deferred.size > 0 || !load.admitsDeferrable)) {
       deferred.add(call)
       this.#wake(call, nowMs + deferMaxMs)
@@ -242,7 +245,11 @@ export class LogicCaller {
       this.#picker.answered(from)
       const { load } = call.set
       load.answered()
-      if (call.isFirst) load.roundTrip.sample(this.#env.nowMs() - call.sentAtMs)
+      const tookMs = this.#env.nowMs() - call.sentAtMs
+      if (call.isFirst) load.roundTrip.sample(tookMs)
+      const isOwnMessage =
+        call.kind === 'APPEND' && call.set === this.#sets.get(this.#options.setId)
+      if (isOwnMessage && call.isFirst) this.#options.onMessageAnswered?.(tookMs)
       this.#finish(call, received as LogicResult<LogicRequest>)
     } else return false
     if (call.set.deferred.size > 0) this.#startDeferred(call.set)

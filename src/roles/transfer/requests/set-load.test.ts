@@ -77,15 +77,15 @@ class LoadedGateway extends TransferHarness {
 }
 
 describe('an overloaded gateway', () => {
-  it('sheds signals, then sign-ins and reads, then messages, and never heartbeats', () => {
+  it('sheds signals, then reads, then messages, and never heartbeats or admitted sign-ins', () => {
     const gateway = new LoadedGateway()
     expect(gateway.others()).toEqual(['SIGNAL', 'HISTORY_READ', 'REGISTER', 'SYNC'])
     expect(gateway.offer(200)).toBe(200)
     expect(gateway.others()).toEqual(['HISTORY_READ', 'REGISTER', 'SYNC'])
     expect(gateway.offer(400)).toBe(400)
-    expect(gateway.others()).toEqual(['SYNC'])
+    expect(gateway.others()).toEqual(['REGISTER', 'SYNC'])
     expect(gateway.offer(2_000)).toBeLessThan(900)
-    expect(gateway.others()).toEqual(['SYNC'])
+    expect(gateway.others()).toEqual(['REGISTER', 'SYNC'])
     const refusals = gateway.links.sent.flatMap(({ packet: p }) => (p.kind === 'ERROR' ? p : []))
     expect(refusals.length).toBeGreaterThan(1_100)
     for (const { payload } of refusals) {
@@ -93,7 +93,7 @@ describe('an overloaded gateway', () => {
       expect(payload.retryAfterMs).toBeGreaterThan(100)
     }
     gateway.answer(2_000)
-    expect(gateway.forwarded(), 'they have waited').toEqual(['HISTORY_READ', 'REGISTER'])
+    expect(gateway.forwarded(), 'they have waited').toEqual(['HISTORY_READ'])
   })
 
   it('refuses a read that has waited for two seconds, and says when to retry', () => {
@@ -107,7 +107,6 @@ describe('an overloaded gateway', () => {
       gateway.links.sent.splice(0, turn < 195 ? gateway.links.sent.length : 0)
     }
     expect(gateway.forwarded()).not.toContain('HISTORY_READ')
-    expect([...gateway.links.closed.values()]).toEqual(['OVERLOADED'])
     const refusal = gateway.links.sent.find(({ packet: sent }) => sent.sequence === 701)?.packet
     expect(refusal?.kind === 'ERROR' && refusal.payload.retryAfterMs).toBeGreaterThanOrEqual(1_000)
   })

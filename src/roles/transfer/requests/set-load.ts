@@ -2,7 +2,7 @@ import { Tally } from '../../../base/collections/tally.ts'
 import { RoundTrip } from '../../../base/retry/round-trip.ts'
 import { emptyHash, extendHash, hashValue } from '../../../base/text-hash.ts'
 
-/** Queueing delays above which signals are dropped, and sign-ins and reads wait. */
+/** Queueing delays above which signals are dropped, and reads wait. */
 const signalDelayMs = 25
 const deferDelayMs = 75
 /** The same for the refusal of messages: of the user with the lowest rank, and with the highest. */

@@ -68,6 +68,7 @@ export class TabNetwork implements Network, Tabs {
   readonly #lock: TabLock
   readonly #tabLock: TabLock
   #stopWatching = (): void => {}
+  #wake = (): void => {}
   #closed = false
   #isReleased = false
   /** The present connection of this tab: to a gateway, or through another tab. */
@@ -148,6 +149,7 @@ export class TabNetwork implements Network, Tabs {
       }
     )
     const stopWatching = watchPage(events)
+    this.#wake = events.wake
     const timer = setInterval(() => this.#adoptOrphans(events).catch(() => {}), checkTabsMs)
     this.#stopWatching = () => {
       stopFreezing()
@@ -312,6 +314,8 @@ export class TabNetwork implements Network, Tabs {
     } else if (packet.kind === 'CONNECT') {
       const welcome = this.#welcome
       if (welcome !== undefined) this.#post({ to: from, packet: welcomeFor(packet, welcome) })
+      // This tab may be hidden, and would then return after the others of a crowd.
+      else if (packet.payload.isUrgent) this.#wake()
     } else if (packet.kind === 'PING') {
       // The gateway expects heartbeats at the interval of this tab. Pages without messages, which
       // move a device to the newest ones, would reach all tabs.

@@ -7,14 +7,16 @@ const page = globalThis.document as Document | undefined
  * Reports when a page was hidden, frozen or offline: its timers run rarely then, and its connection
  * may have been lost without a notice. Returns a function that stops this.
  */
-export function watchPage({ wake, ticksRarely }: NetworkEvents): () => void {
+export function watchPage({ wake, ticksRarely, setVisible }: NetworkEvents): () => void {
   const stop = new AbortController()
   const { signal } = stop
   const changed = (): void => {
     const hidden = document.visibilityState === 'hidden'
+    setVisible(!hidden)
     ticksRarely(hidden)
     if (!hidden) wake()
   }
+  setVisible(page?.visibilityState === 'visible')
   page?.addEventListener('visibilitychange', changed, { signal })
   // After the browser has frozen the page.
   page?.addEventListener('resume', wake, { signal })

@@ -27,7 +27,12 @@ export function connectFirst(
         send,
         compare: (gateways, onAnswer) =>
           probe(transports, relay ? [{ relay, gateways }, ...gateways] : gateways, onAnswer),
-        move: to => events.onPacket(packet('REDIRECT', { addresses: [to] }))
+        move: to => events.onPacket(packet('REDIRECT', { addresses: [to] })),
+        giveUp: () => {
+          watch!.stop()
+          events.onClose(new RingsetError('IDLE_TIMEOUT', 'the gateway does not respond'))
+          close()
+        }
       })
       events.onOpen({
         ...link,
@@ -43,7 +48,7 @@ export function connectFirst(
     },
     onPacket: received => {
       watch?.received(received)
-      if (received.kind !== 'LINK_PONG') events.onPacket(received)
+      events.onPacket(received)
     },
     onClose: error => {
       watch?.stop()

@@ -10,7 +10,7 @@ function longestMs(code: ErrorCode, limitMs?: number): number {
   if (limitMs !== undefined) delay.connected(0, limitMs)
   const delays = Array.from({ length: 50 }, () => {
     delay.started()
-    return delay.nextMs(new RingsetError(code))
+    return delay.nextMs(new RingsetError(code)).idle
   })
   return Math.max(...delays)
 }
@@ -28,13 +28,22 @@ describe('the delay between connection attempts', () => {
 })
 
 it.each([
-  [2_000, 200],
-  [34_000, 8_200]
-])('after a gateway has named %i ms, its clients return within %i ms', (limitMs, spreadMs) => {
-  const delay = new ReconnectDelay(new Prng(1, 'delays'))
-  delay.connected(0, 2_000)
-  delay.setWindow(limitMs)
-  const delays = Array.from({ length: 100 }, () => delay.nextMs(new RingsetError('UNREACHABLE')))
-  expect(Math.max(...delays)).toBeLessThanOrEqual(spreadMs)
-  expect(Math.max(...delays)).toBeGreaterThan(0.9 * spreadMs)
-})
+  [2_000, 0, 'idle', 200],
+  [34_000, 0, 'idle', 8_200],
+  [34_000, 50_000, 'idle', 50_200],
+  [34_000, 50_000, 'visible', 8_200],
+  [34_000, 50_000, 'sending', 200]
+] as const)(
+  'after a gateway has named %i and %i ms, %s clients return within %i ms',
+  (limitMs, idleMs, need, spreadMs) => {
+    const delay = new ReconnectDelay(new Prng(1, 'delays'))
+    delay.connected(0, 2_000)
+    delay.setWindow(limitMs, idleMs)
+    const delays = Array.from(
+      { length: 100 },
+      () => delay.nextMs(new RingsetError('UNREACHABLE'))[need]
+    )
+    expect(Math.max(...delays)).toBeLessThanOrEqual(spreadMs)
+    expect(Math.max(...delays)).toBeGreaterThan(0.9 * spreadMs)
+  }
+)

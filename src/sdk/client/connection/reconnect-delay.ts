@@ -11,6 +11,7 @@ const usualMaxMs = 2_000
 const overloadedMaxMs = 60_000
 /** The clients of a crowded gateway spread their attempts over this part of its limit. */
 const crowdShare = 0.25
+const idleSpreadMaxMs = 300_000
 const maxLeaveMs = 60_000
 /** A connection that ends earlier counts as a failed attempt: a packet may have caused the end. */
 const stableMs = 1_000
@@ -20,6 +21,12 @@ const overloadCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'RATE_LIMITED',
   'TOO_MANY_CONNECTIONS'
 ])
+
+/**
+ * Why a device needs its connection. Few devices have something to send, and more are visible.
+ * In a crowd, each class spreads its return over a longer time than the one before it.
+ */
+export type Need = 'sending' | 'visible' | 'idle'
 
 /**
  * Delays between connection attempts. They grow exponentially until a connection is stable, up to a
@@ -34,6 +41,7 @@ export class ReconnectDelay {
   /** Defined after the gateway has asked the client to leave. */
   #leftAfterMs: number | undefined
   #maxMs = usualMaxMs
+  #idleSpreadMs = 0
 
   constructor(random: Random) {
     this.#random = random
@@ -51,8 +59,9 @@ export class ReconnectDelay {
     this.#leftAfterMs = undefined
   }
 
-  /** The gateway has named another limit of the delays, if any. */
-  setWindow(maxMs = this.#maxMs): void {
+  /** The gateway has named other limits, if any: see GATEWAYS. */
+  setWindow(maxMs = this.#maxMs, idleSpreadMs = this.#idleSpreadMs): void {
+    this.#idleSpreadMs = Math.min(idleSpreadMs, idleSpreadMaxMs)
     this.#maxMs = Math.min(Math.max(maxMs, firstMs), overloadedMaxMs)
   }
 
@@ -68,16 +77,23 @@ export class ReconnectDelay {
     return delayMs
   }
 
-  /** The delay before the next attempt. @param error of the last one. */
-  nextMs({ code, facts }: RingsetError): number {
+  /** The delay before the next attempt, for each need. @param error of the last one. */
+  nextMs({ code, facts }: RingsetError): Record<Need, number> {
     const maxMs = overloadCodes.has(code) ? overloadedMaxMs : this.#maxMs
     const leastMs = Number(facts.retryAfterMs ?? 0)
     const jitter = this.#random.float()
-    // After a stable connection the first delay is short but random: many clients reconnect at
-    // once.
+    const delayMs = (crowdMs: number): number => {
+      // After a stable connection the first delay is short but random: many clients reconnect at
+      // once.
+      if (this.#attempts === 0) return leastMs + (this.#leftAfterMs ?? spreadMs + crowdMs) * jitter
+      const ownMs = Math.max(backoffMs(this.#attempts - 1, firstMs, maxMs), crowdMs)
+      return Math.max(withJitter(ownMs, jitter), leastMs * (1 + jitter))
+    }
     const crowdMs = crowdShare * Math.max(this.#maxMs - usualMaxMs, 0)
-    if (this.#attempts === 0) return leastMs + (this.#leftAfterMs ?? spreadMs + crowdMs) * jitter
-    const delayMs = Math.max(backoffMs(this.#attempts - 1, firstMs, maxMs), crowdMs)
-    return Math.max(withJitter(delayMs, jitter), leastMs * (1 + jitter))
+    return {
+      sending: delayMs(0),
+      visible: delayMs(crowdMs),
+      idle: delayMs(Math.max(crowdMs, this.#idleSpreadMs))
+    }
   }
 }

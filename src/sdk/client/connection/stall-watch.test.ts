@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { Packet } from '../../../protocol/packets/packet.ts'
-import { StallWatch } from './stall-watch.ts'
+import { linkAnswerMs, StallWatch } from './stall-watch.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -20,7 +20,8 @@ function moveOf({ answerMs = never, pongMs = never, otherMs = 20, bytes = 100, m
     },
     move: to => {
       move ??= { to, afterMs: performance.now() - startMs }
-    }
+    },
+    giveUp: () => {}
   })
   watch.received(of('GATEWAYS', { addresses: ['own', 'other'] }))
   watch.received(of('PONG', { more }))
@@ -47,4 +48,18 @@ it.each([
   ['missed messages are arriving', { more: true }]
 ])('stays if %s', (_, link) => {
   expect(moveOf(link)).toBeUndefined()
+})
+
+it.each([
+  [undefined, 1],
+  ['LINK_PONG', 0],
+  ['NOTICE', 0]
+])('after a LINK_PING of the client and the packet %s, it gives up %i times', (kind, count) => {
+  const giveUp = vi.fn()
+  const watch = new StallWatch('own', { send() {}, compare: () => () => {}, move() {}, giveUp })
+  watch.sent(of('LINK_PING'))
+  vi.advanceTimersByTime(linkAnswerMs - 1)
+  if (kind !== undefined) watch.received(of(kind))
+  vi.advanceTimersByTime(2 * linkAnswerMs)
+  expect(giveUp).toHaveBeenCalledTimes(count)
 })

@@ -9,6 +9,8 @@ const slowBytesPerMs = 4
 const comparisonMs = 1_000
 /** Between two comparisons. Their handshakes must not add to an overload of all gateways. */
 const pauseMs = 10_000
+/** A LINK_PING of the client ends the connection if no packet follows in this time. */
+export const linkAnswerMs = 5_000
 
 export interface StallPorts {
   send(sent: Packet): void
@@ -18,6 +20,8 @@ export interface StallPorts {
    */
   compare(gateways: readonly string[], onAnswer: (address: string) => void): () => void
   move(address: string): void
+  /** The gateway, or the way to it, has failed. */
+  giveUp(): void
 }
 
 /**
@@ -40,6 +44,7 @@ export class StallWatch {
   /** The next step after a silence. */
   #timer: ReturnType<typeof setTimeout> | undefined
   #endComparison: (() => void) | undefined
+  #giveUpTimer: ReturnType<typeof setTimeout> | undefined
 
   constructor(address: string, ports: StallPorts) {
     this.#address = address
@@ -47,6 +52,10 @@ export class StallWatch {
   }
 
   sent({ kind, payload }: Packet): void {
+    if (kind === 'LINK_PING') {
+      const waitMs = linkAnswerMs + this.#bodyBytes / slowBytesPerMs
+      this.#giveUpTimer ??= setTimeout(this.#ports.giveUp, waitMs)
+    }
     if (kind !== 'SEND') return
     this.#bodyBytes = Math.max(this.#bodyBytes, payload.body.length)
     if (this.#unansweredAtMs < Number.POSITIVE_INFINITY || !this.#hasCaughtUp) return
@@ -56,6 +65,7 @@ export class StallWatch {
 
   received({ kind, payload }: Packet): void {
     this.#reset()
+    this.#keepConnection()
     if (kind === 'ACK') this.#bodyBytes >>= 1
     if (kind === 'PONG') this.#hasCaughtUp = !payload.more
     if (kind === 'GATEWAYS') this.#gateways = payload.addresses
@@ -64,7 +74,14 @@ export class StallWatch {
   /** The connection has ended. */
   stop(): void {
     clearTimeout(this.#silenceTimer)
+    this.#keepConnection()
     this.#reset()
+  }
+
+  #keepConnection(): void {
+    if (this.#giveUpTimer === undefined) return
+    clearTimeout(this.#giveUpTimer)
+    this.#giveUpTimer = undefined
   }
 
   readonly #checkSilence = (): void => {

@@ -16,6 +16,7 @@ export interface NativeSettings {
   readonly storage?: KeyValueStorage | undefined
   /** `AppState` of React Native. */
   readonly appState: {
+    readonly currentState?: string | null
     addEventListener(type: 'change', listener: (state: string) => void): { remove(): void }
   }
 }
@@ -74,8 +75,10 @@ function networkOf({ appState, entry }: Options): Network {
   return {
     primary: true,
     dial: webSocketDialer(url => new WebSocket(url, undefined, { headers })),
-    start({ wake, ticksRarely }) {
+    start({ wake, ticksRarely, setVisible }) {
+      setVisible(appState.currentState !== 'background')
       subscription ??= appState.addEventListener('change', state => {
+        setVisible(state !== 'background')
         ticksRarely(state === 'background')
         if (state === 'active') wake()
       })

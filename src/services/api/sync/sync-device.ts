@@ -101,7 +101,7 @@ export class SyncDevice {
         onCluster: cluster => void this.#onCluster(cluster),
         onStarted: stored.isResumed ? undefined : () => this.#onStarted()
       },
-      { deviceId, class: 'bot', connSeq: 0, freshTokens: issue !== undefined },
+      { deviceId, class: 'bot', connSeq: 0, freshTokens: issue !== undefined, canWait: false },
       new AddressBook([''], random),
       this.#inbox,
       new Outbox(nowMs(), 1, 1, 1, defaultOutboxOptions)

@@ -41,23 +41,27 @@ const usedShare = 0.9
 const warmupSeconds = 10
 /** The garbage of the sign-in is collected in this time. */
 const settleSeconds = 20
-/** Messages per second during the storm, of each of both kinds. */
+/** Messages per second during the storm: among the witnesses, and among all others. */
 const stormRate = 25
-/** The last generator has only these users. A busy one would delay the messages that it times. */
+/**
+ * These users stay connected during the storm, to a gateway that is not killed. They have a
+ * generator of their own, because a busy one would delay the messages that it times.
+ */
 const witnesses = 200
+const witnessNode = 'g1'
 const stallTimeoutMs = 120_000
 const pollMs = 500
 /** A sample delays the messages of each process. */
 const sampleMs = 60_000
 
-/** One set with many connections: their cost, messages among them, and the loss of all gateways. */
+/** One set with many connections: their cost, messages among them, and the loss of their gateways. */
 export async function benchConnections(options: ConnectionsOptions): Promise<BenchReport> {
   const { connections, transport, program, onProgress } = options
   const { clients } = shareDescriptors(0, Math.min(descriptorLimit(), descriptorsMax))
   const processes = Math.ceil(connections / (usedShare * clients))
   const gateways = options.gateways ?? processes
   onProgress(`starting ${gateways} gateways`)
-  const config = await configOf(options, gateways)
+  const config = await configOf(options, gateways + 1)
   const own = await startBenchCluster(config, undefined, program ? [program] : undefined)
   const generators = Array.from({ length: processes + 1 }, () => new Generator())
   try {
@@ -68,7 +72,10 @@ export async function benchConnections(options: ConnectionsOptions): Promise<Ben
     const crowd = new Crowd(own, generators, options)
     const signIn = await crowd.signIn((generator, i) => {
       const range = { from: firstUserOf(i), to: i === processes ? connections : firstUserOf(i + 1) }
-      return generator.call('signIn', { config, secret: own.secret, shape, range, transport })
+      const isWitness = i === processes
+      const nodes = config.nodes.filter(({ id }) => (id === witnessNode) === isWitness)
+      const plan = { config: { ...config, nodes }, secret: own.secret, shape, range, transport }
+      return generator.call('signIn', plan)
     })
     const facts = { connections, gateways, replicas: options.replicas, transport, ...signIn.facts }
     const runs = [{ ...signIn, facts }, await crowd.silence(), await crowd.steady()]
@@ -156,28 +163,34 @@ class Crowd {
     })
   }
 
-  /** Kills all gateways, and starts them again. Times count from the kill. */
-  storm(): Promise<BenchRun> {
+  /** Kills all gateways but that of the witnesses, and starts them. Times count from the kill. */
+  async storm(): Promise<BenchRun> {
     const { cluster, config } = this.#own
-    const nodes = config.nodes.map(({ id }) => id).filter(id => id.startsWith('g'))
-    this.#options.onProgress('killing all gateways')
-    return this.#measure('storm', async () => {
+    const { onProgress, seconds: calmSeconds } = this.#options
+    const nodes = config.nodes.map(({ id }) => id).filter(id => /^g/.test(id) && id !== witnessNode)
+    const calm = await this.#load('connected', stormRate, () => pause(calmSeconds * 1_000))
+    onProgress('killing all gateways but one')
+    return await this.#measure('storm', async () => {
       let facts = {}
       let seconds = 0
       let connected!: Sent
       const all = await this.#load('all', stormRate, async () => {
-        const startedMs = performance.now()
-        const elapsedMs = (): number => Math.round(performance.now() - startedMs)
-        await Promise.all(nodes.map(id => cluster.killNode(id)))
-        await Promise.all(nodes.map(id => cluster.startNode(id, { timeoutMs: stallTimeoutMs })))
-        const gatewaysStartedMs = elapsedMs()
         connected = await this.#load('connected', stormRate, async () => {
+          const startedMs = performance.now()
+          const elapsedMs = (): number => Math.round(performance.now() - startedMs)
+          await Promise.all(nodes.map(id => cluster.killNode(id)))
+          await Promise.all(nodes.map(id => cluster.startNode(id, { timeoutMs: stallTimeoutMs })))
+          const gatewaysStartedMs = elapsedMs()
           const halfBackMs = gatewaysStartedMs + (await this.#allBack('storm'))
           facts = { gatewaysStartedMs, halfBackMs, allBackMs: elapsedMs() }
           seconds = elapsedMs() / 1_000
         })
       })
-      const rows = [rowOf('storm', all, seconds), rowOf('both connected', connected, seconds)]
+      const rows = [
+        rowOf('witnesses before', calm, calmSeconds),
+        rowOf('witnesses meanwhile', connected, seconds),
+        rowOf('returning users', all, seconds)
+      ]
       return { rows, facts }
     })
   }

@@ -1,0 +1,35 @@
+/** The rate of sign-ins is measured over this time, which is longer than any burst of them. */
+const periodMs = 20_000
+/** Returning devices use this share of a measured rate. The rest is for connected users. */
+const usedShare = 0.7
+/** The queue of sign-ins absorbs a crowd that it admits within this time. */
+const absorbedMs = 1_000
+
+/**
+ * Over what time the idle devices of a gateway spread their return after its failure (ADR 248).
+ * The queue of sign-ins cannot protect the work before it: accepting a connection, its handshake
+ * and the check of its token. So devices arrive at the rate at which they can be admitted.
+ */
+export class ReturnPace {
+  #perSecond: number
+  #periodEndMs = 0
+  #admitted = 0
+
+  /** @param perSecond an estimate of the sign-ins that this gateway can take. */
+  constructor(perSecond: number) {
+    this.#perSecond = perSecond
+  }
+
+  /** A device has signed in. A rate that the gateway has sustained replaces a lower estimate. */
+  admitted(nowMs: number): void {
+    if (nowMs >= this.#periodEndMs) {
+      this.#periodEndMs = nowMs + periodMs
+      this.#admitted = 0
+    }
+    this.#perSecond = Math.max(this.#perSecond, (usedShare * 1_000 * ++this.#admitted) / periodMs)
+  }
+
+  spreadMs(connections: number): number {
+    return Math.floor(Math.max((1_000 * connections) / this.#perSecond - absorbedMs, 0))
+  }
+}
