@@ -1,4 +1,4 @@
-# Two sets of three nodes and three arbiters: nine small processes on this machine.
+# Two sets of three nodes, three arbiters and two web servers: eleven small processes on this machine.
 # If one of them fails, the cluster continues after a few hundred milliseconds.
 cluster:
   name: local
@@ -68,18 +68,29 @@ nodes:
     monitorPort: 7041
     roles:
       - { role: arbiter, replica: 1 }
-      - { role: entry, id: e1, httpPort: 7080 }
-      - { role: api, id: api1, httpPort: 7090, grpcPort: 7091 }
   - id: a2
     peerPort: 7002
     controlPort: 7012
     monitorPort: 7042
     roles:
       - { role: arbiter, replica: 2 }
-      - { role: entry, id: e2, httpPort: 7081 }
   - id: a3
     peerPort: 7003
     controlPort: 7013
     monitorPort: 7043
     roles:
       - { role: arbiter, replica: 3 }
+  # The chat page, the console and the API keep their addresses when a replica is killed.
+  - id: web1
+    peerPort: 7008
+    controlPort: 7018
+    monitorPort: 7048
+    roles:
+      - { role: entry, id: e1, httpPort: 7080 }
+      - { role: api, id: api1, httpPort: 7090, grpcPort: 7091 }
+  - id: web2
+    peerPort: 7009
+    controlPort: 7019
+    monitorPort: 7049
+    roles:
+      - { role: entry, id: e2, httpPort: 7081 }

@@ -2,9 +2,11 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { chmod, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
+import { selfContained } from './self-contained.ts'
 
 const root = join(import.meta.dirname, '../..')
 
+const unused = ['@grpc/proto-loader', 'bufferutil', 'kerberos', 'utf-8-validate']
 const external = [
   // They find native code by their own location.
   'level',
@@ -12,10 +14,20 @@ const external = [
   'pg',
   // Large, and only the renewal of certificates loads it.
   'acme-client',
-  // Libraries name them for features that ringset does not use.
-  '@grpc/proto-loader',
-  'bufferutil',
-  'utf-8-validate'
+  ...unused
+]
+const searching = [
+  // They load the sources when there is no build, or a file of the build.
+  'src/operations/launch/entry.ts',
+  'src/services/foundation/parsing/parser-thread.ts',
+  // It loads the SDK of another version, for a comparison.
+  'src/verify/bench/counts/chatting-users.ts',
+  // For features that ringset does not use: transports of logs, channelz, ORCA, a default title.
+  'node_modules/pino/lib/transport.js',
+  'node_modules/thread-stream/index.js',
+  'node_modules/@grpc/grpc-js/build/src/channelz.js',
+  'node_modules/@grpc/grpc-js/build/src/orca.js',
+  'node_modules/@fastify/swagger/lib/util/read-package-json.js'
 ]
 
 const declaration = /^(?:(?:const|class|(?:async )?function\*?) |var (?=\S+ = class))([\w$]+)/gm
@@ -60,13 +72,15 @@ export async function buildProgram(dir: string): Promise<void> {
   } as const
   const target = 'node20.19'
   const fileNames = '[name]-[hash].cjs'
+  const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+  const installed = Object.keys(dependencies)
   const modules: string[] = []
   const bundle = async (input: Record<string, string>, define = {}): Promise<string> => {
     const { output } = await build({
       ...shared,
       input,
       external,
-      plugins: [plainExports],
+      plugins: [plainExports, selfContained({ installed, unused, searching })],
       transform: { target, define },
       output: {
         dir,

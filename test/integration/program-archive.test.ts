@@ -1,9 +1,11 @@
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { isLongRun } from '../support/sample.ts'
+import { type Installation, runListings, takeTour } from '../support/tour.ts'
 import { readText, root } from '../tidy/files.ts'
 
 const run = promisify(execFile)
@@ -25,33 +27,65 @@ it('the npm package installs the libraries that the SDK imports, and few others'
   expect(Object.values<{ dev?: true }>(packages).filter(({ dev }) => !dev).length).toBeLessThan(110)
 })
 
-// Other builds of Node.js cannot be packed.
-it.runIf(
-  `${(process.config.variables as Record<string, unknown>).node_shared_openssl}` === 'false'
-)(
-  'the archive runs without Node.js and the clone, and has each library that the program loads',
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'ringset-archive-'))
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-    const pack = ['--import', 'tsx', 'cmd/packaging/pack-archive.ts', folder]
-    const archive = (await run(process.execPath, pack, { cwd: root })).stdout.trim()
-    await run('tar', ['-x', '-z', '-f', archive, '-C', folder])
-    const home = archive.replace('.tar.gz', '')
-    mkdirSync(join(folder, 'bin'))
-    for (const name of ['dirname', 'readlink'])
-      symlinkSync(`/usr/bin/${name}`, join(folder, 'bin', name))
-    const options = { cwd: folder, env: { PATH: join(folder, 'bin') } }
-    const init = await run(
-      join(home, 'ringset'),
-      ['deploy', 'init', '--hosts', '10.0.0.1'],
-      options
-    )
-    expect(init.stdout).toContain(`Next: ${home}/ringset deploy install`)
-    const loads = "for (const name of ['level', 'msgpackr', 'pg', 'acme-client']) require(name)"
-    await run(join(home, 'node'), ['-e', loads], { ...options, cwd: join(home, 'dist/bin') })
-    expect(readFileSync(join(home, 'dist/bin/licenses.txt'), 'utf8')).toContain(
-      '==== fastify (MIT)'
-    )
-    expect(readdirSync(join(home, 'node_modules'))).not.toContain('fastify')
+const folder = mkdtempSync(join(tmpdir(), 'ringset-shipped-'))
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+/** Returns the folder with the content. */
+async function unpacked(file: string): Promise<string> {
+  const target = mkdtempSync(join(folder, 'unpacked-'))
+  await run('tar', ['-x', '-z', '-f', file, '-C', target, '--strip-components=1'])
+  return target
+}
+
+/** Like `npm install`, but with the libraries of the clone instead of those of a registry. */
+async function installedPackage(): Promise<Installation> {
+  const pack = ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder]
+  const name = (await run('npm', pack, { cwd: root })).stdout.trim().split('\n').at(-1)!
+  const home = await unpacked(join(folder, name))
+  for (const name of Object.keys(JSON.parse(readText('package.json')).dependencies)) {
+    const link = join(home, 'node_modules', name)
+    mkdirSync(dirname(link), { recursive: true })
+    symlinkSync(join(root, 'node_modules', name), link)
   }
-)
+  return { home, program: [process.execPath, join(home, 'dist/bin/ringset.js')] }
+}
+
+async function installedArchive(): Promise<Installation> {
+  const pack = ['--import', 'tsx', 'cmd/packaging/pack-archive.ts', folder]
+  const fast = { cwd: root, env: { ...process.env, GZIP: '-1' } }
+  const home = await unpacked((await run(process.execPath, pack, fast)).stdout.trim())
+  return { home, program: [join(home, 'ringset')] }
+}
+
+// Other builds of Node.js cannot be packed.
+const canPack =
+  `${(process.config.variables as Record<string, unknown>).node_shared_openssl}` === 'false'
+let installations: Installation[]
+beforeAll(async () => {
+  installations = await Promise.all([...(canPack ? [installedArchive()] : []), installedPackage()])
+})
+
+/** Both have the same bundle, so they share the commands of a test unless the run is long. */
+const teams = () => (isLongRun ? installations.map(each => [each]) : [installations])
+
+it.runIf(canPack)('the archive runs without Node.js, and has the libraries', async () => {
+  const { home } = installations[0]!
+  mkdirSync(join(folder, 'bin'))
+  for (const name of ['dirname', 'readlink'])
+    symlinkSync(`/usr/bin/${name}`, join(folder, 'bin', name))
+  const options = { cwd: folder, env: { PATH: join(folder, 'bin') } }
+  const init = await run(join(home, 'ringset'), ['deploy', 'init', '--hosts', '10.0.0.1'], options)
+  expect(init.stdout).toContain(`Next: ${home}/ringset deploy install`)
+  const loads = "for (const name of ['level', 'msgpackr', 'pg', 'acme-client']) require(name)"
+  await run(join(home, 'node'), ['-e', loads], { ...options, cwd: join(home, 'dist/bin') })
+  expect(readFileSync(join(home, 'dist/bin/licenses.txt'), 'utf8')).toContain('==== fastify (MIT)')
+  expect(readdirSync(join(home, 'node_modules'))).not.toContain('fastify')
+})
+
+it('the archive and the npm package print all listings, with names in several scripts', async () => {
+  for (const team of teams()) await runListings(team)
+})
+
+it('they run the tour of the README, and serve the page and the API at each step', async () => {
+  for (const team of teams()) await takeTour(team)
+}, 360_000)

@@ -6,7 +6,7 @@ import { wholeClusterConfig } from '../../src/operations/launch/whole-cluster.ts
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { TestCluster } from './test-cluster.ts'
 
-/** As cluster-configs/local.yaml, on free ports. `urls`: of the consoles of a1 and a2. */
+/** The replicas of cluster-configs/local.yaml, on free ports. `urls`: the consoles of a1 and a2. */
 export async function startConsoleCluster(
   slotCount: number,
   timing: Pick<ClusterConfigInput, 'raft' | 'presence'> = {}

@@ -1,8 +1,8 @@
 /**
  * What an idle cluster costs: `node --import tsx test/support/measure-idle.ts [minutes]`, after
- * `npm run build`, on Linux. Prints once a minute how often the nine processes of the default
- * cluster woke up, and their processor time. It decreases for some minutes, until Node has compiled
- * the program.
+ * `npm run build`, on Linux. Prints once a minute how often the nine processes with the replicas
+ * of the default cluster woke up, and their processor time. It decreases for some minutes, until
+ * Node has compiled the program.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'

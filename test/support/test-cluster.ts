@@ -34,7 +34,7 @@ interface TestClientOptions extends ClientSettings {
 const leaderWithinMs = 20_000
 const hourMs = 3_600_000
 
-/** Has the entry point on the first arbiter, as in cluster-configs/local.yaml. */
+/** Has the entry point on the first arbiter, which saves a process. */
 export async function withEntryPoint(setIds: readonly string[]): Promise<ClusterConfigInput> {
   const [config, [httpPort]] = await Promise.all([wholeClusterConfig(setIds), freePorts(1)])
   const first = config.nodes.find(({ id }) => id === 'a1')!

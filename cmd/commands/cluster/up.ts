@@ -4,8 +4,9 @@ import { RingsetError } from '../../../src/base/errors.ts'
 import { hostPort } from '../../../src/base/host-port.ts'
 import { pause } from '../../../src/base/wait.ts'
 import { readYaml } from '../../../src/config/checked-yaml.ts'
-import { checkConfigText } from '../../../src/config/config.ts'
+import { checkConfigText, loadConfig } from '../../../src/config/config.ts'
 import { dataFolder, defaultDataDirectory } from '../../../src/config/data-folder.ts'
+import { withWebNodes } from '../../../src/config/edit-config.ts'
 import { clientAddresses } from '../../../src/config/node-ports.ts'
 import { packagePath } from '../../../src/config/package-path.ts'
 import { startCluster } from '../../../src/operations/launch/launch.ts'
@@ -62,6 +63,8 @@ async function up(options: UpOptions): Promise<void> {
   noteWarnings(config, checkConfigText(readYaml(config)).warnings)
   const cluster = await startCluster({
     config,
+    // Until 2.0.0, the arbiters of the default cluster also served the chat page and the API.
+    edit: text => (options.config ? text : withWebNodes(text, loadConfig(defaultConfig()))),
     dataDirectory: options.data,
     signal: signals.stop,
     hurry: signals.hurry,
@@ -97,7 +100,11 @@ async function up(options: UpOptions): Promise<void> {
 
 function usualConfig(data: string): string {
   const { configFile } = dataFolder(data)
-  return existsSync(configFile) ? configFile : packagePath('cluster-configs', 'local.yaml')
+  return existsSync(configFile) ? configFile : defaultConfig()
+}
+
+function defaultConfig(): string {
+  return packagePath('cluster-configs', 'local.yaml')
 }
 
 /** Runs until a stop is requested or all nodes were stopped by another command. */

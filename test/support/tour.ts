@@ -1,0 +1,167 @@
+/** The tour of the README and the listings of the command line, with an installed program. */
+import { execFile } from 'node:child_process'
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { Command } from 'commander'
+import pMap from 'p-map'
+import { expect } from 'vitest'
+import { commandTable } from '../../cmd/command-table.ts'
+import { freePorts } from '../../src/operations/launch/free-ports.ts'
+import { connect } from '../../src/sdk/client/node/node.ts'
+import { blocks, readText } from '../tidy/files.ts'
+
+const name = 'Jürgen 李雷 Юлия محمد 🙂'
+const uid = 'zoë'
+const group = '茶会'
+const inGroup = `--as ${uid} --group ${group}`
+
+/** Each command needs those before it. */
+const preparations = [
+  `user invite jo --name '${name}'`,
+  `profile set ${uid} --name '${name}'`,
+  `group create ${group} --as ${uid} --title '${name}' --joining open`,
+  `send ${inGroup} '${name}'`
+]
+
+/** The arguments of a command, and a text that it must print. */
+type Listing = readonly [words?: string, printed?: string]
+
+const listings: Readonly<Record<string, Listing>> = {
+  'arbiter list': [],
+  'backup list': ['--to "$PWD"'],
+  'bot list': [],
+  'call list': [],
+  'chaos list': [],
+  'config history': [],
+  'conversation list': [`--as ${uid}`, group],
+  'events list': ['', group],
+  'events sinks': [],
+  'grey list': [],
+  'group find': [`--as ${uid}`, group],
+  'group list': ['', group],
+  'group members': [group, uid],
+  history: [inGroup, name],
+  'key list': [],
+  'message mentions': [`--as ${uid}`],
+  'message pins': [inGroup],
+  'message saved': [`--as ${uid}`],
+  'pin list': [],
+  'pki show': [],
+  'profile search': ['Jürgen', uid],
+  'push list': [uid],
+  search: [`--as ${uid} Юлия`, 'Юлия'],
+  'thread list': [`--as ${uid}`],
+  'user devices': [uid],
+  'user list': ['', 'Jürgen'],
+  'user sign-ins': [uid],
+  'user team-links': [],
+  'webhook list': [`${group} --as ${uid}`]
+}
+/** They need a sink of events. */
+const notRun = ['events attempts', 'events refused']
+
+async function listingCommands(): Promise<string[]> {
+  const program = new Command()
+  for (const { name, load } of commandTable) (await load())(program.command(name))
+  const below = (command: Command, path: string): string[] =>
+    command.commands.length > 0
+      ? command.commands.flatMap(each => below(each, `${path} ${each.name()}`.trim()))
+      : [path].filter(() => / list$/.test(path) || /^list (?!it )/.test(command.description()))
+  return below(program, '')
+}
+
+export interface Installation {
+  /** The folder of the program. */
+  readonly home: string
+  /** The words that run it. */
+  readonly program: readonly string[]
+}
+
+interface Shell {
+  readonly env: Record<string, string | undefined>
+  /** Runs a line that names the usual ports, and returns its output. */
+  run(line: string, at?: Installation): Promise<string>
+  url(usualPort: number): string
+}
+
+/**
+ * Runs a configuration of the installation on free ports, in a folder with a name in several
+ * scripts. @param change is applied to the text of the configuration.
+ */
+async function withCluster(
+  installation: Installation,
+  configName: string,
+  change: (text: string) => string,
+  work: (shell: Shell) => Promise<void>
+): Promise<void> {
+  const file = join(installation.home, 'cluster-configs', configName)
+  const text = readFileSync(file, 'utf8')
+  const usual: string[] = text.match(/\b7\d{3}\b/g)!
+  const free = await freePorts(usual.length)
+  const withPorts = (text: string) =>
+    text.replaceAll(/\b7\d{3}\b/g, port => `${free[usual.indexOf(port)]}`)
+  writeFileSync(file, change(withPorts(text)))
+  const cwd = mkdtempSync(join(installation.home, name))
+  const env = { PATH: process.env.PATH, COLUMNS: '200' }
+  const run = async (line: string, { program } = installation): Promise<string> => {
+    const script = `npx() { shift; '${program.join("' '")}' "$@"; }\n${withPorts(line)}`
+    return (await promisify(execFile)('bash', ['--norc', '-ec', script], { cwd, env })).stdout
+  }
+  try {
+    const chosen = configName === 'local.yaml' ? '' : `-c '${file}'`
+    expect(await run(`npx ringset up --detach --data "$PWD/.ringset" ${chosen}`)).toContain(name)
+    await work({ env, run, url: port => withPorts(`http://127.0.0.1:${port}`) })
+  } finally {
+    await run('npx ringset down')
+  }
+}
+
+/** A user of the chat page writes to a service, which answers by the API. */
+async function expectService(entry: string, api: string, key: string) {
+  expect(await (await fetch(entry)).text()).toContain('<html')
+  await using user = await connect({ entry, user: 'cid' })
+  const { msgid } = await user.send({ to: 'shop' }, 'a question')
+  const answer = await fetch(`${api}/v1/send-message`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${key}` },
+    body: JSON.stringify({ from: 'shop', to: 'cid', text: 'an answer' })
+  })
+  expect(await answer.json()).toMatchObject({ msgid: msgid + 1 })
+}
+
+function tourLines(): string[] {
+  const parts = readText('README.md').split(/^## /m)
+  const tour = parts.find(part => part.startsWith('A tour'))!
+  return blocks(tour, 'sh').flatMap(block => block.trim().split(/(?<!\\)\n/))
+}
+
+/** The first installation starts its default cluster. All take turns in the lines of the tour. */
+export function takeTour(installations: readonly Installation[]): Promise<void> {
+  const withFewSlots = (text: string) => text.replace('name: local', '$&\n  slotCount: 16')
+  return withCluster(installations[0]!, 'local.yaml', withFewSlots, async ({ env, run, url }) => {
+    const lines = tourLines()
+    expect(lines.filter(line => line.includes('node kill'))).toHaveLength(2)
+    for (const [i, line] of lines.entries()) {
+      const at = installations[i % installations.length]
+      if (line.startsWith('KEY=')) env.KEY = await run(`${line}; printf %s "$KEY"`, at)
+      else expect(await run(line, at), line).not.toContain('"code":')
+      if (line.includes('node kill')) await expectService(url(7080), url(7090), env.KEY!)
+    }
+  })
+}
+
+/** The last installation starts a cluster with accounts. All take turns in the listings. */
+export async function runListings(installations: readonly Installation[]): Promise<void> {
+  const known = [...Object.keys(listings), ...notRun]
+  expect(known).toEqual(expect.arrayContaining(await listingCommands()))
+  const withAccounts = (text: string) => text.replace('signIn: demo', 'signIn: accounts')
+  await withCluster(installations.at(-1)!, 'single.yaml', withAccounts, async ({ run }) => {
+    for (const words of preparations) await run(`npx ringset ${words}`)
+    const list = async ([command, [words = '', printed = '']]: [string, Listing], i: number) => {
+      const at = installations[i % installations.length]
+      expect(await run(`npx ringset ${command} ${words}`, at), command).toContain(printed)
+    }
+    await pMap(Object.entries(listings), list, { concurrency: 2 })
+  })
+}
