@@ -105,7 +105,7 @@ const layers = {
     ...features
   ],
   'services/adapters/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],
-  'services/foundation/parsing': ['base', 'services/adapters/slack'],
+  'services/foundation/parsing': ['base', 'net', 'services/adapters/slack'],
   'services/adapters/events': [
     'roles/router',
     'base',
@@ -116,7 +116,7 @@ const layers = {
     'services/adapters/archive',
     'services/features/push'
   ],
-  'services/adapters/slack': [],
+  'services/adapters/slack': ['base'],
   'operations/import': ['base', 'protocol', 'net', 'services/adapters/slack'],
   'services/adapters/hooks': ['base', 'protocol', 'net', 'config'],
   'services/adapters/mqtt': [
@@ -322,7 +322,7 @@ const homes = {
   uqr: ['web/chat'],
   'openid-client': ['services/foundation/accounts'],
   htmlparser2: ['services/foundation/parsing'],
-  '@exodus/bytes': ['services/foundation/parsing'],
+  '@exodus/bytes': ['net', 'services/foundation/parsing'],
   'web-push': ['services/features/push'],
   zod: [
     'console/api',

@@ -1,3 +1,4 @@
+import { requireDecoded } from './decoded-input.ts'
 import { reportFailure } from './failure.ts'
 import { outliveTerminal } from './output/terminal.ts'
 import { createProgram } from './program.ts'
@@ -5,6 +6,7 @@ import { createProgram } from './program.ts'
 /** A command that serves must not resolve before it stops. */
 async function main(words: readonly string[]): Promise<void> {
   const isCompletion = words[0] === '__complete'
+  if (!isCompletion) words.forEach(requireDecoded)
   const given = isCompletion ? words.slice(1) : words
   const wanted = given.find(word => !word.startsWith('-'))
   const program = await createProgram(name => name === wanted)

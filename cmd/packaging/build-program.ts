@@ -68,7 +68,7 @@ export async function buildProgram(dir: string): Promise<void> {
   const shared = {
     cwd: root,
     platform: 'node',
-    checks: { bundlerTimings: false, eval: false }
+    checks: { bundlerTimings: false, eval: false, ineffectiveDynamicImport: false }
   } as const
   const target = 'node20.19'
   const fileNames = '[name]-[hash].cjs'

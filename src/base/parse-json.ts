@@ -6,3 +6,86 @@ export function parseJson<T = unknown>(text = ''): T | undefined {
     return undefined
   }
 }
+
+/** In valid JSON: an escape, a quotation mark, a colon, or a number. */
+const tokens = /\\.|[":]|-?\d[\d.eE+-]*/g
+
+/** Calls `replace` for each colon and each number outside the strings of a valid JSON text. */
+function replaceTokens(json: string, replace: (token: string) => string): string {
+  let isInString = false
+  return json.replace(tokens, token => {
+    if (token === '"') isInString = !isInString
+    return isInString || token === '"' ? token : replace(token)
+  })
+}
+
+/** The digits of a number without its exponent, and without zeros at both ends. */
+function digitsOf(number: string): string {
+  const digits = number.replace(/[eE].*|[-.]/g, '').replace(/^0+/, '')
+  let end = digits.length
+  while (digits[end - 1] === '0') end--
+  return digits.slice(0, end)
+}
+
+/**
+ * Whether a number of JSON keeps its value as a double. A fraction may also have more digits than
+ * its double needs, as `%.17g` of C writes it.
+ */
+function isExact(literal: string): boolean {
+  const value = Number(literal)
+  if (!Number.isFinite(value)) return false
+  const digits = digitsOf(literal)
+  if (digits === digitsOf(`${value}`)) return true
+  const isInteger = !/[.eE]/.test(literal)
+  return !isInteger && digits.length <= 100 && digits === digitsOf(value.toPrecision(digits.length))
+}
+
+/** The keys and the values of a parsed JSON value, at any depth. */
+function* partsOf(whole: unknown): Generator<[key: string | undefined, value: unknown]> {
+  const open: [string | undefined, unknown][] = [[undefined, whole]]
+  for (let part = open.pop(); part !== undefined; part = open.pop()) {
+    yield part
+    const [, value] = part
+    if (Array.isArray(value)) for (const item of value) open.push([undefined, item])
+    else if (typeof value === 'object' && value !== null) {
+      for (const entry of Object.entries(value)) open.push(entry)
+    }
+  }
+}
+
+/**
+ * Like `JSON.parse`, but it also throws a SyntaxError where that would lose data: for a number that
+ * a double cannot hold, and for a key that an object has twice (RFC 7493, sections 2.2 and 2.3).
+ */
+export function parseExactJson(json: string): unknown {
+  const value = JSON.parse(json)
+  let keys = 0
+  replaceTokens(json, token => {
+    if (token === ':') keys++
+    else if (!isExact(token)) {
+      throw new SyntaxError(
+        `the number ${token.slice(0, 40)} would be rounded; send it as a string`
+      )
+    }
+    return token
+  })
+  for (const [key] of partsOf(value)) if (key !== undefined) keys--
+  if (keys > 0) throw new SyntaxError('an object has a key twice')
+  return value
+}
+
+/** Like `JSON.parse`, but a number that a double cannot hold becomes a string of its digits. */
+export function parseWithLongNumbers(json: string): unknown {
+  const value = JSON.parse(json)
+  // Only a number with 16 digits, or with 3 in its exponent, can be inexact.
+  if (!/[:,[]\s*-?(?:[\d.]{16}|[\d.]+[eE][+-]?\d{3})/.test(json)) return value
+  return JSON.parse(replaceTokens(json, at => (at === ':' || isExact(at) ? at : `"${at}"`)))
+}
+
+/** Whether a string of a parsed JSON value has half of a surrogate pair, which UTF-8 lacks. */
+export function hasLoneSurrogate(whole: unknown): boolean {
+  for (const [key = '', value] of partsOf(whole)) {
+    if (!key.isWellFormed() || (typeof value === 'string' && !value.isWellFormed())) return true
+  }
+  return false
+}

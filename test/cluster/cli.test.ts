@@ -76,6 +76,7 @@ describe('wrong usage and bad surroundings', () => {
     ['an unknown option', ['status', '--jsn'], 2, 'USAGE'],
     ['a missing argument', ['route'], 2, 'USAGE'],
     ['a missing subcommand', ['node'], 2, 'USAGE'],
+    ['an argument that was not UTF-8', ['send', '--as', 'a', '--to', 'b', 'Gr\ufffde'], 2, 'USAGE'],
     ['a bad number', ['listen', '--as', 'a', '--count', '0'], 2, 'USAGE'],
     ['an unknown error code', ['explain', 'NO_LEDER'], 2, 'USAGE'],
     ['no cluster', ['status', '--data', join(folder, 'none')], 3, 'NOT_RUNNING'],

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ZipFile } from 'yazl'
 
-/** Writes a ZIP file. Each content is made when it is needed; a string is written as it is. */
+/** Writes a ZIP file. Each content is made when it is needed. Objects and lists become JSON. */
 export async function writeZip(
   path: string,
   files: Iterable<readonly [string, () => unknown]>
@@ -12,10 +12,8 @@ export async function writeZip(
   for (const [name, make] of files) {
     zip.addReadStreamLazy(name, {}, done => {
       const content = make()
-      done(
-        null,
-        Readable.from(Buffer.from(typeof content === 'string' ? content : JSON.stringify(content)))
-      )
+      const isRaw = typeof content === 'string' || content instanceof Buffer
+      done(null, Readable.from(Buffer.from(isRaw ? content : JSON.stringify(content))))
     })
   }
   zip.end()

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import type { ApiResponse } from '../../../src/net/rpc/api-calls.ts'
+import { requireDecoded } from '../../decoded-input.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { listPages } from '../../output/list-pages.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
@@ -109,6 +110,7 @@ async function stream(options: ConversationOptions): Promise<void> {
   const { sent } = await withApi(options, async api => {
     let index = 0
     for await (const input of process.stdin.setEncoding('utf8')) {
+      requireDecoded(input)
       for (const [text] of `${input}`.matchAll(/.{1,4000}/gsu))
         await api.streamMessage({ ...common, index: index++, text })
     }

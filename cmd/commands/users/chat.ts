@@ -4,6 +4,7 @@ import { RingsetError } from '../../../src/base/errors.ts'
 import type { BasicClient, Message, MessageUpdate } from '../../../src/sdk/client/api.ts'
 import { isArchiveFailure } from '../../../src/sdk/client/conversations/page-before.ts'
 import type { GroupEvent } from '../../../src/sdk/client/groups/group-api.ts'
+import { requireDecoded } from '../../decoded-input.ts'
 import { asUser } from '../../im-session.ts'
 import { withExample, withTarget } from '../../options.ts'
 import { changeLine, inOrder, messageLine, staleNote } from '../../output/message-text.ts'
@@ -65,9 +66,11 @@ async function talk(screen: Interface, client: BasicClient, session: string): Pr
   screen.prompt()
   for await (const line of screen) {
     if (line.trim() !== '') {
-      const sent = client
-        .send(session, line, { timeoutMs })
-        .then(() => {})
+      const send = async (): Promise<void> => {
+        requireDecoded(line)
+        await client.send(session, line, { timeoutMs })
+      }
+      const sent = send()
         .catch((error: unknown) => {
           const text =
             error instanceof RingsetError ? `${error.code}: ${error.message}` : String(error)

@@ -1,3 +1,4 @@
+import { hasLoneSurrogate } from '../../base/parse-json.ts'
 import type { ApiRequest, ApiResponse } from '../../net/rpc/api-calls.ts'
 import type { Attachment } from '../../protocol/content/content-types.ts'
 import { fileLimits } from '../../protocol/files.ts'
@@ -230,6 +231,8 @@ export class ConversationImport {
       whole,
       Math.max(this.#target.bodyBytes - rest - mention * mentions.size - file * files.length, rest)
     )
+    if (text.includes('\ufffd') && hasLoneSurrogate(fields))
+      this.#lose('halves of characters, shown as \ufffd', position, '')
     if (text !== whole) this.#drop('ends of texts above limits.bodyBytes', position)
     const root = positionOfTs(fields.thread_ts)
     return {

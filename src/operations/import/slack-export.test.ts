@@ -110,3 +110,11 @@ it('credits each name under which an integration has posted', async () => {
     names.push(...day.map(({ sender }) => source.users.get(sender)!.name))
   expect(names).toEqual(Object.keys(senders))
 })
+
+it('refuses a file that is not UTF-8, and keeps the digits of long numbers', async () => {
+  const withUsers = (json: string) =>
+    scanned({ ...valid, 'users.json': Buffer.from(json, 'latin1') })
+  await expect(withUsers('[{"id": "U1", "name": "Jürgen"}]')).rejects.toThrow('is not UTF-8')
+  const { source } = await withUsers('[{"id": "U1", "name": 1234567890123456789}]')
+  expect(await source.zip.readList('users.json')).toMatchObject([{ name: '1234567890123456789' }])
+})

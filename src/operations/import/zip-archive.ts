@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import { stat } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
@@ -5,7 +6,7 @@ import { promisify } from 'node:util'
 import { crc32 } from 'node:zlib'
 import { type Entry, open, type ZipFile } from 'yauzl'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
-import { parseJson } from '../../base/parse-json.ts'
+import { parseWithLongNumbers } from '../../base/parse-json.ts'
 
 /** See docs/reference/limits.md. */
 export const zipLimits = {
@@ -83,8 +84,13 @@ export class ZipArchive {
     const bytes = await this.read(name)
     if (countObjects(bytes) > zipLimits.jsonObjects)
       throw invalidExport(`${JSON.stringify(name)} has more than 2,000,000 objects and lists`)
-    const items = parseJson(bytes.toString())
-    if (Array.isArray(items)) return items
+    if (!isUtf8(bytes)) throw invalidExport(`${JSON.stringify(name)} is not UTF-8`)
+    try {
+      const items = parseWithLongNumbers(bytes.toString())
+      if (Array.isArray(items)) return items
+    } catch {
+      // The error of the parser quotes the text.
+    }
     throw invalidExport(`${JSON.stringify(name)} is not a JSON array`)
   }
 

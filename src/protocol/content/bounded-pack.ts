@@ -1,4 +1,5 @@
 import { Packr } from 'msgpackr/pack'
+import { platformBytes } from '../../base/platform-bytes.ts'
 import { tokenAt } from '../search/pack-tokens.ts'
 
 /** Bounds of one MessagePack value. Each key of a map counts as a value too. */
@@ -7,7 +8,7 @@ export interface PackLimits {
   readonly values: number
 }
 
-const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: 'number' })
+const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: 'bigint' })
 
 /** @param value has a `Map` for each map, so that no key has a special meaning. */
 export function pack(value: unknown): Uint8Array {
@@ -16,33 +17,53 @@ export function pack(value: unknown): Uint8Array {
 }
 
 /**
- * Decodes the bytes of another user; undefined unless they are one plain value within the limits.
- * msgpackr has no option that refuses extensions: its records compile code, and its references make
- * cycles. So the tokens are checked before it sees them.
+ * Decodes the bytes of another user; undefined unless they are one plain value within the limits,
+ * whose keys are strings, whose strings are UTF-8, and whose integers a double can hold.
+ *
+ * msgpackr decodes only the scalars. It has no option that refuses extensions, whose records
+ * compile code and whose references make cycles, and it drops U+FEFF at the start of a long string.
  */
 export function unpack(bytes: Uint8Array, limits: PackLimits): unknown {
-  // msgpackr adds a property to its input.
-  return isPlain(bytes, limits) ? packr.unpack(bytes.subarray()) : undefined
+  let at = 0
+  let values = 0
+  const read = (depth: number, isKey = false): unknown => {
+    const token = values++ < limits.values ? tokenAt(bytes, at) : undefined
+    if (token === undefined || (isKey && token.kind !== 'string')) throw new RangeError()
+    const { kind, headBytes, length } = token
+    const start = at
+    at += headBytes
+    if (kind === 'array' || kind === 'map') {
+      if (depth >= limits.depth || length > limits.values) throw new RangeError()
+      if (kind === 'array') return Array.from({ length }, () => read(depth + 1))
+      const readPair = () => [keyOf(read(depth + 1, true)), read(depth + 1)]
+      return Object.fromEntries(Array.from({ length }, readPair))
+    }
+    at += length
+    if (at > bytes.length) throw new RangeError()
+    return kind === 'string'
+      ? stringOf(bytes.subarray(start + headBytes, at))
+      : scalarOf(bytes.subarray(start, at))
+  }
+  try {
+    const value = read(0)
+    return at === bytes.length ? value : undefined
+  } catch {
+    return undefined
+  }
 }
 
-/** Whether the bytes are exactly one value without extensions, and all keys are strings. */
-function isPlain(bytes: Uint8Array, limits: PackLimits): boolean {
-  const open = [{ remaining: 1, isMap: false }]
-  let at = 0
-  for (let values = 0; values < limits.values; values++) {
-    const parent = open.at(-1)!
-    const token = tokenAt(bytes, at)
-    const isKey = parent.isMap && parent.remaining % 2 === 0
-    if (token === undefined || (isKey && token.kind !== 'string')) return false
-    const { kind, headBytes, length } = token
-    parent.remaining--
-    at += headBytes
-    if (kind === 'map') open.push({ remaining: 2 * length, isMap: true })
-    else if (kind === 'array') open.push({ remaining: length, isMap: false })
-    else at += length
-    if (open.length > limits.depth + 1) return false
-    while (open.at(-1)?.remaining === 0) open.pop()
-    if (open.length === 0) return at === bytes.length
-  }
-  return false
+/** An application that copies `__proto__` to another object would change its prototype. */
+const keyOf = (key: unknown): unknown => (key === '__proto__' ? '__proto_' : key)
+
+function stringOf(bytes: Uint8Array): string {
+  const text = platformBytes.decode(platformBytes.view(bytes))
+  if (text.includes('\ufffd') && !platformBytes.isUtf8(bytes)) throw new RangeError()
+  return text
+}
+
+function scalarOf(bytes: Uint8Array): unknown {
+  const value = packr.unpack(bytes)
+  if (typeof value !== 'bigint') return value
+  if (Number.isSafeInteger(Number(value))) return Number(value)
+  throw new RangeError()
 }

@@ -25,6 +25,25 @@ describe('structured content', () => {
     expect(JSON.stringify(received)).toBe(JSON.stringify(content))
   })
 
+  it('keeps each well-formed text, also one that begins with U+FEFF', () => {
+    const texts = fc.tuple(fc.constantFrom('', '\ufeff'), fc.string({ unit: 'binary', size: '+1' }))
+    fc.assert(
+      fc.property(texts, parts => {
+        const text = parts.join('')
+        const content = { text, fields: { [`${text}.`]: [text] } }
+        expect(decodeBody(encodeBody(content, 'body')).content).toEqual(content)
+      })
+    )
+  })
+
+  it('of another encoder is not read if a number or a text would change', () => {
+    const withId = (id: bigint) => decode(pack({ text: '', fields: { id } }))
+    expect(withId(2n ** 53n - 1n).content.fields).toEqual({ id: 2 ** 53 - 1 })
+    for (const id of [1234567890123456789n, -(2n ** 53n) - 1n])
+      expect(withId(id).type).toBe('other')
+    expect(decode(Buffer.from('\x81\xa4text\xa5Gr\xfc\xdfe', 'latin1')).type).toBe('other')
+  })
+
   it('is a plain text if it has no other part', () => {
     const encoded = encodeBody({ text: 'hi', mentions: [], replyTo: undefined }, 'body')
     expect(encoded).toEqual({ type: messageTypes.text, body: Buffer.from('hi') })

@@ -54,6 +54,8 @@ const stream = z.looseObject({
   /** The text is this number of full chunks, and then `tail`. */
   chunks: z.number(),
   tail: z.string(),
+  /** The last piece has ended with this first half of a surrogate pair. It is not in `tail`. */
+  half: z.string().optional(),
   /** Of the last block of pieces. */
   digests: pieceDigests.optional(),
   state: z.enum(['open', 'complete', 'interrupted'])

@@ -124,7 +124,7 @@ export class Dispatcher {
     const method = described && (methods[name as MethodName] as Method<object, object>)
     if (!described || !method?.confirmation) throw new RingsetError('BAD_REQUEST', 'no such action')
     const { audit, confirmation } = method
-    const given = requestOfJson(described.input, Buffer.from(JSON.stringify(json)))
+    const given = requestOfJson(described.input, JSON.stringify(json))
     const request = method.resolve?.(given) ?? given
     refuseOwn(operator, method, request)
     const api = this.callsOf({ ...operator, hasAuditEntry: true })

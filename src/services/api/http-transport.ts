@@ -3,6 +3,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import type { Socket } from 'node:net'
 import { RingsetError } from '../../base/errors.ts'
 import { packagePath } from '../../config/package-path.ts'
+import { textOfBody } from '../../net/body-text.ts'
 import { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type Meter, requestBytes } from './callers.ts'
 import { type Dispatcher, type Outcome, pathOf } from './dispatcher.ts'
@@ -55,8 +56,10 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
         method,
         header,
         connection,
-        read: async (schema, defaults, meter) =>
-          requestOfJson(schema, await readBody(request, meter), defaults)
+        read: async (schema, defaults, meter) => {
+          const json = await textOfBody(await readBody(request, meter), header('content-type'))
+          return requestOfJson(schema, json, defaults)
+        }
       })
       respond(response, outcome)
     }
@@ -64,9 +67,9 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
 }
 
 /** As JSON. A client that connects again keeps its URL, so the header has the later position. */
-function queryOf({ url = '', headers }: IncomingMessage): Buffer {
+function queryOf({ url = '', headers }: IncomingMessage): string {
   const fields = Object.fromEntries(new URLSearchParams(url.slice(eventsPath.length)))
-  return Buffer.from(JSON.stringify({ ...fields, since: headers['last-event-id'] || fields.since }))
+  return JSON.stringify({ ...fields, since: headers['last-event-id'] || fields.since })
 }
 
 /** Any content type is accepted: a browser cannot send the key without a preflight request. */

@@ -12,19 +12,30 @@ import {
   toBinary
 } from '@bufbuild/protobuf'
 import { RingsetError } from '../../base/errors.ts'
-import { required, values } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { parseExactJson } from '../../base/parse-json.ts'
+import {
+  required,
+  StreamMessageRequestSchema,
+  values
+} from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type Fields, isStruct } from '../../net/rpc/plain.ts'
 import { withBase64 } from '../../protocol/content/content-json.ts'
 
 /** Values for the texts that a request omits, by their names. */
 export type Defaults = Readonly<Record<string, string>>
 
-const utf8 = new TextDecoder('utf-8', { fatal: true })
 const shownChars = 300
 
 /** Throws BAD_REQUEST. An empty body is an empty object. */
-export function requestOfJson(schema: DescMessage, body: Buffer, defaults?: Defaults): Fields {
-  return checked(schema, defaults, () => fromJson(schema, JSON.parse(utf8.decode(body) || '{}')))
+export function requestOfJson(schema: DescMessage, json: string, defaults?: Defaults): Fields {
+  return checked(schema, defaults, () => {
+    const given = parseExactJson(json || '{}') as JsonObject | null
+    if (schema !== StreamMessageRequestSchema || typeof given?.text !== 'string') {
+      return fromJson(schema, given)
+    }
+    // A piece may begin or end with half of a surrogate pair, which `fromJson` refuses.
+    return Object.assign(fromJson(schema, { ...given, text: '' }), { text: given.text })
+  })
 }
 
 /** Throws BAD_REQUEST. */
@@ -66,8 +77,19 @@ function plainMessage(schema: DescMessage, message: Message, path: string): Fiel
   return Object.fromEntries(entries)
 }
 
+/** A `Struct` holds doubles, so the sender's library may have rounded a 64-bit integer already. */
+function hasLongInteger(struct: unknown): boolean {
+  if (typeof struct === 'object') return Object.values(struct ?? {}).some(hasLongInteger)
+  const size = typeof struct === 'number' ? Math.abs(struct) : 0
+  return size > Number.MAX_SAFE_INTEGER && size <= 2 ** 64
+}
+
 function plainValue(field: DescField, value: unknown, name: string): unknown {
-  if (value === undefined || isStruct(field)) return value
+  if (value === undefined) return value
+  if (isStruct(field)) {
+    if (!hasLongInteger(value)) return value
+    throw malformed(`${name} has an integer above 2^53 − 1; send it as a string`)
+  }
   if (field.message !== undefined) return plainMessage(field.message, value as Message, `${name}.`)
   if (value instanceof Uint8Array) return Buffer.from(value)
   if (typeof value === 'bigint') {

@@ -136,7 +136,7 @@ describe('a hostile request gets a coded error', () => {
     ['a wide space', { user: 'ann\u3000b' }, 400, 'BAD_UID'],
     ['a second encoding of the same text', { user: 'ame\u0301' }, 400, 'BAD_UID'],
     ['a character of private use', { user: 'ann\ue000' }, 400, 'BAD_UID'],
-    ['an unpaired surrogate', '{"user":"\\ud800"}', 400, 'BAD_UID'],
+    ['an unpaired surrogate', '{"user":"\\ud800"}', 400, 'BAD_REQUEST'],
     ['a long name', { user: 'x'.repeat(257) }, 400, 'BAD_REQUEST'],
     ['a wrong type', { user: ['ann'] }, 400, 'BAD_REQUEST'],
     ['an unknown scheme', { user: 'ann', schemes: 'ws,ftp' }, 400, 'BAD_REQUEST'],

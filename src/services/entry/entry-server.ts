@@ -11,6 +11,7 @@ import { FailureLog } from '../../net/failure-log.ts'
 import { type ApiOptions, addApiRoutes } from './api-routes.ts'
 import { addDeviceRoutes } from './devices/device-routes.ts'
 import { Devices } from './devices/devices.ts'
+import { readExactJson } from './exact-json.ts'
 import { readForwardedFor } from './forwarded-for.ts'
 import { codedError, failureOf } from './http-errors.ts'
 import { refuseForeignHosts, refuseForeignPages } from './known-hosts.ts'
@@ -80,6 +81,7 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   })
   // Browsers send other types without asking whether the site of the page may send requests here.
   app.removeContentTypeParser('text/plain')
+  readExactJson(app)
   handleErrors(app, log, metrics)
   readForwardedFor(app, log, metrics)
   if (settings.hstsMs > 0 && settings.publicUrl?.startsWith('https:')) {

@@ -1,6 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
 import { parseJson } from '../../base/parse-json.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { textOfBody } from '../../net/body-text.ts'
 import { HttpClient } from '../../net/http-client.ts'
 import { PrefixScheduler } from './guesses/prefix-queue.ts'
 import { readSecretFile } from './secret-file.ts'
@@ -28,7 +29,10 @@ export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): Ve
       timeoutMs,
       answerBytes: answerBytesMax
     })
-    return { status: answer.status, text: answer.body.toString() }
+    const { status, headers } = answer
+    // With replaced bytes, two users could get one uid.
+    const text = status === 200 ? await textOfBody(answer.body, headers['content-type']) : ''
+    return { status, text }
   }
 
   return async ({ user, password, credential }, path) => {

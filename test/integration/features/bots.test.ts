@@ -273,6 +273,50 @@ it('a webhook mentions members, and names the mentions that reach no one', async
     .toMatchObject([{ unread: 3, unreadMentions: 2 }])
 })
 
+it('a webhook and the entry point store a text unchanged, or refuse it', async () => {
+  const group = 'encodings'
+  await api.createGroup({ group, owner: 'ann' })
+  const ann = await connected('ann')
+  await expect(new Bots(ann).createWebhook(group, 'a\ud83d')).rejects.toThrow('surrogate')
+  const { url } = await new Bots(ann).createWebhook(group, 'Old')
+  const send = async (bytes: string, type = 'application/json', to = url) => {
+    const headers = { 'content-type': type, authorization: `Bearer ${site.test.token('ann')}` }
+    return (await fetch(to, { method: 'POST', headers, body: Buffer.from(bytes, 'latin1') })).status
+  }
+  const form = 'application/x-www-form-urlencoded'
+  const [json, field] = ['{"text": "Grüße"}', 'a=1&payload=%7B%22text%22%3A+%22Gr%FC%DFe%22%7D']
+  const named = JSON.stringify({ group, name: 'Grüße' })
+  const refused = [
+    send(json),
+    send(field, form),
+    send('{"text": "\\ud83d"}'),
+    send(named, undefined, `${site.entry}/v1/webhooks/create`)
+  ]
+  expect(await Promise.all(refused)).toEqual([400, 400, 400, 400])
+  await send(json, 'application/json; charset=iso-8859-1')
+  await send(field, `${form}; charset="ISO-8859-1"`)
+  await send('payload={"text": "Gr%C3%BC\xc3\x9fe"}', form)
+  await send('{"text": 1234567890123456789}')
+  expect(await textsIn(group)).toEqual(['Grüße', 'Grüße', 'Grüße', '1234567890123456789'])
+})
+
+it('a stream joins the halves of an emoji, and refuses a half that stays alone', async () => {
+  const { group, call } = await botIn('halves')
+  const seen: string[] = []
+  const show = (streams: StreamedMessage[]) => seen.push(...streams.map(({ text }) => text))
+  onTestFinished(new Bots(await connected('ann')).watchStreams(groupSession(group), show))
+  const send = async (index: number, text: string, last = false) =>
+    (await call('stream-message', { group, id: 'a', index, text, last })).code
+  expect([await send(0, 'a\ud83d'), await send(0, 'a\ud83d')]).toEqual([undefined, undefined])
+  await expect.poll(() => seen).toContain('a')
+  expect([await send(1, 'b'), await send(1, '', true)]).toEqual(['BAD_REQUEST', 'BAD_REQUEST'])
+  await send(1, '')
+  await send(2, '\ude00\ud83d')
+  await expect.poll(() => seen).toContain('a😀')
+  await send(3, '\ude01', true)
+  expect(await textsIn(group)).toEqual(['a😀😁'])
+})
+
 it('a piece or the id of a stream that is reused with other content is refused', async () => {
   const { group, call } = await botIn('repeater')
   const send = async (id: string, index: number, text: string, rest = {}) =>

@@ -37,7 +37,8 @@ describe('a hook by HTTP', () => {
       data: HookRequest
     }
     seen.push(data)
-    response.end(JSON.stringify(await decide(data)))
+    const verdict = await decide(data)
+    response.end(verdict instanceof Buffer ? verdict : JSON.stringify(verdict))
   })
   const answer = (value: unknown): void => {
     seen.length = 0
@@ -93,6 +94,16 @@ describe('a hook by HTTP', () => {
     await expect(send('other', 'k0')).rejects.toMatchObject({ code: 'MESSAGE_ID_REUSED' })
     expect(seen).toEqual([])
     expect(await textsOf('di', 'cy')).toEqual(['plain', '***'])
+  })
+
+  it('refuses a message whose rewrite would be changed', async () => {
+    const una = await user('una')
+    for (const rewrite of ['"text": "Grüße"', '"content": {"text": "", "fields": {"a": 1e-400}}']) {
+      answer(Buffer.from(`{"action": "rewrite", ${rewrite}}`, 'latin1'))
+      await expect(una.send({ to: 'di' }, 'a')).rejects.toMatchObject({ code: 'HOOK_FAILED' })
+    }
+    answer(Buffer.from('{"action": "refuse", "reason": "Grüße"}', 'latin1'))
+    await expect(una.send({ to: 'di' }, 'a')).rejects.toMatchObject({ code: 'MESSAGE_REFUSED' })
   })
 
   it('reports the result of an attempt that was stored while the hook decided', async () => {

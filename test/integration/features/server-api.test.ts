@@ -218,6 +218,44 @@ describe('the server API', () => {
     expect(await codeOf('nothing', {})).toBe('METHOD_UNKNOWN')
   })
 
+  it('stores texts and numbers unchanged, or refuses them', async () => {
+    const send = async (part: string, encoding: BufferEncoding = 'utf8', charset?: string) => {
+      const answer = await fetch(`${cluster.url}/v1/send-message`, {
+        method: 'POST',
+        headers: {
+          authorization: `Bearer ${admin}`,
+          'content-type': `application/json${charset ? `; charset=${charset}` : ''}`
+        },
+        body: Buffer.from(`{"from": "exact", "to": "bob", ${part}}`, encoding)
+      })
+      return answer.status
+    }
+    const numbers = [
+      '1234567890123456789',
+      '1234567890123456800',
+      '1e-400',
+      '0.12345678901234567891'
+    ]
+    for (const id of [...numbers, '"\\ud83d"', '1, "id": 2']) {
+      expect(await send(`"content": {"fields": {"id": ${id}}}`), id).toBe(400)
+    }
+    const text = '"text": "Grüße"'
+    const refused = [send(text, 'latin1'), send(text, 'utf8', 'none'), send('"text": "\\ud83d"')]
+    expect(await Promise.all(refused)).toEqual([400, 400, 400])
+    await send(text, 'latin1', 'ISO-8859-1')
+    await send(text, 'utf8', 'ISO-8859-1')
+    await send(text, 'utf16le', 'utf-16le')
+    // These bytes are also valid UTF-8.
+    await send('"text": "\xc4\xa3"', 'latin1', 'gbk')
+    const fields = { id: 2 ** 53 - 1, atoms: 6.02e23, tenth: 0.1, text: '\ufeff\0😀'.repeat(30) }
+    await send(`"content": ${JSON.stringify({ text: 'fields', fields })}`)
+    const { messages } = await call('list-messages', { uid: 'exact', to: 'bob' })
+    expect(messages).toMatchObject([
+      ...['Grüße', 'Grüße', 'Grüße', '模'].map(text => ({ text })),
+      { content: { fields } }
+    ])
+  })
+
   it('serves the same methods by gRPC', async () => {
     const client = new Client(cluster.grpcAddress, credentials.createInsecure())
     const { input, output } = ServerApi.method.sendMessage
@@ -238,6 +276,15 @@ describe('the server API', () => {
     const unknownField = Buffer.from([...bytes, 15 << 3, 1])
     await expect(send(unknownField, admin)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT })
     await expect(send(unknownField, 'x')).rejects.toMatchObject({ code: status.UNAUTHENTICATED })
+    const content = { fields: { id: Number(1234567890123456789n) } }
+    const rounded = toBinary(input, create(input, { from: 'gil', to: 'bob', content }))
+    const latin1 = Buffer.from(
+      Buffer.from(bytes).toString('latin1').replace('grpc', 'grün'),
+      'latin1'
+    )
+    for (const request of [Buffer.from(rounded), latin1]) {
+      await expect(send(request, admin)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT })
+    }
     const [reflection] = reflectionPaths
     const listServices = Buffer.from([(7 << 3) | 2, 0])
     expect(`${await send(listServices, tenant, reflection)}`).toContain(ServerApi.typeName)

@@ -248,7 +248,7 @@ export function encodeEvent(event: PublicEvent, limitBytes: number): string {
   }
   const data = {
     ...event.data,
-    text: text.slice(0, truncatedCharacters).toWellFormed(),
+    text: text.slice(0, truncatedCharacters).replace(/\p{Cs}$/u, ''),
     truncated: true,
     body: body ?? Buffer.from(text).toString('base64')
   }

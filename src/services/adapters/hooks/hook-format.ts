@@ -72,6 +72,7 @@ export function verdictOf(
   message: HookedMessage,
   asked: HookRequest
 ): HookVerdict {
+  if (answer instanceof RingsetError) return answer
   const { action, reason, text, content } = (answer ?? {}) as Readonly<Record<string, unknown>>
   if (action === 'allow') return 'allow'
   if (action === 'refuse') {

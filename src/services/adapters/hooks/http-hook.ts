@@ -1,6 +1,8 @@
-import { parseJson } from '../../../base/parse-json.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import { parseExactJson, parseJson } from '../../../base/parse-json.ts'
 import type { Log } from '../../../base/ports.ts'
 import { parseWebhookSecrets, webhookHeaders } from '../../../config/secrets.ts'
+import { textOfBody } from '../../../net/body-text.ts'
 import { HttpClient } from '../../../net/http-client.ts'
 import { Reloaded } from '../../../net/reloaded.ts'
 import type { HookRequest } from './hook-format.ts'
@@ -22,6 +24,7 @@ export class HttpHook {
     this.#secrets = new Reloaded({ name: 'hook_secret', paths: [secretFile], parse, log })
   }
 
+  /** Resolves with the answer, or with HOOK_FAILED for a rewrite that would be changed. */
   async call(asked: HookRequest, id: string, signal: AbortSignal): Promise<unknown> {
     const payload = { type: 'message.before_send', timestamp: new Date(), data: asked }
     const body = Buffer.from(JSON.stringify(payload, withBase64))
@@ -30,9 +33,15 @@ export class HttpHook {
     const answer = await this.#client.request(this.#url, request)
     if (answer.status === 204) return { action: 'allow' }
     if (answer.status !== 200) throw new Error(`status ${answer.status}`)
-    const verdict = parseJson(answer.body.toString())
-    if (verdict === undefined) throw new Error('the answer is not JSON')
-    return verdict
+    try {
+      return parseExactJson(await textOfBody(answer.body, answer.headers['content-type']))
+    } catch (fault) {
+      // The action still counts: the policy for failures could allow what the hook has refused.
+      const { action, reason } = parseJson<Record<string, unknown>>(answer.body.toString()) ?? {}
+      if (action === undefined) throw new Error('the answer is not JSON')
+      if (action === 'rewrite') return new RingsetError('HOOK_FAILED', undefined, {}, fault)
+      return { action, reason: `${reason}`.includes('\ufffd') ? undefined : reason }
+    }
   }
 
   async close(): Promise<void> {

@@ -117,6 +117,9 @@ export class MqttCodec {
     } catch (error) {
       reason = (error as Error).message
     }
+    if (packet !== undefined && hasReplacedBytes(packet, bytes.subarray(0, fieldsBytes))) {
+      throw violation('malformedPacket', 'a string is not UTF-8')
+    }
     if (packet !== undefined && isComplete(packet, bytes.length - fieldsBytes)) return packet
     const isVersion = reason === 'Invalid protocol version'
     throw violation(isVersion ? 'unsupportedVersion' : 'malformedPacket', reason)
@@ -145,4 +148,14 @@ function isComplete(packet: MqttPacket, payloadBytes: number): boolean {
   if (packet.cmd === 'publish' && packet.payload.length !== payloadBytes) return false
   const { userProperties = {}, ...others } = (packet as IPublishPacket).properties ?? {}
   return !Object.values<unknown>(others).concat(Object.values(userProperties)).flat().includes(null)
+}
+
+/**
+ * The parser puts U+FFFD in the place of bytes that are not UTF-8 (section 1.5.4). Two keys or
+ * client ids would then be equal.
+ */
+function hasReplacedBytes(value: unknown, fields: Buffer): boolean {
+  if (typeof value === 'string') return value.includes('\ufffd') && !fields.includes(value)
+  if (typeof value !== 'object' || value instanceof Uint8Array) return false
+  return Object.values(value ?? {}).some(part => hasReplacedBytes(part, fields))
 }

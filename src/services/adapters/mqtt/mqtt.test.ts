@@ -12,6 +12,7 @@ import { answer, type Packet } from '../../../protocol/packets/packet.ts'
 import { isUid, p2pSession } from '../../../protocol/session.ts'
 import { SessionStore } from '../../foundation/devices/stored-session.ts'
 import { MqttCodec } from './mqtt-codec.ts'
+import { bodyOf } from './payloads.ts'
 import { escapeLevel, inboxTopic, TopicFilter, targetOf } from './topics.ts'
 
 describe('topics', () => {
@@ -38,6 +39,23 @@ describe('topics', () => {
     'refuses the filter %s, which would never match',
     filter => expect(() => new TopicFilter(filter)).toThrow(RingsetError)
   )
+})
+
+it('strings and structured payloads arrive unchanged, or are refused', () => {
+  const flags = { cmd: 'publish', qos: 0, dup: false, retain: false } as const
+  const read = (topic: string, change = (bytes: string) => bytes) => {
+    const codec = new MqttCodec(300)
+    const bytes = generate({ ...flags, topic, payload: '' }).toString('latin1')
+    codec.push(Buffer.from(change(bytes), 'latin1'))
+    return codec.next()!.packet
+  }
+  expect(read('a/\ufffd')).toMatchObject({ topic: 'a/\ufffd' })
+  expect(() => read('a/key', bytes => bytes.replace('e', 'ü'))).toThrow('not UTF-8')
+  const properties = { contentType: 'application/vnd.ringset.content+json' }
+  for (const json of ['{"text": "Grüße"}', '{"text": "", "fields": {"id": 1234567890123456789}}']) {
+    const payload = Buffer.from(json, 'latin1')
+    expect(() => bodyOf({ ...flags, topic: 'a', payload, properties })).toThrow(RingsetError)
+  }
 })
 
 it('the codec reads packets in any pieces, and has only coded errors for damaged ones', () => {

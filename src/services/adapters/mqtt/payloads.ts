@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { IPublishPacket } from 'mqtt-packet'
-import { RingsetError } from '../../../base/errors.ts'
-import { parseJson } from '../../../base/parse-json.ts'
+import { RingsetError, reasonOf } from '../../../base/errors.ts'
+import { parseExactJson } from '../../../base/parse-json.ts'
 import { decodeBody, type Encoded, encodeBody } from '../../../protocol/content/content.ts'
 import { messageTypes } from '../../../protocol/content/message-check.ts'
 import { isBreak } from '../../../protocol/eras.ts'
@@ -19,15 +19,18 @@ const structuredType = 'application/vnd.ringset.content+json'
 export function bodyOf({ payload, properties }: IPublishPacket): unknown {
   const bytes = payload as Buffer
   const isText = isUtf8(bytes)
-  if (!isText && properties?.payloadFormatIndicator === true) {
+  const isStructured = properties?.contentType === structuredType
+  if (!isText && (isStructured || properties?.payloadFormatIndicator === true)) {
     throw new RingsetError('BAD_PACKET', 'the payload is not UTF-8')
   }
-  if (properties?.contentType !== structuredType) {
+  if (!isStructured) {
     return isText && properties?.contentType !== binaryType ? bytes.toString() : bytes
   }
-  const body = parseJson(bytes.toString())
-  if (body === undefined) throw new RingsetError('BAD_PACKET', 'the payload is not JSON')
-  return body
+  try {
+    return parseExactJson(bytes.toString())
+  } catch (error) {
+    throw new RingsetError('BAD_PACKET', `the payload is not exact JSON: ${reasonOf(error)}`)
+  }
 }
 
 /** Throws like `bodyOf` and `encodeBody`. */

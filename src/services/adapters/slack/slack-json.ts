@@ -1,6 +1,9 @@
+import { parseWithLongNumbers } from '../../../base/parse-json.ts'
+
 /**
- * Like `JSON.parse`, but accepts a byte order mark, and raw control characters in strings. Slack
- * does too, and shell scripts rely on it when they insert the output of a command.
+ * Like `parseWithLongNumbers`, but accepts a byte order mark, and raw control characters in
+ * strings. Slack does too, and shell scripts rely on it when they insert the output of a
+ * command.
  */
 export function parseSlackJson(json: string): unknown {
   let isInString = false
@@ -8,5 +11,5 @@ export function parseSlackJson(json: string): unknown {
     if (found === '"') isInString = !isInString
     return isInString && found < ' ' ? JSON.stringify(found).slice(1, -1) : found
   })
-  return JSON.parse(strict)
+  return parseWithLongNumbers(strict)
 }

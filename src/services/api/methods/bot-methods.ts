@@ -97,7 +97,6 @@ export const botMethods = {
       const piece = {
         ...request,
         session: sessionAt(from, request),
-        text: text.toWellFormed(),
         idleMs
       }
       return {

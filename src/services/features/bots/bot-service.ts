@@ -150,7 +150,7 @@ function addManagement(
 }
 
 function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
-  // Like Slack, it ignores the content type: `curl -d` sends JSON as a form.
+  // Like Slack, it ignores the media type: `curl -d` sends JSON as a form.
   routes.app.removeAllContentTypeParsers()
   routes.app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
   routes.add(
@@ -165,7 +165,8 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
     },
     async ({ params, request, reply }) => {
       const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
-      const unreached = await webhooks.post(params.group, params.secret, body)
+      const type = request.headers['content-type']
+      const unreached = await webhooks.post(params.group, params.secret, body, type)
       // Programs compare the body with `ok`.
       if (unreached.length > 0) {
         const names = unreached.map(name => encodeURIComponent(name.slice(0, 64).toWellFormed()))

@@ -259,8 +259,6 @@ function eventFor(
     id: `${createHash('sha256').update(session).digest('hex').slice(0, 24)}-${msgid}`,
     type,
     timestamp: new Date(atMs).toISOString(),
-    data: isCommand
-      ? { ...data, command: { name, text: text.trim().slice(0, 4_000).toWellFormed() } }
-      : data
+    data: isCommand ? { ...data, command: { name, text: text.trim() } } : data
   }
 }

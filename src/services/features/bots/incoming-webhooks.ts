@@ -106,7 +106,12 @@ export class IncomingWebhooks {
    * @param request is parsed only for a valid address.
    * @returns the mentions that notify no one. The message is stored without them.
    */
-  async post(encodedGroup: string, secret: string, request: Buffer): Promise<string[]> {
+  async post(
+    encodedGroup: string,
+    secret: string,
+    request: Buffer,
+    contentType = ''
+  ): Promise<string[]> {
     const { asUser, config, table } = this.#context
     const group = Buffer.from(encodedGroup, 'base64url').toString()
     const secretHash = hashOfApiKey(secret)
@@ -128,7 +133,8 @@ export class IncomingWebhooks {
       createdBy,
       'slackPostText',
       request,
-      config.limits.bodyBytes
+      config.limits.bodyBytes,
+      contentType
     )
     const isKnown = hasLevel(table().table, serviceFieldsLevel)
     if (!isKnown) await asUser(manager).check(session, text)

@@ -58,6 +58,18 @@ function digestOf(streamId: string, { index, text, last, replyTo, thread }: Piec
 }
 
 /**
+ * The text that a piece adds, and the first half of a surrogate pair at its end, which waits for
+ * the next piece. Throws BAD_REQUEST for a half that no piece can complete.
+ */
+function wholeCharacters(before: StoredStream, piece: Piece): { text: string; half?: string } {
+  const joined = (before.half ?? '') + piece.text
+  const half = piece.last ? undefined : /[\ud800-\udbff]$/.exec(joined)?.[0]
+  const text = half ? joined.slice(0, -1) : joined
+  if (text.isWellFormed()) return { text, ...(half && { half }) }
+  throw new RingsetError('BAD_REQUEST', 'the text has half of a surrogate pair without the other')
+}
+
+/**
  * Streamed messages (ADR 199). The text so far is in records at the home of the conversation, and
  * signals carry the pieces to connected readers. No process has state of its own.
  */
@@ -208,14 +220,16 @@ export class Streams {
     if (piece.index !== before.pieces) {
       throw new RingsetError('BAD_REQUEST', `the next piece has the index ${before.pieces}`)
     }
+    const { text, half } = wholeCharacters(before, piece)
     if (config.limits.storedBytesPerUser > 0)
-      await this.#context.asUser(piece.from).check(piece.session, piece.text)
-    const addedBytes = Buffer.byteLength(piece.text)
+      await this.#context.asUser(piece.from).check(piece.session, text)
+    const addedBytes = Buffer.byteLength(text)
     const stream: StoredStream = {
       ...before,
       pieces: before.pieces + 1,
       sizeBytes: before.sizeBytes + addedBytes,
-      tail: before.tail + piece.text,
+      tail: before.tail + text,
+      half,
       state: piece.last ? 'complete' : 'open'
     }
     if (stream.sizeBytes + envelopeBytes > config.limits.bodyBytes)
@@ -238,7 +252,7 @@ export class Streams {
     if (this.#isWithheld(stream)) this.#signal(stream, 0, '')
     // After a larger piece, readers find a gap and request the text.
     else if (addedBytes > signalPieceBytes) this.#signal(stream, lengthOf(stream), '')
-    else this.#signal(stream, lengthOf(before), piece.text)
+    else this.#signal(stream, lengthOf(before), text)
     return stream
   }
 

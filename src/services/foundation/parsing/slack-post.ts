@@ -1,4 +1,6 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { hasLoneSurrogate } from '../../../base/parse-json.ts'
+import { textOfBody } from '../../../net/body-text.ts'
 import { slackEmoji } from '../../adapters/slack/emoji.ts'
 import { parseSlackJson } from '../../adapters/slack/slack-json.ts'
 import { asFields, cutToBytes, slackMessageText } from '../../adapters/slack/slack-text.ts'
@@ -17,8 +19,12 @@ export interface SlackPost {
 }
 
 /** The Markdown for the request of an incoming webhook. Rejects with BAD_REQUEST. */
-export async function slackPostText(request: Buffer, limitBytes: number): Promise<SlackPost> {
-  const { text, blocks, attachments, mrkdwn } = asFields(payloadOf(request.toString()))
+export async function slackPostText(
+  request: Buffer,
+  limitBytes: number,
+  contentType = ''
+): Promise<SlackPost> {
+  const { text, blocks, attachments, mrkdwn } = asFields(await payloadOf(request, contentType))
   const parts = { text: bounded(text), blocks: bounded(blocks), attachments: bounded(attachments) }
   const targets = new Set<string>()
   const converted = slackMessageText(
@@ -46,14 +52,27 @@ export async function slackPostText(request: Buffer, limitBytes: number): Promis
   }
 }
 
-function payloadOf(body: string): unknown {
+async function payloadOf(request: Buffer, contentType: string): Promise<unknown> {
+  const json = await textOfBody(formPayload(request) ?? request, contentType)
+  let payload: unknown
   try {
-    return parseSlackJson(
-      /^\s*\{/.test(body) ? body : (new URLSearchParams(body).get('payload') ?? '')
-    )
+    payload = parseSlackJson(json)
   } catch {
     throw new RingsetError('BAD_REQUEST', 'the body or the form field `payload` must be JSON')
   }
+  if (!hasLoneSurrogate(payload)) return payload
+  throw new RingsetError('BAD_REQUEST', 'a text has half of a surrogate pair')
+}
+
+/** The bytes of the field `payload` of a form. `URLSearchParams` would read them as UTF-8. */
+function formPayload(request: Buffer): Buffer | undefined {
+  const bytes = request.toString('latin1')
+  if (/^(?:\xef\xbb\xbf)?\s*\{/.test(bytes)) return undefined
+  const field = /(?:^|&)payload=([^&]*)/.exec(bytes)?.[1]
+  const decoded = field
+    ?.replaceAll('+', ' ')
+    .replace(/%([\da-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)))
+  return decoded === undefined ? undefined : Buffer.from(decoded, 'latin1')
 }
 
 /** The beginning of a JSON value, within `postLimits`. This bounds the work of its conversion. */
@@ -63,8 +82,8 @@ function bounded(whole: unknown): { value: unknown; isCut: boolean } {
   let isCut = false
   const copy = (value: unknown, depth: number): unknown => {
     if (typeof value === 'string') {
-      const kept = value.slice(0, characters)
-      characters -= kept.length
+      const kept = value.slice(0, characters).replace(/\p{Cs}$/u, '')
+      characters -= Math.min(value.length, characters)
       isCut ||= kept.length < value.length
       return kept
     }

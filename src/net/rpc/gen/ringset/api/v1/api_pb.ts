@@ -304,6 +304,7 @@ export type Content = Message$1<"ringset.api.v1.Content"> & {
 
   /**
    * Data of the application: at most 1,000 values in 8 levels. Bytes are returned as base64.
+   * Send integers above 2^53 − 1 as strings: as numbers they are refused.
    *
    * @generated from field: optional google.protobuf.Struct fields = 6;
    */
@@ -886,6 +887,7 @@ export type StreamMessageRequest = Message$1<"ringset.api.v1.StreamMessageReques
 
   /**
    * Is appended to the text; at most 16,384 characters. An empty piece keeps the stream open.
+   * In JSON, a piece may end with the first half of a surrogate pair that the next one completes.
    *
    * @generated from field: string text = 7;
    */

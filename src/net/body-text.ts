@@ -1,0 +1,32 @@
+import { isUtf8 } from 'node:buffer'
+import { RingsetError } from '../base/errors.ts'
+
+const charsetParameter = /;\s*charset\s*=\s*"?([^\s;"]{1,40})/i
+/** ASCII is a part of UTF-8. */
+const unicodeLabel = /^(?:utf-?8|(?:us-)?ascii)$/i
+
+/**
+ * The text of an HTTP body, without a byte order mark. It is UTF-8 unless the content type names
+ * another encoding of the Encoding Standard. Rejects with BAD_REQUEST if the encoding is unknown, or
+ * the bytes are not valid in it.
+ */
+export async function textOfBody(body: Buffer, contentType = ''): Promise<string> {
+  const label = charsetParameter.exec(contentType)?.[1] ?? 'utf-8'
+  if (unicodeLabel.test(label)) {
+    if (isUtf8(body)) return utf8Text(body)
+    const text = 'the body is not UTF-8; convert it, or name its `charset` in `Content-Type`'
+    throw new RingsetError('BAD_REQUEST', text)
+  }
+  // The decoders of Node differ between its versions, and some are not strict.
+  const { TextDecoder } = await import('@exodus/bytes/encoding.js')
+  try {
+    const decoder = new TextDecoder(label, { fatal: true })
+    // Many libraries declare Latin-1 for any body. Real text in it is almost never valid UTF-8.
+    if (decoder.encoding === 'windows-1252' && isUtf8(body)) return utf8Text(body)
+    return decoder.decode(body)
+  } catch {
+    throw new RingsetError('BAD_REQUEST', `the body cannot be read in the charset ${label}`)
+  }
+}
+
+const utf8Text = (body: Buffer): string => body.toString().replace(/^\ufeff/, '')
