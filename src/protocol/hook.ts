@@ -23,6 +23,9 @@ export type HookedField =
   | `group.${'title' | 'description'}`
   | `profile.${'name' | 'handle' | 'status'}`
   | 'file.name'
+  | `preview.${'title' | 'description' | 'url'}`
+  | 'forwarded.from'
+  | 'customType'
   | 'bot.commands'
 
 /** A text that other users see outside the text of a message. */

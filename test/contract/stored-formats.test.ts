@@ -520,6 +520,18 @@ routerScript.push(
   step('restateSome', { slot: club.slot, slotEpoch: 51, session: 'group/club', targetSets: [] })
 )
 
+routerScript.push(
+  step('writeCountedRecords', {
+    ...home,
+    owner: 'ann',
+    id: 80,
+    changes: [
+      { key: 'u/c/', version: 0, content: { value: Buffer.from('1'), dueAtMs: 0, isTask: false } }
+    ],
+    quotas: [2]
+  })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -131,6 +131,8 @@ async function useOtherSettings(): Promise<void> {
     () => !existsSync(storedFilePath(folder, file.id))
   )
   const headers = await consoleHeaders('sam')
+  const key = { do: 'key', name: 'own', scopes: ['users:read'], tenant: '', days: 0 }
+  await post(`${entry}/console/api/issue`, key, headers)
   const alerts = async () => (await get(`${entry}/console/api/overview`, headers)).body.alerts
   await cli.json('config', 'set', 'retention.graceMs', '1h')
   await cli.json('config', 'set', 'retention.maxCount', '1', '--yes')

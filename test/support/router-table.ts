@@ -18,7 +18,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
-    level: 4,
+    level: 5,
     pins: [],
     sets: setIds.map(id => ({
       id,

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import type { UserChange } from '../../../src/protocol/packets/layouts.ts'
+import { isBotUid } from '../../../src/protocol/session.ts'
 import type { ResponseOf } from '../../../src/services/control/control-source.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
@@ -81,6 +82,9 @@ function changeText(
   if (change === 'unban') return changed ? `${uid} may connect again` : `${uid} was not banned`
   const ended = `${connections} ${connections === 1 ? 'connection' : 'connections'} closed`
   if (change === 'kick') return `${uid}: ${ended}`
+  if (change === 'sign-out' && isBotUid(uid)) {
+    return `the key of ${uid} is revoked; \`ringset bot update ${uid} --new-key\` makes a new one`
+  }
   if (change === 'sign-out') return `${uid} is signed out: ${ended}`
   return `${uid} is banned${changed ? '' : ' already'}: ${ended}`
 }

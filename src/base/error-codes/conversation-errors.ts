@@ -69,8 +69,8 @@ export const conversationErrors = {
   ),
   STORAGE_QUOTA_EXCEEDED: refusal(
     445,
-    'The stored messages of the user have reached their limit.',
-    'Recall large messages, or wait until old ones expire.'
+    'The stored messages of the user, or other stored data, have reached their limit.',
+    'Recall large messages or delete other data, or wait until old ones expire.'
   ),
   CONVERSATION_EMPTY: refusal(446, 'The conversation has no messages.', 'Send a message first.'),
   TOO_MANY_TIMERS: refusal(

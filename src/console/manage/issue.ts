@@ -46,7 +46,7 @@ export async function issue(scene: Scene, asked: Issue): Promise<Issued> {
 }
 
 async function createKey(
-  { place, actor }: Scene,
+  { place, actor, uid }: Scene,
   { name, scopes, tenant, days }: Issue & { do: 'key' }
 ): Promise<Issued> {
   const rights = {
@@ -57,9 +57,12 @@ async function createKey(
     expiresAtMs: days && Date.now() + days * daySeconds * 1_000
   }
   const title = `Create the API key ${name} with the scopes ${scopes.join(', ')}`
-  const { secret, pending } = await place.audited(actor, title, () =>
-    place.withControl(control => new KeyOperator(control).create(rights))
-  )
+  const { secret, pending } = await place.audited(actor, title, async () => {
+    const created = await place.withControl(control => new KeyOperator(control).create(rights))
+    const ownKeys = place.routes.records.collection(operatorRecords.ownKey)
+    if (uid !== undefined) await ownKeys.put(uid, created.key.hash, 0)
+    return created
+  })
   return { secret, note: pendingText(pending) }
 }
 

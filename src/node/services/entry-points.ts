@@ -5,6 +5,7 @@ import { packagePath } from '../../config/package-path.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { AllowedPages } from '../../net/clients/allowed-pages.ts'
 import { arbiterEndpoint } from '../../protocol/endpoint.ts'
+import { importRecords } from '../../protocol/records/import-records.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import type { HookService } from '../../services/adapters/hooks/hooks.ts'
 import { ChoiceRules } from '../../services/entry/choice-rules.ts'
@@ -87,6 +88,11 @@ export class EntryPoints {
       })
       this.#servers.push(server)
     }
+    if (config.nodes.some(({ roles }) => roles.some(({ role }) => role === 'entry'))) return
+    // Without entry points, the API servers delete expired records and complete their imports.
+    const { handleImportTasks } = await import('../../services/features/import/erased-users.ts')
+    handleImportTasks(await administration.context())
+    this.#handleDueRecords(parts, routes, [importRecords.write.name])
   }
 
   async #startEntries(
@@ -138,8 +144,14 @@ export class EntryPoints {
       this.#servers.push(server)
     }
     // After the services have set their handlers.
+    this.#handleDueRecords(parts, routes)
+  }
+
+  /** @param tasks see `DueSource`. */
+  #handleDueRecords({ keeper, log }: NodeParts, routes: RouteHandler, tasks?: string[]): void {
     const stop = routes.records.start({
       log,
+      tasks,
       setIds: () => setsWithRecords(keeper.view()),
       findDue: (setId, after) => routes.callSet(setId, 'RECORDS_DUE', { after })
     })

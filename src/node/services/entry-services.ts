@@ -5,6 +5,7 @@ import { botService } from '../../services/features/bots/bot-service.ts'
 import { Bots } from '../../services/features/bots/bots.ts'
 import { callService } from '../../services/features/calls/call-service.ts'
 import { fileService } from '../../services/features/files/file-routes.ts'
+import { handleImportTasks } from '../../services/features/import/erased-users.ts'
 import { LinkPreviews } from '../../services/features/personal/link-previews.ts'
 import { personalService } from '../../services/features/personal/personal.ts'
 import { defaultGroups } from '../../services/features/team/default-groups.ts'
@@ -37,6 +38,7 @@ export function entryServices(
   return [
     directoryService({ directory, config, http, log, clock, examine, welcome }),
     () => new SessionStore(records, clock.wallMs).handleExpiry(),
+    () => handleImportTasks(context),
     accountService({
       settings: config.entry,
       cluster: config.cluster.name,

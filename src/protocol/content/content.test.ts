@@ -26,10 +26,10 @@ describe('structured content', () => {
   })
 
   it('keeps each well-formed text, also one that begins with U+FEFF', () => {
-    const texts = fc.tuple(fc.constantFrom('', '\ufeff'), fc.string({ unit: 'binary', size: '+1' }))
+    const texts = fc.tuple(fc.constantFrom('', '\ufeff'), fc.string({ unit: 'binary' }))
     fc.assert(
       fc.property(texts, parts => {
-        const text = parts.join('')
+        const text = parts.join('').repeat(30)
         const content = { text, fields: { [`${text}.`]: [text] } }
         expect(decodeBody(encodeBody(content, 'body')).content).toEqual(content)
       })

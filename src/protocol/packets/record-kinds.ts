@@ -20,6 +20,8 @@ export const recordLimits = {
   /** With the name of the collection, and after `recordKey` has escaped it. */
   keyBytes: 1_024,
   valueBytes: 4_096,
+  /** The default quota: records of one user in one collection. */
+  ofUser: 10_000,
   /** Changes in one write. */
   changes: 64,
   /** Records in one answer. */

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { collection } from './declaration.ts'
+import { collection, noQuota } from './declaration.ts'
 
 export const botCommand = z.object({ name: z.string(), description: z.string() })
 export type BotCommand = z.output<typeof botCommand>
@@ -40,6 +40,9 @@ export type StoredWebhook = z.output<typeof incomingWebhook>
 const pieceDigests = z.record(z.string(), z.string())
 export type PieceDigests = z.output<typeof pieceDigests>
 
+/** The `customType` of the message of a stream that has ended without its last piece. */
+export const interruptedType = 'ringset.interrupted'
+
 const stream = z.looseObject({
   session: z.string(),
   from: z.string(),
@@ -73,6 +76,8 @@ const streamEnd = z.object({
 })
 export type StreamEnd = z.output<typeof streamEnd>
 
+export const webhooksPerGroup = 20
+
 /** The collections of bots, incoming webhooks and streamed messages. */
 export const botRecords = {
   /** The owner and the key are the uid of the bot. */
@@ -94,6 +99,8 @@ export const botRecords = {
   /** By session: the last msgid that the webhook has received. */
   cursor: collection({
     name: 'bot-cursor',
+    // One for each conversation. A refusal would stop the deliveries.
+    quota: noQuota,
     schema: z.number(),
     erasure: 'owner',
     export: 'operational'
@@ -101,6 +108,7 @@ export const botRecords = {
   /** One record for each webhook. The owner is the name of the group. */
   incoming: collection({
     name: 'incoming-webhook',
+    quota: webhooksPerGroup,
     schema: incomingWebhook,
     erasure: 'kept',
     export: 'secret'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { collections, mayUseRecord } from './collections.ts'
+import { collections, mayUseRecord, quotaOf } from './collections.ts'
 import { exporters, keyIn } from './declaration.ts'
 
 it('the stored keys of the collections do not change', () => {
@@ -44,6 +44,7 @@ it('the stored keys of the collections do not change', () => {
     s/import-member/
     s/import-index/
     s/import-root/
+    s/import-write/
     s/file/
     s/file-message/
     s/file-session/
@@ -71,6 +72,7 @@ it('the stored keys of the collections do not change', () => {
     s/local-audit/
     s/audit-head/
     s/sink-webhook/
+    u/own-key/
     s/open-alert/
     s/sms-budget/
     s/past-alert/
@@ -86,4 +88,9 @@ it.each(exporters)('%s can read what is exported, and no secrets', role => {
       expect([mayRead, collection.erasure]).toEqual([true, 'owner'])
     if (collection.export === 'secret') expect(mayRead, collection.name).toBe(false)
   }
+})
+
+it('the collections of a user have a quota, unless another limit bounds them', () => {
+  const unlimited = collections.filter(each => each.scope === 'user' && !quotaOf(keyIn(each)))
+  expect(unlimited.map(({ name }) => name)).toEqual(['bot-cursor', 'own-file', 'mqtt-cursors'])
 })

@@ -1,7 +1,7 @@
 import { accountRecords } from './account-records.ts'
 import { botRecords } from './bot-records.ts'
 import { callRecords } from './call-records.ts'
-import { type Declaration, encodeValue, recordFields } from './declaration.ts'
+import { type Declaration, encodeValue, noQuota, recordFields } from './declaration.ts'
 import { mqttRecords, pushRecords } from './device-records.ts'
 import { directoryRecords } from './directory-records.ts'
 import { fileRecords } from './file-records.ts'
@@ -32,6 +32,9 @@ const byName = new Map(collections.map(collection => [collection.name, collectio
 /** A prefix that ends within the name of a collection would list others too. */
 const collectionOf = (key: string): Declaration<unknown> | undefined =>
   byName.get(/^[su]\/([^/]+)\//.exec(key)?.[1] ?? '')
+
+/** The most records that an owner may have in the collection of this key; 0 for any number. */
+export const quotaOf = (key: string): number => collectionOf(key)?.quota ?? noQuota
 
 /** @param key of a record, or a prefix of such keys. */
 export function mayUseRecord(role: string, operation: 'read' | 'write', key: string): boolean {

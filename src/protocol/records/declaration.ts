@@ -1,5 +1,5 @@
 import { platformBytes } from '../../base/platform-bytes.ts'
-import { type RecordScope, recordKey } from '../packets/record-kinds.ts'
+import { type RecordScope, recordKey, recordLimits } from '../packets/record-kinds.ts'
 
 /** How the records of a collection are stored. */
 export interface CollectionFormat<T> {
@@ -30,6 +30,11 @@ export interface Declaration<T> extends CollectionFormat<T> {
    * - `kept`: nothing.
    */
   readonly erasure: 'owner' | 'service' | 'kept'
+  /**
+   * The most records that one owner may have (ADR 254). If the owner is a user, the default is
+   * `recordLimits.ofUser`. Other owners are shared by users, and have no quota by default.
+   */
+  readonly quota?: number
   /** Who may use it besides the nodes, by the role in the certificate. By default, no one. */
   readonly access?: {
     readonly read: readonly string[]
@@ -60,12 +65,16 @@ export interface ExportTools {
 
 export type ValueOfCollection<C> = C extends CollectionFormat<infer T> ? T : never
 
+/** The `quota` of a collection whose number of records another limit bounds. */
+export const noQuota = 0
+
 /** The roles that may export the data of a user. */
 export const exporters = ['backend', 'admin']
 
 /** Declares a collection. The name, and whether `erasure` is `owner`, must never change. */
 export function collection<T>(rules: Omit<Declaration<T>, 'scope'>): Declaration<T> {
-  return { ...rules, scope: rules.erasure === 'owner' ? 'user' : 'shared' }
+  if (rules.erasure !== 'owner') return { ...rules, scope: 'shared' }
+  return { quota: recordLimits.ofUser, ...rules, scope: 'user' }
 }
 
 /** The stored key of a record. Without `key`, also the prefix of all keys of the collection. */

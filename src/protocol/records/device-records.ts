@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { collection } from './declaration.ts'
+import { collection, noQuota } from './declaration.ts'
 
 const mqttSubscription = z.object({
   filter: z.string(),
@@ -111,6 +111,8 @@ export const mqttRecords = {
   /** The positions of a session in its conversations, in chunks. */
   cursors: collection({
     name: 'mqtt-cursors',
+    // They follow the conversations of a limited number of sessions.
+    quota: noQuota,
     schema: chunkSchema,
     erasure: 'owner',
     export: 'operational'

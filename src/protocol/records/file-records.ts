@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { collection } from './declaration.ts'
+import { collection, noQuota } from './declaration.ts'
 
 const fileRecord = z.looseObject({
   session: z.string(),
@@ -68,7 +68,14 @@ export const fileRecords = {
     export: 'operational'
   }),
   /** By id: the files that count towards the quota of the user. */
-  own: collection({ name: 'own-file', schema: ownFile, erasure: 'owner', export: 'derived' }),
+  own: collection({
+    name: 'own-file',
+    // Each file counts for the quota of bytes.
+    quota: noQuota,
+    schema: ownFile,
+    erasure: 'owner',
+    export: 'derived'
+  }),
   /** One record: the bytes of those files. */
   usage: collection({ name: 'file-usage', schema: z.int(), erasure: 'owner', export: 'derived' }),
   /** For each store that the cluster has owned, its last term. */

@@ -55,5 +55,13 @@ export const importRecords = {
     schema: z.array(z.tuple([z.number(), z.number()]))
   }),
   /** By conversation and position of a missing root: the msgid of the reply that replaces it. */
-  root: collection({ ...kept, name: 'import-root', schema: z.number() })
+  root: collection({ ...kept, name: 'import-root', schema: z.number() }),
+  /** A task, while an import writes for these users: repeat the erasures that began meanwhile. */
+  write: collection({
+    name: 'import-write',
+    schema: z.array(z.string()),
+    hasTasks: true,
+    erasure: 'service',
+    export: 'operational'
+  })
 }

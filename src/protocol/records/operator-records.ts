@@ -70,6 +70,13 @@ export const operatorRecords = {
     erasure: 'kept',
     export: 'secret'
   }),
+  /** By the hash of an API key. The owner is the administrator who has created it. */
+  ownKey: collection({
+    name: 'own-key',
+    schema: z.literal(0),
+    erasure: 'owner',
+    export: 'operational'
+  }),
   /** Alerts whose condition holds. */
   openAlert: collection({
     name: 'open-alert',

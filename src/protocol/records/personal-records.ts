@@ -16,11 +16,14 @@ export const savedMessage = z.object({
   savedAtMs: z.number()
 })
 
+export const savedMessagesMax = 500
+
 /** What users keep for themselves. */
 export const personalRecords = {
   /** By session and msgid. It has no content, so recalls and permissions need no second step. */
   saved: collection({
     name: 'saved-message',
+    quota: savedMessagesMax,
     schema: savedMessage,
     access: { read: exporters },
     erasure: 'owner',

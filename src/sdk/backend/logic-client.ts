@@ -7,7 +7,7 @@ import {
   type Route,
   type UserChange
 } from '../../protocol/packets/layouts.ts'
-import { parseSession } from '../../protocol/session.ts'
+import { isBotUid, parseSession } from '../../protocol/session.ts'
 import type { Tenant } from '../../protocol/table/table.ts'
 import { findReaders } from '../../roles/route/group-readers.ts'
 import { HistoryReads } from '../../roles/route/history-reads.ts'
@@ -297,10 +297,14 @@ export class BackendCalls {
 
   /**
    * Closes all connections of a user with SIGNED_OUT, and revokes the tokens and renewal secrets
-   * issued so far. The user can sign in again. Returns the number of connections.
+   * issued so far. The user can sign in again. Returns the number of connections. For a bot, use
+   * `SignOutUser` of the server API.
    * @throws BAD_UID, USER_CHANGED
    */
   async signOut(uid: string): Promise<number> {
+    if (isBotUid(rules.uid(uid, 'signOut.uid'))) {
+      throw rules.invalid('signOut.uid', 'no bot, whose key only the server API can revoke', uid)
+    }
     return (await this.changeUser(uid, 'sign-out')).connections
   }
 

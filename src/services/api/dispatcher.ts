@@ -31,6 +31,7 @@ import {
   UserCaller,
   UserCallers
 } from './callers.ts'
+import { refuseCreator, refuseOwn } from './lock-out.ts'
 import type { ApiPorts, Call, Idempotency, Method, Origin } from './method.ts'
 import { methods } from './methods/methods.ts'
 import { refuseMistakenUids } from './mistaken-uids.ts'
@@ -252,6 +253,7 @@ export class Dispatcher {
     const run = async (): Promise<JsonObject> => {
       const isExact = 'exact' in request && request.exact === true
       if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
+      await refuseCreator(call, method, request)
       return jsonOf(described.output, await method.run(request, call))
     }
     const title = this.#auditTitle(method, request, caller)
@@ -293,17 +295,6 @@ export class Dispatcher {
     } finally {
       this.#answers.end(owner, id, call.isPartial ? undefined : answer && JSON.stringify(answer))
     }
-  }
-}
-
-/** The last administrator could otherwise lose access. */
-function refuseOwn(
-  { uid }: Pick<Caller, 'uid'>,
-  method: Method<object, object>,
-  request: object
-): void {
-  if (method.locksOut && uid !== undefined && method.names(request).includes(uid)) {
-    throw new RingsetError('FORBIDDEN', 'only another administrator can do this to your account')
   }
 }
 

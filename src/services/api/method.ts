@@ -91,7 +91,7 @@ export interface Method<Request, Response> {
   /** Required for a method with effects. */
   readonly audit?: Audit<Request>
   readonly confirmation?: Confirmation<Request, Response>
-  /** It can end the access of the users that it names. An operator cannot name the own account. */
+  /** It can end the access of the users that it names. See lock-out.ts. */
   readonly locksOut?: boolean
   /** Converts the names in a request to their stored form, before anything else sees them. */
   resolve?(request: Request): Request

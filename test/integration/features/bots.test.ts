@@ -317,6 +317,22 @@ it('a stream joins the halves of an emoji, and refuses a half that stays alone',
   expect(await textsIn(group)).toEqual(['a😀😁'])
 })
 
+it('the sign-out of a bot revokes its key, and is refused where it could not', async () => {
+  const { uid, group, call } = await botIn('leaked')
+  const send = async () => (await call('send-message', { group, text: 'a' })).code
+  expect(await send()).toBeUndefined()
+  await expect(site.test.logicClient().signOut(uid)).rejects.toThrow('server API')
+  await api.signOutUser({ uid })
+  await expect.poll(send).toBe('API_KEY_INVALID')
+  const { key } = await api.updateBot({ uid, newKey: true })
+  const init = { method: 'POST', headers: { authorization: `Bearer ${key}` } }
+  expect((await fetch(`${site.url}/v1/get-key`, init)).status).toBe(200)
+  await new Bots(await connected('ann')).createWebhook(group, 'Alerts')
+  const { members } = await api.listGroupMembers({ group })
+  const webhook = members.find(member => member.uid.startsWith('hook:'))!
+  await expect(api.signOutUser({ uid: webhook.uid })).rejects.toThrow('remove or ban it')
+})
+
 it('a piece or the id of a stream that is reused with other content is refused', async () => {
   const { group, call } = await botIn('repeater')
   const send = async (id: string, index: number, text: string, rest = {}) =>

@@ -11,6 +11,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { noMetrics, silentLog } from '../../../src/base/ports.ts'
 import { hook as hookSchema } from '../../../src/config/schema/hook-schema.ts'
 import { SettingsOperator } from '../../../src/operations/operators/settings-operator.ts'
+import { decodeBody, encodeBody } from '../../../src/protocol/content/content.ts'
+import type { Content } from '../../../src/protocol/content/content-types.ts'
 import { messageTypes } from '../../../src/protocol/content/message-check.ts'
 import { Directory } from '../../../src/sdk/client/directory/directory.ts'
 import { Files } from '../../../src/sdk/client/files/files.ts'
@@ -227,6 +229,37 @@ describe('a hook as a module', () => {
       expect(await ask(service, text, messageTypes.bytes)).toMatchObject({
         code: 'MESSAGE_REFUSED'
       })
+    }
+    await service.close()
+  })
+
+  it('filters all texts that readers see beside that of a message', async () => {
+    const service = await start(resolve('docs/examples/word-filter.mjs'))
+    const sent = async (parts: Partial<Content>, kind: 'message' | 'edit' | 'room' = 'message') => {
+      const sender = { uid: 'a', deviceId: 'd', clientMsgId: 1, target: 0 }
+      const encoded = encodeBody({ text: 'see', ...parts }, 'body')
+      const verdict = await service.ask({ kind, place: 'p2p/a/b', ...sender, ...encoded })
+      return typeof verdict === 'object' && 'body' in verdict
+        ? decodeBody(verdict).content
+        : verdict
+    }
+    const preview = { url: 'https://example.com/', title: 'A page', description: '' }
+    expect(await sent({ preview, customType: 'poll' })).toBe('allow')
+    for (const kind of ['message', 'edit', 'room'] as const) {
+      const bad = { ...preview, title: 'darn it', description: 'heck' }
+      expect(await sent({ preview: bad, forwarded: { from: 'darn', atMs: 1 } }, kind)).toEqual({
+        text: 'see',
+        forwarded: { from: '****', atMs: 1 },
+        preview: { ...preview, title: '**** it', description: '****' }
+      })
+    }
+    const link = { ...preview, url: 'https://darn.example/' }
+    expect(await sent({ preview: link })).toEqual({ text: 'see' })
+    for (const parts of [
+      { customType: 'darn' },
+      { preview: { ...preview, title: 'free crypto' } }
+    ]) {
+      expect(await sent(parts)).toMatchObject({ code: 'MESSAGE_REFUSED' })
     }
     await service.close()
   })

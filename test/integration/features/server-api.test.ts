@@ -351,6 +351,34 @@ describe('administration', () => {
     expect((await lines()).join()).not.toContain('routine')
   })
 
+  it('lets no key lock out its creator, or the last administrator', async () => {
+    const { code } = await operator().inviteAccount({ uid: 'vera', role: 'administrator' })
+    const { renewal } = await atEntry('invitation/accept', { code, password: 'ten herons wade' })
+    const { token } = await atEntry('token', { renewal })
+    const issued = await fetch(`${cluster.entry}/console/api/issue`, {
+      method: 'POST',
+      headers: {
+        authorization: `Bearer ${token}`,
+        'x-ringset-console': '1',
+        'content-type': 'application/json'
+      },
+      body: JSON.stringify({ do: 'key', name: 'own', scopes: allScopes, tenant: '', days: 0 })
+    })
+    const { secret } = (await issued.json()) as { secret: string }
+    const expectRefusals = async (key: string, reason: string) => {
+      for (const method of ['ban-user', 'deactivate-user', 'erase-user', 'set-account-role']) {
+        const request = { uid: 'vera', ...(method === 'set-account-role' && { role: 'none' }) }
+        const refusal = { code: 'FORBIDDEN', detail: expect.stringContaining(reason) }
+        expect((await post(method, request, key)).body, method).toMatchObject(refusal)
+      }
+    }
+    await expectRefusals(secret, 'your account')
+    await call('ban-user', { uid: 'root' }, secret)
+    await expectRefusals(admin, 'last administrator')
+    await call('unban-user', { uid: 'root' })
+    await call('ban-user', { uid: 'vera' })
+  })
+
   it('gives a narrow key no way to a role, and no unrecorded export', async () => {
     const key = await createKey('hr', { scopes: ['accounts:write'] })
     await call('invite-account', { uid: 'plain' }, key)

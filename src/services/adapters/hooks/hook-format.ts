@@ -5,6 +5,8 @@ import { messageTypes } from '../../../protocol/content/message-check.ts'
 import { fileLimits } from '../../../protocol/files.ts'
 import type { HookedField, HookedMessage, HookVerdict } from '../../../protocol/hook.ts'
 import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
+import { hardLimits } from '../../../protocol/packets/layouts.ts'
+import { interruptedType } from '../../../protocol/records/bot-records.ts'
 import { parseSession, peerOf } from '../../../protocol/session.ts'
 
 /** What a hook gets: see docs/build/hooks.md. */
@@ -27,7 +29,7 @@ export interface HookRequest {
 /** Limit of the reason of a refusal. */
 const reasonChars = 200
 
-/** Limits of a rewrite. A user must not get another handle than the chosen one. */
+/** Limits of a rewrite. A handle or a type must not become another one than was chosen. */
 const fieldBytes: Readonly<Record<HookedField, number>> = {
   'group.title': groupLimits.titleBytes,
   'group.description': groupLimits.descriptionBytes,
@@ -35,6 +37,11 @@ const fieldBytes: Readonly<Record<HookedField, number>> = {
   'profile.status': 1_024,
   'profile.handle': 0,
   'file.name': fileLimits.nameBytes,
+  'preview.title': 4_096,
+  'preview.description': 4_096,
+  'preview.url': 4_096,
+  'forwarded.from': hardLimits.uidBytes,
+  customType: 0,
   'bot.commands': 4_096
 }
 
@@ -94,21 +101,62 @@ export function verdictOf(
   }
 }
 
-/** Combines the verdict about a message with those about the names of the files that it keeps. */
-export function withFileNames(
+/** A text of structured content that readers see beside the text of the message. */
+export interface Label {
+  readonly field: HookedField
+  readonly text: string
+}
+
+/** Returns the content with the results of `change` in the place of its labels. */
+function withChangedLabels(content: Content, change: (label: Label) => string): Content {
+  const { files, preview, forwarded, customType } = content
+  const changed = (field: HookedField, text: string): string => text && change({ field, text })
+  const shown = preview && {
+    url: changed('preview.url', preview.url),
+    title: changed('preview.title', preview.title),
+    description: changed('preview.description', preview.description)
+  }
+  // The server gives this type to a stream that was interrupted.
+  const isChosen = customType !== undefined && customType !== interruptedType
+  return {
+    ...content,
+    files: files?.map(file => ({ ...file, name: changed('file.name', file.name) })),
+    // A rewritten address would lead to another page.
+    preview: shown?.url === preview?.url ? shown : undefined,
+    forwarded: forwarded && { ...forwarded, from: changed('forwarded.from', forwarded.from) },
+    customType: isChosen ? changed('customType', customType) : customType
+  }
+}
+
+export const labelKey = ({ field, text }: Label): string => `${field} ${text}`
+
+/** The different labels of a content. */
+export function labelsOf(content: Content): Label[] {
+  const labels = new Map<string, Label>()
+  withChangedLabels(content, label => {
+    labels.set(labelKey(label), label)
+    return label.text
+  })
+  return [...labels.values()]
+}
+
+/**
+ * Combines the verdict about a message with those about the labels that it keeps.
+ * @param byLabel by `labelKey`.
+ */
+export function withLabels(
   verdict: HookVerdict,
   message: HookedMessage,
-  byName: ReadonlyMap<string, HookVerdict>
+  byLabel: ReadonlyMap<string, HookVerdict>
 ): HookVerdict {
-  if (verdict instanceof RingsetError || [...byName.values()].every(verdict => verdict === 'allow'))
+  if (verdict instanceof RingsetError || [...byLabel.values()].every(each => each === 'allow'))
     return verdict
   const kept = verdict === 'allow' ? message : { ...message, ...verdict }
-  const { content } = decodeBody(kept)
-  const files = []
-  for (const file of content.files ?? []) {
-    const ofName = byName.get(file.name) ?? 'allow'
-    if (ofName instanceof RingsetError) return ofName
-    files.push(ofName === 'allow' ? file : { ...file, name: ofName.body.toString() })
-  }
-  return verdictOf({ action: 'rewrite', content: { ...content, files } }, message, requestOf(kept))
+  let refusal: RingsetError | undefined
+  const content = withChangedLabels(decodeBody(kept).content, label => {
+    const ofLabel = byLabel.get(labelKey(label)) ?? 'allow'
+    if (ofLabel instanceof RingsetError) refusal ??= ofLabel
+    return ofLabel === 'allow' || ofLabel instanceof RingsetError ? label.text : `${ofLabel.body}`
+  })
+  return refusal ?? verdictOf({ action: 'rewrite', content }, message, requestOf(kept))
 }

@@ -11,7 +11,15 @@ import {
   type HookVerdict,
   messageOfField
 } from '../../../protocol/hook.ts'
-import { type HookRequest, requestOf, verdictOf, withFileNames } from './hook-format.ts'
+import {
+  type HookRequest,
+  type Label,
+  labelKey,
+  labelsOf,
+  requestOf,
+  verdictOf,
+  withLabels
+} from './hook-format.ts'
 import { HttpHook } from './http-hook.ts'
 import { ModuleHook } from './module-hook.ts'
 
@@ -48,19 +56,18 @@ export class HookService {
   /** Never rejects. */
   async ask(message: HookedMessage): Promise<HookVerdict> {
     const request = requestOf(message)
-    const files = (this.#config.fields && request.content?.files) || []
+    const labels = this.#config.fields && request.content ? labelsOf(request.content) : []
     const { uid, place } = message
-    const askName = async (text: string) => {
-      const named = messageOfField({ field: 'file.name', uid, place, text })
-      const kind = message.kind === 'room' ? 'room' : named.kind
-      return [text, await this.#call({ ...named, kind })] as const
+    const askLabel = async (label: Label) => {
+      const asked = messageOfField({ ...label, uid, place })
+      const kind = message.kind === 'room' ? 'room' : asked.kind
+      return [labelKey(label), await this.#call({ ...asked, kind })] as const
     }
-    const names = [...new Set(files.map(({ name }) => name))]
-    const [verdict, ...ofNames] = await Promise.all([
+    const [verdict, ...ofLabels] = await Promise.all([
       this.#call(message, request),
-      ...names.map(askName)
+      ...labels.map(askLabel)
     ])
-    return withFileNames(verdict, message, new Map(ofNames))
+    return withLabels(verdict, message, new Map(ofLabels))
   }
 
   /** See `UserCalls.examine`. */

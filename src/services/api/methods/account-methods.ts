@@ -8,6 +8,7 @@ import { checkRecipient, type MailedLink, mailLink } from '../../foundation/acco
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { hasConversations } from '../../foundation/users/known-users.ts'
+import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, pageCost, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { invitationTexter, maskedNumber } from './sms-methods.ts'
@@ -154,6 +155,8 @@ export const accountMethods = {
     names,
     async run({ uid, role }, call) {
       requireAccounts(call)
+      const keepsAccess = role === 'administrator' || call.config.entry.administrators.includes(uid)
+      if (!keepsAccess) await keepAnAdministrator(call, uid)
       await call.accounts.setRole(uid, role as Account['role'])
       return { uid }
     }

@@ -3,8 +3,11 @@ import { RingsetError } from '../../../base/errors.ts'
 import { createToken, operatorOrigin } from '../../../net/clients/token.ts'
 import type { ApiResponse } from '../../../net/rpc/api-calls.ts'
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
+import { isBotUid } from '../../../protocol/session.ts'
+import { Bots } from '../../features/bots/bots.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { KeyCaller } from '../callers.ts'
+import { keepAnAdministrator } from '../lock-out.ts'
 import {
   batchCost,
   type Call,
@@ -28,11 +31,14 @@ async function protectOperator(call: Call, uid: string): Promise<void> {
   if (call.caller.key?.tenant) roleGuard(call, uid)((await call.accounts.get(uid))?.role)
 }
 
+const botSignOutEffect =
+  'Revokes the key of the bot. `ringset bot update --new-key` makes a new one.'
+
 function changing(change: UserChange, verb: string, effect: string): Methods['banUser'] {
   return {
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
     confirmation: {
-      effects: () => [effect],
+      effects: ({ uid }) => [change === 'sign-out' && isBotUid(uid) ? botSignOutEffect : effect],
       result: ({ connections }) =>
         change === 'unban' ? effect : `${counted(connections, 'connection')} closed.`
     },
@@ -41,11 +47,13 @@ function changing(change: UserChange, verb: string, effect: string): Methods['ba
     targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
+      if (change === 'ban') await keepAnAdministrator(call, uid)
       const deactivations = new Deactivations(call)
       if ((change === 'ban' || change === 'unban') && (await deactivations.has(uid))) {
         if (change === 'unban') throw new RingsetError('USER_DEACTIVATED')
         await deactivations.keepBanned(uid)
       }
+      if (change === 'sign-out' && isBotUid(uid)) await new Bots(call).signOut(uid)
       return await call.asBackend().changeUser(uid, change)
     }
   }
@@ -93,6 +101,7 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
     targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
+      if (change === 'deactivate') await keepAnAdministrator(call, uid)
       const { groups, ...outcome } = await new Deactivations(call)[change](uid)
       return {
         ...outcome,
@@ -204,6 +213,7 @@ export const userMethods = {
     targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
+      await keepAnAdministrator(call, uid)
       return await call.asBackend().eraseUser(uid)
     }
   },

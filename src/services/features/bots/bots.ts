@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '../../../base/errors.ts'
+import { ignoring, RingsetError } from '../../../base/errors.ts'
 import { hashOfApiKey } from '../../../net/clients/token.ts'
 import { PublicHttpClient } from '../../../net/http-client.ts'
 import type { RecordChange } from '../../../protocol/packets/record-kinds.ts'
@@ -74,6 +74,19 @@ export class Bots {
   update(uid: string, change: BotChange) {
     this.#checkUrl(change)
     return compareAndSet(async () => this.#write(uid, await this.#existing(uid), change))
+  }
+
+  /**
+   * Ends the key, which is the sign-in of a bot. Rejects with BAD_REQUEST for the member of an
+   * incoming webhook, whose address only its removal or a ban ends.
+   */
+  async signOut(uid: string): Promise<void> {
+    if (/hook:[^:]+:bot$/.test(uid)) {
+      throw new RingsetError('BAD_REQUEST', 'an incoming webhook has no sign-in: remove or ban it')
+    }
+    // The new key is discarded.
+    const change = { newKey: true, isTrusted: false }
+    await this.update(uid, change).catch(ignoring('ACCOUNT_NOT_FOUND'))
   }
 
   /** The record is deleted last, so that a failed call can be repeated. */

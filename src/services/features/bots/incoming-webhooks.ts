@@ -3,7 +3,11 @@ import { ignoring, RingsetError } from '../../../base/errors.ts'
 import { RateLimit } from '../../../base/rate-limit.ts'
 import { hashOfApiKey } from '../../../net/clients/token.ts'
 import { serviceFieldsLevel } from '../../../protocol/packets/message-header.ts'
-import { botRecords, type StoredWebhook } from '../../../protocol/records/bot-records.ts'
+import {
+  botRecords,
+  type StoredWebhook,
+  webhooksPerGroup
+} from '../../../protocol/records/bot-records.ts'
 import { teamRecords } from '../../../protocol/records/team-records.ts'
 import { botSuffix, groupSession, isBotUid, isUid } from '../../../protocol/session.ts'
 import { hasLevel } from '../../../protocol/table/feature-level.ts'
@@ -15,7 +19,6 @@ import { placedId } from '../../foundation/records/placed-id.ts'
 
 /** See docs/reference/limits.md. The rates apply at each entry point. */
 export const webhookLimits = {
-  perGroup: 20,
   creationsPerMinute: 10,
   postsPerMinute: 60,
   /** For all webhooks that one user has created. */
@@ -67,8 +70,8 @@ export class IncomingWebhooks {
     await this.#requireAdmin(admin, group)
     await asUser(admin).check(groupSession(group))
     this.#creations.take(admin)
-    if ((await this.#webhooks.list(group)).items.length >= webhookLimits.perGroup) {
-      throw new RingsetError('FORBIDDEN', `a group has at most ${webhookLimits.perGroup} webhooks`)
+    if ((await this.#webhooks.list(group)).items.length >= webhooksPerGroup) {
+      throw new RingsetError('FORBIDDEN', `a group has at most ${webhooksPerGroup} webhooks`)
     }
     const shown = {
       field: 'profile.name',

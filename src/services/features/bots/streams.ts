@@ -6,6 +6,7 @@ import { signalPieceBytes } from '../../../protocol/packets/layouts.ts'
 import { type RecordChange, recordLimits } from '../../../protocol/packets/record-kinds.ts'
 import {
   botRecords,
+  interruptedType,
   type PieceDigests,
   type StoredStream,
   type StreamEnd
@@ -282,7 +283,7 @@ export class Streams {
     const isComplete = stream.state === 'complete'
     const content = isComplete
       ? { text }
-      : { text: `${text} […]`.trimStart(), customType: 'ringset.interrupted' }
+      : { text: `${text} […]`.trimStart(), customType: interruptedType }
     try {
       const body = { ...content, replyTo, thread }
       const { msgid, atMs } = await this.#context.asUser(uid).append({

@@ -19,12 +19,16 @@ type Answer = ApiResponse<'importConversation'>
 const gapsMax = 50
 
 /** Chooses the session for the next messages, and prepares it. See `ImportConversation`. */
-export function importConversation(context: ServiceContext, request: Request): Promise<Answer> {
+export async function importConversation(
+  context: ServiceContext,
+  request: Request
+): Promise<Answer> {
   const erased = new ErasedUsers(context, request.members)
-  return erased.around(() => {
+  const prepare = () => {
     const members = [...new Set(request.members)].filter(uid => !erased.has(uid))
     return new Preparation(context, request, members).run()
-  })
+  }
+  return await (request.dryRun ? erased.check().then(prepare) : erased.around(prepare))
 }
 
 /** Ends the import of the current part. Rejects with ROUTER_BEHIND while a copy lacks messages. */

@@ -31,11 +31,12 @@ export async function importUser(
     throw new RingsetError('BAD_REQUEST', `${person.id} was already imported as ${uid}`)
   }
   const erased = new ErasedUsers(context, [uid])
-  await erased.around(async () => {
-    if (isComplete || dryRun || erased.has(uid)) return
+  const create = async (): Promise<void> => {
+    if (erased.has(uid)) return
     await createUser(context, uid, person)
     await users.put(owner, '', { uid, isComplete: true })
-  })
+  }
+  await (isComplete || dryRun ? erased.check() : erased.around(create))
   if (erased.has(uid)) return { uid, handle: '', state: 'erased', role: 'none' }
   const handle = (await context.directory.fullProfile(uid))?.handle ?? ''
   const role = (await context.accounts.get(uid))?.role ?? 'none'

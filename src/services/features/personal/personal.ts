@@ -3,13 +3,12 @@ import { RingsetError } from '../../../base/errors.ts'
 import {
   personalRecords,
   quietHours,
-  savedMessage
+  savedMessage,
+  savedMessagesMax
 } from '../../../protocol/records/personal-records.ts'
 import { readSession } from '../../../protocol/session.ts'
 import type { EntryContext, EntryService } from '../../entry/service/service.ts'
 import type { LinkPreviews } from './link-previews.ts'
-
-export const savedMessagesMax = 500
 
 /** Saved messages, quiet hours and link previews: see docs/reference/rules.md. */
 export function personalService(previews: LinkPreviews, wallMs: () => number): EntryService {

@@ -5,6 +5,7 @@ import { uidsOf } from '../../../../test/support/router-table.ts'
 import { UserWorld } from '../../../../test/support/user-world.ts'
 import { silentLog } from '../../../base/ports.ts'
 import { erasureTask } from '../../../protocol/packets/record-kinds.ts'
+import { botRecords, webhooksPerGroup } from '../../../protocol/records/bot-records.ts'
 import type { RecordPort } from './collection.ts'
 import { duePollMs, Records, taskRetryMs, taskTimeoutMs } from './records.ts'
 import { SharedIndex } from './shared-index.ts'
@@ -45,6 +46,26 @@ class RoutedRecords extends UserWorld {
     }
   }
 }
+
+it('an owner cannot exceed the quota of a collection, but can always change and delete', async () => {
+  const { records } = new RoutedRecords()
+  const webhooks = records.collection({ ...botRecords.incoming, schema })
+  const refusal = 'STORAGE_QUOTA_EXCEEDED'
+  const keys = Array.from({ length: webhooksPerGroup }, (_, i) => `${i}`)
+  const putting = (key: string) => webhooks.putting(key, 1)
+  await expect(records.write('team', [...keys, 'more'].map(putting))).rejects.toThrow(refusal)
+  expect((await webhooks.list('team')).items).toEqual([])
+  await records.write('team', [...keys, '0'].map(putting))
+  await expect(webhooks.put('team', 'more', 1)).rejects.toThrow(refusal)
+  expect(await webhooks.put('team', 'more', 1, { version: 7 })).toBe(false)
+  await webhooks.put('team', '0', 2)
+  await webhooks.put('other', 'more', 1)
+  await records.write('team', [putting('new'), webhooks.deleting('0')])
+  await webhooks.delete('team', 'absent')
+  await expect(webhooks.put('team', 'more', 1)).rejects.toThrow(refusal)
+  await webhooks.delete('team', '1')
+  expect(await webhooks.put('team', 'more', 1)).toBe(true)
+})
 
 describe.each([RoutedRecords, MemoryRecords])('$name', Store => {
   const notesOf = ({ records }: { records: Records }) =>

@@ -19,6 +19,8 @@ import { TaskLanes } from './task-lanes.ts'
 /** Where the due records are found. */
 export interface DueSource {
   readonly log: Log
+  /** If set, this process runs only the tasks of these collections. */
+  readonly tasks?: readonly string[] | undefined
   setIds(): readonly string[]
   findDue(setId: string, after: string): Promise<PayloadOf<'RECORDS_DUE_OK'>>
 }
@@ -123,7 +125,7 @@ export class Records {
     const pauses = new Map<string, number>()
     let isStopped = false
     const handle = async (collection: string, record: StoredRecord): Promise<void> => {
-      if (isStopped) return
+      if (isStopped || (record.isTask && source.tasks?.includes(collection) === false)) return
       await this.#handle(collection, record).catch(error =>
         failures.warn(collection, { collection, reason: reasonOf(error) })
       )
@@ -137,7 +139,7 @@ export class Records {
       pauses.set(setId, Math.floor(found / duePerPoll))
     }
     const timer = setInterval(() => {
-      this.#runLayoutHandlers()
+      if (source.tasks === undefined) this.#runLayoutHandlers()
       for (const setId of source.setIds()) {
         const pause = pauses.get(setId) ?? 0
         if (pause === 0) void poll(setId)

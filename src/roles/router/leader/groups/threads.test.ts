@@ -155,6 +155,33 @@ describe('a thread', () => {
     expect([world.unread(cid), world.mentioned(cid)]).toEqual([[], []])
   })
 
+  it.for([false, true])(
+    'stays read after the recall of an own reply; mentioned: %s',
+    isMentioned => {
+      const world = new ThreadWorld()
+      world.mark(cid, { following: true })
+      for (let i = 0; i < 5; i++) world.reply(bob, { broadcast: i === 0 })
+      const own = world.reply(cid)
+      const counts = () => [world.unread(cid), world.listed(cid)!.state.unread]
+      if (isMentioned) world.reply(bob, { mentions: [cid] })
+      const before = counts()
+      expect(before).toEqual([[Number(isMentioned)], 1])
+      world.recall(cid, own)
+      expect(counts()).toEqual(before)
+    }
+  )
+
+  it('stays read when the timer of an own reply ends', () => {
+    const world = new ThreadWorld()
+    world.mark(cid, { following: true })
+    world.reply(bob)
+    const policy = { maxAgeMs: 1_000, maxCount: 0 }
+    world.get(world.name, 'RETENTION', { uid: ann, session: world.session, version: 0, policy })
+    world.reply(cid)
+    world.pass(4_000)
+    expect([world.page(cid).replies?.count, world.unread(cid)]).toEqual([1, [0]])
+  })
+
   it('loses the replies whose timer has ended, and both counts stay exact', () => {
     const world = new ThreadWorld()
     const policy = { maxAgeMs: 1_000, maxCount: 0 }

@@ -9,10 +9,13 @@ import {
   recordLimits,
   type StoredRecord
 } from '../../../../protocol/packets/record-kinds.ts'
+import { quotaOf } from '../../../../protocol/records/collections.ts'
 import { keyIn } from '../../../../protocol/records/declaration.ts'
 import { fileRecords } from '../../../../protocol/records/file-records.ts'
+import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'
 import { writeCommand } from '../../state/commands.ts'
+import { recordQuotaLevel } from '../../state/records/record-counts.ts'
 import { decodeRecord, duePrefix, recordRows } from '../../state/records/records.ts'
 import {
   groupPrefix,
@@ -102,10 +105,16 @@ export class RecordRequests {
       admission.refusal(request, parts.env.table().slotOf(owner)) ??
       (adds ? admission.room() : undefined)
     if (refusal !== undefined) return refusal
+    const write = { slot, slotEpoch, ...payload }
+    const quotas = changes.map(({ key, content }) => (content ? quotaOf(key) : 0))
+    const isCounted = quotas.some(Boolean) && hasLevel(parts.env.table().table, recordQuotaLevel)
     proposer.propose<PayloadOf<'RECORDS_WRITE_OK'>>(
       from,
       request,
-      writer => writeCommand(writer, 'writeRecords', { slot, slotEpoch, ...payload }),
+      writer =>
+        isCounted
+          ? writeCommand(writer, 'writeCountedRecords', { ...write, quotas })
+          : writeCommand(writer, 'writeRecords', write),
       answer => replies.ok(from, request, 'RECORDS_WRITE_OK', answer)
     )
     return undefined

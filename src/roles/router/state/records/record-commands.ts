@@ -1,6 +1,7 @@
-import { struct } from '../../../../base/fields.ts'
-import { recordWrite } from '../../../../protocol/packets/record-kinds.ts'
-import { owned, ownerCommand } from '../commands/command.ts'
+import { list, struct, uint } from '../../../../base/fields.ts'
+import { recordLimits, recordWrite } from '../../../../protocol/packets/record-kinds.ts'
+import { commandError, owned, ownerCommand } from '../commands/command.ts'
+import { recordQuotaLevel } from './record-counts.ts'
 
 export const recordCommands = {
   /** See RECORDS_WRITE. */
@@ -8,5 +9,16 @@ export const recordCommands = {
     number: 116,
     layout: struct({ ...owned, ...recordWrite }),
     apply: ({ records }, write, entry) => ({ isApplied: records.write(entry, write) })
+  }),
+
+  /** The same, if the write stores a record of a collection with a quota. */
+  writeCountedRecords: ownerCommand({
+    number: 250,
+    level: recordQuotaLevel,
+    layout: struct({ ...owned, ...recordWrite, quotas: list(uint(), recordLimits.changes) }),
+    apply({ records }, write, entry) {
+      if (records.exceedsQuota(entry.rows, write)) return commandError('STORAGE_QUOTA_EXCEEDED')
+      return { isApplied: records.write(entry, write) }
+    }
   })
 }

@@ -12,6 +12,7 @@ import { groupPrefix, slotRowKey, slotRowName, sortable } from '../rows/row-keys
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { Deactivated } from '../users/deactivated.ts'
+import { collectionPrefixOf, RecordCounts } from './record-counts.ts'
 
 /** A slot recognises a repetition of this many of its last writes, for this time. */
 export const recentWrites = { count: 256, ageMs: 60_000 } as const
@@ -56,6 +57,13 @@ export interface RecordListener {
   recordChanged?(at: RecordOwner, key: string, exists: boolean): void
 }
 
+interface Write extends RecordOwner {
+  readonly id: number
+  readonly changes: readonly RecordChange[]
+  /** For each change, the quota of its collection; 0 for none. */
+  readonly quotas?: readonly number[]
+}
+
 interface WritesRow extends Row {
   writes: { id: number; atMs: number }[]
 }
@@ -63,12 +71,14 @@ interface WritesRow extends Row {
 /** The records of the services (docs/internals/records.md). Their rows are not cached. */
 export class Records {
   readonly deactivated: Deactivated
+  readonly #counts: RecordCounts
   readonly #writes: SlotTable<WritesRow>
   readonly #listener: RecordListener
 
   constructor(catalog: RowCatalog, listener: RecordListener) {
     this.#listener = listener
     this.deactivated = new Deactivated(catalog)
+    this.#counts = new RecordCounts(catalog)
     catalog.addSlotRows({
       ...recordRows,
       onReplace: (rows, key, row) => this.#reindex(rows, key, row)
@@ -105,18 +115,33 @@ export class Records {
     this.#replace(rows, at, { key, content }, version)
   }
 
+  /** Whether `write` would apply changes that add records above a quota. */
+  exceedsQuota(rows: RowReader, write: Write): boolean {
+    const { slot, id, changes, quotas = [] } = write
+    const isRepeated = this.#writes.peek(rows, slot, `${slot}`).writes.some(one => one.id === id)
+    if (isRepeated || !this.#versionsMatch(rows, write)) return false
+    const added = new Map<string, number>()
+    // Of several changes of one record, the last one counts.
+    for (const { key, content } of new Map(changes.map(change => [change.key, change])).values()) {
+      const difference = Number(content !== undefined) - Number(!!this.get(rows, write, key))
+      const prefix = collectionPrefixOf(key)
+      added.set(prefix, (added.get(prefix) ?? 0) + difference)
+    }
+    return changes.some(({ key }, i) => {
+      const [count, quota = 0] = [added.get(collectionPrefixOf(key))!, quotas[i]]
+      return quota > 0 && count > 0 && this.#counts.of(rows, write, key) + count > quota
+    })
+  }
+
   /** Applies all changes, or none. A repetition of an applied write has no effect. */
-  write(
-    { rows, wallMs }: { readonly rows: Rows; readonly wallMs: number },
-    write: RecordOwner & { readonly id: number; readonly changes: readonly RecordChange[] }
-  ): boolean {
+  write({ rows, wallMs }: { readonly rows: Rows; readonly wallMs: number }, write: Write): boolean {
     const { slot, id, changes } = write
     const recent = this.#writes.ofSlot(rows, slot, `${slot}`)
     if (recent.writes.some(write => write.id === id)) return true
-    const holds = ({ key, version }: RecordChange): boolean =>
-      version === undefined || version === (this.get(rows, write, key)?.version ?? 0)
-    if (!changes.every(holds)) return false
-    for (const change of changes) {
+    if (!this.#versionsMatch(rows, write)) return false
+    for (const [i, change] of changes.entries()) {
+      const isCounted = write.quotas?.[i] && change.content && !this.get(rows, write, change.key)
+      if (isCounted) this.#counts.add(rows, write, change.key, 1)
       this.#replace(rows, write, change, id)
       this.deactivated.onWrite(rows, change)
     }
@@ -125,6 +150,13 @@ export class Records {
       .slice(-recentWrites.count)
     this.#writes.touch(recent)
     return true
+  }
+
+  #versionsMatch(rows: RowReader, write: Write): boolean {
+    return write.changes.every(
+      ({ key, version }) =>
+        version === undefined || version === (this.get(rows, write, key)?.version ?? 0)
+    )
   }
 
   #replace(
@@ -136,6 +168,7 @@ export class Records {
     const rowKey = recordRowPrefix(at, key) + recordSeparator
     const row = content && encodeRow(recordRows, { version, content })
     this.#reindex(rows, rowKey, row)
+    if (row === undefined && rows.get(rowKey)) this.#counts.add(rows, at, key, -1)
     if (row === undefined) rows.delete(rowKey)
     else rows.put(rowKey, row)
     this.#listener.recordChanged?.(at, key, row !== undefined)

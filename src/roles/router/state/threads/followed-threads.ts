@@ -1,5 +1,6 @@
 import type { ThreadState } from '../../../../protocol/packets/conversation-kinds.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import { isContent } from '../../../../protocol/packets/message-header.ts'
 import type { UserRef } from '../conversations/user-settings.ts'
 import { isPresent, lastInterval, type Member, mayRead } from '../groups/member.ts'
 import { GroupParticipant } from '../participants/group-participant.ts'
@@ -74,6 +75,11 @@ export class FollowedThreads {
   }
 
   of(root: number): ThreadProgress {
+    return this.#progress(root, this.#repliedTo(root))
+  }
+
+  /** @param repliedTo the member has read the thread up to this own reply, even if it is gone. */
+  #progress(root: number, repliedTo: number): ThreadProgress {
     const { groups, settings } = this.#state
     const rows = this.#rows
     const row = this.#row
@@ -97,7 +103,7 @@ export class FollowedThreads {
     const seenTo = isChosen
       ? replies.findLast(reply => reply.from === member.uid)?.msgid
       : involved?.seenTo
-    const readTo = Math.max(mark?.readTo ?? 0, seenTo ?? 0, lastInterval(member).from)
+    const readTo = Math.max(mark?.readTo ?? 0, seenTo ?? 0, repliedTo, lastInterval(member).from)
     const later = following ? replies.filter(({ msgid }) => msgid > readTo) : []
     const broadcasts = new Set(groups.threads.broadcastsAmong(rows, row, later).map(msgidOf))
     const mainReadTo =
@@ -135,7 +141,8 @@ export class FollowedThreads {
     }
     const read = [...cursors].flatMap(([root, markedTo]) => {
       const replies = threads.replies.get(this.#rows, this.#row, root)
-      const sentTo = replies.findLast(({ from }) => from === this.#user.uid)?.msgid ?? 0
+      const listedTo = replies.findLast(({ from }) => from === this.#user.uid)?.msgid ?? 0
+      const sentTo = Math.max(listedTo, this.#repliedTo(root))
       return replies.filter(({ msgid }) => msgid > after && msgid <= Math.max(markedTo, sentTo))
     })
     return new Set(threads.broadcastsAmong(this.#rows, this.#row, read).map(msgidOf))
@@ -151,7 +158,8 @@ export class FollowedThreads {
   /** Only a command may call it. False if nothing has changed. */
   mark({ root, readTo, version, following }: PayloadOf<'THREAD_MARK'>): boolean {
     const { latest } = this.#row
-    const thread = this.of(root)
+    // Replicas of all versions must store the same mark, so it ignores a reply that is gone.
+    const thread = this.#progress(root, 0)
     const chooses = following !== undefined && version === thread.version
     // A cursor above the newest message is not lowered: each retry would read further replies.
     const reads = readTo > thread.readTo && readTo <= latest
@@ -175,6 +183,20 @@ export class FollowedThreads {
       changed
     ])
     return true
+  }
+
+  /**
+   * The member's last reply, or 0. The list of replies loses one that is recalled or has
+   * disappeared, but the involvement keeps its msgid as `seenTo`.
+   */
+  #repliedTo(root: number): number {
+    const { seenTo = 0, last = 0 } = this.#involvements.find(entry => entry.root === root) ?? {}
+    // Without an own reply, `seenTo` precedes the first mention, or the first reply to the root.
+    if (seenTo <= root) return 0
+    if (seenTo === last) return seenTo
+    const message = readMessage(this.#rows, this.#row, seenTo)
+    const isOwnReply = message?.from === this.#user.uid && message.header?.thread?.root === root
+    return isOwnReply && isContent(message) ? seenTo : 0
   }
 
   /** The mark of an involvement stays, or its replies would be unread again. */

@@ -5872,7 +5872,8 @@ export const ServerApi: GenService<{
     output: typeof ClosedConnectionsSchema;
   },
   /**
-   * Closes the connections of a user, and revokes all tokens that were issued so far.
+   * Closes the connections of a user, and revokes all tokens that were issued so far. For a bot, it
+   * also revokes the key; `UpdateBot` makes a new one.
    *
    * @generated from rpc ringset.api.v1.ServerApi.SignOutUser
    */

@@ -1,0 +1,48 @@
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+
+/** From this feature level on, leaders apply the quotas of collections. */
+export const recordQuotaLevel = 5
+
+interface CountRow extends Row {
+  count: number
+}
+
+interface Owner {
+  readonly slot: number
+  readonly owner: string
+}
+
+/** The scope and the name of a collection, with which the keys of its records begin. */
+export const collectionPrefixOf = (key: string): string => key.slice(0, key.indexOf('/', 2) + 1)
+
+/**
+ * The number of records of one owner in a collection with a quota (ADR 254). Records from before
+ * `recordQuotaLevel` were not counted, so a count may be too low, but it is never too high.
+ */
+export class RecordCounts {
+  readonly #table: SlotTable<CountRow>
+
+  constructor(catalog: RowCatalog) {
+    this.#table = new SlotTable<CountRow>(catalog, {
+      name: 'record-count',
+      version: 1,
+      move: 'copied',
+      blank: key => ({ key, dirty: false, count: 0 }),
+      read: (row, reader) => Object.assign(row, { count: reader.varint() }),
+      write: ({ count }, writer) => count > 0 && writer.varint(count)
+    })
+  }
+
+  /** @param key of a record of the collection, or their common prefix. */
+  of(rows: RowReader, { slot, owner }: Owner, key: string): number {
+    return this.#table.peek(rows, slot, collectionPrefixOf(key) + owner).count
+  }
+
+  add(rows: RowReader, at: Owner, key: string, difference: 1 | -1): void {
+    if (this.of(rows, at, key) + difference < 0) return
+    const row = this.#table.ofSlot(rows, at.slot, collectionPrefixOf(key) + at.owner)
+    row.count += difference
+    this.#table.touch(row)
+  }
+}
