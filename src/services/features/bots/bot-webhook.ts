@@ -29,6 +29,7 @@ const retryMs = { min: 500, max: 10_000 } as const
 /** Conversations of one bot whose events are being sent. */
 const concurrency = 8
 const eventBytes = 96 * 1024
+const commandCharacters = 4_000
 /** The receiver refuses this event, and a repetition would not help. */
 const skippingStatuses = [400, 413, 422]
 
@@ -259,6 +260,12 @@ function eventFor(
     id: `${createHash('sha256').update(session).digest('hex').slice(0, 24)}-${msgid}`,
     type,
     timestamp: new Date(atMs).toISOString(),
-    data: isCommand ? { ...data, command: { name, text: text.trim() } } : data
+    data: isCommand ? { ...data, command: { name, ...commandText(text.trim()) } } : data
   }
+}
+
+/** A second copy of a long text would make the event too large. */
+function commandText(text: string): { text: string; truncated?: true } {
+  if (text.length <= commandCharacters) return { text }
+  return { text: text.slice(0, commandCharacters).replace(/\p{Cs}$/u, ''), truncated: true }
 }
