@@ -521,6 +521,18 @@ routerScript.push(
 )
 routerScript.push(step('beginBranch', { id: 0xb1c2d3e4f5a6 }))
 
+routerScript.push(
+  step('writeCountedRecords', {
+    ...home,
+    owner: 'ann',
+    id: 80,
+    changes: [
+      { key: 'u/c/', version: 0, content: { value: Buffer.from('1'), dueAtMs: 0, isTask: false } }
+    ],
+    quotas: [2]
+  })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,
