@@ -322,13 +322,15 @@ export class Node implements RunningNode {
       this.#guardLevel()
       this.#followSettings()
       this.#monitor = await this.#openMonitor()
+      const memory = shareMemory(config, node)
+      this.#metrics.gauge('storage_cache_bytes', memory.cacheBytes)
       this.#database = await openDatabase({
         directory: join(this.#folder, 'db'),
         clusterNodeIdentity: `${config.cluster.name}/${node.id}`,
         soleGroups: soleGroups(config, node.id),
         log,
         metrics: this.#metrics,
-        ...shareMemory(config, node).database,
+        ...memory.database,
         scrubMs: config.storage.scrubMs,
         spareDescriptors: shareDescriptors(config.nodes.length).clients,
         faults: this.#parts.faults?.disk,

@@ -16,7 +16,10 @@ describe('inflight window (86)', () => {
         let last = 0
         for (const each of actions) {
           if ('add' in each) {
-            if (inflight.full()) continue
+            if (inflight.full()) {
+              expect(() => inflight.add(last + 1, 1)).toThrow('has room')
+              continue
+            }
             last += each.add
             inflight.add(last, each.bytes)
             list.push({ index: last, bytes: each.bytes })

@@ -1,3 +1,4 @@
+import { assert } from '../base/errors.ts'
 import type { ReplicaId } from './types.ts'
 
 /** Appends under way to one follower: a ring of (last index, bytes), oldest first. */
@@ -27,7 +28,9 @@ export class Inflight {
     return this.#count >= this.#limitMessages || this.#bytes >= this.#limitBytes
   }
 
+  /** The caller must have checked `full`: a further append would overwrite the oldest one. */
   add(lastIndex: number, sizeBytes: number): void {
+    assert(!this.full(), 'an append is sent only while the window has room')
     const at = (this.#start + this.#count) % this.#limitMessages
     this.#indexes[at] = lastIndex
     this.#sizes[at] = sizeBytes

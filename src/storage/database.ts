@@ -10,8 +10,9 @@ import type { GroupState } from './group-state.ts'
 import { type GroupStoreParts, LevelGroupStore } from './group-store.ts'
 import { HeldFiles } from './held-files.ts'
 import { identityKey, superKey, superRange } from './keys.ts'
-import type { Level } from './level.ts'
+import { checkBinding, type Level } from './level.ts'
 import { MetaFile } from './meta-file.ts'
+import { PointReads } from './reads/point-reads.ts'
 import {
   closeLevel,
   type LevelPlace,
@@ -50,8 +51,8 @@ export interface DatabaseOptions {
    * start.
    */
   readonly writeBufferBytes?: number
-  /** Size of LevelDB's block cache. */
-  readonly cacheBytes?: number
+  /** Memory for the indexes and Bloom filters of tables, which have about 2 % of their size. */
+  readonly indexCacheBytes?: number
   /** Size of the newest entries of each group's log that stay in memory. */
   readonly tailLimitBytes?: number
   /**
@@ -95,10 +96,11 @@ const superWindowBuffers = 3
  * Opens, checks and if necessary corrects the database of a directory. Loss or damage puts the
  * affected groups into quarantine (see `RecoveredGroup`); it is never treated as a fresh start.
  * Throws DATA_LOCKED, WRONG_CLUSTER, DATA_DAMAGED, DATA_INACCESSIBLE, FORMAT_TOO_OLD,
- * FORMAT_TOO_NEW, NO_DESCRIPTORS or DISK_FAILED.
+ * FORMAT_TOO_NEW, NO_DESCRIPTORS, WRONG_BINDING or DISK_FAILED.
  */
 export async function openDatabase(options: DatabaseOptions): Promise<Database> {
   const { directory, soleGroups = new Map(), log } = options
+  checkBinding()
   const metaPath = join(directory, 'meta')
   const place = { directory: join(directory, 'level'), metaPath, soleGroups, log }
   try {
@@ -123,17 +125,19 @@ async function openOnce(
   { directory, metaPath, soleGroups }: LevelPlace,
   replacesDamaged: boolean
 ): Promise<Database> {
-  const writeBufferBytes = options.writeBufferBytes ?? 16 * mebibyte
-  const cacheBytes = options.cacheBytes ?? 32 * mebibyte
-  const level = await openLevel(directory, { writeBufferBytes, cacheBytes })
+  const level = await openLevel(directory, writeBufferOf(options))
   const database = new LevelDatabase(options, level, replacesDamaged)
   try {
-    await database.start({ metaPath, soleGroups }, superWindowBuffers * writeBufferBytes)
+    await database.start({ metaPath, soleGroups })
     return database
   } catch (error) {
     await database.abandon()
     throw error
   }
+}
+
+function writeBufferOf({ writeBufferBytes = 16 * mebibyte }: DatabaseOptions): number {
+  return writeBufferBytes
 }
 
 class LevelDatabase implements Database {
@@ -144,6 +148,7 @@ class LevelDatabase implements Database {
   #parts: GroupStoreParts | undefined
   #scrub: Scrub | undefined
   readonly #heldFiles: HeldFiles
+  readonly #reads: PointReads
   #incarnation = 0
   #watermarkTimer: NodeJS.Timeout | undefined
   /** True after the database has opened. */
@@ -154,19 +159,32 @@ class LevelDatabase implements Database {
     this.#options = options
     this.#level = level
     this.#replacesDamaged = replacesDamaged
-    this.#heldFiles = new HeldFiles(join(options.directory, 'level'), options.spareDescriptors ?? 0)
+    const { spareDescriptors = 0, indexCacheBytes = 32 * mebibyte, metrics } = options
+    const directory = join(options.directory, 'level')
+    this.#heldFiles = new HeldFiles(directory, spareDescriptors, () => this.#reads.update())
+    this.#reads = new PointReads({
+      level,
+      directory,
+      heldFiles: this.#heldFiles,
+      writeBufferBytes: writeBufferOf(options),
+      indexCacheBytes,
+      metrics,
+      onDamage: damage => this.#scrub?.report(damage)
+    })
   }
 
   get incarnation(): number {
     return this.#incarnation
   }
 
-  async start(
-    { metaPath, soleGroups }: Pick<LevelPlace, 'metaPath' | 'soleGroups'>,
-    superWindowBytes: number
-  ): Promise<void> {
+  async start({
+    metaPath,
+    soleGroups
+  }: Pick<LevelPlace, 'metaPath' | 'soleGroups'>): Promise<void> {
     const { log, metrics, clusterNodeIdentity, faults } = this.#options
     const level = this.#level
+    const reads = this.#reads
+    await reads.start()
     const recovered = await recoverDatabase({
       ...this.#recoverOptions(),
       metaPath,
@@ -182,17 +200,18 @@ class LevelDatabase implements Database {
     const writer = new DiskWriter(
       {
         level,
+        reads,
         meta,
         sweeper,
         log,
         metrics,
-        superWindowBytes,
+        superWindowBytes: superWindowBuffers * writeBufferOf(this.#options),
         faults,
         fail: error => this.#stop(error)
       },
       recovered.sequence
     )
-    this.#parts = { level, writer, meta, sweeper, log, fail: error => this.#stop(error) }
+    this.#parts = { level, reads, writer, meta, sweeper, log, fail: error => this.#stop(error) }
     await this.#writeBase(recovered)
     meta.clearDamaged()
     this.#noteDurable()
@@ -274,6 +293,7 @@ class LevelDatabase implements Database {
     for (const store of this.#stores.values()) await store.close()
     await closeLevel(this.#level, join(this.#options.directory, 'level'))
     await this.#heldFiles.close()
+    await this.#reads.close()
     await parts?.meta.close()
   }
 

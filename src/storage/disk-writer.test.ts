@@ -68,6 +68,7 @@ function setUp() {
   const writer = new DiskWriter(
     {
       level: level as unknown as Level,
+      reads: { willWrite() {} },
       meta,
       sweeper: { add() {} } as unknown as Sweeper,
       log: silentLog,

@@ -4,6 +4,7 @@ import type { DiskFaults } from './disk-faults.ts'
 import { superKey } from './keys.ts'
 import type { Level } from './level.ts'
 import type { MetaFile } from './meta-file.ts'
+import type { PointReads } from './reads/point-reads.ts'
 import type { Sweeper } from './rows/sweeper.ts'
 import { storageError } from './storage-errors.ts'
 import { putSuper } from './super-codec.ts'
@@ -23,6 +24,7 @@ export interface BatchSource {
 
 export interface DiskWriterParts {
   readonly level: Level
+  readonly reads: Pick<PointReads, 'willWrite'>
   readonly meta: MetaFile
   readonly sweeper: Sweeper
   readonly log: Log
@@ -172,6 +174,7 @@ export class DiskWriter {
       this.#updateDigest(state)
     }
     this.#stageSuper(batch)
+    this.#parts.reads.willWrite(this.#sequence, batch.rowHashes, batch.sizeBytes)
     if (batch.metaFirst) this.#parts.meta.write(this.#write)
     else this.#write()
   }

@@ -14,6 +14,7 @@ import { GroupDigest } from './group-digest.ts'
 import type { GroupState, Remains } from './group-state.ts'
 import type { Level } from './level.ts'
 import type { MetaFile } from './meta-file.ts'
+import type { PointReads } from './reads/point-reads.ts'
 import { readRecord } from './recovery/recover-group.ts'
 import { PreparedRows, sliceRows } from './rows/prepared-rows.ts'
 import { RangeReads, type Unreadable } from './rows/range-read.ts'
@@ -28,6 +29,7 @@ import { WriteBatch } from './write-batch.ts'
 
 export interface GroupStoreParts {
   readonly level: Level
+  readonly reads: PointReads
   readonly writer: DiskWriter
   readonly meta: MetaFile
   readonly sweeper: Sweeper
@@ -132,6 +134,10 @@ export class LevelGroupStore implements GroupStore, BatchSource {
       if (this.#passesOver(error as Error, { key })) return undefined
       throw this.#unreadable(error as Error)
     }
+  }
+
+  isAbsent(key: string): boolean {
+    return this.#rows.isAbsent(key)
   }
 
   readStates(keys: readonly string[], done: (values?: (Buffer | undefined)[]) => void): void {
@@ -414,7 +420,7 @@ export class LevelGroupStore implements GroupStore, BatchSource {
   }
 
   #rowsOf(generation: number): StoredRows {
-    return new StoredRows(this.#parts.level, this.#state.keys.rowPrefix(generation))
+    return new StoredRows(this.#parts.reads, this.#state.keys.rowPrefix(generation))
   }
 
   #passesOver(error: Error, where: Unreadable): boolean {

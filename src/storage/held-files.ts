@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { type FileHandle, open, readdir } from 'node:fs/promises'
-import { join } from 'node:path'
+import { normalize, sep } from 'node:path'
 
 /** Held files at most: tables of about 16 GiB. */
 const heldFilesMax = 8_192
@@ -18,20 +18,31 @@ const changingIntervalMs = 200
 export class HeldFiles {
   readonly #directory: string
   readonly #descriptors: number
+  readonly #onChange: () => Promise<void>
+  /** By path. */
   readonly #files = new Map<string, FileHandle>()
   #modifiedAtMs = 0
   #timer: NodeJS.Timeout | undefined
   #updating: Promise<void> | undefined
   #isClosed = false
 
-  /** @param descriptors only file descriptors below this number are kept. */
-  constructor(directory: string, descriptors: number) {
-    this.#directory = directory
+  /**
+   * @param descriptors only file descriptors below this number are kept.
+   * @param onChange the directory may have changed. Deleted files stay open until it resolves.
+   */
+  constructor(directory: string, descriptors: number, onChange = async () => {}) {
+    this.#onChange = onChange
+    this.#directory = normalize(directory)
     this.#descriptors = descriptors
   }
 
   start(): void {
     this.#look(true)
+  }
+
+  /** Undefined unless the file is held. It may be closed in any later turn. */
+  descriptorOf(path: string): number | undefined {
+    return this.#files.get(path)?.fd
   }
 
   /** Closes the files that are deleted, and opens the newest of the others. Never rejects. */
@@ -40,16 +51,17 @@ export class HeldFiles {
     const limit = Math.min(heldFilesMax, Math.floor(heldFilesShare * this.#descriptors))
     const names = listed.filter(name => name.endsWith('.ldb') || name.endsWith('.log'))
     if (names.length > limit) names.sort(newestFirst).length = limit
-    const wanted = new Set(names)
-    for (const name of wanted) if (!this.#files.has(name)) await this.#hold(name)
-    for (const name of this.#files.keys()) if (!wanted.has(name)) await this.#release(name)
+    const wanted = new Set(names.map(name => `${this.#directory}${sep}${name}`))
+    for (const path of wanted) if (!this.#files.has(path)) await this.#hold(path)
+    await this.#onChange()
+    for (const path of this.#files.keys()) if (!wanted.has(path)) await this.#release(path)
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
     clearTimeout(this.#timer)
     await this.#updating
-    for (const name of this.#files.keys()) await this.#release(name)
+    for (const path of this.#files.keys()) await this.#release(path)
   }
 
   /** @param wasChanging a further change may have had the same time of modification. */
@@ -67,17 +79,17 @@ export class HeldFiles {
   }
 
   /** A file that cannot be held only makes its deletion slower. */
-  async #hold(name: string): Promise<void> {
+  async #hold(path: string): Promise<void> {
     if (this.#isClosed) return
-    const file = await open(join(this.#directory, name)).catch(() => undefined)
+    const file = await open(path).catch(() => undefined)
     if (file === undefined) return
-    this.#files.set(name, file)
-    if (file.fd >= this.#descriptors) await this.#release(name)
+    this.#files.set(path, file)
+    if (file.fd >= this.#descriptors) await this.#release(path)
   }
 
-  async #release(name: string): Promise<void> {
-    const file = this.#files.get(name)
-    this.#files.delete(name)
+  async #release(path: string): Promise<void> {
+    const file = this.#files.get(path)
+    this.#files.delete(path)
     await file?.close().catch(() => {})
   }
 }

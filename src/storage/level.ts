@@ -1,4 +1,24 @@
+import { createRequire } from 'node:module'
 import { type DatabaseOptions, type Iterator, Level as LevelBinding } from 'level'
+import { RingsetError } from '../base/errors.ts'
+
+/**
+ * The version of `classic-level` in package.json. `level` accepts any 3.x, but the storage calls
+ * private methods of the binding, and reads the files of its LevelDB (ADR 262).
+ */
+export const bindingVersion = '3.0.0'
+
+/** Throws WRONG_BINDING. @param found the version that `level` has loaded. */
+export function checkBinding(found = loadedVersion()): void {
+  if (found === bindingVersion) return
+  const text = `ringset needs classic-level ${bindingVersion}, but ${found} is installed`
+  throw new RingsetError('WRONG_BINDING', text, { needed: bindingVersion, found })
+}
+
+function loadedVersion(): string {
+  const requireAsLevel = createRequire(createRequire(import.meta.url).resolve('level'))
+  return requireAsLevel('classic-level/package.json').version
+}
 
 /**
  * On Node, `level` is a binding of LevelDB (`classic-level`). Its types contain only what browsers
@@ -15,6 +35,7 @@ export type LevelIterator = Iterator<Level, Buffer, Buffer>
 /**
  * A batch with the methods that `abstract-level` requires of an implementation. Its public ones
  * cost three times as much, for encodings, hooks and events that the storage does not use.
+ * `checkBinding` ensures that they exist, and that a written batch can be used again.
  */
 export interface LevelBatch {
   _put(key: Buffer, value: Buffer): void

@@ -14,6 +14,8 @@ export class WriteBatch {
   readonly #batch: LevelBatch
   sizeBytes = 0
   operations = 0
+  /** The hashes of the keys of its rows: see `PointReads.willWrite`. */
+  rowHashes: number[] = []
   /** The batch has a term or vote that differs from the meta file, which must be written first. */
   metaFirst = false
 
@@ -46,6 +48,7 @@ export class WriteBatch {
     this.#batch._clear()
     this.sizeBytes = 0
     this.operations = 0
+    if (this.rowHashes.length > 0) this.rowHashes = []
     this.metaFirst = false
   }
 }

@@ -1,6 +1,7 @@
 import type { RaftStatus, Refusal } from '../../src/raft/raft-api.ts'
+import { ReadAhead, type Readiness, ready } from '../../src/raft/replica/read-ahead.ts'
 import type { ProposeOutcome, ReplicaApi } from '../../src/raft/replica/replica-api.ts'
-import type { Rows, StateMachine } from '../../src/raft/replica/state-machine.ts'
+import type { ReadPlan, Rows, StateMachine } from '../../src/raft/replica/state-machine.ts'
 import type { RowPage, RowRange } from '../../src/raft/replica/store.ts'
 import type { RaftMessage } from '../../src/raft/types.ts'
 import { pageOf } from '../../src/storage/memory/memory-store.ts'
@@ -60,6 +61,9 @@ export class FakeReplica implements ReplicaApi {
   readonly #onLeadership: (leading: boolean) => void
   readonly #disk: FakeDisk
   readonly #proposed = new Map<number, (outcome: ProposeOutcome) => void>()
+  #ahead: ReadAhead | undefined
+  /** Since `watchReads`. A real replica holds these rows. */
+  readonly #written = new Set<string>()
   /** If set, the next proposals are refused with it. */
   refuseWith: Refusal | undefined
   transfersAsked = 0
@@ -123,11 +127,45 @@ export class FakeReplica implements ReplicaApi {
   }
 
   getRow(key: string): Buffer | undefined {
-    return this.#disk.rows.get(key)
+    return this.#ahead === undefined ? this.#disk.rows.get(key) : this.#ahead.get(key)
   }
 
-  readAhead(): boolean {
-    return false
+  /**
+   * Empties the caches. From now on it reads ahead as a real replica does, but without delay.
+   * @returns the keys of each round, and those of the stored rows that were not read ahead.
+   */
+  watchReads(): { rounds: (readonly string[])[]; blocking: string[] } {
+    const { rows } = this.#disk
+    const reads = { rounds: [] as (readonly string[])[], blocking: [] as string[] }
+    const written = this.#written
+    written.clear()
+    this.#machine.reset()
+    const getState = (key: string): Buffer | undefined => {
+      if (rows.has(key) && !written.has(key)) reads.blocking.push(key)
+      return rows.get(key)
+    }
+    this.#ahead = new ReadAhead(
+      {
+        getState,
+        isAbsent: key => !rows.has(key),
+        readStates(keys, done) {
+          reads.rounds.push(keys)
+          done(keys.map(key => rows.get(key)))
+        }
+      },
+      () => {}
+    )
+    return reads
+  }
+
+  readAhead(plan: ReadPlan): Readiness {
+    const reads = this.#ahead?.add(plan) ?? ready
+    while (!reads.isReady) this.#ahead!.submit()
+    return reads
+  }
+
+  readBeforeApply(plan: ReadPlan): void {
+    this.readAhead(plan)
   }
 
   readRows(range: RowRange, done: (page: RowPage) => void): void {
@@ -190,7 +228,10 @@ export class FakeReplica implements ReplicaApi {
     if (this.leading() && !group.stuck) group.committed = group.log.length
     while (!this.deaf && this.#disk.applied < group.committed) {
       const index = ++this.#disk.applied
-      const results = this.#machine.apply(index, group.log[index - 1]!.data, this.#rows)
+      const { data } = group.log[index - 1]!
+      if (!this.leading())
+        this.readAhead(attempt => this.#machine.plan?.(data, this.#rows, attempt))
+      const results = this.#machine.apply(index, data, this.#rows)
       const done = this.#proposed.get(index)
       this.#proposed.delete(index)
       done?.({ results })
@@ -209,17 +250,16 @@ export class FakeReplica implements ReplicaApi {
   }
 
   readonly #rows: Rows = {
-    get: key => this.#disk.rows.get(key),
-    put: (key, value) => {
-      const bytes = Buffer.isBuffer(value) ? value : value.encode()
-      if (bytes === undefined) this.#disk.rows.delete(key)
-      else this.#disk.rows.set(key, bytes)
-    },
-    add: (key, value) => {
-      this.#disk.rows.set(key, value)
-    },
-    delete: key => {
-      this.#disk.rows.delete(key)
-    }
+    get: key => this.getRow(key),
+    put: (key, value) => this.#write(key, Buffer.isBuffer(value) ? value : value.encode()),
+    add: (key, value) => this.#write(key, value),
+    delete: key => this.#write(key, undefined)
+  }
+
+  #write(key: string, value: Buffer | undefined): void {
+    if (value === undefined) this.#disk.rows.delete(key)
+    else this.#disk.rows.set(key, value)
+    this.#ahead?.forget(key)
+    if (this.#ahead !== undefined) this.#written.add(key)
   }
 }

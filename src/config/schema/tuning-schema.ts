@@ -194,15 +194,17 @@ export const arbiter = z.strictObject({
   })
 })
 
+/** The decoded rows are in the heap of Node, which has a limit of 2 to 4 GiB. */
+export const cacheBytesMax = 2048 * mib
+
 export const storage = z.strictObject({
   cacheBytes: bytes({
-    // The decoded rows are in the heap of Node, which has a limit of 2 to 4 GiB.
-    range: { initial: 128 * mib, min: 8 * mib, max: 2048 * mib },
+    range: { initial: 0, min: 0, max: cacheBytesMax },
     about:
-      'Memory of a node for all caches and write buffers of its data. Its routers share it. See [memory](limits.md#memory).',
+      'Memory of a node for the caches and write buffers of its data, at least 8 MiB. Its routers share it. With 0 it follows the memory of the machine or container: see [memory](limits.md#memory).',
     tradeOff:
       'More keeps more active conversations in memory, about 300 per MiB, and makes garbage collection longer.'
-  }),
+  }).refine(sizeBytes => sizeBytes === 0 || sizeBytes >= 8 * mib, 'must be 0, or at least 8 MiB'),
   reserveBytes: bytes({
     range: { initial: 256 * mib, min: 0, max: 1024 * 1024 * mib },
     about:

@@ -43,6 +43,7 @@ import {
 import { ports } from './port-checks.ts'
 import { publicReach } from './public-checks.ts'
 import { nodeKeys, secretFiles } from './security-checks.ts'
+import { storageChecks } from './storage-checks.ts'
 
 export interface DoctorOptions {
   readonly dataDirectory: string
@@ -192,6 +193,7 @@ async function clusterFindings(
       ...clusterChecks(sample, { ...around, clocks, issued }),
       ...restoredCluster(sample),
       ...refusedCopies(sample),
+      ...storageChecks(sample),
       ...nodeKeys(sample),
       ...clientPorts(sample),
       ...relayChecks(sample),

@@ -1,4 +1,5 @@
 import type { Membership } from '../types.ts'
+import { ReadAhead } from './read-ahead.ts'
 import type { LiveRow, Rows } from './state-machine.ts'
 import type { GroupStore, RowRange } from './store.ts'
 
@@ -16,8 +17,6 @@ const changedHeldMax = 2_048
  * Entries that changed no row: their index is recorded with the next change, or after this many.
  */
 const emptyEntriesMax = 1_000
-/** Above this number, the rows that were read ahead and not used are dropped. */
-const aheadMax = 16_384
 /** About a millisecond of work. */
 const encodedAtOnce = 256
 /** A busy process has long turns, and must not fall behind its changes. */
@@ -41,6 +40,8 @@ interface Prepared {
  * progress, so a row that changes while the disk is busy is written once.
  */
 export class HeldRows implements Rows {
+  /** All reads of the store pass it. */
+  readonly ahead: ReadAhead
   readonly #store: GroupStore
   readonly #wake: () => void
   #added = new Map<string, Buffer>()
@@ -51,9 +52,6 @@ export class HeldRows implements Rows {
   #prepared: Prepared | undefined
   /** Set while a write of all rows is due: the changed rows that are not encoded yet. */
   #encoding: { readonly keys: string[]; readonly count: number } | undefined
-  /** Rows that were read ahead; for a read in progress, its number. A change removes the row. */
-  #ahead = new Map<string, Buffer | undefined | number>()
-  #readsAhead = 0
   /** Readers that wait for the next write of all rows. */
   #readers: Reader[] = []
   /** Readers since the last call of `write`. */
@@ -68,6 +66,7 @@ export class HeldRows implements Rows {
   /** @param wake `write` must be called soon. */
   constructor(store: GroupStore, nowMs: number, applied: number, wake: () => void) {
     this.#store = store
+    this.ahead = new ReadAhead(store, wake)
     this.#wake = wake
     this.#changedMs = nowMs
     this.#writtenApplied = applied
@@ -80,38 +79,16 @@ export class HeldRows implements Rows {
     if (added !== undefined) return added
     if (this.#changed.has(key)) return encoded(this.#changed.get(key))
     if (this.#writing?.has(key)) return this.#writing.get(key)
-    const ahead = this.#ahead.get(key)
-    return this.#ahead.delete(key) && typeof ahead !== 'number' ? ahead : this.#store.getState(key)
-  }
-
-  /** See `ReplicaApi.readAhead`. */
-  readAhead(wanted: readonly string[], done?: () => void): boolean {
-    // A map that is used for long keeps deleted items from the garbage collector (ADR 78).
-    if (this.#ahead.size === 0 || this.#ahead.size > aheadMax) this.#ahead = new Map()
-    const keys = wanted.filter(key => !this.#ahead.has(key) && !this.#holds(key))
-    if (keys.length === 0) return false
-    const number = ++this.#readsAhead
-    for (const key of keys) this.#ahead.set(key, number)
-    this.#store.readStates(keys, values => {
-      for (const [i, key] of keys.entries()) {
-        if (values !== undefined && this.#ahead.get(key) === number) this.#ahead.set(key, values[i])
-      }
-      done?.()
-    })
-    return true
-  }
-
-  #holds(key: string): boolean {
-    return this.#added.has(key) || this.#changed.has(key) || this.#writing?.has(key) === true
+    return this.ahead.get(key)
   }
 
   put(key: string, value: Buffer | LiveRow): void {
-    this.#ahead.delete(key)
+    this.ahead.forget(key)
     this.#changed.set(key, value)
   }
 
   add(key: string, value: Buffer): void {
-    this.#ahead.delete(key)
+    this.ahead.forget(key)
     // After a crash, the earlier entries are applied again, and must find the earlier row.
     if (this.#changed.has(key)) {
       this.#changed.set(key, value)
@@ -122,7 +99,7 @@ export class HeldRows implements Rows {
   }
 
   delete(key: string): void {
-    this.#ahead.delete(key)
+    this.ahead.forget(key)
     this.#added.delete(key)
     this.#changed.set(key, undefined)
   }
@@ -250,7 +227,7 @@ export class HeldRows implements Rows {
 
   /** After a snapshot replaced all rows. */
   reset(applied: number): void {
-    this.#ahead = new Map()
+    this.ahead.reset()
     if (this.#prepared !== undefined) this.#writing = undefined
     this.#readers.push(...(this.#prepared?.readers ?? []))
     this.#prepared = undefined

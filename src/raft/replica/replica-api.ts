@@ -1,5 +1,7 @@
 import type { RaftStatus, Refusal } from '../raft-api.ts'
 import type { MembershipTarget, RaftMessage, ReplicaId } from '../types.ts'
+import type { Readiness } from './read-ahead.ts'
+import type { ReadPlan } from './state-machine.ts'
 import type { RowPage, RowRange, SnapshotSource } from './store.ts'
 
 /**
@@ -42,10 +44,12 @@ export interface ReplicaApi {
    */
   readRows(range: RowRange, done: (page: RowPage) => void): void
   /**
-   * Reads rows off the event loop, so that the next `getRow` of each does not wait for the disk.
-   * False if there is nothing to read: `done` is not called then.
+   * Reads the rows of a plan off the event loop, so that `getRow` does not wait for the disk. The
+   * role is flushed when the result has become ready.
    */
-  readAhead(keys: readonly string[], done: () => void): boolean
+  readAhead(plan: ReadPlan): Readiness
+  /** Like `readAhead`, for a command that is proposed now. Its entry is applied afterwards. */
+  readBeforeApply(plan: ReadPlan): void
   /**
    * A frozen view of all rows, with everything applied before the call. `done` runs in a later
    * turn, without a view unless the replica leads then. The caller closes the view.

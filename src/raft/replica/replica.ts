@@ -20,12 +20,13 @@ import {
 import { Distance } from './distance.ts'
 import { HeldRows } from './held-rows.ts'
 import { MessageGate } from './message-gate.ts'
+import type { Readiness } from './read-ahead.ts'
 import { ReadQueue } from './read-queue.ts'
 import type { ProposeOutcome, Refounding, ReplicaApi, Stability } from './replica-api.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
 import { defaultChunkBytes, SnapshotSender } from './snapshot-sender.ts'
 import { Starvation } from './starvation.ts'
-import type { StateMachine } from './state-machine.ts'
+import type { ReadPlan, StateMachine } from './state-machine.ts'
 import type { GroupStore, RowPage, RowRange, SnapshotSource } from './store.ts'
 import { TickGrid } from './tick-grid.ts'
 import { LogTrimmer, type TrimLimits } from './trim.ts'
@@ -152,6 +153,8 @@ class Replica implements ReplicaApi {
   #abandoned = false
   #refounding = false
   #applyQueue = new Queue<LogEntry>()
+  /** The entries from each index on are applied after these reads. */
+  readonly #awaitedReads = new Queue<{ readonly index: number; readonly reads: Readiness }>()
   readonly #rows: HeldRows
   #membership: Membership | undefined
 
@@ -270,11 +273,13 @@ class Replica implements ReplicaApi {
     return this.#rows.get(key)
   }
 
-  readAhead(keys: readonly string[], done: () => void): boolean {
-    return this.#rows.readAhead(keys, () => {
-      done()
-      this.#options.wake()
-    })
+  readAhead(plan: ReadPlan): Readiness {
+    return this.#rows.ahead.add(plan)
+  }
+
+  readBeforeApply(plan: ReadPlan, index = this.#store.lastIndex() + 1): void {
+    const reads = this.readAhead(plan)
+    if (!reads.isReady) this.#awaitedReads.push({ index, reads })
   }
 
   readRows(range: RowRange, done: (page: RowPage) => void): void {
@@ -457,9 +462,18 @@ class Replica implements ReplicaApi {
       this.#raft.sendToAll()
       this.#drain()
     }
-    if (this.#applyQueue.size > 0) this.#applySlice()
+    if (this.#mayApply()) this.#applySlice()
     this.#writeRows()
-    if (this.#applyQueue.size > 0) this.#options.wake()
+    this.#rows.ahead.submit()
+    if (this.#mayApply()) this.#options.wake()
+  }
+
+  /** Whether the next entry is committed, and has its rows. */
+  #mayApply(): boolean {
+    const awaited = this.#awaitedReads
+    while (awaited.peek()?.reads.isReady) awaited.shift()
+    const next = this.#applyQueue.peek()
+    return next !== undefined && next.index < (awaited.peek()?.index ?? Number.POSITIVE_INFINITY)
   }
 
   #drain(): void {
@@ -497,11 +511,10 @@ class Replica implements ReplicaApi {
 
   /** A follower has time for this until the entries are committed. A leader has done it before. */
   #readAheadFor(entries: readonly LogEntry[]): void {
-    const keys: string[] = []
-    for (const { kind, data } of entries) {
-      if (kind === entryKinds.normal) this.#machine.addUncached?.(data, keys)
+    for (const { index, kind, data } of entries) {
+      if (kind !== entryKinds.normal) continue
+      this.readBeforeApply(attempt => this.#machine.plan?.(data, this.#rows, attempt), index)
     }
-    if (keys.length > 0) this.#rows.readAhead(keys)
   }
 
   #changed(change: { role: Role; leader: ReplicaId; term: number }): void {
@@ -528,7 +541,7 @@ class Replica implements ReplicaApi {
     const untilMs = queue.size > 1 ? this.#runningMs() + applySliceMs : 0
     this.#isApplying = true
     do this.#apply(queue.shift()!)
-    while (queue.size > 0 && this.#runningMs() < untilMs)
+    while (this.#mayApply() && this.#runningMs() < untilMs)
     this.#isApplying = false
     this.#raft.applied(this.#applied)
     this.#reads.release(this.#applied)

@@ -20,6 +20,18 @@ export interface Rows {
 }
 
 /**
+ * Runs a function that reads rows and changes none. It ends the function at the first row that is
+ * not in memory, and returns undefined then.
+ */
+export type Attempt = <T>(read: () => T) => T | undefined
+
+/**
+ * Names the rows that some work will need, by attempting its reads. Reads that do not depend on
+ * each other belong in separate attempts, so that they share a round. It runs after each round.
+ */
+export type ReadPlan = (attempt: Attempt) => void
+
+/**
  * A deterministic state machine: it takes an entry and returns rows and a result. It uses no clock,
  * no randomness and no data outside `rows`; the leader writes values that depend on them into the
  * entry.
@@ -31,8 +43,8 @@ export interface StateMachine {
    * has validated it, so this is a broken invariant.
    */
   apply(index: number, data: Buffer, rows: Rows): unknown[]
-  /** Adds the keys of rows that `apply` will probably read from the disk. It changes no state. */
-  addUncached?(data: Buffer, keys: string[]): void
+  /** Attempts the reads that `apply` will probably need, like a `ReadPlan`. */
+  plan?(data: Buffer, rows: Pick<Rows, 'get'>, attempt: Attempt): void
   /** All rows were replaced (snapshot installed): clear all caches. */
   reset(): void
 }

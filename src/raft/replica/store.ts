@@ -20,7 +20,9 @@ export interface GroupStore {
 
   // State machine rows. Keys compare by their UTF-8 bytes.
   getState(key: string): Buffer | undefined
-  /** The same for several keys, off the event loop. Undefined if any row is unreadable. */
+  /** True if the store knows without its disk that `getState` finds nothing. */
+  isAbsent(key: string): boolean
+  /** `getState` for several keys, off the event loop. Undefined if any row is unreadable. */
   readStates(
     keys: readonly string[],
     done: (values?: readonly (Buffer | undefined)[]) => void

@@ -196,8 +196,12 @@ class MemoryGroupStore implements GroupStore {
     return this.#written.rows.get(key)
   }
 
+  isAbsent(key: string): boolean {
+    return !this.#written.rows.has(key)
+  }
+
   readStates(keys: readonly string[], done: (values: (Buffer | undefined)[]) => void): void {
-    const values = keys.map(key => this.getState(key))
+    const values = keys.map(key => this.#written.rows.get(key))
     this.#queue(undefined, false, () => done(values))
   }
 

@@ -1,47 +1,38 @@
 /**
- * Eight tables, so that eight bytes take eight look-ups without an inner loop ("slicing by 8",
- * Kounavis and Berry 2005).
+ * Eight tables of 256 numbers, so that eight bytes take eight look-ups without an inner loop
+ * ("slicing by 8", Kounavis and Berry 2005).
  */
-const tables = Array.from({ length: 8 }, () => new Int32Array(256))
+const tables = new Int32Array(8 * 256)
 for (let i = 0; i < 256; i++) {
   let c = i
   for (let k = 0; k < 8; k++) c = c & 1 ? 0x82f63b78 ^ (c >>> 1) : c >>> 1
-  tables[0]![i] = c
+  tables[i] = c
 }
-for (let i = 0; i < 256; i++) {
-  for (let t = 1; t < 8; t++) {
-    const before = tables[t - 1]![i]!
-    tables[t]![i] = tables[0]![before & 0xff]! ^ (before >>> 8)
-  }
+for (let i = 256; i < tables.length; i++) {
+  const before = tables[i - 256]!
+  tables[i] = tables[before & 0xff]! ^ (before >>> 8)
 }
-const [t0, t1, t2, t3, t4, t5, t6, t7] = tables as [
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array
-]
 
 /** CRC-32C (Castagnoli) of bytes[from … to), as in LevelDB's files. */
 export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length): number {
+  const table = tables
   let c = -1
   let at = from
+  const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   for (; at + 8 <= to; at += 8) {
-    c ^= bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
+    const low = c ^ words.getInt32(at, true)
+    const high = words.getInt32(at + 4, true)
     c =
-      t7[c & 0xff]! ^
-      t6[(c >>> 8) & 0xff]! ^
-      t5[(c >>> 16) & 0xff]! ^
-      t4[c >>> 24]! ^
-      t3[bytes[at + 4]!]! ^
-      t2[bytes[at + 5]!]! ^
-      t1[bytes[at + 6]!]! ^
-      t0[bytes[at + 7]!]!
+      table[0x700 | (low & 0xff)]! ^
+      table[0x600 | ((low >>> 8) & 0xff)]! ^
+      table[0x500 | ((low >>> 16) & 0xff)]! ^
+      table[0x400 | (low >>> 24)]! ^
+      table[0x300 | (high & 0xff)]! ^
+      table[0x200 | ((high >>> 8) & 0xff)]! ^
+      table[0x100 | ((high >>> 16) & 0xff)]! ^
+      table[high >>> 24]!
   }
-  for (; at < to; at++) c = t0[(c ^ bytes[at]!) & 0xff]! ^ (c >>> 8)
+  for (; at < to; at++) c = table[(c ^ bytes[at]!) & 0xff]! ^ (c >>> 8)
   return ~c >>> 0
 }
 

@@ -28,7 +28,7 @@ export async function checkDurableEnd(
       const text = `${path} has a record that fails its checksum`
       damage ??= new RingsetError('DATA_DAMAGED', text, { file: path, offset })
     })
-    for (const batch of records) {
+    for (const { record: batch } of records) {
       if (damage !== undefined) throw damage
       const record = superOf(batch)
       if (record === undefined) continue

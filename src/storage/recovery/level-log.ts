@@ -14,6 +14,8 @@ export interface Fragment {
   readonly kind: number
   /** A view of the block. */
   readonly data: Buffer
+  /** Offset of the next fragment in the block. */
+  readonly end: number
 }
 
 export interface LogBlock {
@@ -39,30 +41,41 @@ export function readLogBlock(block: Buffer): LogBlock {
     const sound =
       to <= block.length && unmasked(block.readUInt32LE(at)) === crc32c(block, at + 6, to)
     if (!sound) return { fragments, damagedAt: at }
-    fragments.push({ kind, data: block.subarray(from, to) })
+    fragments.push({ kind, data: block.subarray(from, to), end: to })
     at = to
   }
   return { fragments, damagedAt: undefined }
 }
 
+/** Where the record after this end begins. A rest of a block without room for a header is empty. */
+export function nextRecordAt(end: number): number {
+  const restBytes = logBlockBytes - (end % logBlockBytes)
+  return restBytes < headerBytes ? end + restBytes : end
+}
+
 /**
- * The complete records of a log.
+ * The complete records of a log, each with the offsets of its first header and of its end.
+ * @param file the log from the beginning of any block on. A record that began earlier is skipped.
  * @param onDamage the rest of the block is lost; not called for an incomplete end of the log.
  */
 export function* readLogRecords(
   file: Buffer,
   onDamage: (offset: number) => void
-): Generator<Buffer> {
+): Generator<{ readonly record: Buffer; readonly start: number; readonly end: number }> {
+  let start = 0
   let parts: Buffer[] | undefined
   for (let from = 0; from < file.length; from += logBlockBytes) {
     const { fragments, damagedAt } = readLogBlock(file.subarray(from, from + logBlockBytes))
-    for (const { kind, data } of fragments) {
-      if (kind === fragmentKinds.full || kind === fragmentKinds.first) parts = []
+    for (const { kind, data, end } of fragments) {
+      if (kind === fragmentKinds.full || kind === fragmentKinds.first) {
+        parts = []
+        start = from + end - data.length - headerBytes
+      }
       parts?.push(data)
       if (parts === undefined || kind === fragmentKinds.first || kind === fragmentKinds.middle) {
         continue
       }
-      yield Buffer.concat(parts)
+      yield { record: Buffer.concat(parts), start, end: from + end }
       parts = undefined
     }
     if (damagedAt === undefined) continue

@@ -7,11 +7,6 @@ import { checkDurableEnd } from './durable-end.ts'
 import { type LiveFiles, readManifest } from './level-manifest.ts'
 import { checkTable, checkTableFrame } from './level-table.ts'
 
-export interface LevelSizes {
-  readonly writeBufferBytes: number
-  readonly cacheBytes: number
-}
-
 /** Location of a database, and which of its groups have other replicas. */
 export interface LevelPlace {
   readonly directory: string
@@ -27,6 +22,8 @@ export interface LevelPlace {
 /** Time limit for checking tables before a start, newest first; the scrub checks the others. */
 const tableCheckMs = 2_000
 const tablesAtOnce = 8
+/** LevelDB itself reads few blocks twice: see `PointReads`. */
+const blockCacheBytes = 1024 * 1024
 
 /** The file exists while the database is open, and after a crash. */
 function inUsePath(directory: string): string {
@@ -38,11 +35,11 @@ export async function closeLevel(level: Level, directory: string): Promise<void>
   await rm(inUsePath(directory), { force: true })
 }
 
-export async function openLevel(directory: string, sizes: LevelSizes): Promise<Level> {
+export async function openLevel(directory: string, writeBufferBytes: number): Promise<Level> {
   await writeFile(inUsePath(directory), '')
   const level = createLevel(directory, {
-    writeBufferSize: sizes.writeBufferBytes,
-    cacheSize: sizes.cacheBytes
+    writeBufferSize: writeBufferBytes,
+    cacheSize: blockCacheBytes
   })
   await level.open()
   return level

@@ -94,6 +94,11 @@ export class Scrub {
     this.#running = this.#run()
   }
 
+  /** A read has found damage before the scrub has reached it. */
+  report(damage: RingsetError): void {
+    if (this.#damage === undefined && !this.#options.healing()) this.#found(damage)
+  }
+
   async stop(): Promise<void> {
     this.#stopped = true
     this.#endPause()

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest'
-import type { Level } from '../level.ts'
+import type { PointReads } from '../reads/point-reads.ts'
 import type { WriteBatch } from '../write-batch.ts'
 import { StoredRows } from './stored-rows.ts'
 
@@ -7,6 +7,7 @@ import { StoredRows } from './stored-rows.ts'
 class SlowBatch {
   readonly rowMs: number
   readonly keys: string[] = []
+  readonly rowHashes: number[] = []
 
   constructor(rowMs: number) {
     this.rowMs = rowMs
@@ -28,7 +29,7 @@ const rowsOf = (count: number): Row[] =>
 
 function stageSome(queue: Row[], rowMs: number): string[] {
   const batch = new SlowBatch(rowMs)
-  const rows = new StoredRows({} as Level, Buffer.from('p'))
+  const rows = new StoredRows({} as PointReads, Buffer.from('p'))
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => batch.ageMs)
   rows.stageSome(batch as unknown as WriteBatch, queue, 2)
   clock.mockRestore()

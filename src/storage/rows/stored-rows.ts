@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { putU32 } from '../../base/bytes.ts'
-import type { Level } from '../level.ts'
+import type { PointReads } from '../reads/point-reads.ts'
+import { hashOf } from '../reads/table-search.ts'
 import { rowDamaged, unseal } from '../seal.ts'
 import type { WriteBatch } from '../write-batch.ts'
 import { Scratch } from './scratch.ts'
@@ -15,29 +16,35 @@ const rowScratch = new Scratch()
 export class StoredRows {
   /** Prefix of the database keys. */
   readonly prefix: Buffer
-  readonly #level: Level
+  readonly #reads: PointReads
 
-  constructor(level: Level, prefix: Buffer) {
-    this.#level = level
+  constructor(reads: PointReads, prefix: Buffer) {
+    this.#reads = reads
     this.prefix = prefix
   }
 
   /** Throws errors of the database, and DATA_DAMAGED. */
   get(key: string): Buffer | undefined {
     const rowKey = this.#rowKey(key)
-    return checked(key, rowKey, this.#level.getSync(rowKey))
+    return checked(key, rowKey, this.#reads.get(rowKey))
+  }
+
+  /** See `GroupStore.isAbsent`. */
+  isAbsent(key: string): boolean {
+    return this.#reads.isAbsent(this.#rowKey(key))
   }
 
   /** Like `get`, in another thread. */
   async getMany(keys: readonly string[]): Promise<(Buffer | undefined)[]> {
     const rowKeys = keys.map(key => Buffer.from(this.#rowKey(key)))
-    const stored = await this.#level.getMany(rowKeys)
+    const stored = await this.#reads.getMany(rowKeys)
     return stored.map((value, i) => checked(keys[i]!, rowKeys[i]!, value))
   }
 
   /** @param value undefined deletes the row. */
   stage(batch: WriteBatch, key: string, value: Buffer | undefined): void {
     const rowKey = this.#rowKey(key)
+    batch.rowHashes.push(hashOf(rowKey))
     if (value === undefined) {
       batch.delete(rowKey)
       return

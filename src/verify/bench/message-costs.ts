@@ -11,7 +11,13 @@ const metricNames: Readonly<Record<string, string>> = {
   router_entry_commands_count: 'logEntries',
   storage_synced_batches_total: 'syncs',
   storage_unsynced_batches_total: 'unsyncedBatches',
-  storage_written_bytes_total: 'storedBytes'
+  storage_written_bytes_total: 'storedBytes',
+  storage_flushed_bytes_total: 'flushedBytes',
+  storage_compacted_bytes_total: 'compactedBytes',
+  storage_found_reads_total: 'foundReads',
+  storage_empty_reads_total: 'emptyReads',
+  storage_filtered_reads_total: 'filteredReads',
+  storage_blocking_reads_total: 'blockingReads'
 }
 
 /** Rarer kinds of packets are not listed. */

@@ -53,6 +53,11 @@ export const operationErrors = {
     'The operating system denies access to the data folder.',
     'Run a command with `sudo`. If a node fails, change the owner of the folder to its user (`chown -R`), and mount the disk for writing. Operating systems often remount a failing disk read-only. Then start the node again.'
   ),
+  WRONG_BINDING: refusal(
+    118,
+    'The package `level` uses another version of `classic-level` than the one that ringset needs.',
+    'Install ringset with npm or from its archive, or make your package manager use the version in the message.'
+  ),
   USAGE: refusal(107, 'The command line is invalid.', 'Run the command with --help.'),
   NODE_FAILED: refusal(
     110,

@@ -30,7 +30,7 @@ import { Proposals } from './proposals.ts'
 import { Proposer } from './proposer.ts'
 import { RecordRequests } from './records/record-requests.ts'
 import type { Replies } from './replies.ts'
-import { ReadAhead } from './requests/read-ahead.ts'
+import { MessagePlans } from './requests/message-plans.ts'
 import { Reads } from './requests/reads.ts'
 import { Requests } from './requests/requests.ts'
 import { SequenceAllocator } from './requests/sequence-allocator.ts'
@@ -112,8 +112,9 @@ export function createLeaderParts(ports: LeaderPorts) {
   const groups = new GroupRequests(parts, proposals, limits)
   const quotas = new Quotas(env, limits)
   const storage = new StorageQuota(parts, limits)
-  const readAhead = new ReadAhead(parts)
-  const handlers = { leases, sequences, groups, quotas, storage, readAhead }
+  const notifier = new Notifier(shared, ports.transferLeaseMs)
+  const plans = new MessagePlans(shared, notifier)
+  const handlers = { leases, sequences, groups, quotas, storage, plans }
   const requests = new Requests({ ...shared, ...handlers })
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
@@ -121,7 +122,6 @@ export function createLeaderParts(ports: LeaderPorts) {
   const online = new OnlineUsers(parts)
   const moving = { ...shared, survives, arbiterReachable }
   return {
-    readAhead,
     // Fills the entry that `proposals` submits.
     requests,
     // Fails the unlogged commands of a term before later parts propose those of the next one.
@@ -146,13 +146,13 @@ export function createLeaderParts(ports: LeaderPorts) {
     archiveWatch: new ArchiveWatch(parts, proposals),
     records: new RecordRequests(shared),
     rooms: new RoomHome(shared),
-    notifier: new Notifier(shared, ports.transferLeaseMs),
+    notifier,
     events: new EventSource(shared),
     journalUpkeep: new JournalUpkeep(shared, journalLimits),
     // Ends calls that have timed out before the following parts repeat them.
     calls: parts.calls,
     sender: new ChannelSender(shared),
-    receiver: new ChannelReceiver(shared, readAhead),
+    receiver: new ChannelReceiver(shared, plans),
     puller,
     restrictions: new RestrictionSender(parts, proposals),
     eraser,

@@ -41,7 +41,12 @@ export class SessionRoutes {
     return { ...route, localMembers }
   }
 
-  /** The same for an item of a channel. An introduction has one member. */
+  /** Like `route`, but it reads no row: for a group, `localMembers` is 0. */
+  byTable(session: string): SessionRoute {
+    return this.#ofPair(session, undefined) ?? this.#routeOf(parseSession(session).routingKey, [])
+  }
+
+  /** Like `route`, for an item of a channel. An introduction has one member. */
   ofItem(id: string): SessionRoute {
     const introduction = introductionOf(id)
     if (introduction === undefined) return this.route(id)

@@ -5,7 +5,7 @@ import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { escapeUid } from '../../../protocol/session.ts'
 import type { Rows } from '../../../raft/replica/state-machine.ts'
 import { type Row, type RowCache, type RowCatalog, storedAs } from './rows/row-kind.ts'
-import { GroupTable, type RowReader } from './rows/row-table.ts'
+import { GroupTable, noRows, type RowReader } from './rows/row-table.ts'
 
 /** Both numbers are part of the storage format. */
 export const changesPerBlock = 64
@@ -95,7 +95,8 @@ export class ChangeLog implements RowCache {
       const change = changes[i]!
       const isFirst = counted.count % changesPerBlock === 0
       if (block === undefined || isFirst) {
-        block = this.#blocks.ofGroup(rows, blockId(counted.count))
+        // The first change of a block replaces those of the last pass through the ring.
+        block = this.#blocks.ofGroup(isFirst ? noRows : rows, blockId(counted.count))
         this.#blocks.touch(block)
       }
       if (isFirst) Object.assign(block, { changes: [], textBytes: 0 })

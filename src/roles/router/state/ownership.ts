@@ -300,17 +300,20 @@ export class Ownership implements RowCache {
     this.#counts[stateNumbers.none] = slotCount
   }
 
+  /** An `Attempt` may end it at any read, so it changes nothing before the last one. */
   #load(rows: RowReader): void {
-    this.#loaded = true
     const meta = rows.get(metaKey)
     const reader = meta === undefined ? undefined : new ByteReader(rowContent(format, meta))
     const slotCount = reader?.varint() ?? 0
+    const length = Math.ceil(slotCount / slotsPerRow)
+    const pages = Array.from({ length }, (_, page) => rows.get(pageKey(page)))
+    this.#loaded = true
     this.#routeEpoch = reader !== undefined && reader.remaining > 0 ? reader.varint() : 0
     this.#tenants = reader !== undefined && reader.remaining > 0 ? tenantSlots.read(reader) : []
     this.#size(slotCount)
-    for (let first = 0; first < slotCount; first += slotsPerRow) {
-      const bytes = rows.get(pageKey(first / slotsPerRow))
-      if (bytes !== undefined) this.#readPage(new ByteReader(rowContent(format, bytes)), first)
+    for (const [page, bytes] of pages.entries()) {
+      if (bytes === undefined) continue
+      this.#readPage(new ByteReader(rowContent(format, bytes)), page * slotsPerRow)
     }
   }
 

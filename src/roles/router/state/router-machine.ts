@@ -1,7 +1,8 @@
 import { ByteReader } from '../../../base/bytes.ts'
-import type { Rows, StateMachine } from '../../../raft/replica/state-machine.ts'
+import type { Attempt, Rows, StateMachine } from '../../../raft/replica/state-machine.ts'
 import { handlerOf, readEntryHeader } from './commands.ts'
 import { RouterState } from './router-state.ts'
+import type { RowReader } from './rows/row-table.ts'
 
 /** Applies log entries to the state of a set: see docs/architecture.md. */
 export class RouterMachine extends RouterState implements StateMachine {
@@ -21,14 +22,19 @@ export class RouterMachine extends RouterState implements StateMachine {
     return results
   }
 
-  /** Commands have no length, so this ends at the first one that is no message. */
-  addUncached(data: Buffer, keys: string[]): void {
+  /** Commands have no length, so this ends at the first one without a plan. */
+  plan(data: Buffer, rows: RowReader, attempt: Attempt): void {
     const reader = new ByteReader(data)
-    const add = (slot: number, session: string) => this.sessions.addUncached(slot, session, keys)
-    for (let { count } = readEntryHeader(reader); count > 0; count--) {
-      const { listSessions } = handlerOf(reader.u8())
-      if (listSessions === undefined) return
-      listSessions(reader, data, add)
+    const { slotCount, count } = readEntryHeader(reader)
+    // The log has the tenants before it assigns slots. Without them, a plan would look for a user
+    // in the wrong slot, and leave that row in the cache.
+    if (this.ownership.slotCount(rows) === 0) return
+    const space = { slotCount, tenants: this.ownership.tenants(rows) }
+    const planning = { state: this, rows, space, attempt }
+    for (let i = 0; i < count; i++) {
+      const { plan } = handlerOf(reader.u8())
+      if (plan === undefined) return
+      plan(planning, reader, data)
     }
   }
 

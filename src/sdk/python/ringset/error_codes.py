@@ -154,6 +154,7 @@ CODES: dict[str, tuple[int, bool, bool]] = {
     "DATA_LOCKED": (106, False, False),
     "NO_DESCRIPTORS": (108, True, False),
     "DATA_INACCESSIBLE": (109, True, False),
+    "WRONG_BINDING": (118, False, False),
     "USAGE": (107, False, False),
     "NODE_FAILED": (110, False, False),
     "SLOT_UNKNOWN": (145, False, False),

@@ -4,7 +4,7 @@ import { pinnedSlots } from '../../../protocol/table/pins.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
 import { jointVote } from '../../../raft/quorum.ts'
 import type { RaftStatus } from '../../../raft/raft-api.ts'
-import type { Rows, StateMachine } from '../../../raft/replica/state-machine.ts'
+import type { Attempt, Rows, StateMachine } from '../../../raft/replica/state-machine.ts'
 
 /**
  * A membership change may leave a leader without a majority until its next tick. Ticks of process
@@ -230,8 +230,8 @@ export class WatchedMachine implements StateMachine {
     this.#onApplied = onApplied
   }
 
-  addUncached(data: Buffer, keys: string[]): void {
-    this.#machine.addUncached?.(data, keys)
+  plan(data: Buffer, rows: Pick<Rows, 'get'>, attempt: Attempt): void {
+    this.#machine.plan?.(data, rows, attempt)
   }
 
   apply(index: number, data: Buffer, rows: Rows): unknown[] {

@@ -2,12 +2,14 @@ import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { type Packet, type PacketHeader, packet } from '../../../../protocol/packets/packet.ts'
+import { isGroup } from '../../../../protocol/session.ts'
 import type { ImportResult } from '../../state/commands/channel-commands.ts'
-import { type ImportItem, writeImport } from '../../state/commands/channel-commands.ts'
+import { type ImportItem, plannedItem, writeImport } from '../../state/commands/channel-commands.ts'
 import { isCommandError } from '../../state/commands/command.ts'
+import { isState } from '../../state/sessions/session-state.ts'
 import { isBehind } from '../admission.ts'
 import { headerOf } from '../replies.ts'
-import type { ReadAhead } from '../requests/read-ahead.ts'
+import type { MessagePlans } from '../requests/message-plans.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 
 type ChannelPacket = Packet<'CHANNEL'>
@@ -31,12 +33,12 @@ const waitingMax = 16
  */
 export class ChannelReceiver {
   readonly #ports: SharedPorts
-  readonly #readAhead: ReadAhead
+  readonly #plans: MessagePlans
   readonly #channels = new Map<string, IncomingChannel>()
 
-  constructor(ports: SharedPorts, readAhead: ReadAhead) {
+  constructor(ports: SharedPorts, plans: MessagePlans) {
     this.#ports = ports
-    this.#readAhead = readAhead
+    this.#plans = plans
   }
 
   onLeadership(): void {
@@ -99,13 +101,18 @@ export class ChannelReceiver {
 
   #propose(channel: IncomingChannel, from: EndpointId, request: ChannelPacket): void {
     const { sourceSet, firstPosition, items } = request.payload
+    const { parts, routes } = this.#ports
     const fresh: ImportItem[] = []
     const known = channel.proposed + 1 - firstPosition
     for (let i = known; i < items.length; i++) {
       const { session, message } = items[i]!
-      const { slot, localMembers } = this.#ports.routes.ofItem(session)
-      this.#readAhead.add(slot, session)
-      fresh.push({ slot, localMembers, session, message })
+      // The command itself finds out whether the copy of a group is needed.
+      const isOfGroup = isGroup(session) && !isState(message)
+      const route = isOfGroup ? routes.byTable(session) : routes.ofItem(session)
+      const item = { slot: route.slot, localMembers: route.localMembers, session, message }
+      const planned = plannedItem(item)
+      if (planned) parts.replica.readBeforeApply(this.#plans.ofMessage(planned, route))
+      fresh.push(item)
     }
     const writer = this.#ports.proposals.open()
     if (writer === undefined) {

@@ -86,7 +86,11 @@ export function checkAppend(
 }
 
 /** See `Dedup.get`. */
-function senderOf({ uid, deviceId, clientMsgId }: Sent): string {
+export function senderOf({
+  uid,
+  deviceId,
+  clientMsgId
+}: Pick<Sent, 'uid' | 'deviceId' | 'clientMsgId'>): string {
   const writer = new ByteWriter(256)
   writer.string(uid)
   writer.string(clientMsgId < firstKeyId ? deviceId : '')

@@ -102,6 +102,11 @@ export class Notifier {
     this.#recent.begin(leading && this.#options?.enabled === true)
   }
 
+  /** Reads what `appended` needs to know of a member. */
+  prepare(uid: string): void {
+    if (this.#options?.enabled === true) this.#subscribers.has(uid)
+  }
+
   /** The leader has added a message to a timeline. */
   appended(row: SessionRow, msgid: number, message: Message): void {
     const options = this.#options

@@ -22,6 +22,7 @@ import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import type { RetentionPolicy } from '../../../../protocol/packets/retention-kinds.ts'
 import { checkUid, isGroup, p2pSession, positionOf } from '../../../../protocol/session.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
+import type { Readiness } from '../../../../raft/replica/read-ahead.ts'
 import { type AppendResult, type AppendRouting, writeAppend } from '../../state/commands/append.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
@@ -53,11 +54,11 @@ import { checkRetention, needsQuota, retentionOf } from '../retention/policy-req
 import type { StorageQuota } from '../retention/storage-quota.ts'
 import type { SessionRoute } from '../session-routes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
-import type { ReadAhead } from './read-ahead.ts'
+import type { MessagePlans } from './message-plans.ts'
 import { type SequenceAllocator, sequenceCountMax } from './sequence-allocator.ts'
 
 interface RequestHandlers extends SharedPorts {
-  readonly readAhead: ReadAhead
+  readonly plans: MessagePlans
   readonly leases: Leases
   readonly sequences: SequenceAllocator
   readonly groups: GroupRequests
@@ -80,8 +81,7 @@ interface Pending {
   readonly request: Packet<'APPEND'>
   readonly route: SessionRoute
   readonly atMs: number
-  /** See `ReadAhead.add`. */
-  readonly read: number
+  readonly reads: Readiness
 }
 
 /**
@@ -196,8 +196,11 @@ export class Requests {
       replies.error(from, request, 'OVERLOADED')
       return
     }
-    const read = this.#with.readAhead.add(route.slot, payload.session)
-    this.#appends.add(uid, { from, request, route, atMs, read }, costBytes)
+    const reads = this.#with.parts.replica.readAhead(
+      this.#with.plans.ofAppend(from, payload, route)
+    )
+    if (!reads.isReady) this.#with.parts.env.metrics.count('router_uncached_messages_total')
+    this.#appends.add(uid, { from, request, route, atMs, reads }, costBytes)
     this.hasWork = true
   }
 
@@ -208,23 +211,22 @@ export class Requests {
     const isAnonymous = uid === '' && needsNoUser && isGroup(session)
     if (!notice && !isAnonymous) return this.#routeOf(session, uid)
     if (!isBackEnd(from)) throw new RingsetError('FORBIDDEN')
-    return isAnonymous ? this.#with.routes.route(session) : this.#routeOf(session, uid)
+    return isAnonymous ? this.#with.routes.byTable(session) : this.#routeOf(session, uid)
   }
 
   /** Throws BAD_SESSION, and FORBIDDEN for a session of two other users. */
   #routeOf(session: string, uid: string): SessionRoute {
-    const route = this.#with.routes.route(session)
+    const route = this.#with.routes.byTable(session)
     if (route.members.includes(uid)) return route
     checkUid(uid)
     if (rulesOf(session).mayInclude(session, uid)) return route
     throw new RingsetError('FORBIDDEN')
   }
 
-  /** Whether the next message has its row, and the next log entry has room for it. */
+  /** Whether the next message has its rows, and the next log entry has room for it. */
   get maySubmit(): boolean {
-    const { proposals, readAhead } = this.#with
-    if (this.#appends.size === 0 || !proposals.hasRoom()) return false
-    return readAhead.hasFinished(this.#appends.peek()!.read)
+    if (this.#appends.size === 0 || !this.#with.proposals.hasRoom()) return false
+    return this.#appends.peek()!.reads.isReady
   }
 
   /** Fills the next log entry with waiting messages, in fair shares of their senders. */

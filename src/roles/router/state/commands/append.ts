@@ -35,6 +35,7 @@ import { rosterParts } from '../groups/group-events.ts'
 import { isTooSoon, postRefusal } from '../groups/group-rules.ts'
 import { MessageFiles, releaseFiles } from '../records/message-files.ts'
 import type { RouterState } from '../router-state.ts'
+import { backEndSender } from '../sessions/dedup.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { advanceStream, orderRefusal } from '../sessions/streams.ts'
 import {
@@ -47,6 +48,7 @@ import {
 import { contentRefusal } from '../threads/thread-rules.ts'
 import { applyMessage } from './apply-message.ts'
 import { type AppliedEntry, type CommandError, commandError, type Handler } from './command.ts'
+import { planMessage } from './message-rows.ts'
 
 export interface AppendResult {
   readonly msgid: number
@@ -64,9 +66,13 @@ export interface AppendRouting {
 export const append: Handler = {
   number: 1,
   execute: executeAppend,
-  listSessions(reader, data, add) {
-    const { slot, session } = readAppend(reader, data)
-    add(slot, session)
+  plan(planning, reader, data) {
+    const sent = readAppend(reader, data)
+    const { slot, session, localMembers } = sent
+    const from = (): string => uidOf(sent)
+    const senders = (): string[] => sendersOf(sent)
+    const isKeyed = sent.clientMsgId >= firstKeyId
+    planMessage(planning, { slot, session, localMembers, from, senders, isKeyed })
   }
 }
 
@@ -191,6 +197,26 @@ function readAppend(reader: ByteReader, data: Buffer): Append {
   }
 }
 
+/** The length of a uid has one byte. */
+function uidOf({ data, fromStart, uidEnd }: Append): string {
+  return data.toString('utf8', fromStart + 1, uidEnd)
+}
+
+/** Who owns the id of a message, and who its order. See `Dedup.get`. */
+function sendersOf({
+  data,
+  fromStart,
+  uidEnd,
+  deviceEnd,
+  clientMsgId,
+  order
+}: Append): [string, string] {
+  const device = data.toString('latin1', fromStart, deviceEnd)
+  const sender = clientMsgId < firstKeyId ? device : `${device.slice(0, uidEnd - fromStart)}\0`
+  // A back end writes for both members, and has one order for them.
+  return [sender, order?.connSeq === 0 ? backEndSender(order.stream) : device]
+}
+
 function executeAppend(
   state: RouterState,
   reader: ByteReader,
@@ -199,18 +225,15 @@ function executeAppend(
 ): AppendResult | CommandError {
   const { data, rows, wallMs } = entry
   const sent = readAppend(reader, data)
-  const { slot, localMembers, targetSets, session, fromStart, uidEnd, clientMsgId, order } = sent
+  const { slot, localMembers, targetSets, session, clientMsgId, order } = sent
   const refusal = state.ownership.refusal(rows, slot, sent.slotEpoch)
   if (refusal !== undefined) return commandError(refusal)
 
   const row = state.sessions.get(rows, slot, session)
-  const device = data.toString('latin1', fromStart, sent.deviceEnd)
-  const sender = clientMsgId < firstKeyId ? device : `${device.slice(0, uidEnd - fromStart)}\0`
+  const { 0: sender, 1: streamOwner } = sendersOf(sent)
   const seen = state.dedup.get(rows, row, sender)
   const before = state.dedup.find(seen, clientMsgId)
   if (before < 0) return commandError('DUPLICATE_EXPIRED')
-  // A back end writes for both members, and has one order for them.
-  const streamOwner = order?.connSeq === 0 ? `\0${order.stream}` : device
   const streams = order && streamOwner !== sender ? state.dedup.get(rows, row, streamOwner) : seen
   const outOfTurn = order && orderRefusal(streams, order, wallMs)
   if (before > 0) {
@@ -223,8 +246,7 @@ function executeAppend(
   }
   const { kind } = sent
   if (isGroup(session)) {
-    // The length of a uid has one byte.
-    const uid = data.toString('utf8', fromStart + 1, uidEnd)
+    const uid = uidOf(sent)
     const at = { groups: state.groups, rows, group: row }
     const refused = postRefusal(at, uid, kind, wallMs)
     const isAllowed = refused === 'GROUP_DISSOLVED' && isMarkedRecall(sent)

@@ -23,6 +23,7 @@ import {
   introduceSession
 } from './apply-message.ts'
 import { type AppliedEntry, command, type Handler, routing, sizedMessage } from './command.ts'
+import { type PlannedMessage, planMessage } from './message-rows.ts'
 
 export interface ImportResult {
   /** Everything up to this position of the source's channel is applied. */
@@ -47,14 +48,20 @@ export interface ImportItem extends Copy {
 const importBatch: Handler = {
   number: 5,
   execute: executeImport,
-  listSessions(reader, _, add) {
+  plan(planning, reader) {
     reader.string(hardLimits.nameBytes)
     reader.varint()
     for (let count = reader.varint(); count > 0; count--) {
-      const { slot, session } = readItem(reader)
-      add(slot, session)
+      const message = plannedItem(readItem(reader))
+      if (message !== undefined) planMessage(planning, message)
     }
   }
+}
+
+/** Undefined for an item that concerns no session of its own. */
+export function plannedItem({ message, ...copy }: ImportItem): PlannedMessage | undefined {
+  if (introductionOf(copy.session) !== undefined) return undefined
+  return { ...copy, from: () => (isState(message) ? '' : decodeMessage(message).from) }
 }
 
 /** The commands that keep the copies of sessions in other sets up to date. */

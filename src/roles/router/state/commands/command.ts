@@ -7,6 +7,7 @@ import { hardLimits, name } from '../../../../protocol/packets/layouts.ts'
 import type { SlotSpace } from '../../../../protocol/table/slot-of.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import type { RouterState } from '../router-state.ts'
+import type { Planning } from './message-rows.ts'
 
 /** The log entry that is being applied. */
 export interface AppliedEntry {
@@ -25,12 +26,8 @@ export interface Handler {
   readonly level?: number
   /** Reads the whole command, also if it has no effect. Returns an object or a `CommandError`. */
   execute(state: RouterState, reader: ByteReader, entry: AppliedEntry): object
-  /** Reads the whole command without any effect, and names the sessions that it will use. */
-  listSessions?(
-    reader: ByteReader,
-    data: Buffer,
-    add: (slot: number, session: string) => void
-  ): void
+  /** Reads the whole command without any effect, and attempts the reads of `execute`. */
+  plan?(planning: Planning, reader: ByteReader, data: Buffer): void
 }
 
 /** A command whose fields are decoded before it is applied. */
@@ -47,6 +44,7 @@ export function command<T>({ apply, ...declared }: Declaration<T>): Command<T> {
   const { layout, number } = declared
   assert(!layout.openEnded, 'a command has no length, so it has no added fields', { number })
   return {
+    plan: (_, reader) => void layout.read(reader),
     ...declared,
     execute: (state, reader, entry) => apply(state, layout.read(reader), entry)
   }

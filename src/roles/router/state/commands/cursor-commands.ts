@@ -5,7 +5,7 @@ import { PairParticipant } from '../participants/pair-participant.ts'
 import { readStateOf } from '../participants/participant.ts'
 import { advanceCursor } from '../sessions/read-cursors.ts'
 import { stateMessage } from '../sessions/session-state.ts'
-import { commandError, owned, ownerCommand, routing } from './command.ts'
+import { commandError, type Handler, owned, ownerCommand, routing } from './command.ts'
 
 /** The last message that a member has received or read. `position`: in the session id. */
 const layout = struct({
@@ -17,12 +17,18 @@ const layout = struct({
   msgid: uint()
 })
 
+const plan: NonNullable<Handler['plan']> = ({ state, rows, attempt }, reader) => {
+  const { homeSlot, session } = layout.read(reader)
+  attempt(() => state.sessions.get(rows, homeSlot, session))
+}
+
 /** The commands that move the cursors of a member of a session. */
 export const cursorCommands = {
   /** Moves the read cursor forward, and informs the other member's set. `slot`: of the reader. */
   read: ownerCommand({
     number: 20,
     layout,
+    plan,
     apply(state, command, entry) {
       const { rows, space } = entry
       const { homeSlot, session, localMembers, targetSets, position } = command
@@ -53,6 +59,7 @@ export const cursorCommands = {
   receipt: ownerCommand({
     number: 22,
     layout,
+    plan,
     apply(state, command, { rows, space }) {
       const { homeSlot, session, localMembers, targetSets, position } = command
       const row = state.sessions.get(rows, homeSlot, session)

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { assert } from '../../../../base/errors.ts'
 import type { MemberFilter } from '../../../../protocol/packets/group-layouts.ts'
 import { botSuffix } from '../../../../protocol/session.ts'
 import { type Member, memberFields } from './member.ts'
@@ -43,7 +44,9 @@ export function pack(members: readonly Member[]): Buffer {
     writer.u8(0)
     memberFields.write(writer, member)
     // The longest uid with all intervals has 220 bytes.
-    writer.target[at] = writer.length - at - 1
+    const sizeBytes = writer.length - at - 1
+    assert(sizeBytes <= 0xff, 'the size of a packed member fits in one byte', { sizeBytes })
+    writer.target[at] = sizeBytes
   }
   return writer.copy()
 }

@@ -13,6 +13,9 @@ import type {
 
 export type RowReader = Pick<Rows, 'get'>
 
+/** For a row that is about to be overwritten, so that its stored form is not read. */
+export const noRows: RowReader = { get: () => undefined }
+
 /** Memory of a row with a few numbers: its objects, its strings without text, and a map entry. */
 const baseRowBytes = 320
 
@@ -132,11 +135,6 @@ export class SlotTable<T extends Row> extends RowTable<T> {
       this.cached(id) ??
       this.load(rows, id, slotRowKey(slot, this.kind.name, id))
     )
-  }
-
-  /** Adds the key of the row to `keys`, unless the row is in the cache. */
-  addUncached(slot: number, id: string, keys: string[]): void {
-    if (this.cached(id) === undefined) keys.push(slotRowKey(slot, this.kind.name, id))
   }
 
   /** For scans: does not add the row to the cache. */

@@ -2,7 +2,7 @@ import { type ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { firstWhere } from '../../../../base/collections/lookup.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
-import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import { noRows, type RowReader, SlotTable } from '../rows/row-table.ts'
 import {
   findSender,
   hasSenderRows,
@@ -12,6 +12,7 @@ import {
 } from './recent-senders.ts'
 import type { SessionRow, Sessions } from './sessions.ts'
 import { readStreams, type Streams, writeStreams } from './streams.ts'
+import type { SessionRef } from './timelines.ts'
 
 /** Number of idempotency keys of one user in one session that are remembered. */
 export const keyWindow = 255
@@ -40,7 +41,6 @@ export interface SenderRecord extends SenderState {
   readonly hasOwnRow: boolean
 }
 
-const noRows: RowReader = { get: () => undefined }
 /** Never changed: decoding replaces the lists. */
 const noState = blankState()
 const scratch = new ByteWriter()
@@ -79,8 +79,13 @@ export class Dedup extends SlotTable<DedupRow> {
     const at = findSender(session.senders, sender)
     if (at > 0) return decodeState(session.senders, at, recordOf(session, sender, noState))
     const mayHaveRow = hasSenderRows(session.senders)
-    const row = mayHaveRow ? this.peek(rows, session.slot, rowId(session, sender)) : noState
+    const row = mayHaveRow ? this.stored(rows, session, sender) : noState
     return recordOf(session, sender, isBlank(row) ? blankState() : row)
+  }
+
+  /** The own row of a sender. It is blank while the state is in the row of the session. */
+  stored(rows: RowReader, session: SessionRef, sender: string): Readonly<SenderState> {
+    return this.peek(rows, session.slot, rowId(session, sender))
   }
 
   /** Stores a changed record. */
@@ -112,7 +117,7 @@ export class Dedup extends SlotTable<DedupRow> {
     first: number,
     isIdle: boolean
   ): void {
-    const { msgids } = this.peek(rows, session.slot, rowId(session, sender))
+    const { msgids } = this.stored(rows, session, sender)
     const isExpired = msgids.length === 0 ? isIdle : msgids.every(msgid => msgid < first)
     if (isExpired) this.#overwrite(session, sender, blankState())
   }
@@ -160,11 +165,14 @@ export class Dedup extends SlotTable<DedupRow> {
   }
 }
 
+/** The sender that owns a stream of a back end. */
+export const backEndSender = (stream: number): string => `\0${stream}`
+
 function placeOf(ids: readonly number[], clientMsgId: number): number {
   return firstWhere(ids, id => id >= clientMsgId)
 }
 
-function rowId({ session }: SessionRow, sender: string): string {
+function rowId({ session }: SessionRef, sender: string): string {
   return `${session}/${sender}`
 }
 

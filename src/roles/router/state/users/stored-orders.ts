@@ -3,7 +3,7 @@ import { bool, list, struct, u16, uint } from '../../../../base/fields.ts'
 import { emptyHash, extendHash, hashValue } from '../../../../base/text-hash.ts'
 import { escapeUid, isGroup, parseSession } from '../../../../protocol/session.ts'
 import { type SlotSpace, slotOfKey } from '../../../../protocol/table/slot-of.ts'
-import type { Rows } from '../../../../raft/replica/state-machine.ts'
+import type { Attempt, Rows } from '../../../../raft/replica/state-machine.ts'
 import type { UserRef, UserSettings } from '../conversations/user-settings.ts'
 import type { Ownership } from '../ownership.ts'
 import type { GroupTables } from '../participants/group-participant.ts'
@@ -162,6 +162,19 @@ export class StoredOrders {
       }
     }
     order.isComplete = true
+  }
+
+  /** Whether any user has had an order in this set. */
+  isUsed(rows: RowReader): boolean {
+    return this.#filter.ofGroup(rows).hashes.size > 0
+  }
+
+  /** Attempts the reads of `update` for a new message in a session of two. */
+  plan(attempt: Attempt, rows: RowReader, user: UserRef, session: string): void {
+    if (!attempt(() => this.#filter.ofGroup(rows).hashes.has(hashOf(user.uid)))) return
+    attempt(() => this.of(rows, user))
+    attempt(() => this.#times.ofSlot(rows, user.slot, `${session}/${user.uid}`))
+    attempt(() => this.#tables.settings.of(rows, user, session))
   }
 
   /** The entry may have changed a position. @param uid undefined: for both members of two. */

@@ -2,6 +2,7 @@ import { added, list, struct, uint } from '../../../../base/fields.ts'
 import { session } from '../../../../protocol/packets/layouts.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import { decodeRow } from '../../../../raft/replica/row-format.ts'
+import type { Attempt } from '../../../../raft/replica/state-machine.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
@@ -119,6 +120,13 @@ export class UserIndex {
     this.#users.touch(user)
     this.#onAdded?.(slot, uid)
     return user.sessionCount + user.groupCount === 1
+  }
+
+  /** Attempts the reads of `add` for a session of two. Most users have only their first page. */
+  planAdd(attempt: Attempt, rows: RowReader, slot: number, uid: string): void {
+    const count = attempt(() => this.#user(rows, slot, uid).sessionCount) ?? 0
+    const id = `${Math.floor(count / sessionsPerRow)}/${uid}`
+    attempt(() => this.#pages.sessionCount.ofSlot(rows, slot, id))
   }
 
   /**

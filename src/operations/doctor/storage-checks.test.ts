@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest'
+import { statusWith } from '../../../test/support/control-messages.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import { storageChecks } from './storage-checks.ts'
+
+const mib = 2 ** 20
+
+function findingsFor(
+  more: Record<string, number>,
+  router = { appends: 100_000, sessions: 60_000 }
+) {
+  const metrics = {
+    storage_cache_bytes: 32 * mib,
+    storage_table_bytes: 3_000 * mib,
+    storage_written_bytes_total: 100 * mib,
+    storage_compacted_bytes_total: 250 * mib,
+    storage_found_reads_total: 90_000,
+    storage_empty_reads_total: 1_000,
+    ...more
+  }
+  const nodes = [{ id: 'n1', status: statusWith({ metrics, routers: [router] }) }, { id: 'down' }]
+  return storageChecks({ nodes } as unknown as ClusterSample)
+}
+
+it('reports compactions and reads', () => {
+  const text = expect.stringMatching(/250 MiB for 100 MiB of writes, and 90000 of 91000 reads/)
+  expect(findingsFor({})).toMatchObject([{ check: 'storage', level: 'ok', text }])
+})
+
+it('names the size of the cache that would hold the indexes', () => {
+  const remedy = expect.stringContaining('`storage.cacheBytes` from 32 MiB to 512 MiB')
+  const evicted = { storage_evicted_indexes_total: 50_000 }
+  expect(findingsFor(evicted)).toMatchObject([{ level: 'warn', remedy }])
+  expect(findingsFor({ ...evicted, storage_cache_bytes: 2_048 * mib })).toMatchObject([
+    { remedy: expect.stringContaining('add a set') }
+  ])
+})
+
+it('warns of messages outside the cache only if a larger one would help', () => {
+  const uncached = { router_uncached_messages_total: 90_000 }
+  expect(findingsFor(uncached)).toMatchObject([
+    { text: expect.stringContaining('90 %'), remedy: expect.stringContaining('to 256 MiB') }
+  ])
+  expect(findingsFor({ ...uncached, storage_cache_bytes: 256 * mib })).toMatchObject([
+    { level: 'ok' }
+  ])
+  const started = { appends: 100, sessions: 60_000 }
+  expect(findingsFor({ router_uncached_messages_total: 100 }, started)).toMatchObject([
+    { level: 'ok' }
+  ])
+})

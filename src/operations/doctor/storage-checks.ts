@@ -1,0 +1,60 @@
+import { sizeUnits } from '../../base/units/units.ts'
+import { cacheBytesMax } from '../../config/schema/tuning-schema.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import type { NodeStatus } from '../../services/control/control-source.ts'
+import { type Finding, orOk, warn } from './finding.ts'
+
+/** Fewer events since the start of a node say nothing about its caches. */
+const eventsMin = 20_000
+/** Loading the index of a table costs as much as ten reads. */
+const evictionsPerReadMax = 0.1
+const uncachedShareMax = 0.5
+/** Of `storage.cacheBytes`, for each active conversation with all its rows. */
+const conversationBytes = 3_500
+/** Indexes have 2 % of the size of their tables, and get at least 3/16 of `storage.cacheBytes`. */
+const cacheBytesPerTableByte = 0.02 * (16 / 3)
+
+/** Whether the caches of the nodes suit their databases, and what their compactions cost. */
+export function storageChecks({ nodes }: ClusterSample): Finding[] {
+  const total = (name: string): number =>
+    nodes.reduce((sum, { status }) => sum + (status?.metrics[`storage_${name}_total`] ?? 0), 0)
+  const found = total('found_reads')
+  const reads = found + total('empty_reads')
+  const text =
+    `since the nodes started, compactions wrote ${mebibytes(total('compacted_bytes'))} for ` +
+    `${mebibytes(total('written_bytes'))} of writes, and ${found} of ${reads} reads found their row`
+  const findings = nodes.flatMap(({ id, status }) => (status ? cacheChecks(id, status) : []))
+  return orOk(findings, 'storage', text)
+}
+
+function cacheChecks(id: string, { metrics, routers }: NodeStatus): Finding[] {
+  const metric = (name: string): number => metrics[name] ?? 0
+  const cacheBytes = metric('storage_cache_bytes')
+  const reads = metric('storage_found_reads_total') + metric('storage_empty_reads_total')
+  const compacted = `its compactions wrote ${mebibytes(metric('storage_compacted_bytes_total'))}`
+  if (metric('storage_evicted_indexes_total') > evictionsPerReadMax * Math.max(reads, eventsMin)) {
+    const tableBytes = metric('storage_table_bytes')
+    const text = `${id} reads the indexes of its ${mebibytes(tableBytes)} of tables again and again; ${compacted}`
+    return [warn('storage', text, remedyFor(cacheBytes, cacheBytesPerTableByte * tableBytes))]
+  }
+  const messages = routers.reduce((sum, router) => sum + router.appends, 0)
+  const share = metric('router_uncached_messages_total') / Math.max(messages, eventsMin)
+  const neededBytes = conversationBytes * routers.reduce((sum, { sessions }) => sum + sessions, 0)
+  // After a start, also a cache that is large enough lacks most rows.
+  if (share <= uncachedShareMax || neededBytes <= cacheBytes) return []
+  const text = `${Math.round(100 * share)} % of the messages on ${id} waited for rows that were not in its cache; ${compacted}`
+  return [warn('storage', text, remedyFor(cacheBytes, neededBytes))]
+}
+
+function remedyFor(cacheBytes: number, neededBytes: number): string {
+  if (cacheBytes >= cacheBytesMax) return 'add a set, or give each router a node of its own'
+  const wantedBytes = Math.min(
+    2 ** Math.ceil(Math.log2(Math.max(neededBytes, cacheBytes + 1))),
+    cacheBytesMax
+  )
+  return `if the machine has the memory, raise \`storage.cacheBytes\` from ${mebibytes(cacheBytes)} to ${mebibytes(wantedBytes)}, and restart the nodes with \`ringset roll\``
+}
+
+function mebibytes(sizeBytes: number): string {
+  return `${Math.round(sizeBytes / sizeUnits.MiB)} MiB`
+}

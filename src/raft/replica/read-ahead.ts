@@ -1,0 +1,143 @@
+import type { Attempt, ReadPlan } from './state-machine.ts'
+import type { GroupStore } from './store.ts'
+
+/** Whether the rows of a plan are in memory. */
+export interface Readiness {
+  readonly isReady: boolean
+}
+
+type Store = Pick<GroupStore, 'getState' | 'isAbsent' | 'readStates'>
+
+interface Waiting {
+  readonly plan: ReadPlan
+  isReady: boolean
+  roundsLeft: number
+}
+
+export const ready: Readiness = { isReady: true }
+
+/** The key of a row may depend on another row, as that of a member's connections on the roster. */
+const roundsMax = 4
+/** With this many keys for the next round, further work reads its rows itself. */
+const wantedKeysMax = 16_384
+/** The rows that were read are kept in two generations. A generation ends at this size. */
+const generationBytes = 512 * 1024
+const rowOverheadBytes = 200
+/** Ends an attempt. It is not an `Error`, whose stack would cost more than the read. */
+const notInMemory = Symbol('not in memory')
+
+/**
+ * Reads stored rows in another thread before they are needed (ADR 261). A plan is tried on the rows
+ * in memory, and each row that it lacks is noted. One round of reads is in progress, and the next
+ * one collects keys. A change of a row discards what was read, so no result depends on this class.
+ */
+export class ReadAhead {
+  readonly #store: Store
+  readonly #wake: () => void
+  #young = new Map<string, Buffer | undefined>()
+  #old = new Map<string, Buffer | undefined>()
+  #youngBytes = 0
+  /** The keys of the next round, and the plans that wait for it. */
+  #wanted = new Set<string>()
+  #waiting: Waiting[] = []
+  /** The keys of the round in progress that have not changed since it began. */
+  #reading: Set<string> | undefined
+  #isAttempting = false
+  #isIncomplete = false
+
+  /** @param wake a round has ended, and `submit` must be called soon. */
+  constructor(store: Store, wake: () => void) {
+    this.#store = store
+    this.#wake = wake
+  }
+
+  /** A row that has not changed since the store has got it. */
+  get(key: string): Buffer | undefined {
+    const row = this.#young.get(key) ?? this.#old.get(key)
+    if (row !== undefined || this.#has(key)) return row
+    if (!this.#isAttempting) return this.#store.getState(key)
+    if (this.#store.isAbsent(key)) return undefined
+    this.#wanted.add(key)
+    this.#isIncomplete = true
+    throw notInMemory
+  }
+
+  /** The row has changed. */
+  forget(key: string): void {
+    this.#young.delete(key)
+    this.#old.delete(key)
+    this.#wanted.delete(key)
+    this.#reading?.delete(key)
+  }
+
+  /** All rows were replaced. */
+  reset(): void {
+    this.#young.clear()
+    this.#old.clear()
+    this.#wanted.clear()
+    this.#reading?.clear()
+  }
+
+  /** See `ReplicaApi.readAhead`. */
+  add(plan: ReadPlan): Readiness {
+    if (this.#wanted.size >= wantedKeysMax || this.#completes(plan)) return ready
+    const waiting = { plan, isReady: false, roundsLeft: roundsMax }
+    this.#waiting.push(waiting)
+    return waiting
+  }
+
+  /** Begins the next round, if it is due. */
+  submit(): void {
+    if (this.#waiting.length === 0 || this.#reading !== undefined) return
+    const keys = [...this.#wanted].filter(key => !this.#has(key))
+    const served = this.#waiting
+    this.#wanted = new Set()
+    this.#waiting = []
+    this.#reading = new Set(keys)
+    this.#store.readStates(keys, values => {
+      if (values !== undefined) this.#keep(keys, values)
+      this.#reading = undefined
+      for (const waiting of served) {
+        // If a row is unreadable, the code that needs it reports that.
+        const isOver = values === undefined || --waiting.roundsLeft === 0
+        waiting.isReady = isOver || this.#completes(waiting.plan)
+        if (!waiting.isReady) this.#waiting.push(waiting)
+      }
+      this.#wake()
+    })
+  }
+
+  #has(key: string): boolean {
+    return this.#young.has(key) || this.#old.has(key)
+  }
+
+  #keep(keys: readonly string[], values: readonly (Buffer | undefined)[]): void {
+    if (this.#youngBytes > generationBytes) {
+      this.#old = this.#young
+      this.#young = new Map()
+      this.#youngBytes = 0
+    }
+    for (const [i, key] of keys.entries()) {
+      if (!this.#reading!.has(key)) continue
+      this.#young.set(key, values[i])
+      this.#youngBytes += rowOverheadBytes + (values[i]?.length ?? 0)
+    }
+  }
+
+  #completes(plan: ReadPlan): boolean {
+    this.#isIncomplete = false
+    this.#isAttempting = true
+    this.#attempt(() => plan(this.#attempt))
+    this.#isAttempting = false
+    return !this.#isIncomplete
+  }
+
+  /** It ignores all errors: the code that needs the rows meets them again, and can answer. */
+  readonly #attempt: Attempt = read => {
+    try {
+      return read()
+    } catch {
+      return undefined
+    }
+  }
+}

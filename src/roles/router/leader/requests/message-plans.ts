@@ -1,0 +1,85 @@
+import { actorOf, type EndpointId } from '../../../../protocol/endpoint.ts'
+import { firstKeyId } from '../../../../protocol/message-key.ts'
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import { isGroup } from '../../../../protocol/session.ts'
+import type { Attempt, ReadPlan } from '../../../../raft/replica/state-machine.ts'
+import { type PlannedMessage, planMessage } from '../../state/commands/message-rows.ts'
+import type { GroupRef } from '../../state/groups/groups.ts'
+import { backEndSender } from '../../state/sessions/dedup.ts'
+import { blocksAtHome, hasDeactivated, senderOf } from '../conversations/append-check.ts'
+import type { Notifier } from '../notifications/notifier.ts'
+import type { SessionRoute } from '../session-routes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+
+/** The members of a larger group are looked up over several turns, when the message is sent. */
+const plannedMembersMax = 256
+
+/** The reads that a leader needs to admit, apply and deliver a message (ADR 261). */
+export class MessagePlans {
+  readonly #ports: SharedPorts
+  readonly #notifier: Pick<Notifier, 'prepare'>
+
+  constructor(ports: SharedPorts, notifier: Pick<Notifier, 'prepare'>) {
+    this.#ports = ports
+    this.#notifier = notifier
+  }
+
+  /** For a message whose home is this set. */
+  ofAppend(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): ReadPlan {
+    const { admission, parts } = this.#ports
+    const { session, uid, deviceId, order } = payload
+    const senders = (): string[] => {
+      if (order === undefined) return [senderOf(payload)]
+      const isOfBackEnd = order.connSeq === 0
+      const device = { uid, deviceId, clientMsgId: 0 }
+      return [senderOf(payload), isOfBackEnd ? backEndSender(order.stream) : senderOf(device)]
+    }
+    const { slot, localMembers } = route
+    const isKeyed = payload.clientMsgId >= firstKeyId
+    const message = { slot, session, localMembers, from: () => uid, senders, isKeyed }
+    const stored = this.ofMessage(message, route)
+    return attempt => {
+      stored(attempt)
+      if (isGroup(session)) attempt(() => parts.machine.groups.home(parts.rows, { slot, session }))
+      else attempt(() => blocksAtHome(parts, route, payload))
+      if (actorOf(from) !== 'user') return
+      attempt(() => admission.isBanned(from, uid))
+      attempt(() => hasDeactivated(parts, route.members))
+    }
+  }
+
+  /** For any message, also one that arrives through a channel. */
+  ofMessage(message: PlannedMessage, { members, memberSlots }: SessionRoute): ReadPlan {
+    const { env, machine: state, rows } = this.#ports.parts
+    // The leader keeps the online members of the groups that are in use.
+    const isIdleGroup = isGroup(message.session) && !state.sessions.ifCached(message.session)
+    return attempt => {
+      planMessage({ state, rows, space: env.table().table!, attempt }, message)
+      if (isIdleGroup) this.#planAudience(attempt, message)
+      for (let i = 0; i < members.length; i++) {
+        if (message.localMembers & (1 << i)) this.#planUser(attempt, memberSlots[i]!, members[i]!)
+      }
+    }
+  }
+
+  /** @returns false if the user is known to be offline. */
+  #planUser(attempt: Attempt, slot: number, uid: string): boolean {
+    const { machine, rows } = this.#ports.parts
+    attempt(() => this.#notifier.prepare(uid))
+    return attempt(() => machine.presence.routes(rows, slot, uid).length > 0) !== false
+  }
+
+  #planAudience(attempt: Attempt, group: GroupRef): void {
+    const { env, machine, rows } = this.#ports.parts
+    const info = attempt(() => machine.groups.info(rows, group))
+    if (info === undefined || info.isLarge || info.memberCount > plannedMembersMax) return
+    for (const shard of info.shards) {
+      for (const uid of attempt(() => machine.groups.shard(rows, group, shard))?.keys() ?? []) {
+        const slot = env.table().slotOf(uid)
+        if (machine.ownership.state(rows, slot) !== 'owned') continue
+        if (!this.#planUser(attempt, slot, uid)) continue
+        attempt(() => machine.copies.listing(rows, slot, uid, group.session))
+      }
+    }
+  }
+}

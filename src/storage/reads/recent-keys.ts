@@ -1,0 +1,63 @@
+/** The keys of consecutive batches. */
+interface Run {
+  /** Undefined: they are forgotten, so any key may be among them. */
+  hashes: Set<number> | undefined
+  lastBatch: number
+  sizeBytes: number
+}
+
+/** A run is forgotten as a whole, so each has only a part of a write buffer. */
+const runsPerBuffer = 4
+/** Two write buffers hold less. More runs remain only while the manifest cannot be read. */
+const runsMax = 8 * runsPerBuffer
+/** V8 stores numbers of 30 bits without an allocation. */
+const hashMask = 0x3fff_ffff
+
+/**
+ * The hashes of the keys that were written or deleted, and may not be in the tables yet. It never
+ * misses such a key. It mistakes about one in 10,000 other keys for one.
+ */
+export class RecentKeys {
+  readonly #runBytes: number
+  /** Oldest first. */
+  readonly #runs: Run[] = []
+
+  constructor(writeBufferBytes: number) {
+    this.#runBytes = writeBufferBytes / runsPerBuffer
+  }
+
+  /** Must precede the write of the batch. @param batch its sequence, above all earlier ones. */
+  add(batch: number, hashes: readonly number[], sizeBytes: number): void {
+    const runs = this.#runs
+    if (runs.length === 0 || runs.at(-1)!.sizeBytes >= this.#runBytes) {
+      runs.push({ hashes: new Set(), lastBatch: batch, sizeBytes: 0 })
+      if (runs.length > runsMax) {
+        runs.shift()
+        runs[0]!.hashes = undefined
+      }
+    }
+    const run = runs.at(-1)!
+    for (let i = 0; i < hashes.length; i++) run.hashes!.add(hashes[i]! & hashMask)
+    run.lastBatch = batch
+    run.sizeBytes += sizeBytes
+  }
+
+  mayHave(hash: number): boolean {
+    const runs = this.#runs
+    for (let i = runs.length - 1; i >= 0; i--) {
+      if (runs[i]!.hashes?.has(hash & hashMask) !== false) return true
+    }
+    return false
+  }
+
+  /** The batches after which `forget` would have an effect, newest first. */
+  ends(): number[] {
+    return this.#runs.map(({ lastBatch }) => lastBatch).reverse()
+  }
+
+  /** The tables have this batch and all earlier ones. */
+  forget(batch: number): void {
+    const runs = this.#runs
+    while (runs.length > 0 && runs[0]!.lastBatch <= batch) runs.shift()
+  }
+}
