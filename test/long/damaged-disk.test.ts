@@ -56,7 +56,7 @@ describe('flipped bits on the disk of a running node', () => {
       expect((await client.send({ to: bob }, text)).msgid).toBe(sent.length + 1)
       sent.push(text)
     }
-    for (let i = 0; i < 100; i++) await send(`${i} ${'.'.repeat(30_000)}`)
+    for (let i = 0; i < 150; i++) await send(`${i} ${'.'.repeat(60_000)}`)
     const sending = (async () => {
       while (going) {
         const before = sent.length

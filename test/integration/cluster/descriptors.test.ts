@@ -12,7 +12,7 @@ describe(`nodes that may open ${descriptors} files, with ${clientCount} clients`
   let cluster: TestCluster
   beforeAll(async () => {
     const { sets, nodes } = await wholeClusterConfig(['s1'])
-    // LevelDB opens a new file for each mebibyte.
+    // LevelDB opens a new file for each 8 MiB.
     const storage = { cacheBytes: 8 * 2 ** 20 }
     const settings = { sets, nodes, storage, limits: { sendBytesPerSecondPerUser: 0 } }
     const enter = () => ['sh', '-c', `ulimit -n ${descriptors} && exec "$0" "$@"`]

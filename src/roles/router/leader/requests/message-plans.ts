@@ -4,7 +4,6 @@ import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import type { Attempt, ReadPlan } from '../../../../raft/replica/state-machine.ts'
 import { type PlannedMessage, planMessage } from '../../state/commands/message-rows.ts'
-import type { GroupRef } from '../../state/groups/groups.ts'
 import { backEndSender } from '../../state/sessions/dedup.ts'
 import { blocksAtHome, hasDeactivated, senderOf } from '../conversations/append-check.ts'
 import type { Notifier } from '../notifications/notifier.ts'
@@ -66,13 +65,15 @@ export class MessagePlans {
   #planUser(attempt: Attempt, slot: number, uid: string): boolean {
     const { machine, rows } = this.#ports.parts
     attempt(() => this.#notifier.prepare(uid))
-    return attempt(() => machine.presence.routes(rows, slot, uid).length > 0) !== false
+    return attempt(() => machine.presence.ofSlot(rows, slot, uid).routes.length > 0) !== false
   }
 
-  #planAudience(attempt: Attempt, group: GroupRef): void {
+  #planAudience(attempt: Attempt, group: PlannedMessage): void {
     const { env, machine, rows } = this.#ports.parts
     const info = attempt(() => machine.groups.info(rows, group))
     if (info === undefined || info.isLarge || info.memberCount > plannedMembersMax) return
+    // The message of an outsider will be refused, and must not cost more than that.
+    if (attempt(() => machine.groups.member(rows, group, group.from())) === undefined) return
     for (const shard of info.shards) {
       for (const uid of attempt(() => machine.groups.shard(rows, group, shard))?.keys() ?? []) {
         const slot = env.table().slotOf(uid)
