@@ -5,10 +5,6 @@
  * messages of 100 bytes go to random conversations in each second. It prints one line for
  * `plot-database-size.ts`.
  */
-import tsx test/support/measure-database-size.ts MEGABYTES [OTHER_RINGSET_JS]`. One process
- * with a cache of 8 MiB gets 60,000 conversations and that much history. Then 2,000 messages of 100
- * bytes go to random conversations in each second. It prints one line for `plot-database-size.ts`.
- */
 import { randomBytes, randomInt } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -122,6 +122,7 @@ export function createLeaderParts(ports: LeaderPorts) {
   const online = new OnlineUsers(parts)
   const moving = { ...shared, survives, arbiterReachable }
   return {
+    plans,
     // Fills the entry that `proposals` submits.
     requests,
     // Fails the unlogged commands of a term before later parts propose those of the next one.

@@ -110,7 +110,7 @@ export class ChannelReceiver {
       const isOfGroup = isGroup(session) && !isState(message)
       const route = isOfGroup ? routes.byTable(session) : routes.ofItem(session)
       const item = { slot: route.slot, localMembers: route.localMembers, session, message }
-      const planned = plannedItem(item)
+      const planned = plannedItem(parts.machine, item)
       if (planned) parts.replica.readBeforeApply(this.#plans.ofMessage(planned, route))
       fresh.push(item)
     }

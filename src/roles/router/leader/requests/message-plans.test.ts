@@ -62,6 +62,20 @@ describe('a message whose rows are not in the cache', () => {
     expect(pages.map(({ page }) => page.session)).toContain(p2pSession(ann, peer))
   })
 
+  it('also brings the rows for the answer, and a new leader reads those that it lacks', () => {
+    const world = onlineWorld()
+    send(world, ann, bob, 1)
+    // A new leader would send a recent message again.
+    world.pass(3_000)
+    const talk = (): void => {
+      send(world, ann, bob, 2)
+      send(world, bob, ann, 1)
+      world.groups.get('s1')!.lead(2)
+      send(world, bob, ann, 2)
+    }
+    expect(readsOf(world, talk)).toEqual({ rounds: 2, blocking: [] })
+  })
+
   it('needs one round if it begins a conversation', () => {
     const world = onlineWorld()
     send(world, ann, cat, 1)

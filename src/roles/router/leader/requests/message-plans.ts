@@ -1,7 +1,8 @@
-import { actorOf, type EndpointId } from '../../../../protocol/endpoint.ts'
+import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
+import { type Readiness, ready } from '../../../../raft/replica/read-ahead.ts'
 import type { Attempt, ReadPlan } from '../../../../raft/replica/state-machine.ts'
 import { type PlannedMessage, planMessage } from '../../state/commands/message-rows.ts'
 import { backEndSender } from '../../state/sessions/dedup.ts'
@@ -23,8 +24,21 @@ export class MessagePlans {
     this.#notifier = notifier
   }
 
-  /** For a message whose home is this set. */
-  ofAppend(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): ReadPlan {
+  /** A leader needs more rows for a message than a follower has read. */
+  onLeadership(): void {
+    this.#ports.parts.machine.sessions.coolDown()
+  }
+
+  /** Reads ahead for a message whose home is this set. */
+  readFor(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): Readiness {
+    const { env, machine, replica } = this.#ports.parts
+    if (machine.sessions.isWarm(payload.session)) return ready
+    const reads = replica.readAhead(this.#ofAppend(from, payload, route))
+    if (!reads.isReady) env.metrics.count('router_uncached_messages_total')
+    return reads
+  }
+
+  #ofAppend(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): ReadPlan {
     const { admission, parts } = this.#ports
     const { session, uid, deviceId, order } = payload
     const senders = (): string[] => {
@@ -41,7 +55,6 @@ export class MessagePlans {
       stored(attempt)
       if (isGroup(session)) attempt(() => parts.machine.groups.home(parts.rows, { slot, session }))
       else attempt(() => blocksAtHome(parts, route, payload))
-      if (actorOf(from) !== 'user') return
       attempt(() => admission.isBanned(from, uid))
       attempt(() => hasDeactivated(parts, route.members))
     }
@@ -56,7 +69,10 @@ export class MessagePlans {
       planMessage({ state, rows, space: env.table().table!, attempt }, message)
       if (isIdleGroup) this.#planAudience(attempt, message)
       for (let i = 0; i < members.length; i++) {
-        if (message.localMembers & (1 << i)) this.#planUser(attempt, memberSlots[i]!, members[i]!)
+        if ((message.localMembers & (1 << i)) === 0) continue
+        this.#planUser(attempt, memberSlots[i]!, members[i]!)
+        // The answer of the other member will have no plan.
+        attempt(() => state.access.bannedSinceMs(rows, memberSlots[i]!, members[i]!))
       }
     }
   }

@@ -196,10 +196,7 @@ export class Requests {
       replies.error(from, request, 'OVERLOADED')
       return
     }
-    const reads = this.#with.parts.replica.readAhead(
-      this.#with.plans.ofAppend(from, payload, route)
-    )
-    if (!reads.isReady) this.#with.parts.env.metrics.count('router_uncached_messages_total')
+    const reads = this.#with.plans.readFor(from, payload, route)
     this.#appends.add(uid, { from, request, route, atMs, reads }, costBytes)
     this.hasWork = true
   }

@@ -69,6 +69,7 @@ export const append: Handler = {
   plan(planning, reader, data) {
     const sent = readAppend(reader, data)
     const { slot, session, localMembers } = sent
+    if (planning.state.sessions.isWarm(session)) return
     const from = (): string => uidOf(sent)
     const senders = (): string[] => sendersOf(sent)
     const isKeyed = sent.clientMsgId >= firstKeyId

@@ -127,6 +127,7 @@ export function publishMessage(
   advanceSession(state, entry, row, msgid)
   if (isGroup(row.session)) changeGroup(state, entry, row, message)
   else {
+    state.sessions.markWarm(row)
     state.members.index(entry.rows, row, localMembers, entry.space)
     if (message.header?.thread) reportInvolved(state, entry, row, involvedBy(row.session, message))
   }

@@ -52,15 +52,19 @@ const importBatch: Handler = {
     reader.string(hardLimits.nameBytes)
     reader.varint()
     for (let count = reader.varint(); count > 0; count--) {
-      const message = plannedItem(readItem(reader))
+      const message = plannedItem(planning.state, readItem(reader))
       if (message !== undefined) planMessage(planning, message)
     }
   }
 }
 
-/** Undefined for an item that concerns no session of its own. */
-export function plannedItem({ message, ...copy }: ImportItem): PlannedMessage | undefined {
-  if (introductionOf(copy.session) !== undefined) return undefined
+/** Undefined for an introduction, and for an item whose rows are in the cache. */
+export function plannedItem(
+  { sessions }: RouterState,
+  item: ImportItem
+): PlannedMessage | undefined {
+  if (sessions.isWarm(item.session) || introductionOf(item.session) !== undefined) return undefined
+  const { message, ...copy } = item
   return { ...copy, from: () => (isState(message) ? '' : decodeMessage(message).from) }
 }
 

@@ -3,6 +3,7 @@ import { hardLimits, type SessionState } from '../../../../protocol/packets/layo
 import { slotRowKey } from '../rows/row-keys.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import { hasSenderRows } from './recent-senders.ts'
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] }
 
@@ -48,6 +49,8 @@ export interface SessionRow extends Row {
   senders: string
   /** Not stored, and not for commands: what the leader has derived from the id. */
   route: unknown
+  /** Not stored, and only for `isWarm`: the period of its last message. */
+  warmIn: number
 }
 
 const kindName = 'session'
@@ -58,6 +61,8 @@ export const sessionKey = (slot: number, session: string): string =>
   slotRowKey(slot, kindName, session)
 
 export class Sessions extends SlotTable<SessionRow> {
+  #period = 1
+
   constructor(catalog: RowCatalog) {
     super(catalog, {
       name: kindName,
@@ -74,7 +79,8 @@ export class Sessions extends SlotTable<SessionRow> {
         localMembers: 0,
         state: newState(),
         senders: '',
-        route: undefined
+        route: undefined,
+        warmIn: 0
       }),
       read: readSession,
       write: writeSession
@@ -88,6 +94,30 @@ export class Sessions extends SlotTable<SessionRow> {
   /** Undefined unless the row is in the cache. */
   ifCached(session: string): SessionRow | undefined {
     return this.young.get(session) ?? this.cached(session)
+  }
+
+  /**
+   * Whether the next message needs no read plan. Its session has had one since the caches last
+   * dropped rows, and that has brought the rows which all messages of the session need.
+   */
+  isWarm(session: string): boolean {
+    const row = this.young.get(session)
+    return row?.warmIn === this.#period && !hasSenderRows(row.senders)
+  }
+
+  /** A message of two users has been applied. Those of a group need rows of their senders. */
+  markWarm(row: SessionRow): void {
+    row.warmIn = this.#period
+  }
+
+  /** No session is warm any more. */
+  coolDown(): void {
+    this.#period++
+  }
+
+  override rotate(): void {
+    super.rotate()
+    this.coolDown()
   }
 
   /** No member lives in this set any more. */
