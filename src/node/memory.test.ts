@@ -27,6 +27,6 @@ it.each([
 it.each([128, 300, 2_048])('the shares of a cache of %i MiB add up to it', cacheMib => {
   const { database, rowCacheBytes } = sharesOf(['a'], 0, cacheMib)
   const { writeBufferBytes, indexCacheBytes, tailLimitBytes } = database
-  const sum = rowCacheBytes + 2 * writeBufferBytes + indexCacheBytes + tailLimitBytes
+  const sum = rowCacheBytes + writeBufferBytes + indexCacheBytes + tailLimitBytes
   expect(sum).toBe(cacheMib * mib)
 })

@@ -24,10 +24,11 @@ const memoryShare = 0.125
 const defaultCacheBytesMin = 32 * 1024 * 1024
 /** A larger heap makes the pauses of the garbage collector longer. */
 const defaultCacheBytesMax = 512 * 1024 * 1024
-/** With a smaller buffer, LevelDB merges its first two levels much more often. */
-const writeBufferBytesMin = 8 * 1024 * 1024
-/** A start after a crash reads up to two write buffers from the write-ahead log. */
-const writeBufferBytesMax = 16 * 1024 * 1024
+/**
+ * LevelDB rewrites its first two levels after four buffers, so a smaller one causes more writes. A
+ * start after a crash reads up to two buffers from the write-ahead log.
+ */
+const writeBufferBytes = 16 * 1024 * 1024
 /** Enough for a database of about 400 MB. */
 const indexCacheBytesMin = 8 * 1024 * 1024
 
@@ -51,13 +52,12 @@ export function shareMemory(
   const cacheBytes = config.storage.cacheBytes || defaultCacheBytes(config, node, limits)
   const routers = Math.max(routersOf(node), 1)
   const sixteenthBytes = Math.floor(cacheBytes / 16)
-  // The minimums exceed the shares of a small cache, and do not reduce that of the rows.
-  const bufferBytes = Math.min(sixteenthBytes, writeBufferBytesMax)
   return {
     cacheBytes,
     database: {
-      writeBufferBytes: Math.max(bufferBytes, writeBufferBytesMin),
-      indexCacheBytes: Math.max(5 * sixteenthBytes - 2 * bufferBytes, indexCacheBytesMin),
+      writeBufferBytes,
+      // With a small cache these two exceed their share, and do not reduce that of the rows.
+      indexCacheBytes: Math.max(5 * sixteenthBytes - writeBufferBytes, indexCacheBytesMin),
       tailLimitBytes: Math.floor(sixteenthBytes / routers)
     },
     rowCacheBytes: Math.floor((10 * sixteenthBytes) / routers)

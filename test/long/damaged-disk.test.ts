@@ -14,8 +14,8 @@ describe('flipped bits on the disk of a running node', () => {
 
   beforeAll(async () => {
     const { sets, nodes } = await wholeClusterConfig(['s1'])
-    // LevelDB writes table files early, and the scrubber reads all of them within seconds.
-    const storage = { scrubMs: 2_000, cacheBytes: 8 * mib }
+    // The scrubber reads all files within seconds.
+    const storage = { scrubMs: 2_000 }
     cluster = await TestCluster.start({ sets, nodes, storage })
   })
   afterAll(() => cluster?.close())
@@ -56,7 +56,7 @@ describe('flipped bits on the disk of a running node', () => {
       expect((await client.send({ to: bob }, text)).msgid).toBe(sent.length + 1)
       sent.push(text)
     }
-    for (let i = 0; i < 150; i++) await send(`${i} ${'.'.repeat(60_000)}`)
+    for (let i = 0; i < 170; i++) await send(`${i} ${'.'.repeat(60_000)}`)
     const sending = (async () => {
       while (going) {
         const before = sent.length

@@ -20,7 +20,8 @@ const conversations = 60_000
 /** Long messages fill the database sooner. */
 const historyBodyBytes = 4_000
 const perSecond = 2_000
-const seconds = 45
+/** Long enough for two merges of LevelDB's level 0. */
+const seconds = 80
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-size-'))
 const layout = join(folder, 'layout.yaml')

@@ -12,9 +12,7 @@ describe(`nodes that may open ${descriptors} files, with ${clientCount} clients`
   let cluster: TestCluster
   beforeAll(async () => {
     const { sets, nodes } = await wholeClusterConfig(['s1'])
-    // LevelDB opens a new file for each 8 MiB.
-    const storage = { cacheBytes: 8 * 2 ** 20 }
-    const settings = { sets, nodes, storage, limits: { sendBytesPerSecondPerUser: 0 } }
+    const settings = { sets, nodes, limits: { sendBytesPerSecondPerUser: 0 } }
     const enter = () => ['sh', '-c', `ulimit -n ${descriptors} && exec "$0" "$@"`]
     cluster = await TestCluster.start(settings, { enter })
   })
@@ -42,7 +40,8 @@ describe(`nodes that may open ${descriptors} files, with ${clientCount} clients`
 
     const sender = [...online][0]!
     const text = 'x'.repeat(60_000)
-    for (let n = 1; n <= 100; n++) await sender.send({ to: 'somebody' }, text)
+    // More than a write buffer, so that LevelDB opens new files.
+    for (let n = 1; n <= 160; n++) await sender.send({ to: 'somebody' }, text)
     expect((await cluster.status()).nodes.map(({ state }) => state)).toEqual(
       cluster.cluster.config.nodes.map(() => 'running')
     )
