@@ -20,6 +20,8 @@ const searching = [
   // They load the sources when there is no build, or a file of the build.
   'src/operations/launch/entry.ts',
   'src/services/foundation/parsing/parser-thread.ts',
+  // It reads the version of the installed binding of LevelDB.
+  'src/storage/level.ts',
   // It loads the SDK of another version, for a comparison.
   'src/verify/bench/counts/chatting-users.ts',
   // For features that ringset does not use: transports of logs, channelz, ORCA, a default title.
