@@ -54,6 +54,8 @@ export interface ReplicaOptions {
   reluctant?(): boolean
   /** To another replica; undefined if it is unknown. Called twice a second. */
   roundTripMs?(id: ReplicaId): number | undefined
+  /** See `RoleEnv.windowBytes`; unlimited by default. A leader calls it in every tick. */
+  readonly windowBytes?: (id: ReplicaId) => number
   /** Whether files of its database are damaged; called in every tick. */
   damaged?(): boolean
   /** Disk space that may be used, in bytes, without the reserve; unlimited by default. */
@@ -188,9 +190,10 @@ class Replica implements ReplicaApi {
     this.#quarantined = this.#vouching.standing !== 'member'
     this.#raft = this.#core(hardState, recovered ?? bootstrap)
     const ports = { id: options.config.id, store, log, send, wake }
+    const chunkBytes = options.snapshotChunkBytes ?? defaultChunkBytes
     this.#sender = new SnapshotSender({
       ...ports,
-      chunkBytes: options.snapshotChunkBytes ?? defaultChunkBytes,
+      chunkBytes: peer => Math.min(chunkBytes, options.windowBytes?.(peer) ?? chunkBytes),
       term: () => this.#term,
       whenStored: read => this.#rows.whenStored(read),
       match: peer => this.#raft.status().progress.find(({ id }) => id === peer)?.match ?? 0,
@@ -414,6 +417,8 @@ class Replica implements ReplicaApi {
     const distance = this.#distance
     if (nowMs >= distance.checkAtMs) distance.check(nowMs, this.#raft.status().membership.voters)
     this.#raft.timeoutFactor = Math.max(this.#starvation.factor, distance.factor)
+    const { windowBytes } = this.#options
+    if (this.#role === 'leader' && windowBytes !== undefined) this.#raft.setWindows(windowBytes)
     const ticks = this.#grid.advance(nowMs, heartbeatDue => this.#raft.tick(heartbeatDue))
     if (ticks === 0) return
     this.#sender.tick()
