@@ -7,8 +7,8 @@ const unicodeLabel = /^(?:utf-?8|(?:us-)?ascii)$/i
 
 /**
  * The text of an HTTP body, without a byte order mark. It is UTF-8 unless the content type names
- * another encoding of the Encoding Standard. Rejects with BAD_REQUEST if the encoding is unknown, or
- * the bytes are not valid in it.
+ * another encoding of the Encoding Standard. Rejects with BAD_REQUEST if the encoding is unknown,
+ * or the bytes are not valid in it.
  */
 export async function textOfBody(body: Buffer, contentType = ''): Promise<string> {
   const label = charsetParameter.exec(contentType)?.[1] ?? 'utf-8'

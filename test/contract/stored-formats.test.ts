@@ -519,6 +519,7 @@ routerScript.push(
   step('slotStep', { step: 'take', slot: club.slot, move: 50, epoch: 51 }),
   step('restateSome', { slot: club.slot, slotEpoch: 51, session: 'group/club', targetSets: [] })
 )
+routerScript.push(step('beginBranch', { id: 0xb1c2d3e4f5a6 }))
 
 routerScript.push(
   step('writeCountedRecords', {
