@@ -54,7 +54,7 @@ const pollMs = 500
 /** A sample delays the messages of each process. */
 const sampleMs = 60_000
 
-/** One set with many connections: their cost, messages among them, and the loss of their gateways. */
+/** One set with many connections: their cost, their messages, and the loss of their gateways. */
 export async function benchConnections(options: ConnectionsOptions): Promise<BenchReport> {
   const { connections, transport, program, onProgress } = options
   const { clients } = shareDescriptors(0, Math.min(descriptorLimit(), descriptorsMax))
