@@ -555,6 +555,7 @@ class RoleBuilder implements NodeRoles {
       trim: { trailingEntries, trailingBytes },
       reluctant: () => disk.low,
       roundTripMs: id => network.roundTripMs(`${group}/${id}`),
+      queueMs: id => network.queueMs(`${group}/${id}`),
       windowBytes: id => network.windowBytes(`${group}/${id}`),
       damaged: () => this.#database.damage() !== undefined,
       spareBytes: () => disk.spareBytes,

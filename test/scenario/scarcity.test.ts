@@ -8,7 +8,7 @@ import { sample } from '../support/sample.ts'
 import { leaderOf, moveSlot, play, repeatedly, slotOfSession } from '../support/scripted-world.ts'
 
 const seeds = sample([1, 2, 3, 4, 5], 1)
-/** A first piece of 64 KiB needs three seconds on this link. */
+/** A first piece needs 1.6 s on this link. */
 const bytesPerSecond = 20_000
 /** The users send their history until this time, and little afterwards. */
 const filledMs = 3_000
@@ -60,7 +60,7 @@ describe.each(seeds)('on a slow link, seed %d', seed => {
     { transfer: 'snapshots', trailingEntries: 8 },
     { transfer: 'logs', trailingEntries: 10_000 }
   ] as const)('a replica catches up by $transfer', ({ transfer, trailingEntries }) => {
-    const found = measured({ seed, seconds: 45, world: { sets: 1, trailingEntries } }, world => {
+    const found = measured({ seed, seconds: 35, world: { sets: 1, trailingEntries } }, world => {
       let follower!: SimProcess
       let queue = { longestMs: Number.POSITIVE_INFINITY }
       at(world, 900, () => {
@@ -104,10 +104,11 @@ describe.each(seeds)('on a slow link, seed %d', seed => {
   })
 
   it('several slots move at once', () => {
-    const found = measured({ seed, seconds: 60, world: {} }, world => {
+    const found = measured({ seed, seconds: 20, world: {} }, world => {
       fill(world)
       at(world, filledMs + 2_000, () => {
-        for (const node of world.nodes) narrow(world, node, bytesPerSecond)
+        // 1.5 Mbit/s between all nodes, also within the sets.
+        for (const node of world.nodes) narrow(world, node, 187_500)
         const slots = new Set(world.sessions.map(session => slotOfSession(world, session)))
         for (const slot of slots) moveSlot(world, slot)
       })
@@ -122,7 +123,7 @@ describe.each(seeds)('on a slow link, seed %d', seed => {
 })
 
 it.each(seeds)('with a tenth of a core for each node, 26 slots move (seed %d)', seed => {
-  const found = measured({ seed, seconds: 150, world: { users: 6 } }, world => {
+  const found = measured({ seed, seconds: 90, world: { users: 6 } }, world => {
     at(world, 1_000, () => {
       for (const { processor } of world.nodes) processor.share = 0.1
     })

@@ -43,7 +43,7 @@ const slow = { bytesPerSecond: 187_500, roundTripMs: 40 }
 describe('the window of a link', () => {
   it.each([fast, { ...fast, roundTripMs: 400 }])('opens on a fast path: %o', path => {
     const link = new Link(path)
-    link.transfer(path, 4)
+    link.transfer(path, 5)
     expect(link.window.bytes).toBeGreaterThanOrEqual(512 * 1024)
     expect(link.window.congestion(link.nowMs)).toBeUndefined()
   })

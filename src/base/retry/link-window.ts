@@ -1,7 +1,7 @@
 /** Bounds and first value of the window. The upper bound is above the limit of each transfer. */
 export const windowBytesMin = 8 * 1024
 export const windowBytesMax = 16 * 1024 * 1024
-const firstWindowBytes = 64 * 1024
+const firstWindowBytes = 32 * 1024
 /** Queueing delays: the window grows below `low`, and above `high` it is cut to fit `target`. */
 const delaysMs = { low: 100, target: 200, high: 300 }
 /** A probe follows this many bytes, or an eighth of the window if that is more. */
@@ -46,6 +46,8 @@ export class LinkWindow {
   #answered: { readonly atMs: number; readonly sentBytes: number } | undefined
   #recentBytes = 0
   #unchangedDelays = 0
+  #lastDelayMs = 0
+  #queue = { delayMs: 0, untilMs: 0 }
   #episode: Episode | undefined
   #congestion: (Congestion & { readonly atMs: number }) | undefined
 
@@ -79,6 +81,22 @@ export class LinkWindow {
     const delayMs = roundTripMs - this.#baseMs - lagMs
     this.#adapt(delayMs, roundTripMs)
     this.#record(delayMs, nowMs)
+    // A pause of a process delays only one probe.
+    const repeatedMs = Math.round(Math.min(delayMs, this.#lastDelayMs))
+    this.#lastDelayMs = delayMs
+    if (repeatedMs < Math.max(delaysMs.low / 2, this.queueMs(nowMs) / 2)) return
+    this.#queue = {
+      delayMs: Math.max(repeatedMs, this.queueMs(nowMs)),
+      untilMs: nowMs + congestedMs
+    }
+  }
+
+  /**
+   * The longest time that packets have recently waited behind other data, or 0. An item that cannot
+   * be divided, such as an entry of the log, delays heartbeats whatever the window is.
+   */
+  queueMs(nowMs: number): number {
+    return nowMs < this.#queue.untilMs ? this.#queue.delayMs : 0
   }
 
   /** Undefined unless the link has delayed its packets recently. */

@@ -103,7 +103,7 @@ export class DelayLine {
 
   /** @param bytes must not be changed by the caller afterwards; undefined: end of the stream. */
   push(bytes: Buffer | undefined): void {
-    if (bytes === undefined || this.#plan.bytesPerSecond === 0) this.#add(bytes)
+    if (!bytes?.length || this.#plan.bytesPerSecond === 0) this.#add(bytes)
     else {
       // On a slow link, the receiver sees the beginning of a large write long before its end.
       const partBytes = Math.max(segmentBytes, Math.floor(this.#plan.bytesPerSecond / 20))

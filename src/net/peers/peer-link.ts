@@ -108,7 +108,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
   #bytesWritten = 0
   #sentAtMs: number
   #period = 0
-  #statedLagMs = 0
+  #statedDelaysMs = 0
   #suspectedAtMs = 0
 
   /** @param origin the address that this side connects to, or the client of an accepted link. */
@@ -219,14 +219,15 @@ export class PeerLink implements StreamOwner, ProcessLink {
 
   #isSilent(nowMs: number, limits: PeerLimits): boolean {
     // The peer may share the starved machine of this process, and not have noticed it yet.
-    const lagMs = Math.max(this.#host.lagMs(), this.process?.lagMs ?? 0)
+    const { process } = this
+    const lagMs = Math.max(this.#host.lagMs(), process?.lagMs ?? 0, process?.queueMs ?? 0)
     if (nowMs - this.#heardAtMs > stretchedMs(limits.linkTimeoutMs, lagMs)) return true
     const suspectMs = stretchedMs(limits.suspectMs, lagMs)
     return this.#suspectedAtMs > 0 && nowMs - this.#suspectedAtMs > suspectMs
   }
 
   /**
-   * Shows the peer that this process runs, and with what lag. All links are due at the same times, so that a process
+   * Shows the peer that this process runs, and with what delays. All links are due at the same times, so that a process
    * receives many packets in one turn.
    */
   #keepAlive(nowMs: number, limits: PeerLimits): void {
@@ -238,11 +239,12 @@ export class PeerLink implements StreamOwner, ProcessLink {
       this.#bytesWritten = bytesWritten
       this.#sentAtMs = nowMs
     }
-    const lagMs = this.#host.lagMs()
+    if (!due) return
+    const delaysMs = this.#host.lagMs() + (this.process?.ownQueueMs ?? 0)
     const isQuiet = nowMs - this.#sentAtMs >= limits.pingMs / 2
-    if (!due || (!isQuiet && lagMs === this.#statedLagMs)) return
+    if (!isQuiet && delaysMs === this.#statedDelaysMs) return
     this.#sentAtMs = nowMs
-    this.#statedLagMs = lagMs
+    this.#statedDelaysMs = delaysMs
     this.#use?.shown(this.#host.view())
     // The peer does the same, so no answer is needed.
     this.process?.sendPong(this)

@@ -274,6 +274,11 @@ export class PeerNetwork implements LinkHost {
     return this.#endpoints.get(id)?.process?.windowBytes() ?? Number.POSITIVE_INFINITY
   }
 
+  /** See `LinkWindow.queueMs`; of the slower direction of the link to an endpoint. */
+  queueMs(id: EndpointId): number {
+    return this.#endpoints.get(id)?.process?.queueMs ?? 0
+  }
+
   /** See `RoleEnv.lagMs`. */
   lagWithMs(id: EndpointId): number {
     return Math.max(this.lagMs(), this.#endpoints.get(id)?.process?.lagMs ?? 0)

@@ -73,6 +73,8 @@ export class PeerProcess {
   sending: ProcessLink
   /** The recurring lag that the other process has stated last. */
   lagMs = 0
+  /** The same for the queue of its link to this process. */
+  #statedQueueMs = 0
   /** Of the sending link. Undefined until a transfer has asked for it. */
   #window: { readonly link: ProcessLink; readonly window: LinkWindow } | undefined
   readonly #nowMs = (): number => this.#context.nowMs()
@@ -133,14 +135,25 @@ export class PeerProcess {
     return found && found.delayMs > this.lagMs + this.#context.lagMs() ? found : undefined
   }
 
+  /** See `LinkWindow.queueMs`; of the direction from this process. */
+  get ownQueueMs(): number {
+    return this.#window?.window.queueMs(this.#nowMs()) ?? 0
+  }
+
+  /** The same for the slower direction. */
+  get queueMs(): number {
+    return Math.max(this.ownQueueMs, this.#statedQueueMs)
+  }
+
   /** Sends a sign of life, or with a `sequence` the answer to a LINK_PING. */
   sendPong(link: ProcessLink, sequence = 0): void {
     const deadlineMs = Math.min(this.#context.lagMs(), lagMaxMs)
-    this.sendOwn(packet('LINK_PONG', {}, { sequence, deadlineMs }), link)
+    this.sendOwn(packet('LINK_PONG', {}, { sequence, deadlineMs, term: this.ownQueueMs }), link)
   }
 
-  onPong(link: ProcessLink, { sequence, deadlineMs }: Packet): void {
+  onPong(link: ProcessLink, { sequence, deadlineMs, term }: Packet): void {
     this.lagMs = deadlineMs
+    this.#statedQueueMs = term
     if (sequence !== windowProbe) this.roundTrips.answered(sequence, this.#nowMs())
     else if (this.#window?.link === link) {
       const lagMs = this.lagMs + this.#context.lagMs()

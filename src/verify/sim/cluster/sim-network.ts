@@ -154,6 +154,15 @@ export class SimNetwork {
     return side?.window?.bytes ?? Number.POSITIVE_INFINITY
   }
 
+  /** As `PeerNetwork.queueMs`. */
+  queueMs(from: SimProcess, to: EndpointId): number {
+    const home = this.#homes.get(to)
+    const side = home && this.#side(from, home)
+    const queueOf = (end: Side | undefined): number =>
+      end?.window?.queueMs(end.process.nowMs()) ?? 0
+    return Math.max(queueOf(side), queueOf(side?.other))
+  }
+
   #probe({ window, sentBytes, process, other }: Side): void {
     if (!window?.takeProbe(sentBytes, process.nowMs)) return
     this.send(process, other.process, undefined, undefined, packet('LINK_PING', {}, probeHeader))

@@ -42,6 +42,7 @@ export interface ProcessContext extends SimContext {
     refresh(process: SimProcess): void
     homeOf(endpoint: EndpointId): SimProcess | undefined
     windowBytes(process: SimProcess, to: EndpointId): number
+    queueMs(process: SimProcess, to: EndpointId): number
     send(
       process: SimProcess,
       home: SimProcess,

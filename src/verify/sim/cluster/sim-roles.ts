@@ -269,6 +269,7 @@ function replica(
   replicaWatch.store(store, site, () => api)
   const voters = world.topology.foundersOf(group).map(founder => founder.replicaId)
   const learners = voters.includes(replicaId) ? [] : [replicaId]
+  const peer = (id: number): EndpointId => `${endpoint.slice(0, endpoint.lastIndexOf('/'))}/${id}`
   const make = (): ReplicaApi =>
     createReplica({
       ...ports,
@@ -292,8 +293,8 @@ function replica(
       trim: { trailingEntries: world.swarm.trailingEntries, trailingBytes },
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
       roundTripMs: () => 2 * world.swarm.latencyMinMs,
-      windowBytes: id =>
-        process.windowBytes(`${endpoint.slice(0, endpoint.lastIndexOf('/'))}/${id}`),
+      windowBytes: id => process.windowBytes(peer(id)),
+      queueMs: id => world.network.queueMs(process, peer(id)),
       wake: () => process.wake(endpoint)
     })
   const made = tampering.createReplica?.(make, site) ?? make()
