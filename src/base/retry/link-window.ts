@@ -75,7 +75,8 @@ export class LinkWindow {
     const before = this.#answered ?? { atMs: nowMs, sentBytes: probe.sentBytes }
     this.#answered = { atMs: nowMs, sentBytes }
     this.#recentBytes *= Math.exp((before.atMs - nowMs) / recentMs)
-    this.#recentBytes += sentBytes - before.sentBytes
+    const recentShare = recentMs / Math.max(nowMs - before.atMs, recentMs)
+    this.#recentBytes += recentShare * (sentBytes - before.sentBytes)
     const roundTripMs = nowMs - probe.atMs
     this.#baseMs = Math.min(this.#baseMs, roundTripMs)
     const delayMs = roundTripMs - this.#baseMs - lagMs
