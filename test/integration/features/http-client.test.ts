@@ -266,13 +266,10 @@ describe('sync', () => {
       return fetch(`${near}/v1/events?device=d`, { headers })
     }
     const token = cluster.token('hasty')
-    const answers = await Promise.all(Array.from({ length: 30 }, () => open(token)))
-    await new HttpUser('hasty', token).sync({ waitSeconds: 0 })
-    const texts = await Promise.all(answers.map(answer => answer.text()))
-    expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200]))
-    expect(texts).toContainEqual(
-      expect.stringMatching(/^retry: \d+\nevent: problem\n.*"retry":true/)
-    )
+    await new HttpUser('hasty', token).post('get-key', { padding: 'a'.repeat(1_000_000) })
+    const refused = await open(token)
+    expect(refused.status).toBe(200)
+    expect(await refused.text()).toMatch(/^retry: \d+\nevent: problem\n.*"retry":true/)
     expect((await open(cluster.token('hasty', -1))).status).toBe(401)
   })
 
@@ -402,6 +399,35 @@ describe('a call with a token', () => {
     const answers = await Promise.all(Array.from({ length: 8 }, () => ned.post('sync', junk)))
     const codes = answers.map(({ code }) => code)
     expect(codes.filter(code => code !== 'RATE_LIMITED')).toEqual(['BAD_REQUEST'])
+  })
+
+  it('is refused before it is converted if it has too many values', async () => {
+    const uids = { group: 'absent', uids: Array(260_000).fill('a') }
+    const fields = { to: 'max', content: { fields: { a: Array(346_000).fill({}) } } }
+    const answers = [
+      await new HttpUser('oli').post('remove-group-members', uids),
+      await new HttpUser('pam').post('send-message', fields)
+    ]
+    expect(answers.map(({ code }) => code)).toEqual(['REQUEST_TOO_LARGE', 'REQUEST_TOO_LARGE'])
+  })
+
+  it('gets few large pages at once, and all messages by their tokens', async () => {
+    const logic = cluster.logicClient()
+    const append = (uid: string, body: string) => logic.append({ uid, to: 'writer', body })
+    await Promise.all(Array.from({ length: 24 }, () => append('quin', 'a'.repeat(65_000))))
+    await Promise.all(Array.from({ length: 6 }, () => append('ray', '\u0001'.repeat(65_000))))
+    const ray = new HttpUser('ray')
+    const pages = Array.from({ length: 40 }, () => ray.post('list-messages', { to: 'writer' }))
+
+    const quin = new HttpUser('quin')
+    const newer = await quin.call('list-messages', { to: 'writer' })
+    const older = await quin.call('list-messages', { to: 'writer', pageToken: newer.nextPageToken })
+    expect(older.messages.length + newer.messages.length).toBe(24)
+    expect([older.messages[0].msgid, older.nextPageToken]).toEqual([1, undefined])
+    expect((await api.listMessages({ uid: 'quin', to: 'writer' })).messages).toHaveLength(24)
+
+    const codes = (await Promise.all(pages)).map(({ code }) => code)
+    expect(new Set(codes)).toEqual(new Set([undefined, 'RATE_LIMITED']))
   })
 
   it('reads and leaves a group of another tenant, but does not write to it', async () => {

@@ -141,7 +141,7 @@ export class Deliveries {
   writeRoom(room: string, messages: readonly RoomMessage[], areKept: boolean): void {
     const { uid, wire, subscriptions, metrics } = this.#parts
     for (const message of messages) {
-      if (!this.#isOpen || (!areKept && wire.backlogBytes > backlogBytesMax)) {
+      if (!this.#isOpen || (!areKept && (wire.backlogBytes > backlogBytesMax || !wire.mayWork()))) {
         metrics.count('room_skipped_total')
         continue
       }
@@ -149,6 +149,7 @@ export class Deliveries {
       for (const match of subscriptions.matches(publication.topic, message.from === uid)) {
         this.#send({ ...packetOf(publication, match), retain: areKept })
       }
+      wire.debit(publication.workBytes)
     }
   }
 
@@ -180,10 +181,13 @@ export class Deliveries {
   #packetsOf(session: string, message: Message): Unsent[] {
     // A gap without its PUBACK must be reported again from its start.
     const place = { session, msgid: isBreak(message) ? lastBefore(message) + 1 : message.msgid }
-    return this.#matchesOf(session, message).map(([publication, match]) => {
+    const matches = this.#matchesOf(session, message)
+    const packets = matches.map(([publication, match]) => {
       const packet = { ...packetOf(publication, match), dup: this.#mayRepeat && match.qos === 1 }
       return { packet, place, isGap: isBreak(message) }
     })
+    this.#parts.wire.debit(matches[0]?.[0].workBytes ?? 0)
+    return packets
   }
 
   #writeUnsent(): void {
@@ -218,7 +222,7 @@ export class Deliveries {
   }
 
   #hasRoom(): boolean {
-    return this.#unsent.length === 0 && this.#mayWrite()
+    return this.#unsent.length === 0 && this.#mayWrite() && this.#parts.wire.mayWork()
   }
 
   #nextPacketId(): number {

@@ -1,6 +1,8 @@
 import type { ServerResponse } from 'node:http'
 import { EventSchema, type Problem } from '../../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '../../../net/rpc/plain.ts'
+import { workOfValue } from '../../../protocol/work/work.ts'
+import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { jsonOf } from '../wire.ts'
 import type { SyncEvent } from './events.ts'
 
@@ -29,6 +31,10 @@ export class EventStream {
     if (!this.#response.headersSent) this.#writeHead(retryMs)
     const data = event && `data: ${JSON.stringify(jsonOf(EventSchema, event))}\n`
     this.#response.write(`id: ${position}\n${data ?? ''}\n`)
+    const work = currentWork()
+    work?.debit(Math.max(workOfValue(event), data?.length ?? 0))
+    // A stream keeps nothing of what it has read for earlier events.
+    work?.release()
   }
 
   /** The client connects again after the pause that the problem asks for. */

@@ -10,6 +10,7 @@ import { HighWaterMark } from '../../../sdk/client/receiving/high-water-mark.ts'
 import { type Deliver, defaultInboxOptions, Inbox } from '../../../sdk/client/receiving/inbox.ts'
 import { defaultOutboxOptions, Outbox } from '../../../sdk/client/sending/outbox.ts'
 import { type ReadReceived, readMissed } from '../../features/bots/missed-messages.ts'
+import { uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'
 import { cursorBytes, type StoredSession } from '../../foundation/devices/stored-session.ts'
@@ -96,7 +97,7 @@ export class SyncDevice {
         nowMs,
         wallMs,
         token: done => done(issue?.() ?? secret),
-        dial: (_, events) => this.#dial(events),
+        dial: (_, events) => uncharged(() => this.#dial(events)),
         onState: (state, error) => this.#onState(state, error),
         onCluster: cluster => void this.#onCluster(cluster),
         onStarted: stored.isResumed ? undefined : () => this.#onStarted()

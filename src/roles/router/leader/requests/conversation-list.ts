@@ -27,6 +27,8 @@ type Answer = PayloadOf<'CONVERSATIONS_OK'>
 export const conversationsMax = 200
 /** Size of a conversation in an answer, without the body of its message. */
 const overheadBytes = 320
+/** Conversations that one step of a page reads. */
+const stepConversations = 32
 const typicalPositionBytes = 160
 
 /** Reads the sessions of a user in the order of their newest content messages, in pages. */
@@ -58,9 +60,12 @@ export class ConversationList {
       following = merged([...following, ...stored, ...order.after(begin, size + 1)])
     }
     const conversations: Answer['conversations'] = []
+    const { work } = this.#parts
+    const startBytes = work.ofRequest
     let bytes = 0
     let passed = 0
     for (; passed < Math.min(size, following.length); passed++) {
+      if (passed > 0 && passed % stepConversations === 0) yield
       const { session } = following[passed]!
       const participant = listedParticipant(this.#parts, uid, session)
       const preview = participant?.preview(this.#parts.rows)
@@ -71,10 +76,10 @@ export class ConversationList {
       }
       const { row } = participant
       const stored = this.#preview(row, preview.msgid, preview.atMs)
-      const view = messageViewOf(this.#parts, row, uid)
-      const message = view.show(stored)
-      bytes += overheadBytes + messageBytes(message) + view.takeWorkBytes()
-      if (conversations.length > 0 && bytes > this.#limits.pageBytes) break
+      const message = messageViewOf(this.#parts, row, uid).show(stored)
+      bytes += overheadBytes + messageBytes(message)
+      const isFull = Math.max(bytes, work.ofRequest - startBytes) > this.#limits.pageBytes
+      if (conversations.length > 0 && isFull) break
       const state = shownState(this.#parts, uid, participant)
       const group = participant.summary(stored)
       conversations.push({ state, message, ...(group && { group }) })
@@ -92,7 +97,7 @@ export class ConversationList {
   ): Generator<Wait, ListPosition[]> {
     // One read, so that a conversation that moves meanwhile is not missed.
     for (let maxBytes = count * typicalPositionBytes; ; maxBytes *= 4) {
-      const page = yield* readPage(this.#parts.replica, {
+      const page = yield* readPage(this.#parts, {
         ...positionsAfter(user, begin),
         maxBytes
       })

@@ -17,7 +17,13 @@ import type { SessionRoute } from '../session-routes.ts'
 /** Size of a message in an answer, without its body. */
 export const messageOverheadBytes = 160
 
-/** `whole`: the page ends with the latest message. */
+/** Messages that one step of a long page reads. */
+const stepMessages = 128
+
+/**
+ * `bytes`: the size of the page, or the work on its rows if that is more. `whole`: the page ends
+ * with the latest message.
+ */
 export interface ReadPage {
   readonly page: Page
   readonly bytes: number
@@ -48,13 +54,15 @@ export class MessagePages {
     ranges = allMessages,
     view?: MessageView
   ): ReadPage {
-    const { machine, rows } = this.#parts
+    const { machine, rows, work } = this.#parts
     const { latest, first: oldest } = machine.sessions.get(rows, slot, session)
     const clearedTo = view?.reader.clearedTo ?? 0
     const first = clearedTo === 0 ? oldest : Math.max(oldest, clearedTo + 1)
     const page: Page = { session, first, latest, messages: [] }
     const { messages } = page
     const count = Math.min(limit, this.#limits.pageMessages)
+    const startBytes = work.bytes
+    let sizeBytes = 0
     let bytes = 0
     for (const range of ranges) {
       const to = Math.min(range.to, latest)
@@ -65,9 +73,8 @@ export class MessagePages {
         if (found.msgid > to) break
         const stored = decodeMessage(found.row)
         const message = view?.show(stored) ?? stored
-        const workBytes = view?.takeWorkBytes() ?? 0
-        bytes +=
-          Math.max(found.row.length, messageBytes(message)) + workBytes + messageOverheadBytes
+        sizeBytes += Math.max(found.row.length, messageBytes(message)) + messageOverheadBytes
+        bytes = Math.max(sizeBytes, work.bytes - startBytes)
         if (messages.length > 0 && bytes > limitBytes) return { page, bytes, whole: false }
         messages.push(message)
         msgid = found.msgid + 1
@@ -112,5 +119,60 @@ export class MessagePages {
     const first = page.first && Math.max(Math.min(page.first, latest + 1), ranges[0]!.from)
     const shown = { session: row.session, first, latest, messages }
     return { page: shown, bytes, whole: whole && ranges.at(-1)!.to >= latest }
+  }
+
+  /**
+   * The same in steps, between which entries may be applied. The page ends with the latest message
+   * of its first step, so it shows at least the amendments up to its `latest`.
+   */
+  *ofUserInSteps(
+    uid: string,
+    participant: Pick<Participant, 'row' | 'latest'>,
+    ranges: readonly MsgidRange[],
+    from: number,
+    limit: number,
+    limitBytes: number
+  ): Generator<undefined, ReadPage> {
+    const { machine, rows } = this.#parts
+    const { slot, session } = participant.row
+    const { latest } = participant
+    const count = Math.min(limit, this.#limits.pageMessages)
+    let read = this.ofUser(
+      uid,
+      participant,
+      ranges,
+      from,
+      Math.min(count, stepMessages),
+      limitBytes
+    )
+    const { page } = read
+    const { messages } = page
+    const known = ranges.map(range => ({ ...range, to: Math.min(range.to, latest) }))
+    let { bytes, whole } = read
+    for (
+      let full = stepMessages;
+      !whole && messages.length === full && full < count;
+      full += stepMessages
+    ) {
+      yield
+      const now = { row: machine.sessions.get(rows, slot, session), latest }
+      const next = messages.at(-1)!.msgid + 1
+      read = this.ofUser(
+        uid,
+        now,
+        known,
+        next,
+        Math.min(count - full, stepMessages),
+        limitBytes - bytes
+      )
+      // Messages that have expired meanwhile would leave a gap.
+      if (read.page.first > next) break
+      // Only the first message of the whole page may exceed its size.
+      if (read.page.messages.length === 1 && bytes + read.bytes > limitBytes) break
+      messages.push(...read.page.messages)
+      bytes += read.bytes
+      whole = read.whole
+    }
+    return { page, bytes, whole }
   }
 }
