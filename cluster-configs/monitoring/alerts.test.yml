@@ -179,6 +179,58 @@ tests:
         exp_samples:
           - { value: 1, labels: '{cluster="c",node="n1",id="t1",severity="warning"}' }
 
+  - name: DiskHangs
+    interval: 1m
+    input_series:
+      - series: ringset_hung_disk_write_seconds{cluster="c",node="n1"}
+        values: 6x5
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetDiskHangs",alertstate="firing"}
+        eval_time: 0m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetDiskHangs",alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",node="n1",severity="critical"}' }
+
+  - name: SlowDisk
+    interval: 1m
+    input_series:
+      - series: ringset_slow_disk_write_seconds{cluster="c",node="n1"}
+        values: 6x5
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetSlowDisk",alertstate="firing"}
+        eval_time: 1m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetSlowDisk",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",node="n1",severity="warning"}' }
+
+  - name: ProcessStarved
+    interval: 1m
+    input_series:
+      - series: ringset_starved_process_lag_seconds{cluster="c",node="n1"}
+        values: 6x5
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetProcessStarved",alertstate="firing"}
+        eval_time: 1m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetProcessStarved",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",node="n1",severity="warning"}' }
+
+  - name: SlowLink
+    interval: 1m
+    input_series:
+      - series: ringset_slow_link_bytes_per_second{cluster="c",node="n1",peer="n2"}
+        values: 6x5
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetSlowLink",alertstate="firing"}
+        eval_time: 1m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetSlowLink",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",node="n1",peer="n2",severity="warning"}' }
+
   - name: DiskAboveWatermark
     interval: 1m
     input_series:

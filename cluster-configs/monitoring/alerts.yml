@@ -88,6 +88,38 @@ groups:
 
   - name: ringset-machines
     rules:
+      - alert: RingsetDiskHangs
+        expr: ringset_hung_disk_write_seconds
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "A write of {{ $labels.node }} has not finished after {{ $value | humanizeDuration }}."
+          description: Check the disk and the kernel log. Its groups tolerate one failure less.
+
+      - alert: RingsetSlowDisk
+        expr: ringset_slow_disk_write_seconds
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A synced write of {{ $labels.node }} takes {{ $value | humanizeDuration }}."
+          description: Move other programs off the disk, or use a faster one.
+
+      - alert: RingsetProcessStarved
+        expr: ringset_starved_process_lag_seconds
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node }} lacks processor time, and reacts up to {{ $value | humanizeDuration }} late."
+          description: Run ringset doctor, which tells a quota, other programs and the host apart.
+
+      - alert: RingsetSlowLink
+        expr: ringset_slow_link_bytes_per_second
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The link from {{ $labels.node }} to {{ $labels.peer }} carries only {{ $value | humanize }}B/s."
+          description: Transfers continue at this rate. If it is unexpected, check the network.
+
       - alert: RingsetDiskAboveWatermark
         expr: |
           1 - ringset_disk_free_bytes / ringset_disk_size_bytes

@@ -4,6 +4,11 @@ import { reportsRefillMs } from '../operations/doctor/archive-checks.ts'
 import { pendingDeletions, untrustedClocks } from '../operations/doctor/deletion-checks.ts'
 import { publicExpiryMs } from '../operations/doctor/security-checks.ts'
 import { impairedSets, unstableGroups } from '../operations/doctor/service-checks.ts'
+import {
+  type Resource,
+  shortageRemedies,
+  shortagesIn
+} from '../operations/doctor/shortage-checks.ts'
 import type { Alert } from '../protocol/records/operator-records.ts'
 import type { NodeStatus } from '../services/control/control-source.ts'
 import { ackQuantileMs } from '../services/control/history.ts'
@@ -63,6 +68,17 @@ const watermark = (resource: 'cpu' | 'memory' | 'disk', name: string) =>
     (_, figures, { watermarks }) =>
       (figures[`${resource}Share`] ?? 0) > watermarks[`${resource}Percent`] / 100
   )
+
+const sentence = (text: string): string => `${text[0]!.toUpperCase()}${text.slice(1)}.`
+
+function shortageRule(resource: Resource, isHung = false): AlertRule {
+  const cases: AlertRule['cases'] = ({ sample }) =>
+    shortagesIn(sample)
+      .filter(it => it.resource === resource && it.isHung === isHung)
+      .map(({ node, peer, text }) => [peer === '' ? node : `${node} to ${peer}`, sentence(text)])
+  const remedy = sentence(shortageRemedies[resource])
+  return isHung ? rule('critical', 0.5, remedy, cases) : rule('warning', 2, remedy, cases)
+}
 
 /** The rules of cluster-configs/monitoring/alerts.yml, for clusters without Prometheus. */
 export const alertRules: Readonly<Record<string, AlertRule>> = {
@@ -129,6 +145,10 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
     'Add a set, or a gateway if its process uses a whole core.',
     perNode('refuses messages because of overload', (_, { shed = 0 }) => shed > 0)
   ),
+  DiskHangs: shortageRule('disk', true),
+  SlowDisk: shortageRule('disk'),
+  ProcessStarved: shortageRule('processor'),
+  SlowLink: shortageRule('link'),
   DiskAboveWatermark: rule('warning', 5, 'Enlarge it, or add a set.', watermark('disk', 'disk')),
   DiskNearlyFull: rule(
     'critical',

@@ -99,6 +99,8 @@ export class PacketStream implements TransportOwner {
   #held: HeldFrames | undefined
   /** The owner calls `flush` regularly, so packets that `mayWait` cause no write. */
   isFlushedRegularly = false
+  /** The bytes of all frames that `send` has queued. */
+  sentBytes = 0
 
   /** @param limitBytes largest frame that is accepted before `authenticated`. */
   constructor(transport: Transport, owner: StreamOwner, turn: WriteTurn, limitBytes: number) {
@@ -143,9 +145,13 @@ export class PacketStream implements TransportOwner {
     if (!this.transport.writable) return false
     const writer = this.#open(packet)
     const start = writer.length
-    if (encodeFrame(writer, packet, to, from, clusterTag, epoch, table) <= limitBytes) return true
-    writer.truncate(start)
-    return false
+    const sizeBytes = encodeFrame(writer, packet, to, from, clusterTag, epoch, table)
+    if (sizeBytes > limitBytes) {
+      writer.truncate(start)
+      return false
+    }
+    this.sentBytes += sizeBytes
+    return true
   }
 
   /**

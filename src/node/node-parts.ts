@@ -5,6 +5,7 @@ import type { PeerNetwork } from '../net/peers/peer-network.ts'
 import type { TableKeeper } from '../protocol/table/table-keeper.ts'
 import type { NodeFaults } from './faults/node-faults.ts'
 import type { DiskGuard } from './guards/disk-guard.ts'
+import type { ShortageGuard } from './guards/shortage-guard.ts'
 import type { LiveSettings } from './live-settings.ts'
 import type { NodeSecrets } from './node-secrets.ts'
 import type { MetricsRegistry } from './observe/metrics.ts'
@@ -28,6 +29,7 @@ export interface NodeParts {
   readonly network: PeerNetwork
   readonly runner: RoleRunner
   readonly disk: DiskGuard
+  readonly shortages: ShortageGuard
   /** The files of messages, unless the cluster keeps them in an S3 store. */
   readonly filesFolder: string
   /** Defined if the ports for clients are encrypted. */

@@ -5,6 +5,7 @@ import { performance } from 'node:perf_hooks'
 import { RingsetError } from '../base/errors.ts'
 import type { Clock, Log, Metrics } from '../base/ports.ts'
 import { Prng } from '../base/prng.ts'
+import { RecurringLag } from '../base/retry/recurring-lag.ts'
 import { version } from '../base/version.ts'
 import { dataFolder } from '../config/data-folder.ts'
 import { shareDescriptors } from '../config/descriptors.ts'
@@ -33,6 +34,7 @@ import { crash } from './faults/process-faults.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
 import { LagGuard, lagGuardOptions } from './guards/lag-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
+import { ShortageGuard } from './guards/shortage-guard.ts'
 import { refuseHiddenLoopback } from './listen-address.ts'
 import { LiveSettings } from './live-settings.ts'
 import { shareMemory } from './memory.ts'
@@ -46,6 +48,7 @@ import { createLog } from './observe/log.ts'
 import { LogRotation } from './observe/log-rotation.ts'
 import { createMetrics } from './observe/metrics.ts'
 import { ProcessMeter } from './observe/process-meter.ts'
+import { ProcessorMeter } from './observe/processor-meter.ts'
 import { Placement } from './placement.ts'
 import { RoleRunner, type TurnLinks } from './role-runner.ts'
 import { buildRoles, type NodeRoles } from './roles.ts'
@@ -110,6 +113,7 @@ export class Node implements RunningNode {
   readonly #log: Log
   readonly #metrics = createMetrics()
   readonly #meter = new ProcessMeter()
+  readonly #lag = new RecurringLag()
   readonly #keeper: TableKeeper
   readonly #cache: TableCache
   readonly #network: PeerNetwork
@@ -174,6 +178,7 @@ export class Node implements RunningNode {
       random: new Prng(bootId, 'network'),
       turnEnd: this.#runner.turnEnd,
       faults: faults?.links,
+      lagMs: () => this.#lag.lagMs(performance.now()),
       hints: () => this.#roles?.hints() ?? [],
       onDial: (address, failure) => this.#onDial(address, failure),
       onPacket: (to, from, packet) => {
@@ -199,6 +204,7 @@ export class Node implements RunningNode {
       network: this.#network,
       runner: this.#runner,
       disk: this.#diskGuard,
+      shortages: this.#guardShortages(),
       filesFolder: config.files.folder ?? dataFolder(options.dataDirectory).filesFolder,
       certificate,
       faults
@@ -258,6 +264,21 @@ export class Node implements RunningNode {
       nowMs: clock.nowMs,
       handOver: () => this.#roles?.handOver(true) ?? []
     })
+  }
+
+  #guardShortages(): ShortageGuard {
+    const processor = new ProcessorMeter()
+    const read = () => {
+      const nowMs = performance.now()
+      return {
+        writes: this.#database?.writeTimes() ?? { pendingMs: 0, recentMs: 0 },
+        lagMs: this.#lag.lagMs(nowMs),
+        processor: processor.shares(nowMs),
+        congestions: this.#network.congestions(),
+        uptimeMs: nowMs
+      }
+    }
+    return new ShortageGuard(read, this.#log)
   }
 
   #onDial(address: string, failure: DialFailure | undefined): void {
@@ -348,6 +369,7 @@ export class Node implements RunningNode {
       this.#guards = new Periodic(guardMs, () => {
         repairGuard.check()
         history.check()
+        this.#parts.shortages.check()
         if (++checks % idleDiskChecks !== 0 && this.#runner.isIdle && !this.#diskGuard.low) return
         void this.#diskGuard.check()
         void rotation.check()
@@ -378,7 +400,8 @@ export class Node implements RunningNode {
     const unreadiness = (gateway?: string): string[] => {
       if (this.#stopping !== undefined) return ['the node is stopping']
       if (this.#control === undefined) return ['the node is starting']
-      return readiness.reasons(this.#keeper.view(), this.#roles!, gateway)
+      const shortages = this.#parts.shortages.check()
+      return readiness.reasons(this.#keeper.view(), this.#roles!, shortages, gateway)
     }
     return openMonitorPort({
       at: { host: node.monitorHost, port: node.monitorPort },
@@ -427,6 +450,7 @@ export class Node implements RunningNode {
   #onLate(lateMs: number): void {
     this.#meter.late(lateMs)
     const nowMs = performance.now()
+    this.#lag.late(nowMs, lateMs)
     let shedMessages = 0
     for (const { counts } of this.#roles?.transfers ?? []) {
       shedMessages += counts.value('transfer_shed_messages_total')

@@ -521,7 +521,9 @@ class RoleBuilder implements NodeRoles {
       send: network.send.bind(network, self),
       table: keeper.view.bind(keeper),
       flushIn: delayMs => runner.wakeIn(self, delayMs),
-      processorWait: () => this.#processorWait.share()
+      processorWait: () => this.#processorWait.share(),
+      windowBytes: to => network.windowBytes(to),
+      lagMs: peer => network.lagWithMs(peer)
     }
   }
 
@@ -553,6 +555,8 @@ class RoleBuilder implements NodeRoles {
       trim: { trailingEntries, trailingBytes },
       reluctant: () => disk.low,
       roundTripMs: id => network.roundTripMs(`${group}/${id}`),
+      queueMs: id => network.queueMs(`${group}/${id}`),
+      windowBytes: id => network.windowBytes(`${group}/${id}`),
       damaged: () => this.#database.damage() !== undefined,
       spareBytes: () => disk.spareBytes,
       wake: () => runner.wake(self.role())

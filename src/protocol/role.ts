@@ -33,6 +33,13 @@ export interface RoleEnv extends Clock {
    * this process waited for a processor.
    */
   processorWait(): number
+  /**
+   * How many bytes a transfer may have in flight to `to`, so that other packets on that link do not
+   * wait long: see `LinkWindow`. Infinity without a link, and within this process.
+   */
+  windowBytes(to: EndpointId): number
+  /** The longer `RecurringLag` of this process and that of `peer`. */
+  lagMs(peer: EndpointId): number
 }
 
 /**

@@ -3,6 +3,8 @@ import type { ReplicaId } from './types.ts'
 
 /** Appends under way to one follower: a ring of (last index, bytes), oldest first. */
 export class Inflight {
+  /** A further limit of the bytes, which follows the speed of the link. */
+  windowBytes = Number.POSITIVE_INFINITY
   readonly #limitMessages: number
   readonly #limitBytes: number
   readonly #indexes: number[] = []
@@ -24,8 +26,13 @@ export class Inflight {
     return this.#bytes
   }
 
+  /** The bytes that may still be sent. */
+  get roomBytes(): number {
+    return Math.min(this.#limitBytes, this.windowBytes) - this.#bytes
+  }
+
   full(): boolean {
-    return this.#count >= this.#limitMessages || this.#bytes >= this.#limitBytes
+    return this.#count >= this.#limitMessages || this.roomBytes <= 0
   }
 
   /** The caller must have checked `full`: a further append would overwrite the oldest one. */

@@ -183,6 +183,8 @@ export interface RaftCore {
   /** A commit is overdue: all followers get their entries at once, until the next commit. */
   sendToAll(): void
   reportUnreachable(peer: ReplicaId): void
+  /** Limits the bytes of the unanswered appends to each follower, within `maxInflightBytes`. */
+  setWindows(windowBytes: (peer: ReplicaId) => number): void
   /**
    * The group is abandoned, and this replica provides its remaining data: all entries of its log
    * count as committed, whether other replicas have them or not. Call it repeatedly while entries

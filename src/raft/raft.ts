@@ -301,6 +301,10 @@ export class Raft implements RaftCore {
     reportUnreachable(this.#state, peer)
   }
 
+  setWindows(windowBytes: (peer: ReplicaId) => number): void {
+    for (const { id, inflight } of this.#state.others) inflight.windowBytes = windowBytes(id)
+  }
+
   abandon(): void {
     const state = this.#state
     if (state.role !== 'follower' || state.leader !== 0) state.becomeFollower(state.term, 0)

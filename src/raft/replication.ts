@@ -87,7 +87,8 @@ function sendAppend(state: RaftState, member: Progress, full = true): boolean {
     return false
   }
   const window = member.state === 'replicate' && member.inflight.full()
-  const entries = window || !full ? [] : log.entries(member.next, config.maxMessageBytes)
+  const maxBytes = Math.min(config.maxMessageBytes, member.inflight.roomBytes)
+  const entries = window || !full ? [] : log.entries(member.next, maxBytes)
   member.verify = false
   member.sentCommit = Math.max(member.sentCommit, Math.min(log.commit, prevIndex + entries.length))
   if (entries.length > 0 && member.state === 'replicate') {

@@ -5,7 +5,7 @@ import type { Log, Metrics } from '../base/ports.ts'
 import type { GroupStore } from '../raft/replica/store.ts'
 import { prepareFormat } from './data-format.ts'
 import type { DiskFaults } from './disk-faults.ts'
-import { type BatchSource, DiskWriter } from './disk-writer.ts'
+import { type BatchSource, DiskWriter, type WriteTimes } from './disk-writer.ts'
 import type { GroupState } from './group-state.ts'
 import { type GroupStoreParts, LevelGroupStore } from './group-store.ts'
 import { HeldFiles } from './held-files.ts'
@@ -78,6 +78,7 @@ export interface Database {
    * @param groupId at most 200 bytes of UTF-8
    */
   group(groupId: string): Promise<GroupStore>
+  writeTimes(): WriteTimes
   /** Damage found by the scrub. The database stays in use as long as possible. */
   damage(): RingsetError | undefined
   /**
@@ -249,6 +250,10 @@ class LevelDatabase implements Database {
       onPass: () => meta.write(() => meta.write(() => {}))
     })
     this.#scrub.start()
+  }
+
+  writeTimes(): WriteTimes {
+    return this.#parts!.writer.times()
   }
 
   damage(): RingsetError | undefined {

@@ -39,6 +39,16 @@ export interface DiskWriterParts {
   fail(error: RingsetError): void
 }
 
+/** How long the writes of a database take. */
+export interface WriteTimes {
+  /** Since the start of the write in progress; 0 without one. */
+  readonly pendingMs: number
+  /** The median of the last synced writes; 0 if there has been none for a minute. */
+  readonly recentMs: number
+}
+
+const recentSyncs = 5
+const recentForMs = 60_000
 const floorSteps = 8
 /** The memory of a larger batch is not kept for the next one. */
 const keptBatchBytes = 1024 * 1024
@@ -76,6 +86,10 @@ export class DiskWriter {
   #served: (() => void)[] | undefined
   #isSynced = false
   #startMs = 0
+  /** A ring of the durations of the last synced writes. */
+  readonly #syncsMs = new Float64Array(recentSyncs)
+  #syncs = 0
+  #syncedAtMs = 0
   #busy = false
   #scheduled = false
   #failed = false
@@ -96,6 +110,15 @@ export class DiskWriter {
   /** All batches up to this one are on disk. */
   get durableSequence(): number {
     return this.#durableSequence
+  }
+
+  times(): WriteTimes {
+    const nowMs = performance.now()
+    const isRecent = nowMs - this.#syncedAtMs < recentForMs
+    return {
+      pendingMs: this.#busy ? nowMs - this.#startMs : 0,
+      recentMs: isRecent ? this.#syncsMs.toSorted()[recentSyncs >> 1]! : 0
+    }
   }
 
   /** Includes a source in the digest that has nothing to write. */
@@ -175,6 +198,7 @@ export class DiskWriter {
     }
     this.#stageSuper(batch)
     this.#parts.reads.willWrite(this.#sequence, batch.rowHashes, batch.sizeBytes)
+    this.#startMs = performance.now()
     if (batch.metaFirst) this.#parts.meta.write(this.#write)
     else this.#write()
   }
@@ -215,7 +239,6 @@ export class DiskWriter {
 
   readonly #write = (): void => {
     if (this.#failed) return
-    this.#startMs = performance.now()
     const written =
       this.#parts.faults?.write(this.#batch, this.#isSynced) ?? this.#batch.write(this.#isSynced)
     written.then(this.#wrote, this.#fail)
@@ -228,8 +251,13 @@ export class DiskWriter {
     metrics.count(sync ? 'storage_synced_batches_total' : 'storage_unsynced_batches_total')
     metrics.count('storage_written_bytes_total', this.#batch.sizeBytes)
     metrics.observe('storage_batch_operations', this.#batch.operations)
-    metrics.observe('storage_batch_ms', performance.now() - this.#startMs)
-    if (sync) this.#durableSequence = this.#sequence
+    const nowMs = performance.now()
+    metrics.observe('storage_batch_ms', nowMs - this.#startMs)
+    if (sync) {
+      this.#durableSequence = this.#sequence
+      this.#syncsMs[this.#syncs++ % recentSyncs] = nowMs - this.#startMs
+      this.#syncedAtMs = nowMs
+    }
     for (let i = 0; i < this.#sources.length; i++) {
       const { source, isWritten } = this.#sources[i]!
       if (isWritten) source.wrote()

@@ -89,6 +89,7 @@ export function facts(change: Partial<RunFacts> = {}): RunFacts {
     failures: [],
     deaths: [],
     wrongOnline: [{ fault: 0, transfer: 's1-t1', ms: 700 }],
+    outages: [],
     usersBack: [{ fault: 0, transfer: 's1-t1', ms: [80, 300] }],
     gatewaysOf: uid => (uid === 'a' ? 's1-t1' : ''),
     electionMinMs: 250,

@@ -28,6 +28,8 @@ export class FakeRoleEnv implements RoleEnv {
   readonly flushesIn: number[] = []
   /** Result of `processorWait`. */
   waitShare = 0
+  /** Results of `windowBytes` and `lagMs`. */
+  link = { windowBytes: Number.POSITIVE_INFINITY, lagMs: 0 }
   /** Sends to these endpoints are dropped. */
   readonly unreachable = new Set<EndpointId>()
   view: () => TableView = () => emptyTableView
@@ -66,6 +68,14 @@ export class FakeRoleEnv implements RoleEnv {
 
   processorWait(): number {
     return this.waitShare
+  }
+
+  windowBytes(): number {
+    return this.link.windowBytes
+  }
+
+  lagMs(): number {
+    return this.link.lagMs
   }
 
   /** Returns the packets since the last call. */

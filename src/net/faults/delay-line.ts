@@ -103,6 +103,18 @@ export class DelayLine {
 
   /** @param bytes must not be changed by the caller afterwards; undefined: end of the stream. */
   push(bytes: Buffer | undefined): void {
+    if (!bytes?.length || this.#plan.bytesPerSecond === 0) this.#add(bytes)
+    else {
+      // On a slow link, the receiver sees the beginning of a large write long before its end.
+      const partBytes = Math.max(segmentBytes, Math.floor(this.#plan.bytesPerSecond / 20))
+      for (let at = 0; at < bytes.length; at += partBytes) {
+        this.#add(bytes.subarray(at, at + partBytes))
+      }
+    }
+    this.#run()
+  }
+
+  #add(bytes: Buffer | undefined): void {
     const nowMs = this.#ports.nowMs()
     const { bytesPerSecond, delayMs, jitterMs } = this.#plan
     const sizeBytes = bytes?.length ?? 0
@@ -111,7 +123,6 @@ export class DelayLine {
     const lateMs = delayMs + jitterMs * this.#ports.random() + this.#resentMs(sizeBytes)
     this.#queue.push({ sentMs: this.#freeAtMs, lateMs, bytes })
     this.bytes += sizeBytes
-    this.#run()
   }
 
   /** Drops all data in transit. */

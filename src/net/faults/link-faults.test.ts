@@ -263,7 +263,8 @@ describe('a delay line', () => {
     const narrow = new Line({ bytesPerSecond: 500 }).push(50_000)
     narrow.time.advance(10_000)
     narrow.line.plan = { ...narrow.line.plan, bytesPerSecond }
-    expect(narrow.push(0).all()).toEqual([`50000 at ${atMs}`, `0 at ${atMs}`])
+    const arrived = narrow.push(1).all()
+    expect([arrived[0], arrived.at(-2)]).toEqual(['1460 at 2920', `360 at ${atMs}`])
   })
 
   it('reports when it is full and when it accepts data again', () => {
@@ -276,8 +277,8 @@ describe('a delay line', () => {
     narrow.line.plan = { ...narrow.line.plan, cut: true }
     expect(narrow.line.full).toBe(true)
     narrow.time.advance(10_000)
-    expect([narrow.arrived.length, narrow.rooms]).toEqual([1, 1])
+    expect([narrow.line.bytes, narrow.rooms]).toEqual([32 * 1024, 1])
     narrow.line.plan = { ...narrow.line.plan, cut: false }
-    expect([narrow.arrived.length, narrow.rooms]).toEqual([2, 2])
+    expect([narrow.line.bytes, narrow.rooms]).toEqual([0, 2])
   })
 })

@@ -26,6 +26,7 @@ async function openLink(nowMs: number): Promise<PeerLink> {
     limits: defaultPeerLimits,
     faults: undefined,
     nowMs: () => nowMs,
+    lagMs: () => 0,
     view: () => keeper.view(),
     announced: () => [],
     hints: () => [],

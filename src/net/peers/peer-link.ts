@@ -3,6 +3,7 @@ import type { TLSSocket } from 'node:tls'
 import { type ErrorCode, errorCodeOf, errorCodes } from '../../base/error-codes/error-codes.ts'
 import type { RingsetError } from '../../base/errors.ts'
 import { hostPort } from '../../base/host-port.ts'
+import { stretchedMs } from '../../base/retry/recurring-lag.ts'
 import { type Frame, linkIndex } from '../../protocol/packets/frame.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
@@ -35,6 +36,8 @@ export interface LinkHost {
   readonly limits: PeerLimits
   readonly faults: LinkFaults | undefined
   nowMs(): number
+  /** See `RecurringLag`. */
+  lagMs(): number
   view(): TableView
   announced(): AnnouncedEndpoint[]
   hints(): LeaderHint[]
@@ -105,6 +108,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
   #bytesWritten = 0
   #sentAtMs: number
   #period = 0
+  #statedDelaysMs = 0
   #suspectedAtMs = 0
 
   /** @param origin the address that this side connects to, or the client of an accepted link. */
@@ -203,7 +207,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
     if (this.#state === 'closing') {
       if (nowMs - this.#sinceMs > closingMs) this.destroy()
     } else if (this.#state !== 'open') {
-      if (nowMs - this.#sinceMs > limits.handshakeTimeoutMs) this.fail('HANDSHAKE_TIMEOUT')
+      const timeoutMs = stretchedMs(limits.handshakeTimeoutMs, 2 * this.#host.lagMs())
+      if (nowMs - this.#sinceMs > timeoutMs) this.fail('HANDSHAKE_TIMEOUT')
     } else if (this.#isSilent(nowMs, limits)) {
       this.destroy()
     } else {
@@ -213,12 +218,16 @@ export class PeerLink implements StreamOwner, ProcessLink {
   }
 
   #isSilent(nowMs: number, limits: PeerLimits): boolean {
-    if (nowMs - this.#heardAtMs > limits.linkTimeoutMs) return true
-    return this.#suspectedAtMs > 0 && nowMs - this.#suspectedAtMs > limits.suspectMs
+    // The peer may share the starved machine of this process, and not have noticed it yet.
+    const { process } = this
+    const lagMs = Math.max(this.#host.lagMs(), process?.lagMs ?? 0, process?.queueMs ?? 0)
+    if (nowMs - this.#heardAtMs > stretchedMs(limits.linkTimeoutMs, lagMs)) return true
+    const suspectMs = stretchedMs(limits.suspectMs, lagMs)
+    return this.#suspectedAtMs > 0 && nowMs - this.#suspectedAtMs > suspectMs
   }
 
   /**
-   * Shows the peer that this process runs. All links are due at the same times, so that a process
+   * Shows the peer that this process runs, and with what delays. All links are due at the same times, so that a process
    * receives many packets in one turn.
    */
   #keepAlive(nowMs: number, limits: PeerLimits): void {
@@ -229,16 +238,16 @@ export class PeerLink implements StreamOwner, ProcessLink {
     if (bytesWritten !== this.#bytesWritten) {
       this.#bytesWritten = bytesWritten
       this.#sentAtMs = nowMs
-    } else if (due && nowMs - this.#sentAtMs >= limits.pingMs / 2) {
-      this.#sentAtMs = nowMs
-      this.#use?.shown(this.#host.view())
-      // The peer does the same, so no answer is needed.
-      this.process?.sendOwn(packet('LINK_PONG', {}), this)
     }
-  }
-
-  onPong(sequence: number): void {
-    this.process?.roundTrips.answered(sequence, this.#host.nowMs())
+    if (!due) return
+    const delaysMs = this.#host.lagMs() + (this.process?.ownQueueMs ?? 0)
+    const isQuiet = nowMs - this.#sentAtMs >= limits.pingMs / 2
+    if (!isQuiet && delaysMs === this.#statedDelaysMs) return
+    this.#sentAtMs = nowMs
+    this.#statedDelaysMs = delaysMs
+    this.#use?.shown(this.#host.view())
+    // The peer does the same, so no answer is needed.
+    this.process?.sendPong(this)
   }
 
   onFrame(frame: Frame): void {

@@ -5,6 +5,8 @@ import { ByteWriter } from '../../base/bytes.ts'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { assert, type RingsetError } from '../../base/errors.ts'
 import type { Instruments, Log, Metrics, Random } from '../../base/ports.ts'
+import type { Congestion } from '../../base/retry/link-window.ts'
+import { stretchedMs } from '../../base/retry/recurring-lag.ts'
 import type { CarryMode } from '../../protocol/carrier.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { encodeFrame, type Frame, linkIndex } from '../../protocol/packets/frame.ts'
@@ -49,6 +51,8 @@ export interface PeerNetworkOptions extends Instruments {
   readonly turnEnd?: TurnEnd
   /** Injects faults into links. */
   readonly faults?: LinkFaults | undefined
+  /** See `RecurringLag`. Default: 0. */
+  lagMs?(): number
   /** Leaders to report to a connecting process. At most 1,000 are sent. */
   hints?(): readonly LeaderHint[]
   /** See `LinkHost.secretIds`. Nodes compare them, and log a difference. */
@@ -231,14 +235,17 @@ export class PeerNetwork implements LinkHost {
    * is in use.
    */
   async listen(): Promise<HostPort> {
-    const { listen, credential } = this.#options
+    const { listen, credential, lagMs } = this.#options
+    const { limits } = this
     assert(listen !== undefined && this.#listener === undefined, 'listen once, with an address')
     this.#listener = new TlsListener({
       port: 'peer',
       credential,
       connections: this.limits.acceptedLinks,
       handshakes: this.limits.handshakes,
-      handshakeMs: this.limits.handshakeTimeoutMs,
+      get handshakeMs() {
+        return stretchedMs(limits.handshakeTimeoutMs, 2 * (lagMs?.() ?? 0))
+      },
       log: this.#log,
       nowMs: () => this.nowMs(),
       onAuthenticated: (socket, peer) => {
@@ -260,6 +267,31 @@ export class PeerNetwork implements LinkHost {
     const sequence = process?.roundTrips.nextProbe(this.nowMs())
     if (sequence !== undefined) process!.sendOwn(packet('LINK_PING', {}, { sequence }))
     return process?.roundTrips.estimateMs || undefined
+  }
+
+  /** See `RoleEnv.windowBytes`. */
+  windowBytes(id: EndpointId): number {
+    return this.#endpoints.get(id)?.process?.windowBytes() ?? Number.POSITIVE_INFINITY
+  }
+
+  /** See `LinkWindow.queueMs`; of the slower direction of the link to an endpoint. */
+  queueMs(id: EndpointId): number {
+    return this.#endpoints.get(id)?.process?.queueMs ?? 0
+  }
+
+  /** See `RoleEnv.lagMs`. */
+  lagWithMs(id: EndpointId): number {
+    return Math.max(this.lagMs(), this.#endpoints.get(id)?.process?.lagMs ?? 0)
+  }
+
+  /** The links to other nodes on which data has waited recently, by node id. */
+  congestions(): Map<string, Congestion> {
+    const found = new Map<string, Congestion>()
+    for (const [nodeId, process] of this.#processes) {
+      const congestion = process.congestion()
+      if (congestion !== undefined) found.set(nodeId, congestion)
+    }
+    return found
   }
 
   /** Checks the timeouts of the links. Without calls, a timer does it. */
@@ -290,6 +322,10 @@ export class PeerNetwork implements LinkHost {
 
   nowMs(): number {
     return this.#options.clock.nowMs()
+  }
+
+  lagMs(): number {
+    return this.#options.lagMs?.() ?? 0
   }
 
   view(): TableView {

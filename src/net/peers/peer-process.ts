@@ -1,4 +1,5 @@
 import type { Metrics } from '../../base/ports.ts'
+import { type Congestion, LinkWindow } from '../../base/retry/link-window.ts'
 import { type CarryMode, TableCarrier } from '../../protocol/carrier.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { linkIndex } from '../../protocol/packets/frame.ts'
@@ -23,7 +24,15 @@ export interface SendContext {
   readonly nodeId: string
   readonly bootId: number
   announced(): AnnouncedEndpoint[]
+  nowMs(): number
+  /** See `RecurringLag`. */
+  lagMs(): number
 }
+
+/** The number of the pings of a `LinkWindow`. Those of `RoundTrips` count from 1. */
+const windowProbe = 2 ** 31
+/** The largest value of the header's `deadlineMs`, in which LINK_PONG states the lag. */
+const lagMaxMs = 0xffff
 
 /** A connection, as its process uses it. */
 export interface ProcessLink {
@@ -62,6 +71,13 @@ export class PeerProcess {
   readonly carrier: TableCarrier
   readonly roundTrips = new RoundTrips()
   sending: ProcessLink
+  /** The recurring lag that the other process has stated last. */
+  lagMs = 0
+  /** The same for the queue of its link to this process. */
+  #statedQueueMs = 0
+  /** Of the sending link. Undefined until a transfer has asked for it. */
+  #window: { readonly link: ProcessLink; readonly window: LinkWindow } | undefined
+  readonly #nowMs = (): number => this.#context.nowMs()
   readonly #context: SendContext
   #rival: Rival | undefined
 
@@ -104,6 +120,47 @@ export class PeerProcess {
     return isLate && bytesRead > before.bytesRead
   }
 
+  /** See `LinkWindow`. The link is measured from the first call on. */
+  windowBytes(): number {
+    if (this.#window?.link !== this.sending) {
+      this.#window = { link: this.sending, window: new LinkWindow() }
+      this.#probe(this.sending)
+    }
+    return this.#window.window.bytes
+  }
+
+  /** See `LinkWindow`. Undefined also if the lag of the two processes explains the delay. */
+  congestion(): Congestion | undefined {
+    const found = this.#window?.window.congestion(this.#nowMs())
+    return found && found.delayMs > this.lagMs + this.#context.lagMs() ? found : undefined
+  }
+
+  /** See `LinkWindow.queueMs`; of the direction from this process. */
+  get ownQueueMs(): number {
+    return this.#window?.window.queueMs(this.#nowMs()) ?? 0
+  }
+
+  /** The same for the slower direction. */
+  get queueMs(): number {
+    return Math.max(this.ownQueueMs, this.#statedQueueMs)
+  }
+
+  /** Sends a sign of life, or with a `sequence` the answer to a LINK_PING. */
+  sendPong(link: ProcessLink, sequence = 0): void {
+    const deadlineMs = Math.min(this.#context.lagMs(), lagMaxMs)
+    this.sendOwn(packet('LINK_PONG', {}, { sequence, deadlineMs, term: this.ownQueueMs }), link)
+  }
+
+  onPong(link: ProcessLink, { sequence, deadlineMs, term }: Packet): void {
+    this.lagMs = deadlineMs
+    this.#statedQueueMs = term
+    if (sequence !== windowProbe) this.roundTrips.answered(sequence, this.#nowMs())
+    else if (this.#window?.link === link) {
+      const lagMs = this.lagMs + this.#context.lagMs()
+      this.#window.window.answered(link.stream.sentBytes, this.#nowMs(), lagMs)
+    }
+  }
+
   /** Sends a packet of the link itself. */
   sendOwn(own: Packet, link = this.sending): boolean {
     return this.send(own, linkIndex, linkIndex, link)
@@ -127,10 +184,19 @@ export class PeerProcess {
         metrics.count('link_tables_sent_total')
         return true
       }
-      if (stream.send(sent, to, from, view, limits.frameBytes)) return true
+      if (stream.send(sent, to, from, view, limits.frameBytes)) {
+        this.#probe(link)
+        return true
+      }
     }
     metrics.count('link_dropped_total')
     return false
+  }
+
+  #probe(link: ProcessLink): void {
+    if (this.#window?.link !== link) return
+    if (!this.#window.window.takeProbe(link.stream.sentBytes, this.#nowMs)) return
+    this.sendOwn(packet('LINK_PING', {}, { sequence: windowProbe }), link)
   }
 }
 

@@ -131,10 +131,10 @@ export class PeerReceiver {
     const { packet: received, to, from } = frame
     switch (received.kind) {
       case 'LINK_PING':
-        process.sendOwn(packet('LINK_PONG', {}, { sequence: received.sequence }), link)
+        process.sendPong(link, received.sequence)
         return true
       case 'LINK_PONG':
-        if (received.sequence > 0) link.onPong(received.sequence)
+        if (link.trusted) process.onPong(link, received)
         return true
       case 'TABLE_PULL':
         process.carrier.onPull()

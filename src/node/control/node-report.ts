@@ -70,7 +70,8 @@ export class NodeReport {
       wallMs: clock.wallMs(),
       tableHash: view.contentHash,
       secretIds: this.#parts.secrets.secretIds(),
-      authorityIds: this.#parts.secrets.authorityIds()
+      authorityIds: this.#parts.secrets.authorityIds(),
+      shortages: this.#parts.shortages.check()
     }
   }
 

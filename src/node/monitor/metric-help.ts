@@ -106,6 +106,11 @@ export const metricHelp: Readonly<Record<string, string>> = {
   relay_link_failures_total: 'On a relay: links that have failed or could not be opened.',
   relay_unreachable_total: 'On a relay: clients that asked for gateways that it cannot reach.',
 
+  slow_disk_write_ms: 'While the disk is slow: the duration of a synced write.',
+  hung_disk_write_ms: 'While the disk hangs: the age of the write in progress.',
+  starved_process_lag_ms: 'While the process lacks processor time: its recurring delay.',
+  slow_link_bytes_per_second: 'While packets wait for a slow link to `peer`: what it carries.',
+
   storage_batch_ms: 'Duration of a write to the database, including fsync.',
   storage_written_bytes_total: 'Bytes that were written to the database.',
   storage_flushed_bytes_total: 'Bytes that LevelDB has written from its write buffer to tables.',

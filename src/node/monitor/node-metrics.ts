@@ -31,6 +31,7 @@ export function nodeMetrics(
   out.gauge('table_epoch', epoch)
   addProcess(out)
   addHost(out, parts)
+  addShortages(out, parts)
   if (roles !== undefined) addRoles(out, roles, table)
   for (const [sink, { events, failures }] of exports?.records ?? []) {
     out.counter('sink_delivered_events_total', events, { sink })
@@ -59,6 +60,15 @@ function addHost(out: Exposition, { config: { watermarks } }: NodeParts): void {
   out.gauge('host_memory_available_bytes', host.availableBytes)
   for (const resource of ['cpu', 'memory', 'disk'] as const) {
     out.gauge('host_watermark_ratio', watermarks[`${resource}Percent`] / 100, { resource })
+  }
+}
+
+/** These series exist only during a shortage. */
+function addShortages(out: Exposition, { shortages }: NodeParts): void {
+  for (const { resource, peer, figure, isHung } of shortages.check()) {
+    if (resource === 'link') out.gauge('slow_link_bytes_per_second', figure, { peer })
+    else if (resource === 'processor') out.gauge('starved_process_lag_ms', figure)
+    else out.gauge(isHung ? 'hung_disk_write_ms' : 'slow_disk_write_ms', figure)
   }
 }
 

@@ -1,4 +1,5 @@
 import type { TableView } from '../../protocol/table/table-view.ts'
+import type { Shortage } from '../../services/control/control-source.ts'
 import type { NodeRoles } from '../roles.ts'
 
 /** Decides whether load balancers should use a node, and whether a rolling restart may continue. */
@@ -12,7 +13,12 @@ export class Readiness {
    *
    * @param gateway only this one counts, for the load balancer of its set.
    */
-  reasons(view: TableView, { routers, transfers }: NodeRoles, gateway?: string): string[] {
+  reasons(
+    view: TableView,
+    { routers, transfers }: NodeRoles,
+    shortages: readonly Shortage[],
+    gateway?: string
+  ): string[] {
     if (view.epoch === 0) return ['the node has no routing table']
     const reasons: string[] = []
     const asked = transfers.filter(({ config }) => config.id === (gateway ?? config.id))
@@ -21,6 +27,7 @@ export class Readiness {
       if (state !== 'up') reasons.push(`gateway ${config.id} is ${state}`)
     }
     if (gateway !== undefined) return asked.length > 0 ? reasons : ['the node has no such gateway']
+    for (const { isHung, text } of shortages) if (isHung) reasons.push(`the node ${text}`)
     for (const { setId, replica, role } of routers) {
       if (this.#joined.has(setId) || !role.listed() || view.set(setId)?.state === 'lost') continue
       const { leader, quarantined } = replica.status()

@@ -19,6 +19,7 @@ import { type Finding, fail, type Level, ok, orOk, warn } from './finding.ts'
 import { spaceFinding } from './machine-checks.ts'
 import { nodeKeys } from './security-checks.ts'
 import { serviceChecks } from './service-checks.ts'
+import { shortageChecks, shortagesIn } from './shortage-checks.ts'
 import { sinkChecks } from './sink-checks.ts'
 
 /** The arbiters log few entries, and each of them is a routing table. */
@@ -64,6 +65,7 @@ export function clusterChecks(
 ): Finding[] {
   return [
     ...nodeChecks(sample, living),
+    ...orOk(shortageChecks(sample), 'resources', 'no disk, processor or link slows a node down'),
     ...leaders(sample),
     ...serviceChecks(sample),
     ...lostSets(sample),
@@ -94,6 +96,7 @@ export function clusterChecks(
  */
 export function attentionOf(sample: ClusterSample): Attention {
   const found = [
+    ...shortageChecks(sample),
     ...serviceChecks(sample),
     ...modeChecks(sample),
     ...invariants(sample),
@@ -194,6 +197,16 @@ function replicas(sample: ClusterSample): Finding[] {
     view.replicas.flatMap(({ id, node, role, match, isolated }): Finding[] => {
       const who = `${name}: replica ${id} on ${node}`
       if (isolated) {
+        const cause = shortagesIn(sample).find(it => it.node === node)
+        if (cause !== undefined) {
+          return [
+            fail(
+              'replicas',
+              `${who} does not answer its leader in time`,
+              `the likely cause is that ${cause.text}`
+            )
+          ]
+        }
         const remedy = `check the network between ${node} and ${view.leader}, and search their logs for \`link_failed\``
         return [fail('replicas', `${who} runs, but its leader does not reach it`, remedy)]
       }

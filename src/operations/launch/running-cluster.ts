@@ -178,7 +178,7 @@ export class RunningCluster {
    * except for sets that the table does not list. Throws TIMEOUT, NODE_FAILED or EPOCH_CONFLICT.
    */
   async waitReady(options: WaitOptions = {}): Promise<Readiness> {
-    const { timeoutMs = readyTimeoutMs, onProgress, signal } = options
+    const { timeoutMs = this.#readyTimeoutMs, onProgress, signal } = options
     const look = async (isLast: boolean) => {
       const sample = await this.control.sample()
       const unlisted = unlistedSets(this.config, sample)
@@ -214,11 +214,18 @@ export class RunningCluster {
     for (const { id } of this.config.nodes) if (!this.isRunning(id)) this.#spawn(id)
   }
 
+  get #readyTimeoutMs(): number {
+    return Math.round(readyTimeoutMs * this.control.slowdown())
+  }
+
   /**
    * Starts one node and waits until it reports that it is running. Throws ALREADY_RUNNING, TIMEOUT,
    * NODE_FAILED.
    */
-  async startNode(id: string, { timeoutMs = readyTimeoutMs }: WaitOptions = {}): Promise<void> {
+  async startNode(
+    id: string,
+    { timeoutMs = this.#readyTimeoutMs }: WaitOptions = {}
+  ): Promise<void> {
     this.#nodeConfig(id)
     const started = await withLaunchLock(this.#folder, async () => {
       // Another process has stopped the cluster. A new node would be missing in its result.

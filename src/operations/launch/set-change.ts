@@ -8,6 +8,7 @@ import { withNode, withoutNode, withoutSet, withSet } from '../../config/edit-co
 import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
 import { replaceFile } from '../../config/whole-file.ts'
 import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import { ownSlowdown } from '../../services/control/slowdown.ts'
 import type { CarriedSlots, NewSet, SetOperator, SetWork } from '../operators/set-operator.ts'
 import { withLaunchLock } from './launch-lock.ts'
 import { readiness } from './readiness.ts'
@@ -140,7 +141,7 @@ async function waitServing(
   setId: string,
   options: ServeOptions & { readonly listed: boolean }
 ): Promise<void> {
-  const { timeoutMs = serveTimeoutMs, signal, onWait, listed } = options
+  const { timeoutMs = serveTimeoutMs * Math.round(ownSlowdown()), signal, onWait, listed } = options
   const part = {
     ...config,
     sets: config.sets.filter(({ id }) => id === setId),

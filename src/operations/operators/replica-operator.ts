@@ -17,6 +17,8 @@ import { atLeader } from '../../services/control/leader-calls.ts'
 /** The part of `ClusterControl` that changes of replicas need. */
 export interface OperatedCluster {
   sample(): Promise<ClusterSample>
+  /** See `ClusterControl.slowdown`. Default: 1. */
+  slowdown?(): number
   /** Throws NODE_UNKNOWN. */
   node(
     id: string
@@ -175,7 +177,8 @@ export class ReplicaOperator {
   #atLeader<T>(set: string, ask: (node: OperatedNode, view: GroupView) => Promise<T>): Promise<T> {
     const look = async () => see(await this.#cluster.sample(), set).view
     const group = nameOf(set)
-    const led = { look, group, passing, timeoutMs: this.#timeoutMs, over: this.#over }
+    const timeoutMs = this.#timeoutMs * (this.#cluster.slowdown?.() ?? 1)
+    const led = { look, group, passing, timeoutMs, over: this.#over }
     return atLeader(led, (leader, view) => ask(this.#cluster.node(leader), view))
   }
 }

@@ -3,9 +3,15 @@ import type { ReplicaId } from '../types.ts'
 /** An election needs two round trips, and its random part must exceed the time of a message. */
 const roundTripsPerTimeout = 4
 const factorMax = 8
+/** Single items wait several times as long as the queue that is measured. */
+const queuesPerTimeout = 4
+const queueFactorMax = 32
 const checkEveryMs = 500
 
-/** Lengthens the timeouts of a replica whose voters are far away (ADR 243). */
+/**
+ * Lengthens the timeouts of a replica whose voters are far away (ADR 243), or whose heartbeats wait
+ * behind other data on a slow link (ADR 249).
+ */
 export class Distance {
   /** For the election timeout and the check of the quorum. */
   factor = 1
@@ -22,12 +28,16 @@ export class Distance {
     this.#measure = measure
   }
 
-  /** Call it from `checkAtMs` on. */
-  check(nowMs: number, voters: readonly ReplicaId[]): void {
+  /**
+   * Call it from `checkAtMs` on.
+   * @param queueMs see `LinkWindow.queueMs`.
+   */
+  check(nowMs: number, voters: readonly ReplicaId[], queueMs = 0): void {
     this.checkAtMs = nowMs + checkEveryMs
     this.#known = new Map(voters.map(id => [id, this.#measure(id) ?? this.#known.get(id) ?? 0]))
     this.roundTripMs = Math.max(0, ...this.#known.values())
     const needed = Math.ceil((roundTripsPerTimeout * this.roundTripMs) / this.#electionMs)
-    this.factor = Math.min(Math.max(needed, 1), factorMax)
+    const forQueue = Math.ceil((queuesPerTimeout * queueMs) / this.#electionMs)
+    this.factor = Math.max(Math.min(needed, factorMax), Math.min(forQueue, queueFactorMax), 1)
   }
 }

@@ -86,7 +86,7 @@ describe('a snapshot in progress', () => {
     const snapshotIds = new Set<number>()
     let nextMs = 0
     group.lose = message => {
-      if (!isChunk(message)) return false
+      if (!isChunk(message) || message.data.length === 0) return false
       if (group.nowMs < nextMs) return true
       nextMs = group.nowMs + 300
       snapshotIds.add(message.snapshotId)

@@ -54,6 +54,10 @@ export interface ReplicaOptions {
   reluctant?(): boolean
   /** To another replica; undefined if it is unknown. Called twice a second. */
   roundTripMs?(id: ReplicaId): number | undefined
+  /** See `LinkWindow.queueMs`. Called twice a second. */
+  queueMs?(id: ReplicaId): number
+  /** See `RoleEnv.windowBytes`; unlimited by default. A leader calls it in every tick. */
+  readonly windowBytes?: (id: ReplicaId) => number
   /** Whether files of its database are damaged; called in every tick. */
   damaged?(): boolean
   /** Disk space that may be used, in bytes, without the reserve; unlimited by default. */
@@ -188,9 +192,10 @@ class Replica implements ReplicaApi {
     this.#quarantined = this.#vouching.standing !== 'member'
     this.#raft = this.#core(hardState, recovered ?? bootstrap)
     const ports = { id: options.config.id, store, log, send, wake }
+    const chunkBytes = options.snapshotChunkBytes ?? defaultChunkBytes
     this.#sender = new SnapshotSender({
       ...ports,
-      chunkBytes: options.snapshotChunkBytes ?? defaultChunkBytes,
+      chunkBytes: peer => Math.min(chunkBytes, options.windowBytes?.(peer) ?? chunkBytes),
       term: () => this.#term,
       whenStored: read => this.#rows.whenStored(read),
       match: peer => this.#raft.status().progress.find(({ id }) => id === peer)?.match ?? 0,
@@ -412,12 +417,25 @@ class Replica implements ReplicaApi {
     this.#raft.lateTicks = 0
     this.#starvation.tick(nowMs)
     const distance = this.#distance
-    if (nowMs >= distance.checkAtMs) distance.check(nowMs, this.#raft.status().membership.voters)
+    if (nowMs >= distance.checkAtMs) this.#checkDistance(nowMs)
     this.#raft.timeoutFactor = Math.max(this.#starvation.factor, distance.factor)
+    const { windowBytes } = this.#options
+    if (this.#role === 'leader' && windowBytes !== undefined) this.#raft.setWindows(windowBytes)
     const ticks = this.#grid.advance(nowMs, heartbeatDue => this.#raft.tick(heartbeatDue))
     if (ticks === 0) return
     this.#sender.tick()
     this.#vouching.tick(ticks)
+  }
+
+  /**
+   * A leader needs a majority, and a follower only its leader. So one slow link does not delay a
+   * failover among the other replicas.
+   */
+  #checkDistance(nowMs: number): void {
+    const { voters } = this.#raft.status().membership
+    const queueOf = (id: ReplicaId): number => this.#options.queueMs?.(id) ?? 0
+    const ofMajority = voters.map(queueOf).sort((a, b) => a - b)[voters.length >> 1] ?? 0
+    this.#distance.check(nowMs, voters, Math.max(ofMajority, queueOf(this.#leader)))
   }
 
   ticksToNext(): number {

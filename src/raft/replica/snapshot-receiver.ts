@@ -42,6 +42,8 @@ export class SnapshotReceiver {
    */
   #neededBytes = 0
   #waitsForRoom = false
+  /** The snapshot whose chunk waits for the disk. The answer to that chunk also serves queries. */
+  #storing: number | undefined
   /** The switch is being written to the disk and is not durable yet. */
   finishing = false
 
@@ -60,7 +62,7 @@ export class SnapshotReceiver {
     if (message.chunk === this.#nextChunk) this.#store(message)
     // All chunks survived a crash, but the switch did not.
     else if (message.last && message.chunk === this.#nextChunk - 1) this.#finish(message)
-    else this.#answer(message, this.#nextChunk, false, 0)
+    else if (this.#storing !== message.snapshotId) this.#answer(message, this.#nextChunk, false, 0)
   }
 
   /** A late chunk of a cancelled snapshot must not end the current one. */
@@ -99,6 +101,7 @@ export class SnapshotReceiver {
   #begin(message: Chunk): void {
     this.#nextChunk = this.#ports.store.beginInstall(message.meta, message.snapshotId)
     this.#snapshotId = message.snapshotId
+    this.#storing = undefined
     this.#receivedBytes = 0
     this.#roomBytes = this.#ports.spareBytes?.() ?? 0
     this.#crc = 0
@@ -116,9 +119,10 @@ export class SnapshotReceiver {
     const sound = !this.#crcKnown || crc === message.crc
     try {
       if (!sound) throw new RingsetError('DATA_DAMAGED', 'a snapshot chunk fails its checksum')
+      this.#storing = message.snapshotId
       this.#ports.store.installChunk(message.chunk, message.data, () => this.#stored(message))
     } catch (error) {
-      // Without an answer the sender repeats the chunk, and finally cancels the snapshot.
+      this.#storing = undefined
       this.#ports.log.warn('snapshot_chunk_refused', { from: message.from, error: String(error) })
       return
     }
@@ -131,7 +135,9 @@ export class SnapshotReceiver {
 
   /** Answered only now, so that at most one chunk waits for the disk. */
   #stored(message: Chunk): void {
-    if (message.last || message.snapshotId !== this.#snapshotId) return
+    if (message.snapshotId !== this.#snapshotId) return
+    this.#storing = undefined
+    if (message.last) return
     this.#answer(message, message.chunk + 1, false, 0)
     this.#ports.wake()
   }

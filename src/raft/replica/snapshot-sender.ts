@@ -8,7 +8,7 @@ interface SenderPorts {
   readonly id: ReplicaId
   readonly store: GroupStore
   readonly log: Log
-  readonly chunkBytes: number
+  chunkBytes(peer: ReplicaId): number
   term(): number
   /** Calls `read` when a snapshot can be opened (see `HeldRows.whenStored`). */
   whenStored(read: () => void): void
@@ -22,35 +22,45 @@ interface SenderPorts {
 export const defaultChunkBytes = 128 * 1024
 /** Stream numbers count upwards and wrap within a term. */
 export const streamsPerTerm = 0x10_0000
+/** Ticks without an answer before the sender asks which chunk the follower needs. */
+const queryTicks = 30
 /**
- * Ticks without an answer before the current chunk is sent again, and before the stream is
- * cancelled.
+ * Ticks without an answer before the stream is cancelled. If the follower has stored a chunk, a new
+ * stream would repeat work, and the sender waits longer.
  */
-const resendTicks = 30
-const giveUpTicks = 500
+const giveUpTicks = { first: 500, later: 3_000 }
 /**
- * Number of answers to one chunk that name an earlier chunk before the sender accepts that the
- * follower lost chunks. Late answers look the same.
+ * Number of answers to one chunk that ask for it again, or for an earlier one, before the sender
+ * cancels the stream. Late answers look the same.
  */
 const doubtsMax = 6
+const noData = Buffer.alloc(0)
 
 interface Stream {
   readonly source: SnapshotSource
   readonly snapshotId: number
   chunk: number
   crc: number
+  /** Of all chunks so far. */
+  sizeBytes: number
   /** The current chunk, kept until it is acknowledged; undefined while the source reads. */
   data: Buffer | undefined
   last: boolean
-  /** How often the current chunk was sent again because an answer named an earlier one. */
+  /** How many answers have asked for the current chunk or an earlier one. */
   doubts: number
+  /** A query follows the last copy of the current chunk. */
+  isQueried: boolean
   ticksSinceSend: number
   ticksSinceAnswer: number
 }
 
 /**
  * Streams snapshots to followers that are behind the start of the log. Each follower gets one chunk
- * at a time, which is repeated when unanswered, and can resume by chunk number.
+ * at a time, and can resume by chunk number.
+ *
+ * A chunk without an answer may still be on its way, so a timeout never repeats it. The sender
+ * queries the follower instead, with an empty chunk whose number the follower cannot accept. The
+ * query travels behind the chunk, so a follower that still asks for the chunk has not received it.
  */
 export class SnapshotSender {
   readonly #ports: SenderPorts
@@ -93,9 +103,11 @@ export class SnapshotSender {
       snapshotId,
       chunk: -1,
       crc: 0,
+      sizeBytes: 0,
       data: undefined,
       last: false,
       doubts: 0,
+      isQueried: false,
       ticksSinceSend: 0,
       ticksSinceAnswer: 0
     }
@@ -107,10 +119,11 @@ export class SnapshotSender {
 
   #next(peer: ReplicaId, stream: Stream): void {
     stream.data = undefined
-    stream.source.next(this.#ports.chunkBytes, ({ data, last }) => {
+    stream.source.next(this.#ports.chunkBytes(peer), ({ data, last }) => {
       if (this.#streams.get(peer) !== stream) return
       stream.chunk += 1
       stream.crc = crc32(data, stream.crc)
+      stream.sizeBytes += data.length
       stream.data = data
       stream.last = last
       stream.doubts = 0
@@ -120,6 +133,20 @@ export class SnapshotSender {
   }
 
   #sendChunk(peer: ReplicaId, stream: Stream): void {
+    stream.isQueried = false
+    this.#send(peer, stream, { chunk: stream.chunk, last: stream.last, data: stream.data! })
+  }
+
+  #query(peer: ReplicaId, stream: Stream): void {
+    stream.isQueried = true
+    this.#send(peer, stream, { chunk: stream.chunk + 2, last: false, data: noData })
+  }
+
+  #send(
+    peer: ReplicaId,
+    stream: Stream,
+    content: { chunk: number; last: boolean; data: Buffer }
+  ): void {
     stream.ticksSinceSend = 0
     this.#ports.send({
       type: 'snapshot',
@@ -128,10 +155,8 @@ export class SnapshotSender {
       term: this.#ports.term(),
       meta: stream.source.meta,
       snapshotId: stream.snapshotId,
-      chunk: stream.chunk,
-      last: stream.last,
       crc: stream.crc,
-      data: stream.data!
+      ...content
     })
   }
 
@@ -143,15 +168,17 @@ export class SnapshotSender {
     else if (stream.data === undefined) return
     else if (message.nextChunk === stream.chunk + 1 && !stream.last)
       this.#next(message.from, stream)
-    else if (message.nextChunk >= stream.chunk) return
-    else if (stream.doubts === doubtsMax) {
-      // The follower lost chunks, and a frozen view cannot return them twice: start again with a
-      // new view.
+    else if (message.nextChunk >= stream.chunk && !stream.isQueried) return
+    else if (stream.doubts++ === doubtsMax) {
+      // The follower refuses the chunk or has lost earlier ones, and a frozen view cannot return
+      // them twice: start again with a new view.
       this.#end(message.from, stream, false, 0)
-    } else {
-      // Or it is a late answer to an earlier chunk.
-      stream.doubts++
+    } else if (message.nextChunk >= stream.chunk) {
+      // A follower that has all chunks, but crashed before it switched, needs the last one again.
       this.#sendChunk(message.from, stream)
+    } else {
+      // It may be a late answer to an earlier chunk.
+      this.#query(message.from, stream)
     }
   }
 
@@ -160,9 +187,10 @@ export class SnapshotSender {
     for (const [peer, stream] of this.#streams) {
       stream.ticksSinceSend += 1
       stream.ticksSinceAnswer += 1
-      if (stream.ticksSinceAnswer > giveUpTicks) this.#end(peer, stream, false, 0)
-      else if (stream.data !== undefined && stream.ticksSinceSend >= resendTicks) {
-        this.#sendChunk(peer, stream)
+      const limitTicks = stream.chunk > 0 ? giveUpTicks.later : giveUpTicks.first
+      if (stream.ticksSinceAnswer > limitTicks) this.#end(peer, stream, false, 0)
+      else if (stream.data !== undefined && stream.ticksSinceSend >= queryTicks) {
+        this.#query(peer, stream)
       }
     }
   }
@@ -178,7 +206,8 @@ export class SnapshotSender {
     stream.source.close()
     this.#streams.delete(peer)
     if (ok) this.#catchUps.begin(peer, stream.source.meta.index, this.#ports.store.lastIndex())
-    this.#ports.log.info('snapshot_send_ended', { peer, ok, index, chunks: stream.chunk + 1 })
+    const { chunk, sizeBytes } = stream
+    this.#ports.log.info('snapshot_send_ended', { peer, ok, index, chunks: chunk + 1, sizeBytes })
     this.#ports.onEnd(peer, ok, index)
     this.#ports.wake()
   }

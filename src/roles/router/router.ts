@@ -217,8 +217,8 @@ export class Router implements Role {
     const own = `router/${this.#options.setId}/`
     if (peer.startsWith(own)) {
       this.#replica.peer(Number(peer.slice(own.length)), up, refused && this.listed())
-    } else if (!up && isFrom(peer, 'router')) {
-      this.#leader.calls.onPeerDown(peer)
+    } else if (isFrom(peer, 'router')) {
+      this.#leader.calls.onPeer(peer, up)
     }
   }
 

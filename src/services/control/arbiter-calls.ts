@@ -20,6 +20,8 @@ export interface TableCluster<N> {
   tableOfNewest(epoch: number, waitMs: number): Promise<RoutingTable | undefined>
   /** Throws NODE_UNKNOWN. */
   node(id: string): N
+  /** See `ClusterControl.slowdown`. Default: 1. */
+  slowdown?(): number
 }
 
 export const operatorTimeoutMs = 5_000
@@ -45,7 +47,7 @@ const passing: readonly ErrorCode[] = [
 /** Sends changes of the routing table to the leader of the arbiters, and reads the result. */
 export class ArbiterCalls<N> {
   readonly #cluster: TableCluster<N>
-  readonly #timeoutMs: number
+  readonly #plainTimeoutMs: number
   readonly #over: AbortSignal | undefined
   /** The leader at the last request. */
   #leader: string | undefined
@@ -56,8 +58,12 @@ export class ArbiterCalls<N> {
    */
   constructor(cluster: TableCluster<N>, timeoutMs: number, over?: AbortSignal) {
     this.#cluster = cluster
-    this.#timeoutMs = timeoutMs
+    this.#plainTimeoutMs = timeoutMs
     this.#over = over
+  }
+
+  get #timeoutMs(): number {
+    return this.#plainTimeoutMs * (this.#cluster.slowdown?.() ?? 1)
   }
 
   /** Throws the errors of the arbiters. */

@@ -4,8 +4,9 @@ import { RingsetError } from '../../base/errors.ts'
 import { within } from '../../base/wait.ts'
 import { apiCalls } from '../../net/rpc/api-calls.ts'
 import { nodesInUse, type RoutingTable } from '../../protocol/table/table.ts'
-import { ControlClient } from './control-client.ts'
+import { ControlClient, defaultTimeoutMs } from './control-client.ts'
 import type { NodeStatus } from './control-source.ts'
+import { boundedSlowdown, ownSlowdown } from './slowdown.ts'
 
 export interface NodePlace {
   readonly id: string
@@ -60,6 +61,11 @@ const spreadMs = 5_000
 /** Shorter than the timeout of a call. */
 const tableWaitMs = 1_000
 
+/** Timeouts are stretched to this multiple of the usual time of a status, or of a node's lag. */
+const timeoutsPerAnswer = 5
+/** The slowdown of a second attempt, if no node has refused the connection or responded. */
+const silentSlowdown = 4
+
 /** The control clients of all nodes of a cluster. */
 export class ClusterControl {
   /** The server API, through any node. All attempts of a call have one idempotency key. */
@@ -81,19 +87,35 @@ export class ClusterControl {
   /** Node with the newest table in the last sample. */
   #newest: string | undefined
   #hasChangedTable = false
+  readonly #timeoutMs: number
+  /** According to the last sample. */
+  #nodesSlowdown = 1
 
   constructor(options: ClusterControlOptions) {
-    const { nodes, credential, timeoutMs, follow = false } = options
+    const { nodes, credential, timeoutMs = defaultTimeoutMs, follow = false } = options
     this.#staleAfterMs = options.staleAfterMs
     this.#follows = follow
-    const bound = timeoutMs === undefined ? {} : { timeoutMs }
+    this.#timeoutMs = timeoutMs
     const onTableChange = (): void => {
       this.#hasChangedTable = true
     }
     this.#connect = (address, nodeId) =>
-      new ControlClient({ address, nodeId, credential, onTableChange, ...bound })
+      new ControlClient({
+        address,
+        nodeId,
+        credential,
+        onTableChange,
+        timeoutMs,
+        slowdown: this.slowdown
+      })
     this.setNodes(nodes)
   }
+
+  /**
+   * The factor for all timeouts, 1 or more. It grows while this process or most nodes are starved,
+   * so that a slow cluster is not taken for a dead one.
+   */
+  readonly slowdown = (): number => Math.max(ownSlowdown(), this.#nodesSlowdown)
 
   /** Replaces the list of nodes. */
   setNodes(nodes: readonly NodePlace[]): void {
@@ -176,7 +198,7 @@ export class ClusterControl {
    */
   async sample(isFresh = false): Promise<ClusterSample> {
     if (isFresh) this.#previous.clear()
-    const nodes = await this.#sampleAll()
+    const nodes = await this.#samplePatiently()
     const epochOf = (node: NodeSample) => node.status?.epoch ?? 0
     const newest = nodes.reduce((best, node) => (epochOf(node) > epochOf(best) ? node : best))
     this.#newest = newest.status && newest.id
@@ -189,6 +211,25 @@ export class ClusterControl {
     this.#absent = new Map(nodes.map(node => [node.id, node]))
     for (const { id } of present) this.#absent.delete(id)
     return { atMs: performance.now(), nodes: present, table }
+  }
+
+  /** Asks again with longer timeouts if the responses show that the first ones were too short. */
+  async #samplePatiently(): Promise<NodeSample[]> {
+    const before = this.slowdown()
+    const fromMs = Date.now()
+    const nodes = await this.#sampleAll()
+    const hasTimedOut = Date.now() - fromMs >= this.#timeoutMs * before
+    const timesMs = nodes
+      .flatMap(({ status, receivedAtMs = fromMs }) =>
+        status ? Math.max(receivedAtMs - fromMs, status.process?.eventLoopDelayMs?.p99 ?? 0) : []
+      )
+      .sort((a, b) => a - b)
+    const usualMs = timesMs[(timesMs.length - 1) >> 1]
+    if (usualMs !== undefined) {
+      this.#nodesSlowdown = boundedSlowdown((timeoutsPerAnswer * usualMs) / this.#timeoutMs)
+    } else if (hasTimedOut) this.#nodesSlowdown = Math.max(this.#nodesSlowdown, silentSlowdown)
+    const isIncomplete = hasTimedOut && timesMs.length < nodes.length
+    return isIncomplete && this.slowdown() > 1.5 * before ? await this.#sampleAll() : nodes
   }
 
   async #sampleAll(): Promise<NodeSample[]> {
@@ -265,7 +306,7 @@ export class ClusterControl {
     this.#hasChangedTable = false
     const { nodes, table } = await this.sample(true)
     const epoch = table?.epoch ?? 0
-    const untilMs = performance.now() + spreadMs
+    const untilMs = performance.now() + spreadMs * this.slowdown()
     const waits = nodes.map(async ({ id, status }) => {
       if (status === undefined || status.epoch >= epoch) return []
       while (performance.now() < untilMs) {

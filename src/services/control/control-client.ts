@@ -15,6 +15,7 @@ import {
 } from './control-source.ts'
 import { NodeCredentials } from './control-tls.ts'
 import { fromGrpcError } from './grpc-errors.ts'
+import { ownSlowdown } from './slowdown.ts'
 
 export interface ControlClientOptions {
   /** `host:port` of a node's control interface, or `node@host:port`. */
@@ -25,6 +26,8 @@ export interface ControlClientOptions {
   readonly credential: string
   /** Timeout of each call, including the connection. */
   readonly timeoutMs?: number
+  /** The factor of all timeouts. Default: `ownSlowdown`. */
+  readonly slowdown?: () => number
   /** Called before each request that may change the routing table. */
   readonly onTableChange?: () => void
 }
@@ -65,6 +68,7 @@ const changes: ReadonlySet<CallName> = new Set([
   'transferLeadership',
   'measureDeletion'
 ])
+export const defaultTimeoutMs = 5_000
 const changeTimeoutMs = 8_000
 /** These calls wait for a store outside the cluster. */
 const storeCalls: ReadonlySet<CallName> = new Set([
@@ -94,6 +98,7 @@ export class ControlClient {
   readonly address: string
   readonly calls: ControlCalls
   readonly #timeoutMs: number
+  readonly #slowdown: () => number
   readonly #onTableChange: (() => void) | undefined
   readonly #credentials: NodeCredentials
   #client: Client
@@ -103,12 +108,14 @@ export class ControlClient {
     address,
     nodeId,
     credential,
-    timeoutMs = 5000,
+    timeoutMs = defaultTimeoutMs,
+    slowdown = ownSlowdown,
     onTableChange
   }: ControlClientOptions) {
     const dialed = parseDialed(address)
     this.address = dialed.address
     this.#timeoutMs = timeoutMs
+    this.#slowdown = slowdown
     this.#onTableChange = onTableChange
     this.#credentials = new NodeCredentials(credential, nodeId ?? dialed.nodeId)
     this.#client = this.#newClient()
@@ -146,7 +153,7 @@ export class ControlClient {
     signal: AbortSignal,
     onSight: (sight: NodeSight) => void
   ): Promise<void> {
-    await this.#connected(Date.now() + this.#timeoutMs)
+    await this.#connected(this.#deadline(this.#timeoutMs))
     if (signal.aborted) return
     const call = this.#client.makeServerStreamRequest(...wireOf(NodeControl.method.watch), {
       everyMs
@@ -193,16 +200,16 @@ export class ControlClient {
       changes.has(name) ? changeTimeoutMs : 0,
       storeCalls.has(name) ? storeTimeoutMs : 0
     )
-    const deadline = Date.now() + timeoutMs
+    const deadline = this.#deadline(timeoutMs)
     await this.#connected(deadline)
     return await this.#unary(wireOf(NodeControl.method[name]), request, deadline)
   }
 
   /** A method of the server API. See `ClusterControl.api`. */
   async callApi(method: DescMethod, request: object, idempotencyKey: string): Promise<unknown> {
-    await this.#connected(Date.now() + this.#timeoutMs)
+    await this.#connected(this.#deadline(this.#timeoutMs))
     const isToken = method.name === 'IssueToken'
-    const deadline = Date.now() + (isToken ? changeTimeoutMs : apiTimeoutMs)
+    const deadline = this.#deadline(isToken ? changeTimeoutMs : apiTimeoutMs)
     const metadata = new Metadata()
     metadata.set(idempotencyHeader, idempotencyKey)
     return await this.#unary(wireOf(method), request, deadline, metadata).catch(error => {
@@ -210,6 +217,10 @@ export class ControlClient {
       const text = `${this.address} runs an older version, whose control port lacks ${method.name}`
       throw new RingsetError('UNSUPPORTED', text, error.facts, error)
     })
+  }
+
+  #deadline(timeoutMs: number): number {
+    return Date.now() + Math.round(timeoutMs * this.#slowdown())
   }
 
   #unary(
@@ -254,7 +265,7 @@ export class ControlClient {
 
   #renewStuckChannel(): void {
     const nowMs = performance.now()
-    if (nowMs - (this.#unconnectedSinceMs ?? nowMs) < renewChannelMs) return
+    if (nowMs - (this.#unconnectedSinceMs ?? nowMs) < renewChannelMs * this.#slowdown()) return
     const state = this.#client.getChannel().getConnectivityState(false)
     if (state === connectivityState.READY || state === connectivityState.SHUTDOWN) return
     this.#unconnectedSinceMs = undefined

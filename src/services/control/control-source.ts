@@ -26,6 +26,7 @@ export function forEachCall<T>(of: (name: CallName) => T): Record<CallName, T> {
   return Object.fromEntries(names.map(name => [name, of(name)])) as Record<CallName, T>
 }
 
+export type Shortage = NodeStatus['shortages'][number]
 export type NodeStatus = Plain<messages.StatusResponse>
 /** The state of a node, as `ControlClient.watch` reports it. */
 export type NodeSight = Plain<messages.WatchResponse>

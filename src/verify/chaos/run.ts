@@ -517,6 +517,7 @@ class ChaosRun {
       failures: [...failures, ...this.#failures],
       deaths,
       wrongOnline: this.#presenceLog.after(faults, gatewaysOf, endMs),
+      outages,
       usersBack: usersBack(faults, outages, gatewaysOf, endMs),
       gatewaysOf: (uid, atMs) => this.#presenceLog.gatewaysOf(uid, atMs),
       electionMinMs: cluster.config.raft.electionMinMs,

@@ -51,6 +51,11 @@ const userBudgetBytes = 64 * 1024
 /** Mean size of messages with more than 1,000 bytes. */
 const largeMeanBytes = 12 * 1024
 
+const disconnections: readonly [string, Fits] = [
+  'a fault that disconnects users',
+  (action, hits) => hits && mayDisconnect(action)
+]
+
 /** The faults that an expectation needs, because it cannot be checked without them. */
 const subjects: Readonly<Partial<Record<keyof Scenario['expect'], readonly [string, Fits]>>> = {
   refusals: ['operations', isOperation],
@@ -63,7 +68,9 @@ const subjects: Readonly<Partial<Record<keyof Scenario['expect'], readonly [stri
   duringMs: ['faults', () => true],
   convergeMs: ['faults', () => true],
   wrongOnlineMs: ['a fault that kills a gateway', (action, hits) => hits && killsNodes(action)],
-  usersBackMs: ['a fault that disconnects users', (action, hits) => hits && mayDisconnect(action)]
+  usersBackMs: disconnections,
+  attempts: disconnections,
+  connectedTimes: disconnections
 }
 
 /**

@@ -226,6 +226,13 @@ export const scenarioSchema = z.strictObject({
        * percentile of the drill.
        */
       usersBackMs: withUnits(timeUnits, z.number().min(1)).optional(),
+      /** Limit for the mean number of attempts of a device that has lost its connection. */
+      attempts: z.number().min(1).optional(),
+      /**
+       * Limit for the p99 of the users who stay connected while the others return, as a multiple of
+       * their p99 before the faults.
+       */
+      connectedTimes: z.number().min(1).optional(),
       /** Minimum number of slots that move to another set. */
       slotsMoved: z.number().int().min(1).optional(),
       /**

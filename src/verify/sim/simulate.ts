@@ -150,6 +150,7 @@ class Run {
       world.groups.touch()
       this.#untilCalm(world, settledByMs())
     }
+    world.transferWatch?.check()
     checkService(world)
     this.#compareReplicas(world, settledByMs() + writtenMs)
     this.#compareCopies(world)

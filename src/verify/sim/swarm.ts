@@ -79,6 +79,11 @@ const pressureKinds = ['herd', 'burst', 'drain', 'oldDisk'] as const
  */
 const slowKinds = ['slowLink', 'slowReader'] as const
 /**
+ * - `narrowLink`: all links of a process have little bandwidth
+ * - `starve`: one process, or all of them, get a tenth of a core
+ */
+const scarceKinds = ['narrowLink', 'starve'] as const
+/**
  * - `lateRepeat`: a device repeats messages that were acknowledged long ago
  * - `takeTurns`: successive leaders of a group are disconnected with a minority
  */
@@ -94,6 +99,7 @@ export type FaultKind =
   | (typeof operationKinds)[number]
   | (typeof pressureKinds)[number]
   | (typeof slowKinds)[number]
+  | (typeof scarceKinds)[number]
   | (typeof lateKinds)[number]
   | typeof setsKind
   | typeof newcomersKind
@@ -167,6 +173,11 @@ export interface Swarm extends ClusterShape {
   readonly tokenMs: number
   /** Never random: share of the pushes and notices that devices lose until the faults end. */
   readonly pushLoss: number
+  /**
+   * Never random: the world has no faults except a shortage of bandwidth or processors, so its
+   * transfers must neither be repeated nor cancelled.
+   */
+  readonly scarce?: boolean
   /** Never random: a leader dies when a slot has reached this step of its move. */
   readonly stepKill?: StepKill
   /** Faults of this seed, each with the mean time between two. */
@@ -191,6 +202,8 @@ export function drawSwarm(seed: number): Swarm {
   const pressure = new Prng(seed, 'pressure')
   const slow = new Prng(seed, 'slow')
   const slowed = slowKinds.filter(() => slow.below(4) === 0)
+  const scarcity = new Prng(seed, 'scarcity')
+  const scarce = scarceKinds.filter(() => scarcity.below(6) === 0)
   const sets = new Prng(seed, 'sets')
   const spare = sets.below(4) === 0
   const replicas = new Prng(seed, 'newcomers')
@@ -233,6 +246,7 @@ export function drawSwarm(seed: number): Swarm {
       ...operated.map(kind => ({ kind, everyMs: pick(operations, [200, 600, 2_000]) })),
       ...pressed.map(kind => ({ kind, everyMs: pick(pressure, [500, 1_500, 4_000]) })),
       ...slowed.map(kind => ({ kind, everyMs: pick(slow, [300, 1_000, 3_000]) })),
+      ...scarce.map(kind => ({ kind, everyMs: pick(scarcity, [1_000, 3_000]) })),
       ...belated.map(kind => ({ kind, everyMs: pick(late, [300, 1_000, 3_000]) })),
       ...(spare ? [{ kind: setsKind, everyMs: pick(sets, [100, 300, 1_000]) } as const] : []),
       ...(newcomers > 0

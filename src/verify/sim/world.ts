@@ -17,6 +17,7 @@ import { MemberWatch } from './invariants/member-watch.ts'
 import { ReplicaWatch } from './invariants/replica-watch.ts'
 import { SlotWatch } from './invariants/slot-watch.ts'
 import { TrafficWatch } from './invariants/traffic-watch.ts'
+import { TransferWatch } from './invariants/transfer-watch.ts'
 import { Kernel } from './kernel.ts'
 import { Marks } from './marks.ts'
 import { defaultShape, drawSwarm, type Swarm } from './swarm.ts'
@@ -46,6 +47,7 @@ export class World {
   readonly trafficWatch: TrafficWatch = new TrafficWatch(this)
   readonly slotWatch: SlotWatch = new SlotWatch(this)
   readonly accessWatch: AccessWatch
+  readonly transferWatch: TransferWatch | undefined
   readonly sendingOrder = new SendingOrder()
   readonly roomWatch = new RoomWatch()
   readonly contactWatch = new ContactWatch()
@@ -90,6 +92,7 @@ export class World {
     }
     this.swarm = { ...drawSwarm(seed), ...varied, ...fixed }
     this.accessWatch = new AccessWatch(this)
+    this.transferWatch = this.swarm.scarce ? new TransferWatch() : undefined
     const { stepKill, faults } = this.swarm
     const administered = faults.some(({ kind }) => kind === 'changeUsers')
     this.stepKiller = stepKill && new StepKiller(this, stepKill)

@@ -1,5 +1,7 @@
 /** A period in which a device had no gateway. Times by `performance.now`. */
 export interface Outage {
+  /** `uid/deviceId`. */
+  readonly device: string
   /** The previous gateway. */
   readonly transfer: string
   /** When the device had connected to it. */
@@ -7,6 +9,8 @@ export interface Outage {
   readonly lostMs: number
   /** When the device connected to any gateway again; 0: not yet. */
   backMs: number
+  /** Its attempts to connect so far. */
+  attempts: number
 }
 
 /** Records the gateway of each device and its outages. */
@@ -34,11 +38,14 @@ export class ConnectionLog {
     return this.#gateways.get(device)?.sinceMs
   }
 
+  /** The connection has ended, or an attempt to open another one has failed. */
   lost(device: string): void {
+    const open = this.#open.get(device)
+    if (open !== undefined) open.attempts++
     const gateway = this.#gateways.get(device)
     if (gateway === undefined) return
     this.#gateways.delete(device)
-    const outage = { ...gateway, lostMs: performance.now(), backMs: 0 }
+    const outage = { ...gateway, device, lostMs: performance.now(), backMs: 0, attempts: 1 }
     this.#open.set(device, outage)
     this.#outages.add(outage)
   }

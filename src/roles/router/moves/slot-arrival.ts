@@ -4,7 +4,7 @@ import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { SessionRange } from '../../../protocol/packets/layouts.ts'
 import { isGroup } from '../../../protocol/session.ts'
 import type { RouterParts } from '../leader/admission.ts'
-import { PieceRequests } from '../leader/channels/base-pieces.ts'
+import { cursorOf } from '../leader/channels/base-pieces.ts'
 import type { Proposals } from '../leader/proposals.ts'
 import type { SessionRoutes } from '../leader/session-routes.ts'
 import type { SetCall } from '../leader/set-calls.ts'
@@ -72,7 +72,6 @@ export class SlotArrival {
    * Session → newest message that is stored or being logged, for the sessions seen by this arrival.
    */
   readonly #held = new Map<string, number>()
-  readonly #pieces: PieceRequests
   /** A piece of a base is being logged. The next request depends on its result. */
   #awaitsPiece = false
   /** The work in progress. After the seal two tasks run at once. */
@@ -98,7 +97,6 @@ export class SlotArrival {
     this.lost = source.lost
     this.#source = source.setId
     this.#ports = ports
-    this.#pieces = new PieceRequests(ports.parts)
     this.#begin()
   }
 
@@ -151,7 +149,7 @@ export class SlotArrival {
     for (const moved of sessions) {
       const from = this.#heldOf(moved) + 1
       if (from > moved.latest) continue
-      const staged = this.#pieces.cursor(moved, this.#source)
+      const staged = cursorOf(this.#ports.parts, moved)
       ranges.push({ session: moved.session, from, to: moved.latest, staged })
       if (ranges.length === rangesMax) break
     }
@@ -401,13 +399,11 @@ export class SlotArrival {
     ranges: readonly SessionRange[],
     onAnswer: (answer: Answer) => void
   ): void {
-    const { env, calls } = this.#ports.parts
-    const sentAtMs = env.nowMs()
+    const { calls } = this.#ports.parts
     const { slot, move } = this.head
     const request = { slot, epoch: move, part, after, ranges: [...ranges] }
     task.read = calls.send(this.#source, 'SLOT_READ', request, { slot }, (result, call) => {
       task.read = undefined
-      if (ranges[0]?.staged) this.#pieces.ended(this.#source, sentAtMs, typeof result === 'string')
       // The arrival has started again since.
       if (!this.#tasks.includes(task)) return
       if (typeof result === 'string') this.#pause()

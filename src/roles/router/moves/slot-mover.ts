@@ -1,5 +1,6 @@
 import { restMs } from '../../../base/collections/tick-list.ts'
-import type { EndpointId } from '../../../protocol/endpoint.ts'
+import { stretchedMs } from '../../../base/retry/recurring-lag.ts'
+import { type EndpointId, routerEndpoint } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
 import type { GapPuller } from '../leader/channels/gap-puller.ts'
@@ -19,10 +20,13 @@ const arrivalsMax = 4
 /** Maximum number of these that are sealed at once: with more, each stays sealed for longer. */
 const sealsMax = 2
 /**
- * After this time a sealed slot asks the arbiters to cancel the move: its new set seems to be
- * unavailable.
+ * The old set of a sealed slot asks the arbiters to cancel the move if the new set has been silent
+ * for the first time, or has requested no data for the second. A move that is only slow continues.
  */
-const sealedMaxMs = 5_000
+const silenceMaxMs = 5_000
+const standstillMaxMs = 60_000
+/** The new set repeats its request for the seal at this interval, as a sign of life. */
+const reminderMs = 1_000
 
 export interface MoverPorts
   extends Omit<ArrivalPorts, 'turn' | 'maySeal' | 'background'>,
@@ -48,7 +52,7 @@ export class SlotMover {
   readonly #outboxes: OutboxScanner
   #emptySet: EmptySetDetector
   readonly #stepping = new Set<number>()
-  readonly #sealedMs = new Map<number, number>()
+  #remindsAtMs = 0
   /** Slot with complete data → when its old set confirmed the seal. */
   readonly #waitingSinceMs = new Map<number, number>()
   /** A state has changed: the next step starts in this turn, because users of a slot wait. */
@@ -82,7 +86,7 @@ export class SlotMover {
     this.#settlers.clear()
     this.#cleaners.clear()
     this.#stepping.clear()
-    this.#sealedMs.clear()
+    this.source.keep(() => false)
     this.#reports.clear()
     this.#waitingSinceMs.clear()
     this.#sealing.clear()
@@ -117,6 +121,7 @@ export class SlotMover {
     const unsettled = machine.ownership.unsettled(rows)
     for (const slot of unsettled) this.#work(view, slot)
     this.#prune(new Set(unsettled))
+    this.#remind(view, unsettled)
     this.#begin(view)
     for (const arrival of this.#arrivals.values()) arrival.tick()
     for (const settler of this.#settlers.values()) settler.tick()
@@ -146,7 +151,7 @@ export class SlotMover {
     const ours = owner?.setId === setId
     switch (ownership.state(rows, slot)) {
       case 'sealed':
-        if (listed) this.#watch(slot, move)
+        if (listed) this.#watch(view, slot, move)
         else if (over && ours && owner.slotEpoch === own) this.#step('unseal', slot, move, 0)
         else if (over && owner !== undefined) this.#step('leave', slot, move, owner.slotEpoch)
         break
@@ -235,9 +240,7 @@ export class SlotMover {
     for (const slot of this.#cleaners.keys()) {
       if (state(slot) !== 'gone') this.#cleaners.delete(slot)
     }
-    for (const slot of this.#sealedMs.keys()) {
-      if (state(slot) !== 'sealed') this.#sealedMs.delete(slot)
-    }
+    this.source.keep(slot => state(slot) === 'sealed')
     this.#reports.keep(unsettled)
   }
 
@@ -249,11 +252,32 @@ export class SlotMover {
     env.metrics.observe('router_slot_sealed_ms', sealedMs)
   }
 
-  #watch(slot: number, move: number): void {
-    const nowMs = this.#ports.parts.env.nowMs()
-    const sinceMs = this.#sealedMs.get(slot)
-    if (sinceMs === undefined) this.#sealedMs.set(slot, nowMs)
-    else if (nowMs - sinceMs > sealedMaxMs) this.#reports.report(slot, move, 'stuck')
+  #watch(view: TableView, slot: number, move: number): void {
+    const { env } = this.#ports.parts
+    const nowMs = env.nowMs()
+    const { askedAtMs, readAtMs } = this.source.activity(slot)
+    const { to } = view.move(slot)!
+    const routers = view.set(to)?.routers ?? []
+    const lagsMs = routers.map(({ replicaId }) => env.lagMs(routerEndpoint(to, replicaId)))
+    // A starved set also needs longer for an election.
+    const isSilent = nowMs - askedAtMs > stretchedMs(silenceMaxMs, 4 * Math.max(0, ...lagsMs))
+    if (isSilent || nowMs - readAtMs > standstillMaxMs) this.#reports.report(slot, move, 'stuck')
+  }
+
+  /** While this set waits for its disks or for the arbiters, it has nothing else to request. */
+  #remind(view: TableView, unsettled: readonly number[]): void {
+    const { env, machine, rows, calls } = this.#ports.parts
+    if (env.nowMs() < this.#remindsAtMs) return
+    this.#remindsAtMs = env.nowMs() + reminderMs
+    for (const slot of unsettled) {
+      const isSealed =
+        machine.ownership.state(rows, slot) === 'imported' ||
+        this.#arrivals.get(slot)?.sealedAtMs !== undefined
+      const epoch = machine.ownership.move(rows, slot)
+      if (!isSealed || view.move(slot)?.epoch !== epoch) continue
+      const seal = { slot, epoch, part: 'seal' as const, after: '', ranges: [] }
+      calls.send(view.owner(slot)!.setId, 'SLOT_READ', seal, { slot }, () => {})
+    }
   }
 
   #step(step: SlotStep, slot: number, move: number, epoch: number): void {

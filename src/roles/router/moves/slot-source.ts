@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { decodeMessage } from '../../../protocol/content/stored-message.ts'
@@ -27,8 +28,16 @@ export interface SourcePorts extends SharedPorts {
   survives(): boolean
 }
 
+/** When the new set of a sealed slot has last shown that it waits for the slot. */
+export interface SealActivity {
+  /** With any request, also a repeated request for the seal. */
+  askedAtMs: number
+  /** With a request for data. */
+  readAtMs: number
+}
+
 /** Limit for messages, and for each range of rows: the first answer has a page of each range. */
-const pageBytes = 64 * 1024
+const pageBytesMax = 64 * 1024
 const pageMessages = 500
 const readsMax = 64
 const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
@@ -40,6 +49,8 @@ const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], row
 export class SlotSource {
   readonly #ports: SourcePorts
   #reading = 0
+  /** By sealed slot. */
+  readonly #seals = new Map<number, SealActivity>()
 
   constructor(ports: SourcePorts) {
     this.#ports = ports
@@ -52,13 +63,31 @@ export class SlotSource {
       this.#refuse(from, request, refusal)
       return
     }
-    const { part } = request.payload
-    if (part === 'messages') this.#answer(from, request, this.#messages(request))
+    const { slot, part } = request.payload
+    const seal = this.#seals.get(slot)
+    if (seal !== undefined) seal.askedAtMs = this.#ports.parts.env.nowMs()
+    if (seal !== undefined && part !== 'seal') seal.readAtMs = seal.askedAtMs
+    if (part === 'messages') this.#answer(from, request, this.#messages(from, request))
     else if (part === 'seal') this.#seal(from, request)
     else if (this.#reading >= readsMax) this.#refuse(from, request, 'OVERLOADED')
     else if (part === 'rows') this.#rows(from, request, 'copied')
     else if (part === 'journal') this.#rows(from, request, 'appended')
     else this.#sessions(from, request)
+  }
+
+  /** The activity since the first call for this slot. */
+  activity(slot: number): Readonly<SealActivity> {
+    const nowMs = this.#ports.parts.env.nowMs()
+    return getOrInsert(this.#seals, slot, () => ({ askedAtMs: nowMs, readAtMs: nowMs }))
+  }
+
+  /** Forgets the activity of the slots that are not sealed. */
+  keep(isSealed: (slot: number) => boolean): void {
+    for (const slot of this.#seals.keys()) if (!isSealed(slot)) this.#seals.delete(slot)
+  }
+
+  #pageBytes(to: EndpointId, limitBytes = pageBytesMax): number {
+    return Math.min(limitBytes, this.#ports.parts.env.windowBytes(to))
   }
 
   #refusal(from: EndpointId, { payload, epoch }: SlotRead): ErrorCode | undefined {
@@ -100,7 +129,9 @@ export class SlotSource {
     this.#ports.replies.ok(from, request, 'SLOT_READ_OK', { ...empty, ...answer, sealed })
   }
 
-  #messages({ payload }: SlotRead): Partial<Answer> {
+  #messages(caller: EndpointId, { payload }: SlotRead): Partial<Answer> {
+    const pageBytes = this.#pageBytes(caller)
+    const pieceBytes = this.#pageBytes(caller, this.#ports.limits.pageBytes)
     const { env, machine, rows } = this.#ports.parts
     const survives = this.#ports.survives()
     const messages: { session: string; message: Message }[] = []
@@ -110,7 +141,7 @@ export class SlotSource {
       const { session, from, to } = range
       const { slot } = this.#ports.routes.route(session)
       const row = machine.sessions.get(rows, slot, session)
-      const base = readBase(this.#ports.parts, row, range, this.#ports.limits.pageBytes)
+      const base = readBase(this.#ports.parts, row, range, pieceBytes)
       if (base !== undefined) {
         if (bytes > pageBytes) break
         bases.push({ session, base })
@@ -227,9 +258,10 @@ export class SlotSource {
       payload: request.payload
     } as SlotRead
     const pages: RowPage[] = []
+    const maxBytes = this.#pageBytes(from)
     let open = asked.length
     const read = (range: string, at: number): void => {
-      const bounds = { after: whole ? range : after, before: endOf(range), maxBytes: pageBytes }
+      const bounds = { after: whole ? range : after, before: endOf(range), maxBytes }
       this.#ports.parts.replica.readRows(bounds, found => {
         pages[at] = found
         open--

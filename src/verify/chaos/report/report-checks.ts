@@ -1,6 +1,7 @@
 import { counted } from '../../../base/counted.ts'
 import type { Judgement } from '../../check/check.ts'
 import type { Check } from '../../check/findings.ts'
+import type { Outage } from '../../traffic/connection-log.ts'
 import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { Features } from '../../traffic/features/features.ts'
 import type { MessageSample, OperationSample, ReadSample } from '../../traffic/message-sample.ts'
@@ -58,6 +59,7 @@ export interface RunFacts {
   /** Undefined: the drill cannot observe the processes. */
   readonly deaths?: readonly ProcessDeath[] | undefined
   readonly wrongOnline: readonly WrongOnline[]
+  readonly outages: readonly Outage[]
   readonly usersBack: readonly UsersBack[]
   /** The gateways that held a connection of a user; empty: unknown. */
   readonly gatewaysOf: (uid: string, atMs: number) => string

@@ -12,6 +12,12 @@ function mute(set: string, fromMs: number) {
   })
 }
 
+const returnOf = (uid: string, attempts = 1) => ({
+  outages: [
+    { device: `${uid}/d1`, transfer: 's1-t1', sinceMs: 0, lostMs: 6_000, backMs: 7_000, attempts }
+  ]
+})
+
 describe('a report', () => {
   const { scenario } = facts()
   const twoLines = { ...scenario, faults: [...scenario.faults, ...scenario.faults] }
@@ -130,6 +136,11 @@ describe('a report', () => {
     [true, 'users-back', expecting({ usersBackMs: 300 })],
     [false, 'users-back', expecting({ usersBackMs: 299 })],
     ['unknown', 'users-back', { ...expecting({ usersBackMs: 300 }), usersBack: [] }],
+    [true, 'attempts', { ...expecting({ attempts: 2 }), ...returnOf('b', 2) }],
+    [false, 'attempts', { ...expecting({ attempts: 1.5 }), ...returnOf('b', 2) }],
+    [true, 'connected', { ...expecting({ connectedTimes: 100 }), ...returnOf('b') }],
+    [false, 'connected', { ...expecting({ connectedTimes: 5 }), ...returnOf('b') }],
+    ['unknown', 'connected', { ...expecting({ connectedTimes: 5 }), ...returnOf('a') }],
     [true, 'wrong-online', expecting({ wrongOnlineMs: 700 })],
     [false, 'wrong-online', expecting({ wrongOnlineMs: 699 })],
     [true, 'first-ack-median', expecting({ firstAckMedianMs: 205 })],

@@ -18,7 +18,8 @@ const moveMaxMs = 3_000
 export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportCheck[] {
   const { faults, samples, scenario } = facts
   const { firstAckMs, firstAckMedianMs, wrongOnlineMs, usersBackMs } = scenario.expect
-  const { sealedMs, untouchedTimes, duringMs, convergeMs } = scenario.expect
+  const { sealedMs, untouchedTimes, duringMs, convergeMs, attempts, connectedTimes } =
+    scenario.expect
   const checks: ReportCheck[] = []
   if (sealedMs !== undefined) checks.push(sealed(facts, sealedMs))
   if (firstAckMs !== undefined) checks.push(acknowledged(facts, found, 'p99', firstAckMs))
@@ -28,7 +29,11 @@ export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportC
   if (wrongOnlineMs !== undefined) checks.push(wronglyOnline(facts, wrongOnlineMs))
   if (usersBackMs !== undefined) checks.push(reconnected(facts, usersBackMs))
   if (untouchedTimes !== undefined) {
-    checks.push(slowed(untouched(faults, samples), untouchedTimes, slackOf(facts)))
+    checks.push(slowed('untouched', untouched(faults, samples), untouchedTimes, slackOf(facts)))
+  }
+  if (attempts !== undefined) checks.push(attempted(facts, attempts))
+  if (connectedTimes !== undefined) {
+    checks.push(slowed('connected', whileOthersReturn(facts), connectedTimes, noiseMs))
   }
   if (duringMs !== undefined) checks.push(awaited(underFaults(faults, samples), duringMs))
   if (convergeMs !== undefined) checks.push(converged(facts, convergeMs))
@@ -117,8 +122,33 @@ function reconnected({ usersBack }: RunFacts, mostMs: number): ReportCheck {
   }
 }
 
-function slowed(compared: AroundFaults | null, mostTimes: number, slackMs: number): ReportCheck {
-  const name = 'untouched'
+function attempted({ outages }: RunFacts, most: number): ReportCheck {
+  const total = outages.reduce((sum, { attempts }) => sum + attempts, 0)
+  const mean = total / Math.max(outages.length, 1)
+  return {
+    name: 'attempts',
+    ok: outages.length === 0 ? 'unknown' : mean <= most,
+    detail: `${mean.toFixed(2)} for each of ${counted(outages.length, 'device')} that lost their connection; limit: ${most}`,
+    examples: []
+  }
+}
+
+/** The messages of the users who kept their connections, until the last of the others is back. */
+function whileOthersReturn({ faults, outages, samples, endMs }: RunFacts): AroundFaults | null {
+  const [first] = faults
+  if (first === undefined || outages.length === 0) return null
+  const returning = new Set(outages.map(({ device }) => device.slice(0, device.lastIndexOf('/'))))
+  const undoneMs = outages.reduce((last, { backMs }) => Math.max(last, backMs || endMs), 0)
+  const own = samples.filter(({ sender }) => !returning.has(sender))
+  return underFaults([{ ...first, undoneMs }], own)
+}
+
+function slowed(
+  name: string,
+  compared: AroundFaults | null,
+  mostTimes: number,
+  slackMs: number
+): ReportCheck {
   if (compared === null) return incomparable(name)
   const { before, during } = compared
   const times = during.p99Ms / before.p99Ms

@@ -1,3 +1,4 @@
+import type { LinkWindow } from '../../../base/retry/link-window.ts'
 import { type CarryMode, TableCarrier } from '../../../protocol/carrier.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import { observerEndpoint } from '../../../protocol/endpoint.ts'
@@ -26,6 +27,13 @@ export class Side {
   cut = false
   /** Factor by which packets from here take longer than usual. */
   slowFactor = 1
+  /** The bandwidth from here; 0: unlimited. */
+  bytesPerSecond = 0
+  /** When the packets from here have passed the limit of the bandwidth. */
+  freeAtMs = 0
+  /** Defined once the connection has had a limit. Only then the bytes are counted. */
+  window: LinkWindow | undefined
+  sentBytes = 0
   /** When the newest packet from here arrives. */
   arrivesAtMs = 0
   /** The same for urgent packets, if they have their own lane. */
@@ -68,6 +76,8 @@ export class Side {
     this.use = isOfNodes ? new LinkUse(own.nodeId, peer.nodeId, own.nowMs()) : undefined
     this.open = true
     this.held = []
+    this.window = undefined
+    this.freeAtMs = 0
     this.carrier = new TableCarrier(carry, this.process.keeper)
     this.silentSince = 0
   }

@@ -1,6 +1,7 @@
 import { ByteWriter } from '../../../base/bytes.ts'
 import { Prng } from '../../../base/prng.ts'
 import { backoffMs, withJitter } from '../../../base/retry/backoff.ts'
+import { LinkWindow } from '../../../base/retry/link-window.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import { decodeFrame, encodeFrame } from '../../../protocol/packets/frame.ts'
 import { answer, isUrgent, type Packet, packet } from '../../../protocol/packets/packet.ts'
@@ -24,6 +25,8 @@ const firstRedialMs = 20
 const lastRedialMs = 1_000
 const pingMs = 1_000
 const waitingMax = 1_024
+/** Of the probes of a `LinkWindow`, and of their answers. */
+const probeHeader = { sequence: 1 }
 
 /**
  * Simulates the links between processes with the behaviour of TCP and the real network layer.
@@ -81,6 +84,17 @@ export class SimNetwork {
     if (side !== undefined) side.slowFactor = factor
   }
 
+  /** Limits the bandwidth from one process to the other; 0 removes the limit. */
+  setBandwidth(from: SimProcess, to: SimProcess, bytesPerSecond: number): void {
+    const side = this.#side(from, to)
+    if (side !== undefined) side.bytesPerSecond = bytesPerSecond
+  }
+
+  /** The bytes that have passed a link with a limited bandwidth. */
+  sentBytes(from: SimProcess, to: SimProcess): number {
+    return this.#side(from, to)?.sentBytes ?? 0
+  }
+
   reset(a: SimProcess, b: SimProcess): void {
     const side = this.#side(a, b)
     if (side === undefined) return
@@ -129,6 +143,31 @@ export class SimNetwork {
 
   // Sending
 
+  /** As `RoleEnv.windowBytes`. A link that never had a limit needs no window. */
+  windowBytes(from: SimProcess, to: EndpointId): number {
+    const home = this.#homes.get(to)
+    const side = home && this.#side(from, home)
+    if (side?.open && side.window === undefined && side.bytesPerSecond > 0) {
+      side.window = new LinkWindow()
+      this.#probe(side)
+    }
+    return side?.window?.bytes ?? Number.POSITIVE_INFINITY
+  }
+
+  /** As `PeerNetwork.queueMs`. */
+  queueMs(from: SimProcess, to: EndpointId): number {
+    const home = this.#homes.get(to)
+    const side = home && this.#side(from, home)
+    const queueOf = (end: Side | undefined): number =>
+      end?.window?.queueMs(end.process.nowMs()) ?? 0
+    return Math.max(queueOf(side), queueOf(side?.other))
+  }
+
+  #probe({ window, sentBytes, process, other }: Side): void {
+    if (!window?.takeProbe(sentBytes, process.nowMs)) return
+    this.send(process, other.process, undefined, undefined, packet('LINK_PING', {}, probeHeader))
+  }
+
   /** As `RoleEnv.send`. */
   send(
     from: SimProcess,
@@ -161,15 +200,19 @@ export class SimNetwork {
     envelope.table = side.carrier.attachment(view)
     if (envelope.table !== undefined) side.carrier.attached(epoch)
     this.#transmit(side, this.#world.swarm.wire ? this.#throughWire(envelope) : envelope)
+    this.#probe(side)
     return true
   }
 
+  /** Leaves the frame in the writer, and returns its size. */
+  #encode({ packet: sent, epoch, table }: Envelope): number {
+    this.#writer.reset()
+    return encodeFrame(this.#writer, sent, 0, 0, 0, epoch, table)
+  }
+
   #throughWire(envelope: Envelope): Envelope {
-    const writer = this.#writer
-    writer.reset()
-    const { packet: sent, epoch, table } = envelope
-    encodeFrame(writer, sent, 0, 0, 0, epoch, table)
-    const bytes = writer.copy()
+    this.#encode(envelope)
+    const bytes = this.#writer.copy()
     const frame = decodeFrame(bytes, 0, bytes.length)
     return { ...envelope, packet: frame.packet, table: frame.table }
   }
@@ -180,13 +223,24 @@ export class SimNetwork {
       return
     }
     const { connection } = side.link
-    const overtakes = this.#world.swarm.lanes && isUrgent(envelope.packet)
+    if (side.bytesPerSecond > 0 || side.window !== undefined) this.#occupy(side, envelope)
+    // No packet can overtake what the operating system has accepted for a slow link.
+    const overtakes =
+      this.#world.swarm.lanes && side.bytesPerSecond === 0 && isUrgent(envelope.packet)
     const arrive = (): void => {
       if (side.link.connection !== connection || !side.other.open) return
       if (side.cut) side.held.push(envelope)
       else side.other.process.enqueue(() => this.#arrive(side.other, connection, envelope))
     }
     this.#afterTravel(side, arrive, overtakes)
+  }
+
+  #occupy(side: Side, envelope: Envelope): void {
+    const sizeBytes = this.#encode(envelope)
+    side.sentBytes += sizeBytes
+    if (side.bytesPerSecond === 0) return
+    const fromMs = Math.max(side.freeAtMs, this.#world.kernel.nowMs())
+    side.freeAtMs = fromMs + (1_000 * sizeBytes) / side.bytesPerSecond
   }
 
   /**
@@ -198,7 +252,7 @@ export class SimNetwork {
     const nowMs = kernel.nowMs()
     const { latencyMinMs, latencyMeanMs } = swarm
     const drawnMs = latencyMinMs - latencyMeanMs * Math.log(1 - this.#random.float())
-    const travelMs = drawnMs * side.slowFactor
+    const travelMs = drawnMs * side.slowFactor + Math.max(side.freeAtMs - nowMs, 0)
     if (overtakes) {
       side.urgentAtMs = Math.max(nowMs + travelMs, side.urgentAtMs + 1e-6)
       kernel.schedule(side.urgentAtMs - nowMs, event)
@@ -236,6 +290,11 @@ export class SimNetwork {
       carrier.onPull()
       const { from, to } = envelope
       this.send(process, other.process, to, from, answer(received, 'TABLE', {}))
+    } else if (received.kind === 'LINK_PING') {
+      this.send(process, other.process, undefined, undefined, packet('LINK_PONG', {}, probeHeader))
+    } else if (received.kind === 'LINK_PONG' && received.sequence === probeHeader.sequence) {
+      const lagMs = process.processor.lagMs() + other.process.processor.lagMs()
+      side.window?.answered(side.sentBytes, process.nowMs(), lagMs)
     } else if (envelope.to !== undefined && envelope.from !== undefined) {
       process.packet(envelope.to, envelope.from, received)
     }

@@ -15,6 +15,7 @@ import type { MemoryDisk } from '../../../storage/memory/memory-store.ts'
 import type { SimContext } from '../context.ts'
 import { LifeMarks, SimFailure } from '../invariants/invariants.ts'
 import { SimDrive } from './sim-drive.ts'
+import { SimProcessor } from './sim-processor.ts'
 
 export const announceMs = 500
 
@@ -40,6 +41,8 @@ export interface ProcessContext extends SimContext {
     stopped(process: SimProcess, kind: Ending): void
     refresh(process: SimProcess): void
     homeOf(endpoint: EndpointId): SimProcess | undefined
+    windowBytes(process: SimProcess, to: EndpointId): number
+    queueMs(process: SimProcess, to: EndpointId): number
     send(
       process: SimProcess,
       home: SimProcess,
@@ -79,6 +82,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   readonly #build: () => void
   readonly #random: Prng
   readonly drive: SimDrive
+  readonly processor: SimProcessor
   #tableFile: Buffer | undefined
   /** True also while the process is paused. */
   alive = false
@@ -127,6 +131,8 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.#rate = 1 + (this.#random.float() * 2 - 1) * world.swarm.drift
     this.wallSkewMs = (this.#random.float() * 2 - 1) * 200
     this.drive = new SimDrive(this, this.#random)
+    const scheduler = new Prng(world.seed, `processor ${node.id}`)
+    this.processor = new SimProcessor(world.kernel, scheduler, () => this.#runBacklog())
     this.#ticks = new TickPlan(world.swarm.tickMs, announceMs)
     this.later = world.swarm.mixed && new Prng(world.seed, `version ${node.id}`).below(2) === 0
   }
@@ -162,6 +168,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.life++
     this.bootId = this.#random.id48()
     this.marks = new LifeMarks()
+    this.processor.restarted()
     this.#ticks = new TickPlan(this.world.swarm.tickMs, announceMs)
     const keeper = createTableKeeper({
       work: this.world.tables,
@@ -226,10 +233,14 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     if (!this.paused) return
     this.world.note('resume', this, this.#backlog.length)
     this.paused = false
+    this.#runBacklog()
+    this.world.network.refresh(this)
+  }
+
+  #runBacklog(): void {
     const backlog = this.#backlog
     this.#backlog = []
     for (const event of backlog) this.enqueue(event)
-    this.world.network.refresh(this)
   }
 
   // Events
@@ -239,10 +250,10 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.world.note(what, this, 0)
   }
 
-  /** Runs `event` now, or after the pause. It is dropped if the process dies before. */
+  /** Runs `event` as soon as the process runs. It is dropped if the process dies before. */
   enqueue(event: () => void): void {
     if (!this.alive) return
-    if (this.paused) this.#backlog.push(event)
+    if (this.paused || !this.processor.admits()) this.#backlog.push(event)
     else event()
   }
 
@@ -302,8 +313,16 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
       send: (to, sent) => this.#send(self, to, sent),
       table: () => this.keeper.view(),
       flushIn: delayMs => this.after(delayMs, () => this.wake(self)),
-      processorWait: () => this.world.swarm.processorWait
+      processorWait: () => Math.max(this.world.swarm.processorWait, 1 - this.processor.share),
+      windowBytes: to => this.windowBytes(to),
+      lagMs: peer =>
+        Math.max(this.processor.lagMs(), this.world.network.homeOf(peer)?.processor.lagMs() ?? 0)
     }
+  }
+
+  /** As `RoleEnv.windowBytes`. */
+  windowBytes(to: EndpointId): number {
+    return this.world.network.windowBytes(this, to)
   }
 
   get log(): Log {

@@ -25,6 +25,7 @@ import {
 import { WatchedMachine } from '../invariants/invariants.ts'
 import type { ReplicaWatch } from '../invariants/replica-watch.ts'
 import type { TrafficWatch } from '../invariants/traffic-watch.ts'
+import type { TransferWatch } from '../invariants/transfer-watch.ts'
 import { exponential } from '../swarm.ts'
 import type { Site, Tampering } from '../tampering.ts'
 import { arbiterGroup, type NodePlan, type RolePlan } from '../topology.ts'
@@ -42,6 +43,7 @@ interface RoleContext extends ProcessContext {
   readonly gates: SimGates
   readonly replicaWatch: ReplicaWatch
   readonly trafficWatch: TrafficWatch
+  readonly transferWatch: TransferWatch | undefined
 }
 
 type NodeProcess = SimProcess<RoleContext>
@@ -130,7 +132,7 @@ export function buildRoles(process: NodeProcess, { id, address, roles }: NodePla
 /** The environment of a role, with observers for its packets and logs. */
 function envOf(process: NodeProcess, plan: RolePlan): RoleEnv {
   const env = process.env(endpointOf(plan))
-  const { trafficWatch, tampering, seed } = process.world
+  const { trafficWatch, transferWatch, tampering, seed } = process.world
   const strange =
     process.later &&
     new LaterVersion(process, new Prng(seed, `strange ${env.self} ${process.life}`))
@@ -141,6 +143,7 @@ function envOf(process: NodeProcess, plan: RolePlan): RoleEnv {
       const sent = tampering.packet === undefined ? asked : tampering.packet(asked, route)
       if (sent === undefined) return true
       trafficWatch.sent(env.self, to, sent)
+      transferWatch?.sent(env.self, to, sent)
       if (strange !== false) strange.sent(env.self, to, sent)
       return env.send(to, sent)
     }
@@ -266,10 +269,11 @@ function replica(
   replicaWatch.store(store, site, () => api)
   const voters = world.topology.foundersOf(group).map(founder => founder.replicaId)
   const learners = voters.includes(replicaId) ? [] : [replicaId]
+  const peer = (id: number): EndpointId => `${endpoint.slice(0, endpoint.lastIndexOf('/'))}/${id}`
   const make = (): ReplicaApi =>
     createReplica({
       ...ports,
-      send: repeatsOf(site, replicaWatch, ports.send),
+      send: repeatsOf(site, world, ports.send),
       machine: new WatchedMachine(machine, (index, entry, effect) =>
         replicaWatch.applied(api, site, index, entry, effect)
       ),
@@ -289,6 +293,8 @@ function replica(
       trim: { trailingEntries: world.swarm.trailingEntries, trailingBytes },
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
       roundTripMs: () => 2 * world.swarm.latencyMinMs,
+      windowBytes: id => process.windowBytes(peer(id)),
+      queueMs: id => world.network.queueMs(process, peer(id)),
       wake: () => process.wake(endpoint)
     })
   const made = tampering.createReplica?.(make, site) ?? make()
@@ -301,7 +307,7 @@ function replica(
 /** Sends the messages of a group, and repeats some of them late. */
 function repeatsOf(
   site: Site,
-  replicaWatch: ReplicaWatch,
+  { replicaWatch, transferWatch }: RoleContext,
   send: (message: RaftMessage) => void
 ): typeof send {
   const { process, group, replicaId } = site
@@ -309,6 +315,7 @@ function repeatsOf(
   const random = new Prng(process.bootId, `repeats ${group}/${replicaId}`)
   return message => {
     replicaWatch.sent(message, site)
+    transferWatch?.raft(group, message)
     send(message)
     if (swarm.repeats === 0 || random.float() >= swarm.repeats) return
     process.after(exponential(random, 200), () => {

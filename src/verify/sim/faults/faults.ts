@@ -92,10 +92,8 @@ export class Fault {
         node.wallSkewMs += (random.float() * 2 - 1) * 5_000
         break
       case 'slowNode':
-        node.turnFactor = pick(random, [10, 100])
-        this.#after(forMs, () => {
-          node.turnFactor = 1
-        })
+      case 'starve':
+        this.#slowDown(kind, node, forMs)
         break
       case 'clientReset':
       case 'clientMute':
@@ -134,6 +132,21 @@ export class Fault {
       default:
         disturbNetwork({ world: this.#world, random, after: this.#after }, kind, node, forMs)
     }
+  }
+
+  #slowDown(kind: FaultKind, node: SimProcess, forMs: number): void {
+    if (kind === 'slowNode') {
+      node.turnFactor = pick(this.#random, [10, 100])
+      this.#after(forMs, () => {
+        node.turnFactor = 1
+      })
+      return
+    }
+    const starved = pick(this.#random, [[node], this.#world.nodes])
+    for (const { processor } of starved) processor.share = 0.1
+    this.#after(forMs, () => {
+      for (const { processor } of starved) processor.share = 1
+    })
   }
 
   #operate(kind: FaultKind, forMs: number): void {

@@ -69,6 +69,7 @@ export class Nemesis {
       for (const to of nodes) {
         network.setCut(from, to, false)
         network.setSlow(from, to, 1)
+        network.setBandwidth(from, to, 0)
       }
     }
     for (const device of devices) {
@@ -78,6 +79,7 @@ export class Nemesis {
     for (const node of nodes) {
       node.drive.factor = 1
       node.turnFactor = 1
+      node.processor.share = 1
       node.drive.fails = undefined
       node.drive.free()
       node.resume()

@@ -31,6 +31,10 @@ export function disturbNetwork(
     case 'slowLink':
       slowDown(context, node, other, forMs)
       break
+    case 'narrowLink':
+      narrow(world, node, pick(random, [20_000, 190_000]))
+      context.after(forMs, () => narrow(world, node, 0))
+      break
     case 'takeTurns':
       takeTurns(context, pick(random, world.topology.groups), forMs, 3)
       break
@@ -67,6 +71,11 @@ function cut({ world, after }: FaultContext, ways: readonly Way[], forMs: number
   after(forMs, () => {
     for (const [from, to] of ways) world.network.setCut(from, to, false)
   })
+}
+
+/** Limits each link between a node and the other nodes, in both directions; 0 ends the limit. */
+export function narrow({ network, nodes }: World, node: SimProcess, bytesPerSecond: number): void {
+  for (const [from, to] of between([node], nodes)) network.setBandwidth(from, to, bytesPerSecond)
 }
 
 function slowDown(

@@ -6,10 +6,7 @@ import type { SessionRef } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 
 const firstPieceBytes = 32 * 1024
-const pieceBytesMin = 4 * 1024
 export const pieceBytesMax = 256 * 1024
-/** A piece of twice the size still arrives before the call times out. */
-const fastAnswerMs = 400
 
 /**
  * The base for a copy that needs the messages from `from` on, or its next piece. See `encodeBase`.
@@ -41,33 +38,12 @@ export function holdExpiry(parts: RouterParts, row: SessionRow): void {
   calls.send(home.setId, 'HISTORY_READ', smallest, { slot, slotEpoch: home.slotEpoch }, () => {})
 }
 
-/** Asks for the next pieces of bases, in a size that the link to their set carries in time. */
-export class PieceRequests {
-  readonly #parts: RouterParts
-  /** By set. */
-  readonly #sizesBytes = new Map<string, number>()
-
-  constructor(parts: RouterParts) {
-    this.#parts = parts
-  }
-
-  /** Undefined unless the copy has some pieces of a base. */
-  cursor(copy: SessionRef, setId: string): BaseCursor | undefined {
-    if (!isGroup(copy.session)) return undefined
-    const { first, next } = this.#parts.machine.groups.staged(this.#parts.rows, copy)
-    return first === 0 ? undefined : { first, next, sizeBytes: this.#sizeBytes(setId) }
-  }
-
-  /** A request with a cursor has ended. */
-  ended(setId: string, sentAtMs: number, hasFailed: boolean): void {
-    const isFast = this.#parts.env.nowMs() - sentAtMs < fastAnswerMs
-    // A refusal says nothing about the link.
-    if (isFast === hasFailed) return
-    const sizeBytes = this.#sizeBytes(setId) * (hasFailed ? 0.5 : 2)
-    this.#sizesBytes.set(setId, Math.min(Math.max(sizeBytes, pieceBytesMin), pieceBytesMax))
-  }
-
-  #sizeBytes(setId: string): number {
-    return this.#sizesBytes.get(setId) ?? firstPieceBytes
-  }
+/**
+ * Asks for the next piece of a base. The answering set chooses a size that its link carries in
+ * time. Undefined unless the copy has some pieces.
+ */
+export function cursorOf({ machine, rows }: RouterParts, copy: SessionRef): BaseCursor | undefined {
+  if (!isGroup(copy.session)) return undefined
+  const { first, next } = machine.groups.staged(rows, copy)
+  return first === 0 ? undefined : { first, next, sizeBytes: pieceBytesMax }
 }

@@ -7,7 +7,7 @@ import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 import type { SetCall } from '../set-calls.ts'
-import { PieceRequests } from './base-pieces.ts'
+import { cursorOf } from './base-pieces.ts'
 
 type Copy = Pick<Gap, 'slot' | 'session'>
 
@@ -48,7 +48,6 @@ export class GapPuller {
   readonly #parts: RouterParts
   readonly #routes: SessionRoutes
   readonly #proposals: Proposals
-  readonly #pieces: PieceRequests
   readonly #pulls = new Map<string, Pull>()
   /** Copies to bring up to date, whether they have a gap or not. */
   readonly #renewals = new Map<string, Renewal>()
@@ -59,7 +58,6 @@ export class GapPuller {
     this.#parts = parts
     this.#routes = routes
     this.#proposals = proposals
-    this.#pieces = new PieceRequests(parts)
   }
 
   onLeadership(): void {
@@ -163,7 +161,7 @@ export class GapPuller {
   }
 
   #ask({ slot, session }: Copy, homeSet: string, slotEpoch: number): void {
-    const { env, machine, rows, calls } = this.#parts
+    const { machine, rows, calls } = this.#parts
     const pull: Pull = {
       session,
       homeSet,
@@ -176,11 +174,9 @@ export class GapPuller {
     this.#pulls.set(session, pull)
     const uid = this.#routes.route(session).members[0] ?? ''
     const from = machine.sessions.get(rows, slot, session).latest + 1
-    const staged = this.#pieces.cursor({ slot, session }, homeSet)
+    const staged = cursorOf(this.#parts, { slot, session })
     const range = { uid, session, from, limit: pullMessages, copy: false, staged }
-    const sentAtMs = env.nowMs()
     pull.call = calls.send(homeSet, 'HISTORY_READ', range, { slot, slotEpoch }, result => {
-      if (staged) this.#pieces.ended(homeSet, sentAtMs, typeof result === 'string')
       if (typeof result === 'string') this.#rest(pull)
       else this.#fill(pull, result)
     })

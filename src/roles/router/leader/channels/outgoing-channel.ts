@@ -1,5 +1,6 @@
 import { assert } from '../../../../base/errors.ts'
 import { backoffMs, withJitter } from '../../../../base/retry/backoff.ts'
+import { windowBytesMin } from '../../../../base/retry/link-window.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'
@@ -86,9 +87,16 @@ export class OutgoingChannel {
     const { last } = this.#parts.machine.channels.outbox(this.#parts.rows, this.targetSet)
     if (this.sent >= last || nowMs < this.#retryAtMs) return undefined
     if (this.flights.length >= (this.#probing ? 1 : this.#window())) return undefined
+    const roomBytes = this.#parts.calls.windowBytes(this.targetSet) - this.#flightBytes()
+    if (roomBytes <= 0) return undefined
     const count = Math.min(last - this.sent, this.#probing ? 64 : channelItems)
     const firstPosition = this.sent + 1
-    return { firstPosition, items: this.#collect(firstPosition, count) }
+    const limitBytes = Math.min(this.#limits.channelBytes, roomBytes)
+    return { firstPosition, items: this.#collect(firstPosition, count, limitBytes) }
+  }
+
+  #flightBytes(): number {
+    return this.flights.reduce((sum, flight) => sum + flight.sizeBytes, 0)
   }
 
   /** Between sites, a fixed window would make messages wait for the answers to earlier ones. */
@@ -100,13 +108,13 @@ export class OutgoingChannel {
       windowStepsMax
     )
     if (steps <= 1) return channelWindow
-    const sizeBytes = this.flights.reduce((sum, flight) => sum + flight.sizeBytes, 0)
-    return sizeBytes < channelBytes ? steps * channelWindow : channelWindow
+    return this.#flightBytes() < channelBytes ? steps * channelWindow : channelWindow
   }
 
   /** Whether a late answer to the next batch could delay further items. */
   get needsAnswer(): boolean {
-    return this.#probing || this.flights.length >= this.#limits.channelWindow / 2
+    if (this.#probing || this.flights.length >= this.#limits.channelWindow / 2) return true
+    return this.#flightBytes() + this.#batchBytes >= windowBytesMin / 2
   }
 
   launched(call: SetCall, items: number): void {
@@ -159,7 +167,7 @@ export class OutgoingChannel {
     return withJitter(waitMs, this.#parts.env.random.float())
   }
 
-  #collect(first: number, count: number): ChannelItem[] {
+  #collect(first: number, count: number, limitBytes: number): ChannelItem[] {
     const items: ChannelItem[] = []
     let bytes = 0
     for (let position = first; position < first + count; position++) {
@@ -167,7 +175,7 @@ export class OutgoingChannel {
       const { length } = item.message
       const isEvent = length > smallEventBytes && kindOf(item.message) === messageKinds.membership
       bytes += item.session.length + (isEvent ? eventWorkFactor * length : length)
-      if (items.length > 0 && bytes > this.#limits.channelBytes) break
+      if (items.length > 0 && bytes > limitBytes) break
       items.push(item)
       this.#batchBytes = bytes
     }

@@ -607,10 +607,11 @@ export class Reads {
     const row = machine.sessions.get(rows, this.#routes.homeSlot(session), session)
     const stale = machine.ownership.state(rows, row.slot) !== 'owned'
     if (isFrom(caller, 'router')) {
-      const base = readBase(this.#parts, row, request, pageBytes)
+      const limitBytes = Math.min(pageBytes, this.#parts.env.windowBytes(caller))
+      const base = readBase(this.#parts, row, request, limitBytes)
       // Before the last piece, a message only keeps the gap open.
       const count = base !== undefined && isPiece(base) ? 1 : limit
-      return { ...this.#pages.ofCopy(row, from, count), stale, ...(base && { base }) }
+      return { ...this.#pages.ofCopy(row, from, count, limitBytes), stale, ...(base && { base }) }
     }
     const reader =
       uid === ''

@@ -77,9 +77,9 @@ export class MessagePages {
   }
 
   /** The same for a copy, which applies the page in one entry. */
-  ofCopy(row: SessionRow, from: number, limit: number): Page {
+  ofCopy(row: SessionRow, from: number, limit: number, limitBytes: number): Page {
     const { pageBytes } = this.#limits
-    const { page } = this.page(row, row.session, from, limit, pageBytes)
+    const { page } = this.page(row, row.session, from, limit, limitBytes)
     let workBytes = 0
     const excess = page.messages.findIndex(({ header, body }, i) => {
       if (header?.kind === messageKinds.membership) workBytes += eventWorkFactor * body.length

@@ -1,0 +1,141 @@
+/** Bounds and first value of the window. The upper bound is above the limit of each transfer. */
+export const windowBytesMin = 8 * 1024
+export const windowBytesMax = 16 * 1024 * 1024
+const firstWindowBytes = 32 * 1024
+/** Queueing delays: the window grows below `low`, and above `high` it is cut to fit `target`. */
+const delaysMs = { low: 100, target: 200, high: 300 }
+/** A probe follows this many bytes, or an eighth of the window if that is more. */
+const probeEveryBytes = 16 * 1024
+/** A probe or its answer may have been dropped by a full queue. */
+const probeLostMs = 30_000
+/** The time constant of the average of the sent bytes. */
+const recentMs = 1_000
+/** After this many long delays at the smallest window, the delay belongs to the path itself. */
+const unchangedDelaysMax = 8
+/** The link counts as congested after this many delayed probes in a row, and for this time. */
+const congestedProbes = 8
+const congestedMs = 30_000
+
+/** What a link carried while data waited for it. */
+export interface Congestion {
+  readonly bytesPerSecond: number
+  /** The mean time that packets waited behind other data. */
+  readonly delayMs: number
+}
+
+/** Delayed probes in a row. */
+interface Episode {
+  readonly fromMs: number
+  readonly fromBytes: number
+  probes: number
+  delayMs: number
+}
+
+/**
+ * Limits the bytes that each transfer has in flight on one link, so that other packets wait only
+ * briefly behind them (ADR 249). A probe follows the data on the same connection, and the excess of
+ * its round trip over the shortest one is the queueing delay, as in LEDBAT (RFC 6817). The window
+ * grows only while it is in use, because light traffic says nothing about the capacity (RFC 7661).
+ */
+export class LinkWindow {
+  /** A transfer may exceed it with a single item that cannot be divided. */
+  bytes = firstWindowBytes
+  #baseMs = Number.POSITIVE_INFINITY
+  /** The last probe. `sentBytes` counts all data of the link before it. */
+  #probe = { atMs: 0, sentBytes: Number.NEGATIVE_INFINITY, isAnswered: true }
+  #answered: { readonly atMs: number; readonly sentBytes: number } | undefined
+  #recentBytes = 0
+  #unchangedDelays = 0
+  #lastDelayMs = 0
+  #queue = { delayMs: 0, untilMs: 0 }
+  #episode: Episode | undefined
+  #congestion: (Congestion & { readonly atMs: number }) | undefined
+
+  /**
+   * Whether the caller must send a probe now. The first probe should precede all large packets.
+   * @param sentBytes all bytes that were queued for the link so far.
+   */
+  takeProbe(sentBytes: number, nowMs: () => number): boolean {
+    const probe = this.#probe
+    if (sentBytes - probe.sentBytes < Math.max(probeEveryBytes, this.bytes / 8)) return false
+    if (!probe.isAnswered && nowMs() - probe.atMs < probeLostMs) return false
+    this.#probe = { atMs: nowMs(), sentBytes, isAnswered: false }
+    return true
+  }
+
+  /**
+   * The answer to the probe has arrived.
+   * @param lagMs the part of a round trip that the two processes may have spent waiting for a
+   * processor. Smaller pieces would not shorten it.
+   */
+  answered(sentBytes: number, nowMs: number, lagMs: number): void {
+    const probe = this.#probe
+    if (probe.isAnswered) return
+    probe.isAnswered = true
+    const before = this.#answered ?? { atMs: nowMs, sentBytes: probe.sentBytes }
+    this.#answered = { atMs: nowMs, sentBytes }
+    this.#recentBytes *= Math.exp((before.atMs - nowMs) / recentMs)
+    const recentShare = recentMs / Math.max(nowMs - before.atMs, recentMs)
+    this.#recentBytes += recentShare * (sentBytes - before.sentBytes)
+    const roundTripMs = nowMs - probe.atMs
+    this.#baseMs = Math.min(this.#baseMs, roundTripMs)
+    const delayMs = roundTripMs - this.#baseMs - lagMs
+    this.#adapt(delayMs, roundTripMs)
+    this.#record(delayMs, nowMs)
+    // A pause of a process delays only one probe.
+    const repeatedMs = Math.round(Math.min(delayMs, this.#lastDelayMs))
+    this.#lastDelayMs = delayMs
+    if (repeatedMs < Math.max(delaysMs.low / 2, this.queueMs(nowMs) / 2)) return
+    this.#queue = {
+      delayMs: Math.max(repeatedMs, this.queueMs(nowMs)),
+      untilMs: nowMs + congestedMs
+    }
+  }
+
+  /**
+   * The longest time that packets have recently waited behind other data, or 0. An item that cannot
+   * be divided, such as an entry of the log, delays heartbeats whatever the window is.
+   */
+  queueMs(nowMs: number): number {
+    return nowMs < this.#queue.untilMs ? this.#queue.delayMs : 0
+  }
+
+  /** Undefined unless the link has delayed its packets recently. */
+  congestion(nowMs: number): Congestion | undefined {
+    const last = this.#congestion
+    return last !== undefined && nowMs - last.atMs < congestedMs ? last : undefined
+  }
+
+  #adapt(delayMs: number, roundTripMs: number): void {
+    const isStuck = delayMs > delaysMs.high && this.bytes === windowBytesMin
+    this.#unchangedDelays = isStuck ? this.#unchangedDelays + 1 : 0
+    if (this.#unchangedDelays === unchangedDelaysMax) {
+      this.#unchangedDelays = 0
+      this.#baseMs = roundTripMs
+    } else if (delayMs > delaysMs.high) {
+      const usedBytes = Math.min(this.bytes, this.#recentBytes)
+      this.bytes = Math.max(Math.floor((usedBytes * delaysMs.target) / delayMs), windowBytesMin)
+    } else if (delayMs < delaysMs.low && this.#recentBytes >= this.bytes / 2) {
+      this.bytes = Math.min(2 * this.bytes, windowBytesMax)
+    }
+  }
+
+  #record(delayMs: number, atMs: number): void {
+    if (delayMs < delaysMs.low / 2) {
+      this.#episode = undefined
+      return
+    }
+    const { sentBytes } = this.#probe
+    const next = { fromMs: atMs, fromBytes: sentBytes, probes: 0, delayMs: 0 }
+    const episode = this.#episode
+    this.#episode ??= next
+    if (episode === undefined) return
+    episode.delayMs += delayMs
+    if (++episode.probes < congestedProbes) return
+    this.#episode = next
+    // If a transfer pauses between its pieces, the link was busy only while the probes waited.
+    const busyMs = Math.min(atMs - episode.fromMs, episode.delayMs)
+    const bytesPerSecond = (1_000 * (sentBytes - episode.fromBytes)) / busyMs
+    this.#congestion = { atMs, bytesPerSecond, delayMs: episode.delayMs / episode.probes }
+  }
+}

@@ -1,0 +1,26 @@
+/** A timeout is stretched by this factor at most. */
+export const slowdownMax = 15
+/** A measurement covers at least this much processor time. */
+const measuredMs = 200
+/** Timeouts have room for a machine that is this much slower than an idle one. */
+const toleratedSlowdown = 2
+
+let last = { busyMs: 0, processorMs: 0, slowdown: 1 }
+
+/**
+ * The factor by which this process must stretch its timeouts, because it needs that much longer for
+ * its work than the processor time that it gets. A command often shares its machine with the nodes.
+ */
+export function ownSlowdown(): number {
+  const { user, system } = process.cpuUsage()
+  const processorMs = (user + system) / 1_000
+  if (processorMs - last.processorMs < measuredMs) return last.slowdown
+  const busyMs = performance.now() - performance.nodeTiming.idleTime
+  const ratio = (busyMs - last.busyMs) / (processorMs - last.processorMs)
+  last = { busyMs, processorMs, slowdown: boundedSlowdown(ratio / toleratedSlowdown) }
+  return last.slowdown
+}
+
+export function boundedSlowdown(factor: number): number {
+  return Math.min(Math.max(factor, 1), slowdownMax)
+}

@@ -1,0 +1,82 @@
+import { crc32 } from '../../../base/crc32.ts'
+import { type EndpointId, isFrom } from '../../../protocol/endpoint.ts'
+import type { Message } from '../../../protocol/packets/layouts.ts'
+import { messageBytes } from '../../../protocol/packets/message-header.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import type { RaftMessage } from '../../../raft/types.ts'
+import { SimFailure } from './invariants.ts'
+
+type Transfer = 'snapshots' | 'logs' | 'channels' | 'copies'
+
+/** Elections repeat some work, also in a correct cluster. */
+const repeatedShareMax = 0.3
+const repeatedBytesFree = 4_096
+
+/**
+ * Checks that slowness stretches transfers, but does not repeat or cancel them (ADR 249). Only for
+ * worlds with `scarce`: after a crash or a cut, repetitions are necessary.
+ */
+export class TransferWatch {
+  /** The bytes of the items that were sent for the first time, and of their repetitions. */
+  readonly bytes: Record<Transfer, { first: number; repeated: number }> = {
+    snapshots: { first: 0, repeated: 0 },
+    logs: { first: 0, repeated: 0 },
+    channels: { first: 0, repeated: 0 },
+    copies: { first: 0, repeated: 0 }
+  }
+  readonly #seen = new Set<string>()
+
+  raft(group: string, message: RaftMessage): void {
+    const follower = `${group} ${message.to}`
+    if (message.type === 'snapshot' && message.data.length > 0) {
+      // The number of the stream is no part of the key, so that a new start counts as a repetition.
+      this.#count('snapshots', `${follower} ${message.chunk}`, message.data.length)
+    } else if (message.type === 'append') {
+      for (const { index, term, data } of message.entries) {
+        this.#count('logs', `${follower} ${index} ${term}`, data.length)
+      }
+    }
+  }
+
+  sent(from: EndpointId, to: EndpointId, { kind, payload }: Packet): void {
+    if (kind === 'MOVE_REPORT' && payload.outcome === 'stuck') {
+      throw new SimFailure('progress', `${from} cancels the move of slot ${payload.slot}`)
+    }
+    if (!isFrom(to, 'router')) return
+    const set = to.slice(0, to.lastIndexOf('/'))
+    if (kind === 'CHANNEL') {
+      for (const [i, { session, message }] of payload.items.entries()) {
+        const key = `${payload.sourceSet} ${set} ${payload.firstPosition + i}`
+        this.#count('channels', key, session.length + message.length)
+      }
+    } else if (kind === 'SLOT_READ_OK') {
+      for (const { session, message } of payload.messages) this.#copied(set, session, message)
+      for (const { session, base } of payload.bases ?? []) this.#base(set, session, base)
+    } else if (kind === 'HISTORY_READ_OK') {
+      for (const message of payload.messages) this.#copied(set, payload.session, message)
+      if (payload.base !== undefined) this.#base(set, payload.session, payload.base)
+    }
+  }
+
+  /** Call it at the end of the run. */
+  check(): void {
+    for (const [transfer, { first, repeated }] of Object.entries(this.bytes)) {
+      if (repeated <= repeatedShareMax * first + repeatedBytesFree) continue
+      throw new SimFailure('repetitions', `${transfer} of ${first} bytes sent ${repeated} again`)
+    }
+  }
+
+  #copied(set: string, session: string, message: Message): void {
+    this.#count('copies', `${set} ${session} ${message.msgid}`, messageBytes(message))
+  }
+
+  #base(set: string, session: string, base: Buffer): void {
+    this.#count('copies', `${set} ${session} base ${crc32(base)}`, base.length)
+  }
+
+  #count(transfer: Transfer, item: string, sizeBytes: number): void {
+    const key = `${transfer} ${item}`
+    this.bytes[transfer][this.#seen.has(key) ? 'repeated' : 'first'] += sizeBytes
+    this.#seen.add(key)
+  }
+}
