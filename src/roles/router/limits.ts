@@ -58,6 +58,8 @@ export interface RouterLimits {
   readonly unorderedSessions: number
   /** A group with more members becomes large (ADR 238). Only tests choose another number. */
   readonly largeGroupAbove: number
+  /** Groups and their online members in the cache of a leader: see `AudienceCache`. */
+  readonly cachedListeners: number
   /** Items and bytes of one channel batch, and batches in flight per target set. */
   readonly channelItems: number
   readonly channelBytes: number
@@ -93,6 +95,7 @@ export const defaultRouterLimits: RouterLimits = {
   scannedSessions: 32,
   unorderedSessions: 512,
   largeGroupAbove: groupLimits.listedMembers,
+  cachedListeners: 200_000,
   channelItems: 512,
   channelBytes: 512 * 1024,
   channelWindow: 4

@@ -17,7 +17,7 @@ import type { RouterParts } from '../admission.ts'
 import { GroupDelivery } from '../groups/group-delivery.ts'
 import type { OnlineUsers } from '../groups/online-users.ts'
 import type { SessionRoutes } from '../session-routes.ts'
-import { MessagePages, messageOverheadBytes } from '../sync/message-pages.ts'
+import { messageOverheadBytes } from '../sync/message-pages.ts'
 import { UnsentChanges } from './unsent-changes.ts'
 
 /** Limits of one DELIVER, approximately. */
@@ -66,7 +66,7 @@ export class Delivery {
     this.#parts = parts
     this.#routes = routes
     this.#unsent = new UnsentChanges(parts)
-    this.groups = new GroupDelivery(parts, new MessagePages(parts, limits), online, {
+    this.groups = new GroupDelivery(parts, limits, online, {
       send: (gateway, connIds, page, bytes, interest) => {
         for (let at = 0; at < connIds.length; at += hardLimits.listItems) {
           const some = connIds.slice(at, at + hardLimits.listItems)

@@ -1,5 +1,5 @@
 import type { Interest } from '../../../../protocol/packets/group-layouts.ts'
-import type { Route } from '../../../../protocol/packets/layouts.ts'
+import type { Page, Route } from '../../../../protocol/packets/layouts.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { Listener } from './page-views.ts'
 import type { PassiveListeners } from './passive-listeners.ts'
@@ -9,6 +9,15 @@ export type ConnectionRef = Pick<Route, 'transferBootId' | 'connId'>
 const isSame = (a: ConnectionRef, b: ConnectionRef): boolean =>
   a.connId === b.connId && a.transferBootId === b.transferBootId
 
+/** A page on its way to the active listeners, which may take several turns. */
+export interface Round {
+  readonly page: Page
+  /** The page ends with the newest message. */
+  readonly isWhole: boolean
+  readonly listeners: Iterator<Listener>
+  connections: number
+}
+
 /** The members of a group who are online in this set, by the interest of their connections. */
 export class Audience {
   readonly group: GroupRef
@@ -17,16 +26,32 @@ export class Audience {
   /** Only in a large group, from its first page on. */
   passive: { readonly shown: PassiveListeners; readonly hidden: PassiveListeners } | undefined
   /** Users whose membership or connections must be read. */
-  readonly unread: Set<string>
+  readonly unread = new Set<string>()
+  /** Users who may be listeners, and are not in `unread` yet. */
+  candidates: Iterator<string> | undefined
   /** From this page of the roster on, the users are not in `unread` yet. */
   next: number | undefined
+  /** The page that some of the active listeners have yet to get. */
+  round: Round | undefined
   pausedUntilMs = 0
+  readonly #onResize: (change: number) => void
 
-  /** @param uids all who may be listeners. Default: the roster. */
-  constructor({ slot, session }: GroupRef, uids?: Iterable<string>) {
+  /** @param candidates all who may be listeners. Default: the roster. */
+  constructor(
+    { slot, session }: GroupRef,
+    candidates: Iterator<string> | undefined,
+    onResize: (change: number) => void
+  ) {
     this.group = { slot, session }
-    this.unread = new Set(uids)
-    this.next = uids === undefined ? 0 : undefined
+    this.candidates = candidates
+    this.next = candidates === undefined ? 0 : undefined
+    this.#onResize = onResize
+  }
+
+  /** Whether it has messages that are not in the backlog any more, and are not sent yet. */
+  get hasUnsent(): boolean {
+    const digests = Object.values(this.passive ?? {})
+    return this.round !== undefined || digests.some(({ dueAtMs }) => Number.isFinite(dueAtMs))
   }
 
   get size(): number {
@@ -51,10 +76,12 @@ export class Audience {
 
   /** Replaces what is known of a user. Connections keep their interest. */
   set(uid: string, listener: Listener | undefined): void {
+    const { size } = this
     if (listener !== undefined && this.passive !== undefined) {
       this.#divide(listener, route => this.#interestOf(uid, route))
     } else if (listener !== undefined) this.active.set(uid, listener)
     else for (const [, listeners] of this.#lists()) listeners.delete(uid)
+    this.#onResize(this.size - size)
   }
 
   /** @returns the listener with only this connection, if its interest has changed. */
@@ -64,9 +91,11 @@ export class Audience {
     const route = routes.find(other => isSame(other, connection))
     const before = this.#interestOf(uid, connection)
     if (route === undefined || this.passive === undefined || before === interest) return undefined
+    const { size } = this
     this.#divide({ ...known[0]!, routes }, other =>
       other === route ? interest : this.#interestOf(uid, other)
     )
+    this.#onResize(this.size - size)
     return { listener: { ...known[0]!, routes: [route] }, before }
   }
 

@@ -4,11 +4,13 @@ import { decodeGroupEvent, type Interest } from '../../../../protocol/packets/gr
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message, Page, Route } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
+import type { RouterLimits } from '../../limits.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import { endless } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
-import type { MessagePages } from '../sync/message-pages.ts'
-import { Audience } from './audience.ts'
+import { MessagePages } from '../sync/message-pages.ts'
+import type { Audience, Round } from './audience.ts'
+import { AudienceCache } from './audience-cache.ts'
 import type { OnlineUsers } from './online-users.ts'
 import { type Listener, PageViews, pausePerConnectionMs } from './page-views.ts'
 import { PassiveListeners } from './passive-listeners.ts'
@@ -25,14 +27,14 @@ export interface GroupOutput {
   withhold(userSlot: number, backlog: Backlog): void
 }
 
-/** Groups and listeners in the cache. Above it, the groups that were used first leave. */
-export const cachedListenersMax = 200_000
 /** Groups with unsent messages. Heartbeats find the messages of further ones. */
 export const backlogsMax = 65_536
-/** Members that one turn looks up. */
+/** Members that one turn looks up for pages, and again for digests. */
 const lookUpsPerTurn = 512
-/** A member who is known to be offline counts as this part of a look-up. */
-const skippedCost = 1 / 8
+/** A member who is known to be offline, or who gets a page, counts as this part of a look-up. */
+const visitCost = 1 / 8
+/** A group whose audience has no room in the cache is examined again after this time. */
+const roomRetryMs = 10
 const pageBytes = 128 * 1024
 /** The first digest of a leader also covers this many earlier messages. */
 const overlapMessages = 256
@@ -40,26 +42,26 @@ const overlapMessages = 256
 /**
  * Sends the messages of groups to the gateways of their members in this set, each page once per
  * gateway. The connections of the members are cached, and updated one user at a time.
+ * The work of a turn is limited, and the group that reaches the limit is last in the next turn.
  */
 export class GroupDelivery {
   readonly #parts: RouterParts
   readonly #pages: MessagePages
   readonly #online: OnlineUsers
   readonly #output: GroupOutput
-  /** In the order of their last use. */
-  readonly #audiences = new Map<string, Audience>()
+  readonly #audiences: AudienceCache
   readonly #backlogs = new Map<string, Backlog>()
   /** Passive listeners whose digests are not sent yet. */
   readonly #digests = new Map<PassiveListeners, Audience>()
   /** Uid → slot, for users whose connections have changed in this turn. */
   readonly #changedUsers = new Map<string, number>()
-  #cached = 0
   #lookUpsLeft = 0
   #wakesAtMs = 0
 
-  constructor(parts: RouterParts, pages: MessagePages, online: OnlineUsers, output: GroupOutput) {
+  constructor(parts: RouterParts, limits: RouterLimits, online: OnlineUsers, output: GroupOutput) {
     this.#parts = parts
-    this.#pages = pages
+    this.#pages = new MessagePages(parts, limits)
+    this.#audiences = new AudienceCache(parts, online, limits.cachedListeners)
     this.#online = online
     this.#output = output
   }
@@ -68,7 +70,6 @@ export class GroupDelivery {
     this.#audiences.clear()
     this.#digests.clear()
     this.#changedUsers.clear()
-    this.#cached = 0
     if (!leading) this.#backlogs.clear()
   }
 
@@ -83,22 +84,26 @@ export class GroupDelivery {
 
   /** @param uids undefined: any member. */
   membersChanged(session: string, uids: readonly string[] | undefined): void {
-    if (uids === undefined) this.#evict(session)
-    else for (const uid of uids) this.#audiences.get(session)?.unread.add(uid)
+    const audience = this.#audiences.find(session)
+    if (audience === undefined) return
+    for (const uid of uids ?? []) audience.unread.add(uid)
+    if (uids !== undefined) return
+    // The next audience repeats the page that some listeners have not got.
+    if (audience.round) this.add(audience.group, audience.round.page.messages[0]!.msgid)
+    this.#audiences.remove(audience)
+    for (const passive of Object.values(audience.passive ?? {})) this.#digests.delete(passive)
   }
 
   connectionsChanged(slot: number, uid: string): void {
-    if (this.#audiences.size > 0) this.#changedUsers.set(uid, slot)
+    if (!this.#audiences.isEmpty) this.#changedUsers.set(uid, slot)
   }
 
   takeInterests(from: EndpointId, { items }: PayloadOf<'INTEREST'>): void {
     if (!isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
     for (const { session, uid, interest, ...connection } of items) {
-      const audience = this.#audiences.get(session)
+      const audience = this.#audiences.find(session)
       if (audience === undefined) continue
-      this.#cached -= audience.size
       const change = audience.setInterest(uid, connection, interest)
-      this.#cached += audience.size
       if (change === undefined) continue
       const hasMissed =
         interest === 'hidden' ? audience.passive!.hidden.isEmpty : change.before !== 'all'
@@ -135,80 +140,95 @@ export class GroupDelivery {
     const { env, machine, rows } = this.#parts
     for (const [uid, slot] of this.#changedUsers) {
       for (const session of machine.users.groups(rows, slot, uid)) {
-        this.#audiences.get(session)?.unread.add(uid)
+        this.#audiences.find(session)?.unread.add(uid)
       }
     }
     this.#changedUsers.clear()
     if (this.#backlogs.size + this.#digests.size === 0) return
     const nowMs = env.nowMs()
-    this.#lookUpsLeft = lookUpsPerTurn
-    let nextMs = Number.POSITIVE_INFINITY
-    for (const backlog of this.#backlogs.values()) {
-      const audience = this.#audience(backlog)
-      if (audience.isDue(nowMs) && this.#update(audience)) this.#send(backlog, audience, nowMs)
-      if (this.#backlogs.has(backlog.session)) nextMs = Math.min(nextMs, audience.dueAtMs)
-      if (this.#lookUpsLeft <= 0) {
-        nextMs = nowMs
-        break
-      }
-    }
-    for (const [passive, audience] of this.#digests) {
-      if (passive.dueAtMs <= nowMs && this.#update(audience)) passive.flush(nowMs)
-      if (passive.dueAtMs === Number.POSITIVE_INFINITY) this.#digests.delete(passive)
-      nextMs = Math.min(nextMs, passive.dueAtMs)
-    }
-    for (const session of this.#audiences.keys()) {
-      if (this.#cached <= cachedListenersMax) break
-      this.#evict(session)
-    }
+    const nextMs = Math.min(this.#sendBacklogs(nowMs), this.#sendDigests(nowMs))
+    this.#audiences.trim(session => this.#backlogs.has(session))
     const isScheduled = this.#wakesAtMs > nowMs && this.#wakesAtMs <= nextMs
     if (nextMs === Number.POSITIVE_INFINITY || isScheduled) return
     this.#wakesAtMs = nextMs
     env.flushIn(Math.max(nextMs - nowMs, 0))
   }
 
-  #audience(group: GroupRef): Audience {
-    const known = this.#audiences.get(group.session)
-    if (known !== undefined) return known
-    const { machine, rows } = this.#parts
-    const { isLarge, memberCount } = machine.groups.info(rows, group)
-    const online = this.#online.all
-    const isByUsers = isLarge && online !== undefined && online.size < memberCount
-    const audience = new Audience(group, isByUsers ? online : undefined)
-    this.#audiences.set(group.session, audience)
-    this.#cached++
-    return audience
+  /** @returns when it has work again. */
+  #sendBacklogs(nowMs: number): number {
+    this.#lookUpsLeft = lookUpsPerTurn
+    let nextMs = Number.POSITIVE_INFINITY
+    for (const [session, backlog] of this.#backlogs) {
+      const audience = this.#audiences.open(backlog)
+      if (audience !== undefined && this.#maySend(audience, nowMs) && this.#update(audience)) {
+        this.#send(backlog, audience, nowMs)
+      }
+      const isLeft = this.#backlogs.has(session)
+      if (this.#lookUpsLeft <= 0) {
+        if (this.#backlogs.delete(session)) this.#backlogs.set(session, backlog)
+        return nowMs
+      }
+      if (audience === undefined || this.#audiences.isLeaving(audience)) {
+        nextMs = Math.min(nextMs, nowMs + roomRetryMs)
+      } else if (isLeft) nextMs = Math.min(nextMs, audience.dueAtMs)
+    }
+    return nextMs
   }
 
-  #evict(session: string): void {
-    const audience = this.#audiences.get(session)
-    if (audience === undefined) return
-    this.#audiences.delete(session)
-    this.#cached -= 1 + audience.size
-    for (const passive of Object.values(audience.passive ?? {})) this.#digests.delete(passive)
+  #maySend(audience: Audience, nowMs: number): boolean {
+    if (audience.round !== undefined) return true
+    return audience.isDue(nowMs) && !this.#audiences.isLeaving(audience)
+  }
+
+  /** @returns when it has work again. */
+  #sendDigests(nowMs: number): number {
+    this.#lookUpsLeft = lookUpsPerTurn
+    let nextMs = Number.POSITIVE_INFINITY
+    for (const [passive, audience] of this.#digests) {
+      if (passive.dueAtMs <= nowMs && this.#update(audience)) {
+        this.#lookUpsLeft -= 1 + visitCost * passive.flush(nowMs)
+      }
+      if (passive.dueAtMs === Number.POSITIVE_INFINITY) this.#digests.delete(passive)
+      if (this.#lookUpsLeft <= 0) {
+        if (this.#digests.delete(passive)) this.#digests.set(passive, audience)
+        return nowMs
+      }
+      nextMs = Math.min(nextMs, passive.dueAtMs)
+    }
+    return nextMs
   }
 
   /** False if the turn has no time left for it. */
   #update(audience: Audience): boolean {
-    const { machine, rows } = this.#parts
     const { group, unread } = audience
     for (;;) {
       for (const uid of unread) {
         if (this.#lookUpsLeft-- <= 0) return false
         unread.delete(uid)
-        this.#cached -= audience.size
         audience.set(uid, this.#listener(group, uid))
-        this.#cached += audience.size
       }
-      if (audience.next === undefined) return true
+      if (audience.candidates === undefined && audience.next === undefined) return true
       if (this.#lookUpsLeft <= 0) return false
-      const { members, next } = machine.groups.page(rows, group, audience.next)
-      audience.next = next
-      const online = this.#online.all
-      for (const { uid } of members) {
-        if (online?.has(uid) === false) this.#lookUpsLeft -= skippedCost
-        else unread.add(uid)
-      }
+      this.#addUnread(audience)
+    }
+  }
+
+  /** Takes the next candidate, or the next page of the roster. */
+  #addUnread(audience: Audience): void {
+    const { group, unread, candidates } = audience
+    if (candidates !== undefined) {
+      const { done, value } = candidates.next()
+      if (done) audience.candidates = undefined
+      else unread.add(value)
+      return
+    }
+    const { machine, rows } = this.#parts
+    const { members, next } = machine.groups.page(rows, group, audience.next!)
+    audience.next = next
+    const online = this.#online.all
+    for (const { uid } of members) {
+      if (online?.has(uid) === false) this.#lookUpsLeft -= visitCost
+      else unread.add(uid)
     }
   }
 
@@ -227,34 +247,51 @@ export class GroupDelivery {
     return isListed ? { slot, member, routes } : undefined
   }
 
-  /** Sends one page of the backlog. */
+  /** Sends the first page of the backlog, to as many listeners as the turn allows. */
   #send(backlog: Backlog, audience: Audience, nowMs: number): void {
-    const { session, msgid } = backlog
-    this.#audiences.delete(session)
-    this.#audiences.set(session, audience)
-    const read =
-      audience.size === 0
-        ? undefined
-        : this.#pages.page(backlog, session, msgid, endless, pageBytes)
-    const last = read?.page.messages.at(-1)?.msgid
-    if (read === undefined || last === undefined || read.whole) this.#backlogs.delete(session)
-    else backlog.msgid = last + 1
-    if (read === undefined || last === undefined) return
-    const views = new PageViews(read.page)
-    let connections = 0
-    for (const { slot, member, routes } of audience.active.values()) {
-      if (this.#isServed(backlog, slot, last)) connections += views.add(member, routes)
+    this.#lookUpsLeft--
+    audience.round ??= this.#beginRound(backlog, audience, nowMs)
+    const { round, group } = audience
+    if (round !== undefined) {
+      const last = round.page.messages.at(-1)!.msgid
+      const views = new PageViews(round.page)
+      do {
+        const { done, value } = round.listeners.next()
+        if (done) audience.round = undefined
+        else if (this.#isServed(group, value.slot, last)) {
+          round.connections += views.add(value.member, value.routes)
+        }
+        this.#lookUpsLeft -= visitCost
+      } while (audience.round !== undefined && this.#lookUpsLeft > 0)
+      this.#sendViews(views, audience.passive && 'all')
+      if (audience.round !== undefined) return
+      // After a full page the pause is half as long.
+      const pauseMs = round.connections * pausePerConnectionMs * (round.isWhole ? 1 : 0.5)
+      audience.pausedUntilMs = nowMs + pauseMs
     }
-    const passive = this.#passiveOf(audience, read.page)
-    this.#sendViews(views, passive && 'all')
+    if (backlog.msgid === endless) this.#backlogs.delete(group.session)
+  }
+
+  /**
+   * Takes a page from the backlog, and adds it to the digests. Undefined if there is nothing to
+   * send. A backlog without messages has the msgid `endless`.
+   */
+  #beginRound(backlog: Backlog, audience: Audience, nowMs: number): Round | undefined {
+    const { session, msgid } = backlog
+    this.#audiences.use(audience)
+    backlog.msgid = endless
+    if (audience.size === 0) return undefined
+    const { page, whole } = this.#pages.page(backlog, session, msgid, endless, pageBytes)
+    if (page.messages.length === 0) return undefined
+    if (!whole) backlog.msgid = page.messages.at(-1)!.msgid + 1
+    const passive = this.#passiveOf(audience, page)
     // Admins get more events than other members.
-    if (passive) for (const uid of read.page.messages.flatMap(withNewRole)) audience.unread.add(uid)
+    if (passive) for (const uid of page.messages.flatMap(withNewRole)) audience.unread.add(uid)
     for (const listeners of Object.values(passive ?? {})) {
-      listeners.add(read.page, nowMs)
+      listeners.add(page, nowMs)
       this.#digests.set(listeners, audience)
     }
-    // After a full page the pause is half as long.
-    audience.pausedUntilMs = nowMs + connections * pausePerConnectionMs * (read.whole ? 1 : 0.5)
+    return { page, isWhole: whole, listeners: audience.active.values(), connections: 0 }
   }
 
   /** Undefined unless the group is large. @param next the page that is being sent. */

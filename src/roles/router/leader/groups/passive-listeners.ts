@@ -100,8 +100,11 @@ export class PassiveListeners {
     this.#send(batch)
   }
 
-  /** Begins or continues a round. Call it when it is due, and the listeners are up to date. */
-  flush(nowMs: number): void {
+  /**
+   * Begins or continues a round. Call it when it is due, and the listeners are up to date.
+   * @returns the number of listeners that it has visited.
+   */
+  flush(nowMs: number): number {
     if (this.#round === undefined) {
       this.#round = { digest: this.#digest, listeners: this.listeners.values(), connections: 0 }
       this.#digest = this.#newDigest()
@@ -109,13 +112,15 @@ export class PassiveListeners {
     }
     const round = this.#round
     const batch: Batch = new Map()
-    for (let i = 0; i < listenersPerTurn && this.#round; i++) {
+    let visited = 0
+    for (; visited < listenersPerTurn && this.#round; visited++) {
       const { done, value } = round.listeners.next()
       if (done) this.#round = undefined
       else round.connections += this.#addTo(batch, round.digest, value)
     }
     this.#send(batch)
     this.pausedUntilMs = nowMs + round.connections * pausePerConnectionMs
+    return visited
   }
 
   /** After a gap, the devices request what they lack. */

@@ -1,0 +1,107 @@
+import type { GroupRef } from '../../state/groups/groups.ts'
+import type { RouterParts } from '../admission.ts'
+import { Audience } from './audience.ts'
+import type { OnlineUsers } from './online-users.ts'
+
+/** An audience of up to this size is built in one turn, so it never waits for room. */
+const smallAudience = 512
+
+/**
+ * The audiences of a leader, within a limit of listeners (ADR 257). Above the limit, idle audiences
+ * leave, the least recently used first. Above twice the limit, busy ones leave too, but only after
+ * their digests are sent.
+ */
+export class AudienceCache {
+  readonly #parts: RouterParts
+  readonly #online: OnlineUsers
+  readonly #listenersMax: number
+  /** In the order of their last use. */
+  readonly #audiences = new Map<string, Audience>()
+  /** Those that have not got their first page, with the size that they can reach. */
+  readonly #unused = new Map<Audience, number>()
+  readonly #leaving = new Set<Audience>()
+  #reserved = 0
+  /** Groups and their listeners. */
+  #size = 0
+
+  constructor(parts: RouterParts, online: OnlineUsers, listenersMax: number) {
+    this.#parts = parts
+    this.#online = online
+    this.#listenersMax = listenersMax
+  }
+
+  get isEmpty(): boolean {
+    return this.#audiences.size === 0
+  }
+
+  find(session: string): Audience | undefined {
+    return this.#audiences.get(session)
+  }
+
+  /** Undefined while the audiences that are being built may fill the cache. */
+  open(group: GroupRef): Audience | undefined {
+    const known = this.#audiences.get(group.session)
+    if (known !== undefined) return known
+    const { machine, rows } = this.#parts
+    const { isLarge, memberCount } = machine.groups.info(rows, group)
+    const online = this.#online.all
+    const most = Math.min(memberCount, online?.size ?? memberCount)
+    const isFull = this.#reserved > 0 && this.#reserved + most > this.#listenersMax
+    if (isFull && most > smallAudience) return undefined
+    const users = isLarge && most < memberCount ? online!.values() : undefined
+    const audience = new Audience(group, users, change => {
+      this.#size += change
+    })
+    this.#audiences.set(group.session, audience)
+    this.#unused.set(audience, most)
+    this.#reserved += most
+    this.#size++
+    return audience
+  }
+
+  /** The audience gets a page. */
+  use(audience: Audience): void {
+    this.#release(audience)
+    this.#audiences.delete(audience.group.session)
+    this.#audiences.set(audience.group.session, audience)
+  }
+
+  remove(audience: Audience): void {
+    this.#release(audience)
+    this.#audiences.delete(audience.group.session)
+    this.#leaving.delete(audience)
+    this.#size -= 1 + audience.size
+  }
+
+  clear(): void {
+    this.#audiences.clear()
+    this.#unused.clear()
+    this.#leaving.clear()
+    this.#reserved = this.#size = 0
+  }
+
+  /** Removes audiences above the limit, and those whose last digests have been sent. */
+  trim(hasBacklog: (session: string) => boolean): void {
+    let excess = this.#size - this.#listenersMax
+    for (const audience of this.#leaving) excess -= 1 + audience.size
+    for (const audience of this.#audiences.values()) {
+      if (excess <= 0) break
+      if (this.#unused.has(audience) || this.#leaving.has(audience)) continue
+      const isBusy = audience.hasUnsent || hasBacklog(audience.group.session)
+      if (isBusy && excess <= this.#listenersMax) continue
+      excess -= 1 + audience.size
+      this.#leaving.add(audience)
+    }
+    for (const audience of this.#leaving) if (!audience.hasUnsent) this.remove(audience)
+  }
+
+  /** Such an audience must get no further page, or its digests would never end. */
+  isLeaving(audience: Audience): boolean {
+    return this.#leaving.has(audience)
+  }
+
+  #release(audience: Audience): void {
+    this.#reserved -= this.#unused.get(audience) ?? 0
+    this.#unused.delete(audience)
+  }
+}
