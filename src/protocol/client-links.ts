@@ -18,6 +18,8 @@ export interface ClientLinks {
    * CONNECT to `account`, which then pays for the traffic of the connection.
    */
   authenticated(connId: number, account: string): void
+  /** A message has caused this much work in the sets. The driver may read the account slower. */
+  charge(account: string, workBytes: number): void
   /**
    * Sends ERROR if a code is given, flushes the queue within a time limit, and closes the
    * connection. `onClientClosed` follows.

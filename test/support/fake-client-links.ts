@@ -9,6 +9,7 @@ export class FakeClientLinks implements ClientLinks {
   readonly closed = new Map<number, ErrorCode | undefined>()
   /** The account of each authenticated connection. */
   readonly trusted = new Map<number, string>()
+  readonly charged: { account: string; workBytes: number }[] = []
   /** Pushes to these are dropped, as above the soft limit. */
   readonly stuffed = new Set<number>()
 
@@ -21,6 +22,10 @@ export class FakeClientLinks implements ClientLinks {
 
   authenticated(connId: number, account: string): void {
     this.trusted.set(connId, account)
+  }
+
+  charge(account: string, workBytes: number): void {
+    this.charged.push({ account, workBytes })
   }
 
   close(connId: number, code?: ErrorCode): void {

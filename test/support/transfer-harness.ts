@@ -90,8 +90,13 @@ export class TransferHarness {
     return taken as unknown as FromTransfer<K>[]
   }
 
-  reply<K extends KindName>(request: FromTransfer<KindName>, kind: K, payload: PayloadOf<K>): void {
-    this.transfer.onPacket(request.to, answer(request.packet, kind, payload))
+  reply<K extends KindName>(
+    request: FromTransfer<KindName>,
+    kind: K,
+    payload: PayloadOf<K>,
+    workBytes = 0
+  ): void {
+    this.transfer.onPacket(request.to, answer(request.packet, kind, payload, 0, workBytes))
     this.transfer.flush()
   }
 

@@ -58,7 +58,7 @@ export const limits = z.strictObject({
   readBytesPerSecondPerUser: bytes({
     range: { initial: 2 * mib, min: 0, max: 1024 * mib },
     about:
-      'Bytes per second that one user may read through one gateway from the history or while catching up. Each message counts 512 bytes more; new messages do not count. 0 turns the limit off.',
+      'Work per second for the requests of one user at one gateway, and again at the other ports of a node. It counts the bytes of answers, and the values and rows that are read for them. New messages do not count. 0 turns the limit off.',
     tradeOff: 'Less protects the other users of the set, but a new device catches up more slowly.',
     isSettable: true
   }),

@@ -203,6 +203,10 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return fits && link.stream.sendEncoded(this.#repeatedFrame)
   }
 
+  charge(account: string, workBytes: number): void {
+    this.#pacer.chargeWork(account, workBytes)
+  }
+
   authenticated(connId: number, account: string): void {
     const link = this.#links.get(connId)
     if (link === undefined || link.state === 'closing') return

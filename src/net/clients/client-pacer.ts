@@ -18,6 +18,8 @@ const costsBytes: Partial<Record<KindName | 'piece', number>> = {
   ERROR: 1024,
   piece: 16
 }
+/** This much work in the sets costs as much as one received byte. */
+const workPerByte = 32
 /**
  * Cost of the frames of one user in one event-loop turn. The last one may exceed it, and each
  * connection may have one more.
@@ -92,6 +94,12 @@ export class ClientPacer {
     link.stream.setReading(false)
     pace.paused.push(link)
     this.#paused.add(pace)
+  }
+
+  /** Charges the work for a message, unless the cost of its frame has covered it. */
+  chargeWork(uid: string, workBytes: number): void {
+    const costBytes = workBytes / workPerByte - frameCostBytes
+    if (costBytes > 0) this.#paceOf(uid).tokens -= costBytes
   }
 
   /** @param bytesPerSecond the present limit. */

@@ -24,9 +24,12 @@ export class LogicCallers {
     setId: string,
     kind: K,
     payload: PayloadOf<K>,
-    { deadlineMs, onDone }: RequestOptions<K>
+    { deadlineMs, meter, onDone }: RequestOptions<K>
   ): void {
-    this.#of(setId).request(kind, payload, deadlineMs, onDone as never)
+    this.#of(setId).request(kind, payload, deadlineMs, (result, workBytes) => {
+      if (meter !== undefined) meter.bytes += workBytes
+      onDone(result as never)
+    })
   }
 
   onPacket(from: EndpointId, received: Packet): void {

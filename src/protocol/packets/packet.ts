@@ -19,7 +19,10 @@ export interface PacketHeader {
    */
   bootId: number
   sequence: number
-  /** Remaining time of the request in ms, at most 65,535; 0 = none given. */
+  /**
+   * Remaining time of the request in ms, at most 65,535; 0 = none given. An answer has no deadline,
+   * and states its work in this field: see `workOf`.
+   */
   deadlineMs: number
   /**
    * Low 16 bits of the cluster id: a cheap check of each packet, because only the handshake
@@ -84,12 +87,21 @@ export function packet<K extends KindName>(
   } as unknown as Packet<K>
 }
 
-/** The answer to `request`: same idempotency id, same slot. */
+const workUnitBytes = 256
+const workUnitsMax = 0xffff
+
+/** The work that the sets have done for an answer, in bytes: see `prices`. */
+export function workOf({ deadlineMs }: PacketHeader): number {
+  return deadlineMs * workUnitBytes
+}
+
+/** The answer to `request`: same idempotency id, same slot. @param workBytes see `workOf`. */
 export function answer<K extends KindName>(
   request: PacketHeader,
   kind: K,
   payload: PayloadOf<K>,
-  term = 0
+  term = 0,
+  workBytes = 0
 ): Packet<K> {
   const { priority, bootId, sequence, slot, slotEpoch } = request
   return {
@@ -97,7 +109,7 @@ export function answer<K extends KindName>(
     priority,
     bootId,
     sequence,
-    deadlineMs: 0,
+    deadlineMs: Math.min(Math.round(workBytes / workUnitBytes), workUnitsMax),
     clusterTag: 0,
     epoch: 0,
     slot,

@@ -119,8 +119,8 @@ const syncRequest = struct({
 })
 /**
  * Only the first part has the changes since the position. `next`: `skip` of the next part; 0 = all
- * sessions were examined, or the pages are full. `costBytes`: the work of this part, for the budget
- * of the user.
+ * sessions were examined, or the pages are full. `costBytes`: the work of this part, for gateways
+ * before version 2.1.0. Later ones use `workOf`.
  */
 const syncAnswer = struct({
   pages: list(page, hardLimits.listItems),

@@ -60,7 +60,7 @@ export const userDataKinds = {
    * for all. `after`, `next`: as in CONVERSATIONS; an answer may have `next` and no message.
    * `prefix`: only the conversations whose group, or both users, have it.
    * `from`: only this sender. With it or with `hasFiles`, `words` may be empty.
-   * `isPartial`: the archive was not searched. `costBytes`: the work, for the budget of the user.
+   * `isPartial`: the archive was not searched. `costBytes`: as in SYNC.
    */
   ...request(
     'SEARCH',

@@ -18,9 +18,11 @@ export class CompoundRequest<K extends RequestKind> {
   readonly #route: RouteClient
   readonly #deadlineAtMs: number
   readonly #onDone: RequestOptions<K>['onDone']
+  readonly #meter: RequestOptions<K>['meter']
   #isDone = false
 
-  constructor(env: RouteEnv, route: RouteClient, { deadlineMs, onDone }: RequestOptions<K>) {
+  constructor(env: RouteEnv, route: RouteClient, { deadlineMs, meter, onDone }: RequestOptions<K>) {
+    this.#meter = meter
     this.#env = env
     this.#route = route
     this.#deadlineAtMs = env.nowMs() + deadlineMs
@@ -43,7 +45,7 @@ export class CompoundRequest<K extends RequestKind> {
   ): void {
     const slot = this.#env.table().slotOf(key)
     const deadlineMs = Math.max(this.#deadlineAtMs - this.#env.nowMs(), 1)
-    this.#route.request({ slot }, kind, payload, { deadlineMs, onDone })
+    this.#route.request({ slot }, kind, payload, { deadlineMs, meter: this.#meter, onDone })
   }
 
   /** Like `send`, but an error ends the whole request. */

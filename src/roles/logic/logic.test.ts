@@ -4,7 +4,7 @@ import { FakeRoleEnv } from '../../../test/support/fake-role-env.ts'
 import { noChanges, position } from '../../../test/support/heartbeats.ts'
 import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import type { KindName, PayloadOf } from '../../protocol/packets/kinds.ts'
-import { answer, type Packet, packet } from '../../protocol/packets/packet.ts'
+import { answer, type Packet, packet, workOf } from '../../protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '../../protocol/session.ts'
 import { emptyTableView } from '../../protocol/table/compile-table.ts'
 import { Logic } from './logic.ts'
@@ -230,7 +230,8 @@ describe('a logic', () => {
     expect(sync!.to).toMatch(/^router\/s1\//)
     expect(sync!.packet.payload).toMatchObject({ share: 1, cursors, fromNewest: false })
     const pages = { pages: [], more: false, ...noChanges, next: 0, costBytes: 0 }
-    harness.logic.onPacket(sync!.to, answer(sync!.packet, 'SYNC_OK', pages))
-    expect(harness.take('SYNC_OK')).toHaveLength(1)
+    harness.logic.onPacket(sync!.to, answer(sync!.packet, 'SYNC_OK', pages, 0, 2_048))
+    const work = harness.take('SYNC_OK').map(({ packet }) => workOf(packet))
+    expect(work, 'that of the router, and the request to it').toEqual([2_048 + 512])
   })
 })

@@ -7,9 +7,10 @@ import { isFrom } from '../../protocol/endpoint.ts'
 import type { Hook } from '../../protocol/hook.ts'
 import { type PayloadOf, type RequestWith, requestsWith } from '../../protocol/packets/kinds.ts'
 import { plainHeader } from '../../protocol/packets/message-header.ts'
-import { answer, errorPayload, type Packet } from '../../protocol/packets/packet.ts'
+import { answer, errorPayload, type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
 import { isGroup, parseSession, positionOf, routingKeyOf } from '../../protocol/session.ts'
+import type { WorkMeter } from '../../protocol/work/work.ts'
 import { findReaders } from '../route/group-readers.ts'
 import { HistoryReads } from '../route/history-reads.ts'
 import { forwardedRefusal } from '../route/message-refusal.ts'
@@ -160,26 +161,26 @@ export class Logic implements Role {
   #append(from: EndpointId, request: Packet<'APPEND'>): void {
     const { payload } = request
     const routingKey = this.#checkedMessage(from, payload)
-    const deadlineAtMs = this.#env.nowMs() + this.#budgetMs(request)
-    if (this.#hooked === undefined) {
-      this.#store(routingKey, payload, deadlineAtMs, result => this.#answer(from, request, result))
-      return
+    const options = this.#answering<'APPEND'>(from, request)
+    const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
+    if (this.#hooked === undefined) this.#store(routingKey, payload, deadlineAtMs, options)
+    else {
+      this.#hooked.append(this.#compound(options), payload, (message, onDone) =>
+        this.#store(routingKey, message, deadlineAtMs, { ...options, onDone })
+      )
     }
-    const compound = this.#compound(this.#answering<'APPEND'>(from, request))
-    this.#hooked.append(compound, payload, (message, onDone) =>
-      this.#store(routingKey, message, deadlineAtMs, onDone)
-    )
   }
 
   #store(
     routingKey: string,
     payload: PayloadOf<'APPEND'>,
     deadlineAtMs: number,
-    onDone: RequestOptions<'APPEND'>['onDone']
+    { meter, onDone }: RequestOptions<'APPEND'>
   ): void {
     const slot = this.#env.table().slotOf(routingKey)
     this.#route.request({ slot }, 'APPEND', payload, {
       deadlineMs: Math.max(deadlineAtMs - this.#env.nowMs(), 1),
+      meter,
       onDone: result => {
         // After an attempt without an answer, the route client reports each refusal as CANCELLED.
         const isError = result instanceof RingsetError
@@ -190,6 +191,7 @@ export class Logic implements Role {
         const maybeDone = result.outcome === 'unknown'
         const rest = this.#compound<'APPEND'>({
           deadlineMs: deadlineAtMs - this.#env.nowMs(),
+          meter,
           onDone: last =>
             onDone(last instanceof RingsetError ? forwardedRefusal(last, maybeDone) : last)
         })
@@ -228,9 +230,9 @@ export class Logic implements Role {
     const home = view.slotOf(parseSession(payload.session).routingKey)
     const setId = view.owner(home)?.setId ?? ''
     const asksCopy = this.#route.isDown(setId)
-    const { deadlineMs, onDone } = this.#answering<typeof kind>(from, request)
+    const { onDone, ...options } = this.#answering<typeof kind>(from, request)
     this.#route.request({ slot: asksCopy ? view.slotOf(payload.uid) : home }, kind, payload, {
-      deadlineMs,
+      ...options,
       onDone: result =>
         onDone(asksCopy && result instanceof RingsetError ? outageError(setId) : result)
     })
@@ -253,23 +255,34 @@ export class Logic implements Role {
   }
 
   #findReaders(from: EndpointId, request: Packet<'READ_BY'>): void {
-    findReaders(this.#env, this.#route, request.payload, this.#budgetMs(request), result => {
-      if (result instanceof RingsetError) this.#fail(from, request, result)
-      else this.#env.send(from, answer(request, 'READ_BY_OK', result))
-    })
+    const options = this.#answering<'READ_BY'>(from, request)
+    findReaders(this.#env, this.#route, request.payload, options, result =>
+      options.onDone(result instanceof RingsetError ? result : packet('READ_BY_OK', result))
+    )
   }
 
-  /** Returns the router's answer to the gateway. */
+  /** Returns the router's answer to the gateway, with the work of all requests for it. */
   #answering<K extends ForwardedKind>(from: EndpointId, request: Packet): RequestOptions<K> {
+    const meter = { bytes: 0 }
     return {
       deadlineMs: this.#budgetMs(request),
-      onDone: result => this.#answer(from, request, result as Packet | RingsetError)
+      meter,
+      onDone: result => this.#answer(from, request, result as Packet | RingsetError, meter)
     }
   }
 
-  #answer(from: EndpointId, request: Packet, result: Packet | RingsetError): void {
-    if (result instanceof RingsetError) this.#fail(from, request, result)
-    else this.#env.send(from, answer(request, result.kind, result.payload, result.term))
+  #answer(from: EndpointId, request: Packet, result: Packet | RingsetError, work: WorkMeter): void {
+    if (!(result instanceof RingsetError)) {
+      this.#env.send(from, answer(request, result.kind, result.payload, result.term, work.bytes))
+      return
+    }
+    const refusal = errorPayload(
+      result.code,
+      result.message,
+      Number(result.facts.retryAfterMs ?? 0)
+    )
+    this.#env.metrics.count('logic_refused_total')
+    this.#env.send(from, answer(request, 'ERROR', refusal, 0, work.bytes))
   }
 
   /**
@@ -280,13 +293,9 @@ export class Logic implements Role {
     return request.deadlineMs === 0 ? this.#options.defaultDeadlineMs : request.deadlineMs * 0.9
   }
 
-  #fail(from: EndpointId, request: Packet, error: RingsetError): void {
-    this.#refuse(from, request, error.code, Number(error.facts.retryAfterMs ?? 0), error.message)
-  }
-
-  #refuse(from: EndpointId, request: Packet, code: ErrorCode, waitMs = 0, text?: string): void {
+  #refuse(from: EndpointId, request: Packet, code: ErrorCode, waitMs = 0): void {
     this.#env.metrics.count('logic_refused_total')
-    this.#env.send(from, answer(request, 'ERROR', errorPayload(code, text, waitMs)))
+    this.#env.send(from, answer(request, 'ERROR', errorPayload(code, undefined, waitMs)))
   }
 
   #announcement(): PayloadOf<'ANNOUNCE'> {

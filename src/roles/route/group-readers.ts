@@ -3,9 +3,10 @@ import { groupLimits } from '../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { parseSession } from '../../protocol/session.ts'
 import type { RouteClient } from './route-client.ts'
-import type { RouteEnv } from './route-types.ts'
+import type { RequestOptions, RouteEnv } from './route-types.ts'
 
 type Readers = PayloadOf<'READ_BY_OK'>
+type Limits = Pick<RequestOptions<'READ_BY'>, 'deadlineMs' | 'meter'>
 
 /**
  * Answers READ_BY: asks the home for the members of the group, and then their sets for the read
@@ -16,7 +17,7 @@ export function findReaders(
   env: RouteEnv,
   route: RouteClient,
   { uid, session, msgid }: PayloadOf<'READ_BY'>,
-  deadlineMs: number,
+  { deadlineMs, meter }: Limits,
   onDone: (result: Readers | RingsetError) => void
 ): void {
   const deadlineAtMs = env.nowMs() + deadlineMs
@@ -24,6 +25,7 @@ export function findReaders(
   const payload = { uid, session, after: 0, enough: groupLimits.readByMembers + 1 }
   route.request({ slot }, 'GROUP_MEMBERS', payload, {
     deadlineMs,
+    meter,
     onDone: result => {
       if (result instanceof RingsetError) onDone(result)
       else if (result.payload.members.length > groupLimits.readByMembers) {
@@ -31,7 +33,7 @@ export function findReaders(
       } else {
         const uids = result.payload.members.map(member => member.uid)
         const leftMs = Math.max(deadlineAtMs - env.nowMs(), 1)
-        askSets(env, route, { session, msgid, uids }, leftMs, onDone)
+        askSets(env, route, { session, msgid, uids }, { deadlineMs: leftMs, meter }, onDone)
       }
     }
   })
@@ -41,7 +43,7 @@ function askSets(
   env: RouteEnv,
   route: RouteClient,
   request: PayloadOf<'GROUP_READERS'>,
-  deadlineMs: number,
+  { deadlineMs, meter }: Limits,
   onDone: (result: Readers | RingsetError) => void
 ): void {
   const table = env.table()
@@ -59,6 +61,7 @@ function askSets(
     const payload = { ...request, uids }
     route.request({ slot: table.slotOf(uids[0]!) }, 'GROUP_READERS', payload, {
       deadlineMs,
+      meter,
       onDone: result => {
         if (result instanceof RingsetError) failure ??= result
         else {

@@ -6,7 +6,8 @@ import type { EndpointId } from '../../protocol/endpoint.ts'
 import { isFrom } from '../../protocol/endpoint.ts'
 import { answerTo, type PayloadOf, type RequestKind } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
-import type { Packet } from '../../protocol/packets/packet.ts'
+import { type Packet, workOf } from '../../protocol/packets/packet.ts'
+import { prices } from '../../protocol/work/work.ts'
 import { carriesMessage, isRetriedInTransit, refusal } from './message-refusal.ts'
 import {
   defaultRouteOptions,
@@ -121,6 +122,7 @@ export class RouteClient {
       nowMs + options.deadlineMs,
       options.onDone as (result: RouteResult<RequestKind>) => void
     )
+    pending.meter = options.meter
     this.#pending.add(pending)
     quota.pending++
     quota.budget.sent()
@@ -136,7 +138,8 @@ export class RouteClient {
     if (received.bootId !== this.#env.bootId) return false
     const pending = this.#pending.get(received.sequence)
     if (!pending) return false
-    const { flow } = pending
+    const { flow, meter } = pending
+    if (meter !== undefined) meter.bytes += prices.request + workOf(received)
     if (received.kind === 'ERROR') this.#onError(pending, from, received)
     else if (received.kind === answerTo[pending.kind]) this.#onAnswer(pending, from, received)
     else return false

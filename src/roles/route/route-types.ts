@@ -4,6 +4,7 @@ import type { EndpointId } from '../../protocol/endpoint.ts'
 import type { AnswerKind, RequestKind } from '../../protocol/packets/kinds.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
+import type { WorkMeter } from '../../protocol/work/work.ts'
 import type { LaneOptions } from './set-quotas.ts'
 
 /** The services that a route client needs; every `RoleEnv` provides them. */
@@ -35,6 +36,8 @@ export interface RequestOptions<K extends RequestKind> {
   readonly deadlineMs: number
   /** 0 most urgent … 15; default 8. */
   readonly priority?: number
+  /** Gets the work that the answers state, also that of refusals. */
+  readonly meter?: WorkMeter | undefined
   /**
    * Runs exactly once, at the latest one tick after the deadline; inside `request` only when the
    * request is refused immediately (OVERLOADED).

@@ -7,6 +7,7 @@ import type { PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
 import { noSlot, type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
+import type { WorkMeter } from '../../protocol/work/work.ts'
 import type { RouteOptions, RouteResult } from './route-types.ts'
 import type { SetQuota } from './set-quotas.ts'
 
@@ -26,6 +27,7 @@ export class Pending implements PendingEntry {
   readonly deadlineAtMs: number
   readonly onDone: (result: RouteResult<RequestKind>) => void
 
+  meter: WorkMeter | undefined
   /** Flow of the set that owns the slot now. */
   flow: SetFlow | undefined
   /** `queued`: waits for the window. `sent`: an answer may arrive. `waiting`: in a backoff. */

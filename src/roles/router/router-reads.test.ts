@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { codeOf } from '../../../test/support/codes.ts'
 import { entryOf, route } from '../../../test/support/router-entries.ts'
 import { oneSetTable } from '../../../test/support/router-table.ts'
-import { RouterWorld } from '../../../test/support/router-world.ts'
+import { appendPayload, RouterWorld } from '../../../test/support/router-world.ts'
 import type { Cursor } from '../../protocol/packets/layouts.ts'
-import type { Packet } from '../../protocol/packets/packet.ts'
+import { type Packet, workOf } from '../../protocol/packets/packet.ts'
 import { p2pSession } from '../../protocol/session.ts'
 import { isInShare } from '../../protocol/share.ts'
 import { writeCommand } from './state/commands.ts'
@@ -104,8 +104,16 @@ describe('reads', () => {
   })
 
   it('SYNC examines a limited number of sessions, and continues after them', () => {
-    const peers = Array.from({ length: 2_100 }, (_, i) => `fan-${i}`)
-    for (const peer of peers) world.append(leader, 'star', peer, 1)
+    const peers = Array.from({ length: 4_000 }, (_, i) => `fan-${i}`)
+    for (const peer of peers) {
+      world.post(
+        leader,
+        'APPEND',
+        appendPayload('star', peer, 1),
+        world.sessionHeader('star', peer)
+      )
+    }
+    world.settle()
     const cursors = peers.slice(1).map(peer => ({ session: p2pSession('star', peer), msgid: 1 }))
     const part = (skip: number) => {
       const device = { uid: 'star', share: 1, fromNewest: false, position: undefined }
@@ -114,9 +122,23 @@ describe('reads', () => {
         .payload
     }
     const first = part(0)
-    expect(first).toMatchObject({ pages: [], more: false, next: 2_048, costBytes: 131_072 })
+    expect(first.next).toBeGreaterThan(2_000)
+    expect(first.costBytes).toBeCloseTo(131_072, -3)
+    const second = part(first.next)
+    expect(second).toMatchObject({ more: false, next: 0 })
     const unknown = p2pSession('star', 'fan-0')
-    expect(part(first.next)).toMatchObject({ pages: [{ session: unknown }], more: false, next: 0 })
+    expect([...first.pages, ...second.pages]).toMatchObject([{ session: unknown }])
+  })
+
+  it('state their work, which grows with the rows, and so do commands', () => {
+    const read = (limit: number) => {
+      const range = { uid: 'bob', session, from: 1, limit, copy: false }
+      return workOf(world.ask(leader, 'HISTORY_READ', range, world.sessionHeader('ann', 'bob')))
+    }
+    expect(read(1)).toBeLessThanOrEqual(256)
+    expect(read(10)).toBeGreaterThan(read(1))
+    expect(workOf(world.append(leader, 'fay', 'gus', 1))).toBeGreaterThan(512)
+    expect(workOf(world.append(follower, 'fay', 'gus', 2))).toBe(0)
   })
 
   it('SYNC includes unreported sessions of the requested share', () => {

@@ -75,8 +75,9 @@ export class Router implements Role {
       () => this.#followLeadership()
     )
     const replica = this.#replica
-    const rows = { get: (key: string) => replica.getRow(key) }
     const machine = this.#machine
+    const { work } = machine.catalog
+    const rows = { get: (key: string) => work.read(replica.getRow(key)) }
     const hints = this.#hints
     const diskLow = (): boolean => options.diskLow?.() ?? false
     const calls = new SetCalls(env, hints)
@@ -90,6 +91,7 @@ export class Router implements Role {
       replica,
       machine,
       rows,
+      work,
       hints,
       calls,
       baseReaders: new BaseReaders(env),
@@ -103,7 +105,7 @@ export class Router implements Role {
     const arbiters = (): readonly EndpointId[] => arbitersOf(env.table(), options.arbiters)
     this.#listing = new Listing(parts)
     this.#elections = new ElectionQueue(env, admission)
-    this.#replies = new Replies(env, () => replica.term())
+    this.#replies = new Replies(env, () => replica.term(), work)
     this.#leader = createLeaderParts({
       parts,
       admission,
@@ -203,6 +205,7 @@ export class Router implements Role {
   }
 
   #handle(from: EndpointId, received: Packet): void {
+    this.#parts.work.begin(0)
     try {
       this.#dispatch(from, received)
     } catch (error) {
@@ -210,6 +213,8 @@ export class Router implements Role {
       this.#env.log.debug('router_refused_packet', { from, kind: received.kind, code: error.code })
       if (isAnswer(received)) return
       this.#replies.error(from, received, error.code, undefined, error.message.slice(0, 200))
+    } finally {
+      this.#parts.work.end()
     }
   }
 

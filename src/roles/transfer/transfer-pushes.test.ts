@@ -61,7 +61,7 @@ describe('heartbeats', () => {
     const [first] = harness.take('SYNC')
     expect(first!.packet.payload).toMatchObject({ skip: 0 })
     const heads = [{ session: 'p2p/a/b', msgid: 4 }]
-    harness.reply(first!, 'SYNC_OK', { ...found, heads, next: 500, costBytes: 30_000 })
+    harness.reply(first!, 'SYNC_OK', { ...found, heads, next: 500, costBytes: 0 }, 29_000)
     expect(harness.links.take(connId, 'PUSH')).toHaveLength(1)
     harness.pass(900)
     expect(harness.take('SYNC')).toEqual([])

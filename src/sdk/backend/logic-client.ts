@@ -443,7 +443,7 @@ export class BackendCalls {
   async #findReaders(request: PayloadOf<'READ_BY'>): Promise<PayloadOf<'READ_BY_OK'>> {
     await this.#link.ready()
     return await new Promise((resolve, reject) => {
-      findReaders(this.#env, this.#route, request, this.#deadlineMs, result => {
+      findReaders(this.#env, this.#route, request, { deadlineMs: this.#deadlineMs }, result => {
         if (result instanceof RingsetError) reject(result)
         else resolve(result)
       })

@@ -7,6 +7,7 @@ import type { RoleEnv } from '../../../protocol/role.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import type { RouterState } from '../state/router-state.ts'
 import type { RowReader } from '../state/rows/row-table.ts'
+import type { RowWork } from '../state/rows/row-work.ts'
 import type { LeaderHints } from './leader-hints.ts'
 import type { Archive } from './retention/archive.ts'
 import type { BaseReaders } from './retention/base-readers.ts'
@@ -32,6 +33,7 @@ export interface RouterParts {
   readonly replica: ReplicaApi
   readonly machine: RouterState
   readonly rows: RowReader
+  readonly work: RowWork
   readonly hints: LeaderHints
   readonly calls: SetCalls
   readonly baseReaders: BaseReaders

@@ -94,6 +94,7 @@ export function createLeaderParts(ports: LeaderPorts) {
   const proposals: Proposals = new Proposals({
     env,
     replica,
+    work: parts.work,
     limits,
     tenantsToTell: () =>
       machine.ownership.tenants(rows).length > 0 ? [] : (env.table().table?.tenants ?? []),

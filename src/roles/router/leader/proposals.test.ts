@@ -9,6 +9,7 @@ import type { Refusal } from '../../../raft/raft-api.ts'
 import type { ProposeOutcome, ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import { defaultRouterLimits } from '../limits.ts'
 import { commands, readEntryHeader, writeCommand } from '../state/commands.ts'
+import { RowWork } from '../state/rows/row-work.ts'
 import { Proposals } from './proposals.ts'
 
 /** The replica refuses the first entries with `refusals`. */
@@ -37,6 +38,7 @@ function harness(
   const proposals = new Proposals({
     env,
     replica,
+    work: new RowWork(),
     limits: { ...defaultRouterLimits, entryCommands },
     tenantsToTell: () => tenants,
     settle: () => {}

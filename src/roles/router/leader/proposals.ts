@@ -11,6 +11,7 @@ import type { ProposeOutcome, ReplicaApi } from '../../../raft/replica/replica-a
 import type { RouterLimits } from '../limits.ts'
 import { commandError } from '../state/commands/command.ts'
 import { beginEntry, finishEntry, handlerOf } from '../state/commands.ts'
+import type { RowWork } from '../state/rows/row-work.ts'
 
 /** A timer is not worth its cost for a shorter wait. */
 const shortestWaitMs = 0.5
@@ -37,6 +38,7 @@ type Waiting = { readonly caller: EndpointId; readonly request: Packet } | Done
 interface ProposalsOptions {
   readonly env: RoleEnv
   readonly replica: ReplicaApi
+  readonly work: RowWork
   readonly limits: RouterLimits
   /** Tenants that are not in the log yet. */
   tenantsToTell(): readonly SlotRange[]
@@ -162,7 +164,7 @@ export class Proposals {
     const { env, replica } = this.#options
     this.#lastBatch = entry.commands?.length ?? 0
     env.metrics.observe('router_entry_commands', this.#lastBatch)
-    return replica.propose(entry.data!, outcome => this.#settleAll(entry, outcome))
+    return replica.propose(entry.data!, outcome => this.#onOutcome(entry, outcome))
   }
 
   /**
@@ -248,18 +250,25 @@ export class Proposals {
   }
 
   #fail(entry: OpenEntry, code: ErrorCode): void {
-    this.#settleAll(entry, { results: entry.commands?.map(() => commandError(code)) ?? [] })
+    this.#settleAll(entry, entry.commands?.map(() => commandError(code)) ?? [], [])
   }
 
-  #settleAll(entry: OpenEntry, outcome: ProposeOutcome): void {
-    if (outcome === 'lost') {
-      this.#fail(entry, 'PROPOSAL_DROPPED')
-      return
-    }
+  /** The replica calls this before it applies the next entry. */
+  #onOutcome(entry: OpenEntry, outcome: ProposeOutcome): void {
+    if (outcome === 'lost') this.#fail(entry, 'PROPOSAL_DROPPED')
+    else this.#settleAll(entry, outcome.results, this.#options.work.ofCommands)
+  }
+
+  #settleAll(entry: OpenEntry, results: readonly unknown[], workBytes: readonly number[]): void {
+    const { work } = this.#options
     const { commands = [], data } = entry
     this.#pendingCommands -= commands.length
     this.#pendingBytes -= data!.length
-    for (let i = 0; i < commands.length; i++) this.#settle(commands[i]!, outcome.results[i])
+    for (let i = 0; i < commands.length; i++) {
+      work.begin(workBytes[i] ?? 0)
+      this.#settle(commands[i]!, results[i])
+    }
+    work.end()
   }
 
   #settle(waiting: Waiting, result: unknown): void {

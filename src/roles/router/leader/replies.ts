@@ -4,6 +4,7 @@ import type { KindName, PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../../protocol/packets/layouts.ts'
 import { answer, type Packet, type PacketHeader } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
+import type { RowWork } from '../state/rows/row-work.ts'
 
 /** Delay that the error suggests before a retry, in ms; errors that are not listed suggest none. */
 const retryAfterMs: Partial<Record<ErrorCode, number>> = {
@@ -16,12 +17,14 @@ const retryAfterMs: Partial<Record<ErrorCode, number>> = {
   PROPOSAL_DROPPED: 10
 }
 
-/** Answers requests. A request without an id gets no answer. */
+/** Answers requests, and states their work. A request without an id gets no answer. */
 export class Replies {
   readonly #env: RoleEnv
   readonly #term: () => number
+  readonly #work: RowWork
 
-  constructor(env: RoleEnv, term: () => number) {
+  constructor(env: RoleEnv, term: () => number, work: RowWork) {
+    this.#work = work
     this.#env = env
     this.#term = term
   }
@@ -33,7 +36,7 @@ export class Replies {
     payload: PayloadOf<K>
   ): void {
     if (request.sequence === 0) return
-    this.#env.send(to, answer(request, kind, payload, this.#term()) as Packet)
+    this.#env.send(to, answer(request, kind, payload, this.#term(), this.#work.ofRequest) as Packet)
   }
 
   error(

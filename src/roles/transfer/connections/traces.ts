@@ -99,6 +99,7 @@ export class Traces {
         return isSent
       },
       authenticated: (connId, account) => links.authenticated(connId, account),
+      charge: (account, workBytes) => links.charge(account, workBytes),
       close: (connId, code, text, retryAfterMs) => {
         const connection = this.#connections.get(connId)
         if (connection !== undefined && code !== undefined) this.closed(connection, code)

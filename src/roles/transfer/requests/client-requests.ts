@@ -17,6 +17,7 @@ import { messageBytes } from '../../../protocol/packets/message-header.ts'
 import { answer, errorPayload, type Packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { isGroup } from '../../../protocol/session.ts'
+import { prices, workOfValue } from '../../../protocol/work/work.ts'
 import type { RouteClient } from '../../route/route-client.ts'
 import type { Connection } from '../connections/connection.ts'
 import { RecentPushes } from '../connections/recent-pushes.ts'
@@ -30,14 +31,10 @@ import { Signals } from '../delivery/signals.ts'
 import { Watches } from '../delivery/watches.ts'
 import type { TransferOptions } from '../transfer-options.ts'
 import type { LogicCaller, LogicRequest, LogicResult } from './logic-caller.ts'
-import {
-  answerCostBytes,
-  examinedCostBytes,
-  messageCostBytes,
-  pageCostBytes,
-  UserBudgets
-} from './user-budgets.ts'
+import { UserBudgets } from './user-budgets.ts'
 
+/** The price of one contact whose presence is read until the next heartbeat. */
+const watchedCostBytes = 64
 const historyMessages = 1_000
 /**
  * A request of a few bytes returns a page of about 256 KiB: the limit prevents that one user keeps
@@ -193,7 +190,7 @@ export class ClientRequests {
       this.refuse(connection, request, this.#overloadCode(), retryAfterMs, '')
       return
     }
-    const costBytes = messageBytes(request.payload) + messageCostBytes
+    const costBytes = messageBytes(request.payload) + prices.request
     if (this.#heldBytes.get(uid) + costBytes > limits.heldBytesPerUser) {
       this.refuse(connection, request, 'OVERLOADED', 200)
       return
@@ -219,11 +216,17 @@ export class ClientRequests {
     connection.sends ??= new SmallMap()
     connection.sends.set(request.sequence, request)
     this.#env.metrics.count('transfer_sends_total')
-    this.#caller.request('APPEND', submit, this.#options.times.submitDeadlineMs, result => {
-      this.#env.metrics.observe('transfer_ack_ms', this.#env.nowMs() - heardAtMs)
-      this.#heldBytes.add(connection.uid, -costBytes)
-      this.#submitted(connection, request, result)
-    })
+    this.#caller.request(
+      'APPEND',
+      submit,
+      this.#options.times.submitDeadlineMs,
+      (result, workBytes) => {
+        this.#links.charge(uid, workBytes)
+        this.#env.metrics.observe('transfer_ack_ms', this.#env.nowMs() - heardAtMs)
+        this.#heldBytes.add(connection.uid, -costBytes)
+        this.#submitted(connection, request, result)
+      }
+    )
   }
 
   #submitted(connection: Connection, request: Packet<'SEND'>, result: LogicResult<'APPEND'>): void {
@@ -264,8 +267,7 @@ export class ClientRequests {
     this.interests.update(connection, request.payload.shown)
     if (request.payload.periodic) connection.recentPushes = new RecentPushes()
     // It also pays for the contacts that are watched until the next heartbeat.
-    const costBytes =
-      messageCostBytes + examinedCostBytes * (connection.watch?.contacts.length ?? 0)
+    const costBytes = prices.request + watchedCostBytes * (connection.watch?.contacts.length ?? 0)
     const part = { connection, request, costBytes, skip: 0, pagesBytes: 0, found: undefined }
     if (!request.payload.periodic) this.#sync(part)
     else if (this.#heartbeats.push(part) >= heartbeatsAtOnce) this.#startHeartbeats()
@@ -329,29 +331,37 @@ export class ClientRequests {
     const { uid } = connection
     const { share, cursors, fromNewest, position, startMs, shown } = request.payload
     const catchUp = { uid, share, cursors, fromNewest, position, startMs, shown, skip }
-    this.#caller.request('SYNC', catchUp, this.#options.times.requestDeadlineMs, result => {
-      const failed = result instanceof RingsetError
-      const pages = failed ? [] : result.payload.pages
-      const readBytes = pages.reduce((sum, page) => sum + pageCostBytes(page), 0)
-      const workBytes = failed ? 0 : result.payload.costBytes
-      this.#reads.finished(uid, costBytes, costBytes + readBytes + workBytes, this.#env.nowMs())
-      if (connection.phase === 'open' && !failed) {
-        const next = this.#synced(part, result.payload, part.pagesBytes + readBytes)
-        if (next !== undefined) {
-          this.#sync(next)
-          return
+    this.#caller.request(
+      'SYNC',
+      catchUp,
+      this.#options.times.requestDeadlineMs,
+      (result, workBytes) => {
+        const failed = result instanceof RingsetError
+        this.#reads.finished(
+          uid,
+          costBytes,
+          costBytes + costOf(result, workBytes),
+          this.#env.nowMs()
+        )
+        if (connection.phase === 'open' && !failed) {
+          const next = this.#synced(part, result.payload)
+          if (next !== undefined) {
+            this.#sync(next)
+            return
+          }
         }
+        connection.inFlight--
+        connection.endPing()
+        if (connection.phase === 'open' && failed) this.#fail(connection, request, result)
       }
-      connection.inFlight--
-      connection.endPing()
-      if (connection.phase === 'open' && failed) this.#fail(connection, request, result)
-    })
+    )
   }
 
   /** Sends the messages that one part has found. @returns the next part, if one follows. */
-  #synced(part: SyncPart, result: PayloadOf<'SYNC_OK'>, pagesBytes: number): SyncPart | undefined {
+  #synced(part: SyncPart, result: PayloadOf<'SYNC_OK'>): SyncPart | undefined {
     const { connection, request } = part
     const { pages, next } = result
+    const pagesBytes = part.pagesBytes + workOfValue(pages)
     for (const page of pages) this.push(connection, connection.recentPushes?.omitFrom(page) ?? page)
     // PONG ends the pages, so they are sent before it. If some were dropped, the client has to ask
     // again.
@@ -382,22 +392,26 @@ export class ClientRequests {
     onDone?: (sent: PayloadOf<AnswerKind<K>> | undefined) => void
   ): void {
     const { uid } = connection
-    this.#caller.request(kind, payload, this.#options.times.requestDeadlineMs, result => {
-      const failed = result instanceof RingsetError
-      connection.inFlight--
-      // The set does not answer: each waiting request would wait for the whole timeout again.
-      if (failed && errorCodes[result.code].retry) this.#failWaiting(uid, result)
-      const readBytes = failed ? messageCostBytes : answerCostBytes(request, result.payload)
-      this.#reads.finished(uid, costBytes, readBytes, this.#env.nowMs())
-      const isOpen = connection.phase === 'open'
-      if (isOpen && !failed) {
-        this.#links.send(connection.connId, answer(request, answerKind, result.payload))
-        onDone?.(result.payload as PayloadOf<AnswerKind<K>>)
-        return
+    this.#caller.request(
+      kind,
+      payload,
+      this.#options.times.requestDeadlineMs,
+      (result, workBytes) => {
+        const failed = result instanceof RingsetError
+        connection.inFlight--
+        // The set does not answer: each waiting request would wait for the whole timeout again.
+        if (failed && errorCodes[result.code].retry) this.#failWaiting(uid, result)
+        this.#reads.finished(uid, costBytes, costOf(result, workBytes), this.#env.nowMs())
+        const isOpen = connection.phase === 'open'
+        if (isOpen && !failed) {
+          this.#links.send(connection.connId, answer(request, answerKind, result.payload))
+          onDone?.(result.payload as PayloadOf<AnswerKind<K>>)
+          return
+        }
+        if (isOpen && failed) this.#fail(connection, request, result)
+        onDone?.(undefined)
       }
-      if (isOpen && failed) this.#fail(connection, request, result)
-      onDone?.(undefined)
-    })
+    )
   }
 
   #failWaiting(uid: string, error: RingsetError): void {
@@ -447,6 +461,12 @@ export class ClientRequests {
     connection.inFlight++
     return true
   }
+}
+
+/** The work of the sets for a request, and that of the gateway for its answer. */
+function costOf(result: { readonly payload: unknown } | RingsetError, workBytes: number): number {
+  const answerBytes = result instanceof RingsetError ? 0 : workOfValue(result.payload)
+  return Math.max(workBytes, prices.request) + answerBytes
 }
 
 /** A retry with another predecessor is a new request: it may succeed where the first one fails. */

@@ -6,7 +6,7 @@ import { backoffMs, withJitter } from '../../../base/retry/backoff.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import { answerTo, type PayloadOf, type RequestWith } from '../../../protocol/packets/kinds.ts'
 import { messageBytes } from '../../../protocol/packets/message-header.ts'
-import { type Packet, packet } from '../../../protocol/packets/packet.ts'
+import { type Packet, packet, workOf } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { routingKeyOf } from '../../../protocol/session.ts'
 import {
@@ -23,6 +23,8 @@ import { type Sender, SetLoad } from './set-load.ts'
 /** Requests that concern one user; logic checks them and forwards them to a router. */
 export type LogicRequest = RequestWith<'gateways'>
 export type LogicResult<K extends LogicRequest> = Packet<`${K}_OK`> | RingsetError
+/** @param workBytes what the answers to all attempts have stated: see `workOf`. */
+type Done<K extends LogicRequest> = (result: LogicResult<K>, workBytes: number) => void
 
 type CallerEnv = Pick<RoleEnv, 'bootId' | 'metrics' | 'nowMs' | 'random' | 'send' | 'table'>
 
@@ -65,8 +67,9 @@ class Call implements PendingEntry {
   readonly payload: PayloadOf<LogicRequest>
   /** Of its message, if it has one. */
   sizeBytes = 0
+  workBytes = 0
   readonly deadlineAtMs: number
-  readonly onDone: (result: LogicResult<LogicRequest>) => void
+  readonly onDone: Done<LogicRequest>
   /** Empty during a backoff. */
   sentTo: EndpointId = ''
   sentAtMs = 0
@@ -85,7 +88,7 @@ class Call implements PendingEntry {
     kind: LogicRequest,
     payload: PayloadOf<LogicRequest>,
     deadlineAtMs: number,
-    onDone: (result: LogicResult<LogicRequest>) => void
+    onDone: Done<LogicRequest>
   ) {
     this.sequence = sequence
     this.set = set
@@ -142,7 +145,7 @@ export class LogicCaller {
     kind: K,
     payload: PayloadOf<K>,
     deadlineMs: number,
-    onDone: (result: LogicResult<K>) => void
+    onDone: Done<K>
   ): void {
     const nowMs = this.#env.nowMs()
     const set = this.#callsTo(this.#homeSet(kind, payload), nowMs)
@@ -150,8 +153,8 @@ export class LogicCaller {
     const bytes = kind === 'APPEND' ? messageBytes(payload as PayloadOf<'APPEND'>) : 0
     if (!this.#hasRoom(quota, bytes)) {
       // After OVERLOADED a client also pauses its messages to other sets (I-5).
-      if (load.isSilent) onDone(new RingsetError('SET_UNAVAILABLE'))
-      else onDone(new RingsetError('OVERLOADED', undefined, { retryAfterMs: 200 }))
+      if (load.isSilent) onDone(new RingsetError('SET_UNAVAILABLE'), 0)
+      else onDone(new RingsetError('OVERLOADED', undefined, { retryAfterMs: 200 }), 0)
       return
     }
     const call = new Call(
@@ -160,7 +163,7 @@ export class LogicCaller {
       kind,
       payload,
       nowMs + deadlineMs,
-      onDone as (result: LogicResult<LogicRequest>) => void
+      onDone as Done<LogicRequest>
     )
     // The failure of another set must not count against this one.
     if (set === this.#sets.get(this.#options.setId)) call.lateAtMs = nowMs + servedWithinMs
@@ -237,6 +240,7 @@ export class LogicCaller {
     if (received.bootId !== this.#env.bootId) return false
     const call = this.#calls.get(received.sequence)
     if (!call) return false
+    call.workBytes += workOf(received)
     if (received.kind === 'ERROR') this.#onError(call, from, received)
     else if (received.kind === answerTo[call.kind]) {
       this.#picker.answered(from)
@@ -384,7 +388,7 @@ export class LogicCaller {
     quota.pending--
     this.#heldBytes -= call.sizeBytes
     quota.heldBytes -= call.sizeBytes
-    call.onDone(result)
+    call.onDone(result, call.workBytes)
   }
 
   /**

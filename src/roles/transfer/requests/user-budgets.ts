@@ -1,54 +1,7 @@
 import { restMs } from '../../../base/collections/tick-list.ts'
 import { type Rate, rateOf, TokenBucket, TokenBuckets } from '../../../base/token-bucket.ts'
-import type { Page } from '../../../protocol/packets/layouts.ts'
-import { messageBytes } from '../../../protocol/packets/message-header.ts'
-import type { Packet } from '../../../protocol/packets/packet.ts'
+import { prices } from '../../../protocol/work/work.ts'
 
-/** Cost of one session or user that a router examines for CONVERSATIONS, WATCH or PRESENCE. */
-export const examinedCostBytes = 64
-
-/** Cost of a read in the budget of its user. */
-export function answerCostBytes(request: Packet, payload: Packet['payload']): number {
-  if (request.kind === 'WATCH') {
-    return messageCostBytes + examinedCostBytes * request.payload.uids.length
-  }
-  if (request.kind === 'GROUP_CHANGE') {
-    return groupCostBytes + 2 * messageCostBytes * request.payload.change.uids.length
-  }
-  if (request.kind === 'READ_BY') return groupCostBytes
-  if ('results' in payload) {
-    const messages = payload.results.map(({ message }) => message)
-    return (
-      pageCostBytes({ messages }) + ('costBytes' in payload ? payload.costBytes : groupCostBytes)
-    )
-  }
-  if ('hasOlder' in payload) return pageCostBytes(payload.page)
-  if ('threads' in payload) {
-    const isOfAll = request.kind === 'THREADS' && request.payload.session === ''
-    const count = payload.threads.length + payload.examined
-    return (isOfAll ? groupCostBytes : messageCostBytes) + examinedCostBytes * count
-  }
-  if ('members' in payload) return messageCostBytes + examinedCostBytes * payload.members.length
-  if ('messages' in payload) return pageCostBytes(payload as Page)
-  const uids = 'blocked' in payload ? payload.blocked : 'uids' in payload ? payload.uids : undefined
-  if (Array.isArray(uids)) return messageCostBytes + examinedCostBytes * uids.length
-  if (!('total' in payload)) return messageCostBytes
-  const { conversations, total } = payload
-  // The router examines all sessions of the user for each page.
-  const messages = conversations.map(({ message }) => message)
-  return pageCostBytes({ messages }) + examinedCostBytes * total
-}
-
-export function pageCostBytes({ messages }: Pick<Page, 'messages'>): number {
-  let bytes = messageCostBytes
-  for (const message of messages) bytes += messageBytes(message) + messageCostBytes
-  return bytes
-}
-
-/** Cost of a request that involves the sets of all members of a group. */
-const groupCostBytes = 32 * 1024
-/** Cost of a message in addition to its body. */
-export const messageCostBytes = 512
 /** The capacity of a token bucket is the amount that is added in this time. */
 const burstMs = 2_000
 /** Work that would wait longer is refused. */
@@ -81,7 +34,7 @@ class Budget<T> extends TokenBucket {
   active = 0
   waiting: Waiting<T>[] = []
   waitingBytes = 0
-  meanBytes = messageCostBytes
+  meanBytes = prices.request
   /** Start of the present slice, and the cost of the work in it. */
   sliceAtMs = 0
   sliceUsedBytes = 0
@@ -112,7 +65,7 @@ export class UserBudgets<T> {
 
   /** Expected cost of a piece of work whose cost is known only afterwards. */
   expectedBytes(uid: string): number {
-    return this.#budgets.find(uid)?.meanBytes ?? messageCostBytes
+    return this.#budgets.find(uid)?.meanBytes ?? prices.request
   }
 
   /** 0, or the number of milliseconds until there is room for work of this cost. */

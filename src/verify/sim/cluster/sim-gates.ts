@@ -293,6 +293,9 @@ export class Gate implements ClientLinks {
     if (connection !== undefined) connection.authenticated = true
   }
 
+  /** The simulation does not pace connections. */
+  charge(): void {}
+
   close(connId: number, code?: ErrorCode, text = ''): void {
     const connection = this.#connections.get(connId)
     if (connection === undefined || !connection.serverOpen) return

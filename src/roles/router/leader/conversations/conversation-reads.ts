@@ -24,13 +24,14 @@ export function readPins(
   const row = sessionRowOf(parts, session)
   const msgids = view.pins()
   const messages: Message[] = []
+  const startBytes = parts.work.bytes
   let bytes = 0
   for (const msgid of msgids) {
     const stored = readMessage(parts.rows, row, msgid)
     if (stored === undefined) break
     const message = view.show(stored)
     bytes += messageBytes(message)
-    if (messages.length > 0 && bytes > limitBytes) break
+    if (messages.length > 0 && Math.max(bytes, parts.work.bytes - startBytes) > limitBytes) break
     messages.push(message)
   }
   return { asOf: participantOf(parts, row, uid)!.latest, msgids, messages }

@@ -135,13 +135,15 @@ function readMessages(
   const row = sessionRowOf(parts, session)
   const view = messageViewOf(parts, row, uid)
   const shown = new Map<number, Message>()
+  const { work } = parts
+  const startBytes = work.bytes
   let bytes = 0
   let count = 0
-  for (; count < msgids.length && bytes < limitBytes; count++) {
+  for (; count < msgids.length && Math.max(bytes, work.bytes - startBytes) < limitBytes; count++) {
     const stored = readMessage(parts.rows, row, msgids[count]!)
     if (stored === undefined) continue
     const message = view.show(stored)
-    bytes += messageBytes(message) + view.takeWorkBytes()
+    bytes += messageBytes(message)
     shown.set(message.msgid, message)
   }
   const covered = msgids.slice(0, count)

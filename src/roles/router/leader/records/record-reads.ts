@@ -41,9 +41,10 @@ export function* readRecords(
 }
 
 function* findRecords(
-  { env, machine, replica, rows }: RouterParts,
+  parts: RouterParts,
   { owner, key, after, limit }: PayloadOf<'RECORDS_READ'>
 ): Generator<Wait, PayloadOf<'RECORDS_READ_OK'>> {
+  const { env, machine, rows } = parts
   const at = { slot: env.table().slotOf(owner), owner }
   if (limit === 0) {
     const found = machine.records.get(rows, at, key)
@@ -54,17 +55,18 @@ function* findRecords(
     before: recordRowPrefix(at, `${key}\x7f`),
     maxBytes: limit * typicalRecordBytes
   }
-  const page = yield* readPage(replica, range)
+  const page = yield* readPage(parts, range)
   const records = page.rows.slice(0, limit).map(([rowKey, row]) => decodeRecord(rowKey, row))
   return { records, more: page.more || page.rows.length > limit }
 }
 
 /** The steps of RECORDS_FIND. While a slot moves, both of its sets return its records. */
 export function* findLocalRecords(
-  { env, machine, replica, rows }: RouterParts,
+  parts: RouterParts,
   { key, after, limit }: PayloadOf<'RECORDS_FIND'>
 ): Generator<Wait, PayloadOf<'RECORDS_FIND_OK'>> {
-  const page = yield* readPage(replica, {
+  const { env, machine, rows } = parts
+  const page = yield* readPage(parts, {
     // The character after the separator skips all owners of that key.
     after: localPrefix + (after < key ? key : `${after}\x02`),
     before: `${localPrefix}${key}\x7f`,
@@ -85,7 +87,7 @@ export function* findLocalRecords(
 
 /** A read of a range of rows, as a step of a long read. */
 export function* readPage(
-  replica: RouterParts['replica'],
+  { replica, work }: RouterParts,
   range: { after: string; before: string; maxBytes: number }
 ): Generator<Wait, RowPage> {
   let page: RowPage = { rows: [], more: false }
@@ -95,5 +97,6 @@ export function* readPage(
       page = read
       resume()
     })
+  for (const [, row] of page.rows) work.read(row)
   return page
 }

@@ -58,6 +58,8 @@ export class ConversationList {
       following = merged([...following, ...stored, ...order.after(begin, size + 1)])
     }
     const conversations: Answer['conversations'] = []
+    const { work } = this.#parts
+    const startBytes = work.bytes
     let bytes = 0
     let passed = 0
     for (; passed < Math.min(size, following.length); passed++) {
@@ -71,10 +73,10 @@ export class ConversationList {
       }
       const { row } = participant
       const stored = this.#preview(row, preview.msgid, preview.atMs)
-      const view = messageViewOf(this.#parts, row, uid)
-      const message = view.show(stored)
-      bytes += overheadBytes + messageBytes(message) + view.takeWorkBytes()
-      if (conversations.length > 0 && bytes > this.#limits.pageBytes) break
+      const message = messageViewOf(this.#parts, row, uid).show(stored)
+      bytes += overheadBytes + messageBytes(message)
+      const isFull = Math.max(bytes, work.bytes - startBytes) > this.#limits.pageBytes
+      if (conversations.length > 0 && isFull) break
       const state = shownState(this.#parts, uid, participant)
       const group = participant.summary(stored)
       conversations.push({ state, message, ...(group && { group }) })
@@ -92,7 +94,7 @@ export class ConversationList {
   ): Generator<Wait, ListPosition[]> {
     // One read, so that a conversation that moves meanwhile is not missed.
     for (let maxBytes = count * typicalPositionBytes; ; maxBytes *= 4) {
-      const page = yield* readPage(this.#parts.replica, {
+      const page = yield* readPage(this.#parts, {
         ...positionsAfter(user, begin),
         maxBytes
       })

@@ -6,6 +6,7 @@ import { isFrom } from '../../../../protocol/endpoint.ts'
 import { answerTo, type KindName, type PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import { checkUid, isGroup, parseSession } from '../../../../protocol/session.ts'
+import { prices } from '../../../../protocol/work/work.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
@@ -104,6 +105,8 @@ interface DueRead extends PendingRead {
   readonly lateMs: number
   /** The rest of a long read in progress. */
   rest: Generator<unknown, object | ErrorCode> | undefined
+  /** Of its earlier steps. */
+  workBytes: number
   /** It waits for an event, and is not in the queue. */
   isWaiting?: boolean
 }
@@ -250,7 +253,7 @@ export class Reads {
           continue
         }
         const lateMs = nowMs + (read.request.deadlineMs || Number.POSITIVE_INFINITY)
-        this.#addDue({ ...read, term: confirmed ? term : 0, lateMs, rest: undefined })
+        this.#addDue({ ...read, term: confirmed ? term : 0, lateMs, rest: undefined, workBytes: 0 })
       }
     })
     if (refusal === undefined) return
@@ -274,14 +277,17 @@ export class Reads {
   flush(): void {
     this.hasWork = this.#batch.length + this.#due.size > 0
     if (this.#due.size === 0) return
-    const { env } = this.#parts
+    const { env, work } = this.#parts
     const startMs = env.runningMs()
     let nowMs = startMs
     const untilMs = startMs + sliceMs - Math.max(this.#busyUntilMs - startMs, 0)
     while (nowMs < untilMs) {
       const read = this.#due.take()
       if (read === undefined) break
-      if (nowMs >= read.lateMs || this.#serve(read, untilMs)) {
+      work.begin(read.workBytes)
+      const isOver = nowMs >= read.lateMs || this.#serve(read, untilMs)
+      read.workBytes = work.end()
+      if (isOver) {
         this.#pending--
         if (isLong(read.request)) this.#longReads.delete(attemptKey(read))
       } else if (read.isWaiting !== true) this.#addDue(read)
@@ -329,6 +335,7 @@ export class Reads {
   #continue(read: DueRead, request: LongRead, untilMs: number): boolean {
     read.rest ??= this.#steps(read.from, request)
     do {
+      this.#parts.work.bytes += prices.step
       const { done, value } = read.rest.next()
       if (!done && value === undefined) continue
       if (!done) {
@@ -345,6 +352,8 @@ export class Reads {
     read.isWaiting = true
     wait(() => {
       read.isWaiting = false
+      // The callback of the archive continues the request.
+      read.workBytes = Math.max(read.workBytes, this.#parts.work.ofRequest)
       this.#addDue(read)
     })
   }

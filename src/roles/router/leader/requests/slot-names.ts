@@ -3,13 +3,13 @@ import { parseRecordKey } from '../../../../protocol/packets/record-kinds.ts'
 import { namesPage } from '../../../../protocol/packets/user-data-kinds.ts'
 import { directoryRecords, probePrefix } from '../../../../protocol/records/directory-records.ts'
 import { isUid, readSession } from '../../../../protocol/session.ts'
-import type { RowPage } from '../../../../raft/replica/store.ts'
 import { groupInfoRows } from '../../state/groups/groups.ts'
 import { recordRows, recordSeparator } from '../../state/records/records.ts'
 import { type SlotRowName, slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { userRows } from '../../state/users/user-index.ts'
 import type { RouterParts } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
+import { readPage } from '../records/record-reads.ts'
 import type { Wait } from '../search/searched-session.ts'
 
 const pageBytes = 64 * 1024
@@ -27,12 +27,7 @@ export function* slotNames(
     const before = `${first.slice(0, -1)}0`
     if (after >= before) continue
     const range = { after: after < first ? first : after, before, maxBytes: pageBytes }
-    let page: RowPage = { rows: [], more: false }
-    yield resume =>
-      parts.replica.readRows(range, read => {
-        page = read
-        resume()
-      })
+    const page = yield* readPage(parts, range)
     for (const [key] of page.rows) {
       const row = slotRowName(key)
       // The base of a group with expired messages has such a row too, and is no session.

@@ -3,6 +3,7 @@ import { isBreak, isGap } from '../../../../protocol/eras.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { disappearanceIn } from '../../../../protocol/packets/retention-kinds.ts'
+import { prices, workOfValue } from '../../../../protocol/work/work.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { Amendments, voided } from '../../state/conversations/amendments.ts'
 import { MessageView, type Reader } from '../../state/conversations/message-view.ts'
@@ -28,7 +29,7 @@ const readAttempts = 3
 export class ArchivedMessages {
   readonly row: SessionRow
   readonly rows = temporaryRows()
-  readonly amendments = new Amendments(new RowCatalog())
+  readonly amendments: Amendments
   /** The ranges of the query have no further messages. */
   readonly isComplete: boolean
   readonly #parts: RouterParts
@@ -39,6 +40,7 @@ export class ArchivedMessages {
 
   constructor(parts: RouterParts, row: SessionRow, page: ArchivedPage) {
     this.#parts = parts
+    this.amendments = new Amendments(new RowCatalog(undefined, parts.work))
     this.row = { ...row }
     this.#replies = page.replies
     this.#hasLate = parts.machine.amendments.late.newest(parts.rows, row) >= row.first
@@ -177,6 +179,17 @@ export function lacksErasure({ rows }: RouterParts, row: SessionRow, newest: num
   return false
 }
 
+/** The callback for a query of the archive. The query and its answer count for the request. */
+export function archiveAnswer<T>(
+  { work }: RouterParts,
+  done: (answer: T) => void
+): (answer: T) => void {
+  return work.continuing(answer => {
+    work.bytes += prices.archiveQuery + workOfValue(answer)
+    done(answer)
+  })
+}
+
 type Done = (found: ArchivedMessages | undefined) => void
 
 /** @param done runs in a later turn. It gets undefined if the archive has failed. */
@@ -188,7 +201,7 @@ export function readArchived(
 ): void {
   const { first } = sessionRowOf(parts, query.session)
   parts.env.metrics.count('router_archive_reads_total')
-  parts.archive!.read({ ...query, first }, page => {
+  const onPage = archiveAnswer<ArchivedPage | undefined>(parts, page => {
     const row = sessionRowOf(parts, query.session)
     // The copy may have left the set.
     if (page === undefined || row.first < first) done(undefined)
@@ -197,6 +210,7 @@ export function readArchived(
     else if (attempts > 1) readArchived(parts, query, done, attempts - 1)
     else done(undefined)
   })
+  parts.archive!.read({ ...query, first }, onPage)
 }
 
 /** The same for one message. */

@@ -16,11 +16,12 @@ import { SearchQuery } from '../../../../protocol/search/words.ts'
 import { isGroup, namesOfSession, parseSession } from '../../../../protocol/session.ts'
 import { unlessWithheld } from '../../state/conversations/message-view.ts'
 import { visitorOf } from '../../state/groups/group-rules.ts'
+import type { RowWork } from '../../state/rows/row-work.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf, userOf } from '../conversations/user-views.ts'
-import type { Archive, Candidates } from '../retention/archive.ts'
-import { lacksErasure } from '../retention/archived-messages.ts'
-import { costOfRead, SearchedSession, type Wait } from './searched-session.ts'
+import type { Candidates } from '../retention/archive.ts'
+import { archiveAnswer, lacksErasure } from '../retention/archived-messages.ts'
+import { SearchedSession, type Wait } from './searched-session.ts'
 
 type Request = PayloadOf<'SEARCH'>
 type OpenRequest = PayloadOf<'SEARCH_OPEN'>
@@ -33,14 +34,10 @@ const unarchivedMax = 2_000
 const queriesMax = 20
 /** Candidates in addition to the limit of a page, because some match only in an old version. */
 const spareCandidates = 5
-/** The work of a query, in bytes of the user's budget. */
-const queryCostBytes = 64 * 1024
-/** The work to decide whether a user could join a group. */
-const groupCostBytes = 128
-/** Bytes of the user's budget for a unit of `SearchQuery.takeWork`. */
+/** The price of a unit of `SearchQuery.takeWork`. */
 const textCostShare = 1 / 8
 /** A page ends after this much work: about 5,000 short messages. */
-const pageWorkBytes = 192 * 1024
+const pageWorkBytes = 384 * 1024
 
 /** Throws BAD_SEARCH, BAD_SESSION and FORBIDDEN. */
 export function checkSearch({ uid, words, session, after, ...filters }: Request): void {
@@ -69,16 +66,20 @@ class Results {
   readonly #limitBytes: number
   readonly #results: Answer['results'] = []
   #sizeBytes = 0
-  #workBytes = 0
+  readonly #work: RowWork
+  /** The work of the request before its first message. */
+  #startBytes: number | undefined
 
-  constructor({ words, limit, ...filters }: Query, limitBytes: number) {
+  constructor({ words, limit, ...filters }: Query, limitBytes: number, work: RowWork) {
+    this.#work = work
     this.query = new SearchQuery(words, filters)
     this.#limit = Math.max(limit, 1)
     this.#limitBytes = limitBytes
   }
 
   get isFull(): boolean {
-    const isLarge = this.#sizeBytes >= this.#limitBytes || this.#workBytes >= pageWorkBytes
+    const workBytes = this.#work.ofRequest - (this.#startBytes ?? this.#work.ofRequest)
+    const isLarge = this.#sizeBytes >= this.#limitBytes || workBytes >= pageWorkBytes
     return isLarge || this.#results.length >= this.#limit
   }
 
@@ -91,23 +92,17 @@ class Results {
     return shown ?? []
   }
 
-  examine({ row, view }: SearchedSession, message: Message): void {
+  examine({ row }: SearchedSession, message: Message): void {
+    this.#startBytes ??= this.#work.ofRequest
     const matches = isContent(message) && this.query.finds(message)
-    this.#workBytes +=
-      costOfRead(message) + (this.query.takeWork() + view.takeWorkBytes()) * textCostShare
+    this.#work.bytes += this.query.takeWork() * textCostShare
     if (!matches) return
     this.#results.push({ session: row.session, message })
     this.#sizeBytes += messageBytes(message)
   }
 
-  answer(
-    sessions: readonly SearchedSession[],
-    next: SearchPosition | undefined,
-    isPartial: boolean
-  ): Answer {
-    const readBytes = sessions.reduce((sum, { costBytes }) => sum + costBytes, 0)
-    const costBytes =
-      Math.ceil(Math.max(this.#workBytes, readBytes)) + this.queries * queryCostBytes
+  answer(next: SearchPosition | undefined, isPartial: boolean): Answer {
+    const costBytes = Math.ceil(this.#work.ofRequest)
     const results = this.#results
     return { results, next: next ? placeText(next) : '', isPartial, costBytes }
   }
@@ -157,8 +152,7 @@ export function* searchOpenGroups(
     sessions.length > 0
       ? yield* searchIn(parts, sessions, request, limitBytes)
       : { results: [], next: '', isPartial: false, costBytes: 0 }
-  const costBytes = answer.costBytes + request.sessions.length * groupCostBytes
-  return { ...answer, costBytes, others }
+  return { ...answer, others }
 }
 
 function* searchIn(
@@ -167,10 +161,9 @@ function* searchIn(
   request: Query,
   limitBytes: number
 ): Generator<Wait | undefined, Answer> {
-  const { archive } = parts
-  const results = new Results(request, limitBytes)
+  const results = new Results(request, limitBytes, parts.work)
   const after = parsePlace(request.after)
-  const found = archive && (yield* askArchive(archive, request, sessions, results))
+  const found = parts.archive && (yield* askArchive(parts, request, sessions, results))
   const needsArchive = sessions.some(session => session.needsArchive)
   if (
     found !== undefined &&
@@ -178,14 +171,14 @@ function* searchIn(
     !isRewound(parts, sessions, found)
   ) {
     const next = yield* verify(sessions, after, found, results)
-    return results.answer(sessions, next, results.isPartial || found.hasGaps)
+    return results.answer(next, results.isPartial || found.hasGaps)
   }
-  return results.answer(sessions, yield* scan(sessions, after, results), needsArchive)
+  return results.answer(yield* scan(sessions, after, results), needsArchive)
 }
 
 /** Undefined if the archive has failed. */
 function* askArchive(
-  archive: Archive,
+  parts: RouterParts,
   { uid, limit, after }: Query,
   sessions: readonly SearchedSession[],
   results: Results
@@ -196,11 +189,14 @@ function* askArchive(
   const page = { after: parsePlace(after), limit: limit + spareCandidates }
   let found: Candidates | undefined
   results.queries++
-  yield resume =>
-    archive.search({ uid, keys: results.query.keys(), ranges, ...page }, answer => {
+  const query = { uid, keys: results.query.keys(), ranges, ...page }
+  yield resume => {
+    const done = (answer: Candidates | undefined): void => {
       found = answer
       resume()
-    })
+    }
+    parts.archive!.search(query, archiveAnswer(parts, done))
+  }
   return found
 }
 

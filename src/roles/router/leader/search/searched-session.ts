@@ -18,22 +18,12 @@ import {
 /** A step of a long read may wait for an event. It calls `resume` once, in a later turn. */
 export type Wait = (resume: () => void) => void
 
-/** The work to read one session or a short message, in bytes of the user's budget. */
-const readCostBytes = 32
-/** Bodies that are read and not sent cost less than those of a page. */
-const bodyCostShare = 1 / 32
-
-export const costOfRead = (message: Message | undefined): number =>
-  readCostBytes + (message?.body.length ?? 0) * bodyCostShare
-
 /** A session as the user who searches may read it. It reads from the newest message. */
 export class SearchedSession {
   readonly row: SessionRow
   readonly view: MessageView
   /** What the user may read, ascending. It may include messages that are only in the archive. */
   readonly ranges: readonly MsgidRange[]
-  /** The work of all reads so far, in bytes of the user's budget. */
-  costBytes = readCostBytes
   readonly #parts: RouterParts
   /** Of the session when the search began. */
   readonly #first: number
@@ -76,9 +66,7 @@ export class SearchedSession {
   }
 
   read(msgid: number): Message | undefined {
-    const message = readMessage(this.#parts.rows, this.row, msgid)
-    this.costBytes += costOfRead(message)
-    return message
+    return readMessage(this.#parts.rows, this.row, msgid)
   }
 
   /** A candidate as the user sees it. Undefined if it must be fetched again. */
@@ -120,7 +108,6 @@ export class SearchedSession {
     for (let low = from, high = to, at = to; low <= high; at = low + Math.floor((high - low) / 2)) {
       const stored = firstMessage(this.#parts.rows, slot, session, at, high)
       const message = stored && decodeMessage(stored.row)
-      this.costBytes += costOfRead(message)
       if (message !== undefined && test(message)) [last, low] = [message, message.msgid + 1]
       else high = at - 1
     }

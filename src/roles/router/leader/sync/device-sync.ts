@@ -5,6 +5,7 @@ import type { Cursor, Page, Position, ReadState } from '../../../../protocol/pac
 import { p2pSession } from '../../../../protocol/session.ts'
 import { isInShare, wholeShare } from '../../../../protocol/share.ts'
 import type { Participant } from '../../state/participants/participant.ts'
+import type { RowWork } from '../../state/rows/row-work.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { listedParticipant, shownState, userOf } from '../conversations/user-views.ts'
 import type { Receipts } from '../delivery/receipts.ts'
@@ -35,17 +36,11 @@ interface Found {
   startMs?: number
   compare: boolean
   more: boolean
-  costBytes: number
   roomBytes: number
 }
 
-/**
- * Work of one part of a SYNC, in the unit of the users' budgets. A session whose row is not read
- * costs less.
- */
-const partCostBytes = 128 * 1024
-const sessionCostBytes = 64
-const skippedCostBytes = 8
+/** A part of a SYNC ends after this much work on its sessions. */
+const partWorkBytes = 128 * 1024
 /** With more changed sessions than this, the device compares all of its sessions. */
 const changedSessionsMax = 1_000
 
@@ -70,6 +65,7 @@ export class DeviceSync {
    */
   *answer(request: Request): Generator<void, Answer> {
     const { uid, position, skip } = request
+    const { work } = this.#ports.parts
     const reported = new Map<string, number>()
     for (const { session, msgid } of request.cursors) {
       reported.set(session, Math.max(msgid, reported.get(session) ?? 0))
@@ -81,24 +77,24 @@ export class DeviceSync {
       position: undefined,
       compare: false,
       more: false,
-      costBytes: 0,
       roomBytes: this.#ports.limits.pageBytes
     }
     if (position !== undefined && skip === 0)
       yield* this.#addChanges(found, uid, position, reported)
     if (canStartByTime(request) && (yield* this.#startByTime(found, request))) {
-      return answerOf(found, 0)
+      return answerOf(found, 0, work)
     }
     let next = skip
+    let startBytes: number | undefined
     for (const [session, cursor] of this.#sessions(request, reported)) {
-      if (found.costBytes >= partCostBytes) return answerOf(found, next)
+      startBytes ??= work.ofRequest
+      if (work.ofRequest - startBytes >= partWorkBytes) return answerOf(found, next, work)
       yield
       next++
-      found.costBytes += cursor === undefined ? skippedCostBytes : sessionCostBytes
       if (cursor !== undefined) this.#compare(found, request, session, cursor)
       if (found.more && found.roomBytes <= 0) break
     }
-    return answerOf(found, 0)
+    return answerOf(found, 0, work)
   }
 
   /**
@@ -123,7 +119,6 @@ export class DeviceSync {
     if (recent.sessions === undefined) return false
     for (const session of new Set([...recent.sessions, ...recent.groups])) {
       yield
-      found.costBytes += sessionCostBytes
       this.#compare(found, request, session, 0)
     }
     found.startMs = start.startMs
@@ -154,7 +149,6 @@ export class DeviceSync {
     if (found.compare) env.metrics.count('router_unknown_positions_total')
     for (const session of new Set([...(sessions ?? []), ...groups])) {
       yield
-      found.costBytes += sessionCostBytes
       const participant = listedParticipant(this.#ports.parts, uid, session)
       if (!participant?.isPresent) this.#ports.leftGroups.note(uid, session)
       // A former member learns nothing about later messages.
@@ -283,6 +277,6 @@ function lacksReceipt({ state }: SessionRow, { members }: SessionRoute, uid: str
   return state.members[1 - member]!.newest > state.members[member]!.deliveredTo
 }
 
-function answerOf({ roomBytes: _, ...found }: Found, next: number): Answer {
-  return { ...found, next: found.more ? 0 : next }
+function answerOf({ roomBytes: _, ...found }: Found, next: number, work: RowWork): Answer {
+  return { ...found, next: found.more ? 0 : next, costBytes: Math.ceil(work.ofRequest) }
 }

@@ -17,7 +17,10 @@ import type { SessionRoute } from '../session-routes.ts'
 /** Size of a message in an answer, without its body. */
 export const messageOverheadBytes = 160
 
-/** `whole`: the page ends with the latest message. */
+/**
+ * `bytes`: the size of the page, or the work on its rows if that is more. `whole`: the page ends
+ * with the latest message.
+ */
 export interface ReadPage {
   readonly page: Page
   readonly bytes: number
@@ -48,13 +51,15 @@ export class MessagePages {
     ranges = allMessages,
     view?: MessageView
   ): ReadPage {
-    const { machine, rows } = this.#parts
+    const { machine, rows, work } = this.#parts
     const { latest, first: oldest } = machine.sessions.get(rows, slot, session)
     const clearedTo = view?.reader.clearedTo ?? 0
     const first = clearedTo === 0 ? oldest : Math.max(oldest, clearedTo + 1)
     const page: Page = { session, first, latest, messages: [] }
     const { messages } = page
     const count = Math.min(limit, this.#limits.pageMessages)
+    const startBytes = work.bytes
+    let sizeBytes = 0
     let bytes = 0
     for (const range of ranges) {
       const to = Math.min(range.to, latest)
@@ -65,9 +70,8 @@ export class MessagePages {
         if (found.msgid > to) break
         const stored = decodeMessage(found.row)
         const message = view?.show(stored) ?? stored
-        const workBytes = view?.takeWorkBytes() ?? 0
-        bytes +=
-          Math.max(found.row.length, messageBytes(message)) + workBytes + messageOverheadBytes
+        sizeBytes += Math.max(found.row.length, messageBytes(message)) + messageOverheadBytes
+        bytes = Math.max(sizeBytes, work.bytes - startBytes)
         if (messages.length > 0 && bytes > limitBytes) return { page, bytes, whole: false }
         messages.push(message)
         msgid = found.msgid + 1

@@ -36,9 +36,6 @@ export interface Reader {
 /** The replies to a message, ascending. */
 type RepliesTo = (root: number) => readonly Reply[]
 
-/** Work to read one stored reaction or reply, in bytes of a page. */
-const reactionCostBytes = 16
-
 /**
  * A withheld message as a member of a session of two gets it: unmarked for its sender, and as a
  * placeholder for the member who has blocked the sender. A stub is a placeholder for both.
@@ -63,7 +60,6 @@ export class MessageView {
   /** For a former member: the last message of the membership. */
   readonly #horizon: number | undefined
   readonly #repliesTo: RepliesTo | undefined
-  #workBytes = 0
 
   constructor(
     amendments: Amendments,
@@ -100,7 +96,6 @@ export class MessageView {
   /** The replies to a message that the reader may read. */
   replies(root: number): Reply[] {
     const all = this.#repliesTo?.(root) ?? []
-    this.#workBytes += all.length * reactionCostBytes
     return all.filter(({ msgid }) => this.mayRead(msgid))
   }
 
@@ -113,13 +108,6 @@ export class MessageView {
     if (oldestTarget === 0 || message.msgid < oldestTarget || !isContent(message)) return message
     const target = this.#amendments.ofMessage(this.#rows, this.#row, message.msgid)
     return target.asOf === 0 ? message : this.#merged(message, target)
-  }
-
-  /** The work to read reactions since the last call, in bytes of a page. */
-  takeWorkBytes(): number {
-    const bytes = this.#workBytes
-    this.#workBytes = 0
-    return bytes
   }
 
   /** The pinned messages that the reader may read. */
@@ -145,7 +133,6 @@ export class MessageView {
   }
 
   #merged(message: Message, target: Readonly<TargetRow>): Message {
-    this.#workBytes += target.reactionCount * reactionCostBytes
     const edit = this.#lastEdit(target)
     const editedAtMs = edit ? editTimeOf(edit) : 0
     // The rows have only the present reactions and pins, which a former member must not learn.

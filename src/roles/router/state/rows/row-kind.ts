@@ -4,6 +4,7 @@ import { assert } from '../../../../base/errors.ts'
 import type { Codec } from '../../../../base/fields.ts'
 import type { RowFormat } from '../../../../raft/replica/row-format.ts'
 import type { LiveRow, Rows } from '../../../../raft/replica/state-machine.ts'
+import { RowWork } from './row-work.ts'
 
 /** What a table keeps about a row in its cache. */
 export interface CachedRow extends LiveRow {
@@ -99,6 +100,7 @@ const defaultCacheBytes = 64 * 1024 * 1024
  * generations together reach half of the budget, all tables drop their older one (ADR 76).
  */
 export class RowCatalog {
+  readonly work: RowWork
   readonly #cacheBytes: number
   #youngBytes = 0
   readonly #caches: RowCache[] = []
@@ -108,7 +110,8 @@ export class RowCatalog {
   readonly #slotRows = new Map<string, DeclaredSlotRows>()
 
   /** @param cacheBytes memory for the decoded rows of all kinds. */
-  constructor(cacheBytes = defaultCacheBytes) {
+  constructor(cacheBytes = defaultCacheBytes, work = new RowWork()) {
+    this.work = work
     this.#cacheBytes = cacheBytes
   }
 

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { prices } from '../../../../protocol/work/work.ts'
 import { rowContent } from '../../../../raft/replica/row-format.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { groupPrefix, slotRowKey } from './row-keys.ts'
@@ -10,6 +11,7 @@ import type {
   RowCatalog,
   SlotRowKind
 } from './row-kind.ts'
+import type { RowWork } from './row-work.ts'
 
 export type RowReader = Pick<Rows, 'get'>
 
@@ -26,7 +28,8 @@ abstract class RowTable<T extends Row> implements RowCache {
   readonly reportsChanges = true
   protected readonly kind: CachedRowKind<T>
   readonly #catalog: RowCatalog
-  protected young = new Map<string, T>()
+  readonly #work: RowWork
+  #young = new Map<string, T>()
   #old = new Map<string, T>()
   /** The touched rows, as a list through `live.next`. */
   #firstDirty: TableRow<T> | undefined
@@ -35,14 +38,21 @@ abstract class RowTable<T extends Row> implements RowCache {
   constructor(catalog: RowCatalog, kind: CachedRowKind<T>) {
     this.kind = kind
     this.#catalog = catalog
+    this.#work = catalog.work
   }
 
   protected cached(id: string): T | undefined {
-    const young = this.young.get(id)
-    if (young !== undefined) return young
+    const row = this.#young.get(id) ?? this.#renew(id)
+    if (row === undefined) return undefined
+    this.#work.bytes += prices.cachedRow + row.live!.sizeBytes * prices.cachedByte
+    return row
+  }
+
+  /** Moves a row from the older generation into the younger one. */
+  #renew(id: string): T | undefined {
     const old = this.#old.get(id)
     if (old === undefined) return undefined
-    this.young.set(id, old)
+    this.#young.set(id, old)
     this.#catalog.charge(old.live!.sizeBytes)
     return old
   }
@@ -51,7 +61,9 @@ abstract class RowTable<T extends Row> implements RowCache {
   protected decode(rows: RowReader, key: string): T {
     const row = this.kind.blank(key)
     const bytes = rows.get(key)
-    if (bytes !== undefined) this.kind.read(row, new ByteReader(rowContent(this.kind, bytes)))
+    if (bytes === undefined) return row
+    this.kind.read(row, new ByteReader(rowContent(this.kind, bytes)))
+    this.#work.bytes += (this.kind.extraBytes?.(row) ?? 0) * prices.convertedByte
     return row
   }
 
@@ -60,7 +72,7 @@ abstract class RowTable<T extends Row> implements RowCache {
     const row = this.decode(rows, key)
     row.live = new TableRow(this.kind, row)
     this.#measure(row)
-    this.young.set(id, row)
+    this.#young.set(id, row)
     return row
   }
 
@@ -69,7 +81,7 @@ abstract class RowTable<T extends Row> implements RowCache {
    * has touched.
    */
   evict(id: string): void {
-    this.young.delete(id)
+    this.#young.delete(id)
     this.#old.delete(id)
   }
 
@@ -77,6 +89,7 @@ abstract class RowTable<T extends Row> implements RowCache {
     if (row.dirty) return
     row.dirty = true
     const live = row.live as TableRow<T>
+    this.#work.bytes += prices.writtenRow + live.sizeBytes * prices.convertedByte
     if (this.#lastDirty !== undefined) this.#lastDirty.next = live
     else {
       this.#firstDirty = live
@@ -99,12 +112,12 @@ abstract class RowTable<T extends Row> implements RowCache {
   }
 
   rotate(): void {
-    this.#old = this.young
-    this.young = new Map()
+    this.#old = this.#young
+    this.#young = new Map()
   }
 
   reset(): void {
-    this.young = new Map()
+    this.#young = new Map()
     this.#old = new Map()
     this.#firstDirty = this.#lastDirty = undefined
   }
@@ -127,11 +140,7 @@ export class SlotTable<T extends Row> extends RowTable<T> {
 
   /** @param id unique among the rows of all slots. */
   ofSlot(rows: RowReader, slot: number, id: string): T {
-    return (
-      this.young.get(id) ??
-      this.cached(id) ??
-      this.load(rows, id, slotRowKey(slot, this.kind.name, id))
-    )
+    return this.cached(id) ?? this.load(rows, id, slotRowKey(slot, this.kind.name, id))
   }
 
   /** Adds the key of the row to `keys`, unless the row is in the cache. */
@@ -154,7 +163,7 @@ export class GroupTable<T extends Row> extends RowTable<T> {
 
   /** @param id none for the only row of the table. */
   ofGroup(rows: RowReader, id = ''): T {
-    return this.young.get(id) ?? this.cached(id) ?? this.load(rows, id, this.#keyOf(id))
+    return this.cached(id) ?? this.load(rows, id, this.#keyOf(id))
   }
 
   /** For scans: does not add the row to the cache. */

@@ -82,12 +82,12 @@ export class Sessions extends SlotTable<SessionRow> {
   }
 
   get(rows: RowReader, slot: number, session: string): SessionRow {
-    return this.young.get(session) ?? this.ofSlot(rows, slot, session)
+    return this.ofSlot(rows, slot, session)
   }
 
   /** Undefined unless the row is in the cache. */
   ifCached(session: string): SessionRow | undefined {
-    return this.young.get(session) ?? this.cached(session)
+    return this.cached(session)
   }
 
   /** No member lives in this set any more. */

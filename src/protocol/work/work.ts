@@ -1,0 +1,43 @@
+/*
+ * The work that a request causes is counted by the layers that do it, and is charged to the budget
+ * of its user (ADR 255). Its unit is the byte: the work to pass one byte of a message to a reader.
+ */
+
+/** The prices of work, in bytes. */
+export const prices = {
+  /** A request to a set, with its way back. */
+  request: 512,
+  /** A number, a text, a list or a structure that is decoded or encoded, without its bytes. */
+  value: 32,
+  /** A row that is read from the store, and each of its bytes. */
+  storedRow: 32,
+  storedByte: 1 / 32,
+  /** A row that is found in the cache. */
+  cachedRow: 4,
+  /** A row that a command writes. */
+  writtenRow: 128,
+  /** Each byte of the memory of a row, when it is decoded or written, and when it is only used. */
+  convertedByte: 1 / 8,
+  cachedByte: 1 / 64,
+  /** A step of a long read, in addition to its rows. */
+  step: 8,
+  /** A query of the archive, without its answer. */
+  archiveQuery: 32 * 1024
+} as const
+
+/** Adds up work. */
+export interface WorkMeter {
+  bytes: number
+}
+
+/** The work to decode or encode a value, such as the payload of a packet. It must have no cycle. */
+export function workOfValue(value: unknown): number {
+  if (value === undefined) return 0
+  if (typeof value === 'string' || value instanceof Uint8Array) return prices.value + value.length
+  let bytes = prices.value
+  if (Array.isArray(value)) for (const item of value) bytes += workOfValue(item)
+  else if (typeof value === 'object') {
+    for (const name in value) bytes += workOfValue((value as Record<string, unknown>)[name])
+  }
+  return bytes
+}
