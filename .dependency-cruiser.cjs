@@ -46,6 +46,7 @@ const layers = {
     'sdk/backend',
     'services/foundation/accounts',
     'services/foundation/directory',
+    'services/foundation/budgets',
     'services/foundation/records'
   ],
   'services/foundation/users': [
@@ -63,14 +64,21 @@ const layers = {
     'sdk/client',
     'services/foundation/records'
   ],
+  'services/foundation/budgets': ['base', 'protocol'],
   'services/foundation/records': ['base', 'protocol', 'net'],
-  'services/foundation/audit': ['base', 'protocol', 'services/foundation/records'],
+  'services/foundation/audit': [
+    'base',
+    'protocol',
+    'services/foundation/budgets',
+    'services/foundation/records'
+  ],
   'services/entry': [
     'base',
     'protocol/table',
     'protocol',
     'net',
     'config',
+    'services/foundation/budgets',
     'services/foundation/records'
   ],
   'services/foundation/directory': [
@@ -126,6 +134,7 @@ const layers = {
     'net',
     'sdk/client',
     'services/foundation/devices',
+    'services/foundation/budgets',
     'services/foundation/records'
   ],
   'services/relay': ['base', 'protocol', 'net', 'config'],

@@ -11,7 +11,7 @@ import {
   ScalarType
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import { required, scope, values } from '../../src/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { max_items, required, scope, values } from '../../src/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { isStruct } from '../../src/net/rpc/plain.ts'
 import { hasEffects, pathOf } from '../../src/services/api/dispatcher.ts'
 import { eventsPath } from '../../src/services/api/http-transport.ts'
@@ -171,7 +171,9 @@ function schemaOf(
   const names = message.fields.filter(isRequired).map(({ jsonName }) => jsonName)
   const properties = message.fields.map((field, i) => {
     const item = typeOf(field)
-    const type = field.fieldKind === 'list' ? { type: 'array', items: item } : item
+    const maxItems = getOption(field, max_items)
+    const limit = maxItems > 0 && { maxItems }
+    const type = field.fieldKind === 'list' ? { type: 'array', items: item, ...limit } : item
     return [field.jsonName, { ...type, description: comments(2, i) }]
   })
   return {

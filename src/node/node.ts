@@ -353,7 +353,7 @@ export class Node implements RunningNode {
       await this.#network.listen()
       this.#runner.start()
       const routes = new RouteHandler(this.#parts)
-      await this.#roles.listen(routes.records)
+      await this.#roles.listen(routes)
       const roles = this.#roles
       this.#administration = new Administration(this.#parts, routes, roles)
       await this.#entryPoints.start(this.#parts, this.#roles, routes, this.#administration)

@@ -49,10 +49,9 @@ import type { Router } from '../roles/router/router.ts'
 import type { Transfer } from '../roles/transfer/transfer.ts'
 import { defaultTransferLimits, defaultTransferTimes } from '../roles/transfer/transfer-options.ts'
 import type { HookService } from '../services/adapters/hooks/hooks.ts'
-import type { MqttService } from '../services/adapters/mqtt/mqtt.ts'
+import type { MqttOptions, MqttService } from '../services/adapters/mqtt/mqtt.ts'
 import { GatewayLoads } from '../services/entry/gateway-loads.ts'
 import { type ForwardedProtocol, Forwarder } from '../services/foundation/devices/forwarder.ts'
-import type { Records } from '../services/foundation/records/records.ts'
 import type { Database } from '../storage/database.ts'
 import { OutputGate } from './backup/output-gate.ts'
 import { reportTakeover } from './backup/report-takeover.ts'
@@ -65,6 +64,8 @@ import { RoleMetrics } from './role-metrics.ts'
 import type { RoleRunner } from './role-runner.ts'
 import { allowedPages } from './services/entry-points.ts'
 import { arbiterGroup, routerGroup } from './sole-groups.ts'
+
+type MqttServices = Pick<MqttOptions, 'records' | 'budgets'>
 
 /** Size of the log that is kept for slow followers, regardless of the number of entries. */
 const trailingBytes = 64 * 1024 * 1024
@@ -118,7 +119,7 @@ export interface NodeRoles {
   /** Checks the timeouts of the client connections. */
   tick(): void
   /** Opens the client ports. */
-  listen(records: Records): Promise<void>
+  listen(services: MqttServices): Promise<void>
   close(): Promise<void>
 }
 
@@ -202,9 +203,9 @@ class RoleBuilder implements NodeRoles {
     for (const { listener } of this.#listeners) listener.tick()
   }
 
-  async listen(records: Records): Promise<void> {
+  async listen(services: MqttServices): Promise<void> {
     const hasMqtt = this.#listeners.some(({ ports }) => ports.some(port => isMqtt(port.scheme)))
-    const translate = hasMqtt ? await this.#startMqtt(records) : undefined
+    const translate = hasMqtt ? await this.#startMqtt(services) : undefined
     this.#parts.network.onForwarded = socket => this.forwarder.accept(socket)
     for (const { gateway, listener, ports, events } of this.#listeners) {
       for (const port of ports) {
@@ -216,11 +217,11 @@ class RoleBuilder implements NodeRoles {
     }
   }
 
-  async #startMqtt(records: Records): Promise<Translate> {
+  async #startMqtt({ records, budgets }: MqttServices): Promise<Translate> {
     const { bootId, clock, log, metrics } = this.#parts
     const { createMqttService } = await import('../services/adapters/mqtt/mqtt.ts')
     const { forwarder } = this
-    this.#mqtt = createMqttService({ bootId, records, clock, log, metrics, forwarder })
+    this.#mqtt = createMqttService({ bootId, records, budgets, clock, log, metrics, forwarder })
     return this.#mqtt.translate
   }
 

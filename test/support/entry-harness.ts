@@ -9,6 +9,7 @@ import { ChoiceRules } from '../../src/services/entry/choice-rules.ts'
 import { type EntryServer, startEntryServer } from '../../src/services/entry/entry-server.ts'
 import type { EntryService } from '../../src/services/entry/service/service.ts'
 import { accountService } from '../../src/services/foundation/accounts/account-service.ts'
+import { Budgets } from '../../src/services/foundation/budgets/budgets.ts'
 import { imTable } from './fake-im-table.ts'
 import { MemoryRecords } from './memory-records.ts'
 
@@ -65,6 +66,7 @@ export class EntryHarness {
       certificate,
       pages: { origins, loopback: parsed.signIn === 'demo', entryPoints: [] },
       version: '1',
+      budgets: new Budgets({ readBytesPerSecondPerUser: 0, sendBytesPerSecondPerUser: 0 }, clock),
       limits: this.limits,
       pageDirectory,
       cluster: 'test',

@@ -3,6 +3,7 @@ import { generate, type IConnectPacket, type Packet, parser } from 'mqtt-packet'
 import { noMetrics, silentLog } from '../../src/base/ports.ts'
 import { answer, packet } from '../../src/protocol/packets/packet.ts'
 import { createMqttService } from '../../src/services/adapters/mqtt/mqtt.ts'
+import { Budgets } from '../../src/services/foundation/budgets/budgets.ts'
 import { type ListenerTestOptions, startListener } from './client-listener-harness.ts'
 import { eventually } from './eventually.ts'
 import { MemoryRecords } from './memory-records.ts'
@@ -25,8 +26,8 @@ const pong = { serverTimeMs: 0, more: false, heads: [], reads: [], position, com
 /** MQTT ports of a gateway that accepts every user, and answers only CONNECT and PING. */
 export function startMqttListener(
   options: ListenerTestOptions = {},
-  charges: number[] = [],
-  log = silentLog
+  log = silentLog,
+  rates = { readBytesPerSecondPerUser: 0, sendBytesPerSecondPerUser: 0 }
 ) {
   const { translate } = createMqttService({
     bootId: 1,
@@ -34,15 +35,12 @@ export function startMqttListener(
     log,
     metrics: noMetrics,
     forwarder: undefined,
+    budgets: new Budgets(rates, realClock),
     records: new MemoryRecords().records
   })
   return startListener({
     ...options,
-    translate: (stream, charge) =>
-      translate(stream, sizeBytes => {
-        charges.push(sizeBytes)
-        charge(sizeBytes)
-      }),
+    translate,
     onPacket(listener, connId, received) {
       if (received.kind === 'CONNECT') listener.send(connId, packet('CONNECTED', welcome))
       if (received.kind === 'PING') listener.send(connId, answer(received, 'PONG', pong))

@@ -15,6 +15,10 @@ export class Queue<T extends {}> {
     this.#items[this.#first + this.size++] = item
   }
 
+  peek(): T | undefined {
+    return this.#items[this.#first]
+  }
+
   shift(): T | undefined {
     if (this.size === 0) return undefined
     const item = this.#items[this.#first]

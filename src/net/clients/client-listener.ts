@@ -116,7 +116,12 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     })
     const schedule = options.turnEnd ?? turnEnd
     this.turn = new WriteTurn(schedule)
-    this.#pacer = new ClientPacer(options.clock, schedule, this.#limits.userBytesPerSecond)
+    this.#pacer = new ClientPacer(
+      options.clock,
+      schedule,
+      this.#limits.userBytesPerSecond,
+      options.metrics
+    )
     this.#addresses = new ClientAddresses(this.#limits, options.log, options.metrics)
     this.#limitedAddresses = new FailureLog(options.log, 'client_address_limited')
     this.#origins = new ClientOrigins(this.#limits, options.clock)

@@ -1,4 +1,4 @@
-import type { Clock } from '../../base/ports.ts'
+import type { Clock, Metrics } from '../../base/ports.ts'
 import { type Rate, rateOf, TokenBucket, TokenBuckets } from '../../base/token-bucket.ts'
 import type { KindName } from '../../protocol/packets/kinds.ts'
 import type { PacketStream, TurnEnd } from '../packet-stream.ts'
@@ -59,12 +59,16 @@ export class ClientPacer {
   readonly #rate: Rate
   readonly #paces: TokenBuckets<Pace>
   readonly #paused = new Set<Pace>()
+  readonly #metrics: Metrics
   #turn = 0
+  /** The costs of all users that the metrics lack. */
+  #unreportedBytes = 0
   #scheduled = false
   #timer: NodeJS.Timeout | undefined
 
   /** @param bytesPerSecond of one user; 0 = only the limit per turn. */
-  constructor(clock: Clock, schedule: TurnEnd, bytesPerSecond: number) {
+  constructor(clock: Clock, schedule: TurnEnd, bytesPerSecond: number, metrics: Metrics) {
+    this.#metrics = metrics
     this.#clock = clock
     this.#schedule = schedule
     this.#rate = rateOf(bytesPerSecond, burstMs)
@@ -85,6 +89,7 @@ export class ClientPacer {
     const costBytes = sizeBytes + ((kind && costsBytes[kind]) ?? frameCostBytes)
     pace.tokens -= costBytes
     pace.turnBytes += costBytes
+    this.#unreportedBytes += costBytes
     if (!this.#scheduled) {
       this.#scheduled = true
       this.#schedule(this.#nextTurn)
@@ -99,7 +104,9 @@ export class ClientPacer {
   /** Charges the work for a message, unless the cost of its frame has covered it. */
   chargeWork(uid: string, workBytes: number): void {
     const costBytes = workBytes / workPerByte - frameCostBytes
-    if (costBytes > 0) this.#paceOf(uid).tokens -= costBytes
+    if (costBytes <= 0) return
+    this.#paceOf(uid).tokens -= costBytes
+    this.#metrics.count('user_sent_bytes_total', costBytes)
   }
 
   /** @param bytesPerSecond the present limit. */
@@ -129,6 +136,8 @@ export class ClientPacer {
   readonly #nextTurn = (): void => {
     this.#scheduled = false
     this.#turn++
+    this.#metrics.count('user_sent_bytes_total', this.#unreportedBytes)
+    this.#unreportedBytes = 0
     if (this.#paused.size === 0) return
     for (const pace of this.#paused) this.#resume(pace)
     if (this.#paused.size === 0 || this.#scheduled || this.#timer !== undefined) return

@@ -17,6 +17,8 @@ import { keyInSet, setsOfPrefix } from '../../roles/route/set-keys.ts'
 import { outageError } from '../../roles/route/set-outages.ts'
 import type { LogicRequest } from '../../roles/transfer/requests/logic-caller.ts'
 import type { CallSet } from '../../services/adapters/events/exporter.ts'
+import { Budgets } from '../../services/foundation/budgets/budgets.ts'
+import { chargedRequest } from '../../services/foundation/budgets/call-work.ts'
 import { Records } from '../../services/foundation/records/records.ts'
 import type { Sets } from '../../services/foundation/records/sets.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -39,6 +41,8 @@ export class RouteHandler extends RouteRole {
   /** For services that have their own calls. */
   readonly link: { readonly env: RouteEnv; readonly route: RouteClient }
   readonly records: Records
+  /** Of the users for whom services send requests. */
+  readonly budgets: Budgets
   readonly #parts: NodeParts
   readonly #logics: LogicCallers
   /** An epoch that the leading arbiter had after the start of this process. */
@@ -63,6 +67,7 @@ export class RouteHandler extends RouteRole {
       wallMs: clock.wallMs,
       sets: () => this.#sets()
     })
+    this.budgets = new Budgets(parts.config.limits, clock, metrics)
     this.#parts = parts
     this.#logics = new LogicCallers(env, node.id)
     network.addLocal(self)
@@ -187,15 +192,20 @@ export class RouteHandler extends RouteRole {
     deadlineMs: number,
     request: (options: RequestOptions<K>) => void
   ): Promise<Exclude<RouteResult<K>, Error>> {
-    return new Promise((resolve, reject) => {
-      request({
-        deadlineMs,
-        onDone: result => {
-          if (result instanceof Error) reject(result)
-          else resolve(result as Exclude<RouteResult<K>, Error>)
-        }
-      })
-    })
+    return chargedRequest(
+      false,
+      meter =>
+        new Promise((resolve, reject) => {
+          request({
+            deadlineMs,
+            meter,
+            onDone: result => {
+              if (result instanceof Error) reject(result)
+              else resolve(result as Exclude<RouteResult<K>, Error>)
+            }
+          })
+        })
+    )
   }
 
   /** 0 while the leader of the set is unknown. */

@@ -94,6 +94,8 @@ export const metricHelp: Readonly<Record<string, string>> = {
   transfer_acks_total: 'Messages that the gateway has acknowledged.',
   transfer_ack_ms: 'Time from the arrival of a message at a gateway to its result.',
   transfer_pushed_messages_total: 'Messages that the gateway has pushed to clients.',
+  user_work_bytes_total: 'Work that was charged to users, for `limits.readBytesPerSecondPerUser`.',
+  user_sent_bytes_total: 'Cost of the packets of users, for `limits.sendBytesPerSecondPerUser`.',
   transfer_queue_delay_ms: 'Time that requests of the gateway spend in queues.',
   transfer_shed_messages_total: 'Messages that the gateway has refused because of overload.',
 

@@ -123,6 +123,7 @@ export class EntryPoints {
         rules: new ChoiceRules(config, log),
         loads: shared.loads,
         records: routes.records,
+        budgets: routes.budgets,
         tokenKeys: secrets.tokenKeys,
         clock,
         log,

@@ -2,6 +2,7 @@ import { hookWants } from '../../config/schema/hook-schema.ts'
 import { postSignal } from '../../roles/route/post-once.ts'
 import type { HookService } from '../../services/adapters/hooks/hooks.ts'
 import { Accounts } from '../../services/foundation/accounts/accounts.ts'
+import { uncharged } from '../../services/foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../services/foundation/context/context.ts'
 import { NodeBackend } from '../../services/foundation/context/node-backend.ts'
 import { UserCalls } from '../../services/foundation/context/user-calls.ts'
@@ -15,7 +16,7 @@ export function openContext(
   routes: RouteHandler,
   hookService: () => Promise<HookService | undefined>
 ): ServiceContext {
-  const { records, link } = routes
+  const { records, budgets, link } = routes
   const backend = new NodeBackend(link, (name, kind, payload) => routes.call(name, kind, payload))
   const gateway = new UserGateway({
     env: link.env,
@@ -24,7 +25,8 @@ export function openContext(
     callLogic: (...request) => routes.callLogic(...request),
     async examine(uid, { field, place, text }) {
       if (text === '' || !hookWants(config.hook, field ? 'field' : 'message', uid)) return text
-      return await (await hookService())!.examine({ field, uid, place, text })
+      const hooks = (await hookService())!
+      return await uncharged(() => hooks.examine({ field, uid, place, text }))
     }
   })
   const tenants = () => keeper.view().table?.tenants
@@ -34,11 +36,12 @@ export function openContext(
     log,
     metrics,
     records,
+    budgets,
     directory: new Directory({ records, cluster: config.cluster, wallMs: clock.wallMs, tenants }),
     accounts: new Accounts(records, clock.wallMs),
     table: () => keeper.view(),
     asUser: uid => new UserCalls(gateway, uid),
     asBackend: () => backend,
-    signal: payload => postSignal(link.env, link.route, payload)
+    signal: payload => uncharged(() => postSignal(link.env, link.route, payload))
   }
 }

@@ -25,6 +25,17 @@ export function unpack(bytes: Uint8Array, limits: PackLimits): unknown {
   return isPlain(bytes, limits) ? packr.unpack(bytes.subarray()) : undefined
 }
 
+/** The values that `unpack` examines at most. */
+export function countValues(bytes: Uint8Array, limits: PackLimits): number {
+  let values = 0
+  for (let at = 0; values < limits.values; values++) {
+    const token = tokenAt(bytes, at)
+    if (token === undefined) break
+    at += token.headBytes + (token.kind === 'map' || token.kind === 'array' ? 0 : token.length)
+  }
+  return values
+}
+
 /** Whether the bytes are exactly one value without extensions, and all keys are strings. */
 function isPlain(bytes: Uint8Array, limits: PackLimits): boolean {
   const open = [{ remaining: 1, isMap: false }]

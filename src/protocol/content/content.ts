@@ -2,8 +2,9 @@ import { platformBytes } from '../../base/platform-bytes.ts'
 import * as rules from '../arguments.ts'
 import { headerLimits, type MessageHeader, plainHeader } from '../packets/message-header.ts'
 import { isGroup } from '../session.ts'
+import { prices } from '../work/work.ts'
 import { attachments, fileIdsOf } from './attachments.ts'
-import { pack, unpack } from './bounded-pack.ts'
+import { countValues, pack, unpack } from './bounded-pack.ts'
 import type { Content, MessageType } from './content-types.ts'
 import { checkContent, messageTypes } from './message-check.ts'
 import { type sentTypes, textOf, typeName, typeOf } from './message-types.ts'
@@ -12,7 +13,7 @@ import { type sentTypes, textOf, typeName, typeOf } from './message-types.ts'
 export const contentLimits = { fieldValues: 1_000, fieldDepth: 8, customTypeBytes: 64 } as const
 
 /** With room for the other parts of the content, also those of later releases. */
-const packLimits = {
+export const packLimits = {
   depth: contentLimits.fieldDepth + 1,
   values: 2 * contentLimits.fieldValues + 1_000
 }
@@ -118,6 +119,11 @@ export function decodeBody({ type, body }: Encoded): Decoded {
   }
   const content = decodeContent(body)
   return { type: content ? 'structured' : 'other', content: content ?? { text: '' } }
+}
+
+/** The work of `decodeBody` beyond that for a plain text, in bytes: see `prices`. */
+export function workOfDecoding({ type, body }: Encoded): number {
+  return type === messageTypes.structured ? prices.value * countValues(body, packLimits) : 0
 }
 
 /** The text of a message for readers other than the SDK; undefined if it has none. */

@@ -245,6 +245,9 @@ export class Router implements Role {
       if (flush[i]!.hasWork) flush[i]!.flush(this.#ledTerm !== 0)
     // Reads between entries add rows to the caches too.
     this.#machine.catalog.trim()
+    const { work } = this.#parts
+    if (work.storedRows > 0) this.#env.metrics.count('router_rows_read_total', work.storedRows)
+    work.storedRows = 0
   }
 
   #submit(): void {

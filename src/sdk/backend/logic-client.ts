@@ -7,8 +7,10 @@ import {
   type Route,
   type UserChange
 } from '../../protocol/packets/layouts.ts'
+import { packet } from '../../protocol/packets/packet.ts'
 import { parseSession } from '../../protocol/session.ts'
 import type { Tenant } from '../../protocol/table/table.ts'
+import type { WorkMeter } from '../../protocol/work/work.ts'
 import { findReaders } from '../../roles/route/group-readers.ts'
 import { HistoryReads } from '../../roles/route/history-reads.ts'
 import { OrderedAppends } from '../../roles/route/ordered-appends.ts'
@@ -152,7 +154,10 @@ export class BackendCalls {
   async append(options: AppendOptions): Promise<Sent> {
     const message = this.#identity.message(options)
     const { session } = message
-    const { payload } = await this.#start<'APPEND'>(call => this.#appends.append(message, call))
+    const { payload } = await this.#start<'APPEND'>(
+      call => this.#appends.append(message, call),
+      true
+    )
     const { msgid, duplicate, atMs } = payload
     return { session, msgid, duplicate, atMs }
   }
@@ -185,7 +190,7 @@ export class BackendCalls {
 
   async #amend(...amendment: Parameters<AppendIdentity['amendment']>): Promise<void> {
     const message = this.#identity.amendment(...amendment)
-    await this.#start<'APPEND'>(call => this.#appends.append(message, call))
+    await this.#start<'APPEND'>(call => this.#appends.append(message, call), true)
   }
 
   /**
@@ -337,11 +342,18 @@ export class BackendCalls {
     range: Parameters<typeof readHistory>[2]
   ): Promise<History> {
     const session = sessionOf(uid, to, 'history.session')
-    const read: ReadPage = async (first, count) => {
-      const request = { uid, session, from: first, limit: count, copy: false }
+    return await readHistory(session, this.pageReader(uid, session), range)
+  }
+
+  protected pageReader(uid: string, session: string): ReadPage {
+    return async (from, limit) => {
+      const request = { uid, session, from, limit, copy: false }
       return (await this.#start<'HISTORY_READ'>(call => this.#history.read(request, call))).payload
     }
-    return await readHistory(session, read, range)
+  }
+
+  protected resultReader(uid: string, prefix: string | undefined): ReadResults {
+    return async request => (await this.#call(uid, 'SEARCH', { ...request, prefix })).payload
   }
 
   /**
@@ -356,8 +368,7 @@ export class BackendCalls {
     prefix?: string
   ): Promise<SearchPage> {
     if (prefix !== undefined) rules.text(32)(prefix, 'search.prefix')
-    const read: ReadResults = async request =>
-      (await this.#call(uid, 'SEARCH', { ...request, prefix })).payload
+    const read = this.resultReader(uid, prefix)
     return await searchMessages(read, rules.uid(uid, 'search.uid'), words, range)
   }
 
@@ -441,13 +452,12 @@ export class BackendCalls {
   }
 
   async #findReaders(request: PayloadOf<'READ_BY'>): Promise<PayloadOf<'READ_BY_OK'>> {
-    await this.#link.ready()
-    return await new Promise((resolve, reject) => {
-      findReaders(this.#env, this.#route, request, { deadlineMs: this.#deadlineMs }, result => {
-        if (result instanceof RingsetError) reject(result)
-        else resolve(result)
-      })
-    })
+    const { payload } = await this.#start<'READ_BY'>(options =>
+      findReaders(this.#env, this.#route, request, options, result =>
+        options.onDone(result instanceof RingsetError ? result : packet('READ_BY_OK', result))
+      )
+    )
+    return payload
   }
 
   /** @param key a routing key, or a slot. */
@@ -462,8 +472,17 @@ export class BackendCalls {
     })
   }
 
-  async #start<K extends RequestKind>(
-    request: (options: RequestOptions<K>) => void
+  #start<K extends RequestKind>(
+    request: (options: RequestOptions<K>) => void,
+    isMessage = false
+  ): Promise<Answer<K>> {
+    const run = (meter?: WorkMeter) => this.#run(request, meter)
+    return this.#link.charge?.(isMessage, run) ?? run()
+  }
+
+  async #run<K extends RequestKind>(
+    request: (options: RequestOptions<K>) => void,
+    meter: WorkMeter | undefined
   ): Promise<Answer<K>> {
     if (this.#calls >= maxCalls)
       throw new RingsetError('OVERLOADED', `${maxCalls} calls are in progress`)
@@ -471,7 +490,7 @@ export class BackendCalls {
     this.#calls++
     try {
       await this.#link.ready()
-      return await this.#send(request, deadlineAtMs)
+      return await this.#send(request, deadlineAtMs, meter)
     } finally {
       this.#calls--
     }
@@ -479,12 +498,14 @@ export class BackendCalls {
 
   #send<K extends RequestKind>(
     request: (options: RequestOptions<K>) => void,
-    deadlineAtMs: number
+    deadlineAtMs: number,
+    meter: WorkMeter | undefined
   ): Promise<Answer<K>> {
     if (this.#link.isClosed()) return Promise.reject(closedError())
     return new Promise((resolve, reject) => {
       request({
         deadlineMs: deadlineAtMs - performance.now(),
+        meter,
         onDone: result => {
           if (result instanceof RingsetError) reject(result)
           else resolve(result as unknown as Answer<K>)

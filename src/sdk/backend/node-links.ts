@@ -11,6 +11,7 @@ import { hardLimits } from '../../protocol/packets/layouts.ts'
 import { createTableKeeper } from '../../protocol/table/create-table-keeper.ts'
 import { SharedTables } from '../../protocol/table/shared-tables.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
+import type { WorkMeter } from '../../protocol/work/work.ts'
 import { RouteClient } from '../../roles/route/route-client.ts'
 import type { RouteEnv } from '../../roles/route/route-types.ts'
 import { notSent } from '../client/client-ended.ts'
@@ -30,6 +31,8 @@ export interface BackendLink {
   /** Resolves when there is a routing table. */
   ready(): Promise<void>
   isClosed(): boolean
+  /** In a node: charges a request to the caller whom a service serves, and may delay it. */
+  charge?<T>(isMessage: boolean, send: (meter?: WorkMeter) => Promise<T>): Promise<T>
 }
 
 export interface LogicClientOptions {

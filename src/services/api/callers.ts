@@ -14,16 +14,19 @@ import type { TableView } from '../../protocol/table/table-view.ts'
 import { refusalOf, type UserAccess } from '../entry/service/callers.ts'
 import { RecentAnswers } from '../entry/service/recent-answers.ts'
 import { Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
+import { Account } from '../foundation/budgets/account.ts'
+import { type InputMeter, keyLimits, type UserAccount } from '../foundation/budgets/budgets.ts'
+import { CallWork } from '../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
+import { keyShape, userShape } from './admission.ts'
 
 export const requestBytes = 1024 * 1024
 /** Limit of the calls of one key that are in progress at one server. */
 export const callsPerKey = 256
 /** The calls of this time may arrive at once. */
 const burstMs = 2_000
-
-/** Gets the size of a request so far, before it is parsed. Throws to refuse the request. */
-export type Meter = (totalBytes: number) => void
+/** This many requests to sets count as one call of a key. */
+const requestsPerCall = 8
 
 /** An API key, the holder of a certificate, or a user of the console. */
 export interface Caller extends Omit<ApiOperator, 'via'> {
@@ -50,13 +53,15 @@ export function operatorCaller(operator: ApiOperator): Caller {
 export class KeyCaller implements Caller {
   readonly via = 'api'
   readonly isPerson = false
+  readonly shape = keyShape
   readonly name: string
   readonly key: ApiKey
   readonly tenant: Tenant | undefined
   readonly #config: ClusterConfig
   readonly #clock: Clock
   readonly #rate: Rate
-  protected readonly bucket: TokenBucket
+  readonly #bucket: TokenBucket
+  #account: Account | undefined
   #calls = 0
 
   constructor(key: ApiKey, table: RoutingTable, config: ClusterConfig, clock: Clock) {
@@ -66,7 +71,7 @@ export class KeyCaller implements Caller {
     this.#config = config
     this.#clock = clock
     this.#rate = rateOf(this.callsPerSecond, burstMs)
-    this.bucket = new TokenBucket(this.#rate, clock.nowMs())
+    this.#bucket = new TokenBucket(this.#rate, clock.nowMs())
   }
 
   get callsPerSecond(): number {
@@ -90,26 +95,46 @@ export class KeyCaller implements Caller {
       throw new RingsetError('RATE_LIMITED', `the key has ${callsPerKey} calls in progress`)
     }
     Object.assign(this.#rate, rateOf(this.callsPerSecond, burstMs))
-    if (this.bucket.take(this.#clock.nowMs()) === 0) {
+    if (this.#bucket.take(this.#clock.nowMs()) === 0) {
       const text = `the key may make ${this.callsPerSecond} calls per second`
-      throw new RingsetError('RATE_LIMITED', text, { retryAfterMs: this.bucket.waitMs })
+      throw new RingsetError('RATE_LIMITED', text, { retryAfterMs: this.#bucket.waitMs })
     }
     this.#calls++
   }
 
   /** Later calls wait longer, so a batch may exceed the capacity of the bucket. */
   charge(calls: number): void {
-    this.bucket.tokens -= calls
+    this.#bucket.tokens -= calls
   }
 
   leave(): void {
     this.#calls--
   }
+
+  /** Begins the work of a call; `end` must follow. Throws RATE_LIMITED. */
+  begin(): CallWork {
+    this.#account ??= new Account(keyLimits, this.#clock)
+    return new CallWork(this.#account, true)
+  }
+
+  /** A call counts as several if it has stored several messages, or has sent many requests. */
+  end({ messages, requests }: CallWork): void {
+    this.charge(Math.max(messages, Math.floor(requests / requestsPerCall), 1) - 1)
+  }
+
+  /** Undefined if the bytes of requests are free. */
+  meterInput(): InputMeter | undefined {
+    return undefined
+  }
+
+  /** Resolves when a refusal for a limit may be sent. */
+  async delayRefusal(): Promise<void> {}
 }
 
 /** A user or a bot. It has no scopes (user-rules.ts), and only isolated tenants confine it. */
 export class UserCaller extends KeyCaller {
   readonly actsAs = this.name
+  override readonly shape = userShape
   readonly #context: ServiceContext
 
   constructor(name: string, hash: string, context: ServiceContext) {
@@ -134,35 +159,23 @@ export class UserCaller extends KeyCaller {
     )
   }
 
-  /** A call also uses the part of a second that its answer takes of the user's budget. */
-  chargeAnswer(bytes: number): void {
-    this.charge(this.#callsFor(bytes, this.#context.config.limits.readBytesPerSecondPerUser))
+  override begin(): CallWork {
+    return this.#account().admit()
   }
 
-  /**
-   * Charges the bytes of one request as they arrive, because parsing is the expensive part. The
-   * function throws RATE_LIMITED when the user's requests exceed the budget by more than the
-   * largest one. It then returns the charge, so that one of several large requests succeeds.
-   */
-  meterRequest(): Meter {
-    const perSecond = this.#context.config.limits.sendBytesPerSecondPerUser
-    const debtMax = this.#callsFor(requestBytes, perSecond)
-    let charged = 0
-    return totalBytes => {
-      const due = this.#callsFor(totalBytes, perSecond)
-      if (due === charged) return
-      this.charge(due - charged)
-      charged = due
-      if (this.bucket.tokens >= -debtMax) return
-      this.charge(-charged)
-      const retryAfterMs = Math.max(this.bucket.waitMs, 1_000)
-      throw new RingsetError('RATE_LIMITED', 'the user has sent too many bytes', { retryAfterMs })
-    }
+  /** The budget of the user has paid for the work. */
+  override end(): void {}
+
+  override meterInput(): InputMeter {
+    return this.#account().meterInput()
   }
 
-  /** Beyond the one that each call counts as. */
-  #callsFor(bytes: number, perSecond: number): number {
-    return perSecond && Math.max((bytes / perSecond) * this.callsPerSecond - 1, 0)
+  override delayRefusal(): Promise<void> {
+    return this.#account().delayRefusal()
+  }
+
+  #account(): UserAccount {
+    return this.#context.budgets.of(this.name)
   }
 }
 

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { type DescMessage, type DescMethod, getOption, type JsonObject } from '@bufbuild/protobuf'
+import { type DescMethod, getOption } from '@bufbuild/protobuf'
 import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
 import { LRUCache } from 'lru-cache'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
@@ -17,18 +17,20 @@ import { type Problem, ServerApi, scope } from '../../net/rpc/gen/ringset/api/v1
 import type { Plain } from '../../net/rpc/plain.ts'
 import { decodePlain, encodePlain } from '../../net/rpc/plain.ts'
 import { probePrefix } from '../../protocol/records/directory-records.ts'
+import { prices } from '../../protocol/work/work.ts'
 import { botKeyPrefix } from '../features/bots/bots.ts'
 import type { AuditLog } from '../foundation/audit/audit-log.ts'
+import type { InputMeter } from '../foundation/budgets/budgets.ts'
+import type { CallWork } from '../foundation/budgets/call-work.ts'
+import { type AnswerFormat, encodeAnswer } from './answer-pieces.ts'
 import {
   BotCallers,
   type Caller,
   Callers,
   isToken,
   type KeyCaller,
-  type Meter,
   operatorCaller,
   secretOf,
-  UserCaller,
   UserCallers
 } from './callers.ts'
 import type { ApiPorts, Call, Idempotency, Method, Origin } from './method.ts'
@@ -37,19 +39,21 @@ import { refuseMistakenUids } from './mistaken-uids.ts'
 import { problemOf } from './problem.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
 import { checkAsUser, isAboutOwnData, ownFieldOf, principalsOf } from './user-rules.ts'
-import { binaryOf, type Defaults, jsonOf, requestOfBinary, requestOfJson } from './wire.ts'
+import { binaryOf, jsonOf, type RequestFormat, requestOfBinary, requestOfJson } from './wire.ts'
 
 /** A call, as a transport has received it. */
 export interface Incoming {
   readonly method: DescMethod
   header(name: string): string | undefined
-  /** Receives and decodes the request. It is called only for a caller who may use the method. */
-  read(schema: DescMessage, defaults: Defaults, meter: Meter | undefined): Promise<object>
+  readonly requests: RequestFormat
+  readonly answers: AnswerFormat
+  /** Receives the request. It is called only for a caller who may use the method. */
+  receive(work: CallWork, meter: InputMeter | undefined): Promise<Buffer>
   readonly connection: Origin['connection']
 }
 
 interface Answered {
-  readonly answer: JsonObject
+  readonly answer: object
   readonly isReplayed?: boolean
 }
 
@@ -60,7 +64,11 @@ export interface PlannedCall {
   run(): Promise<string>
 }
 
-export type Outcome = Answered | { readonly problem: Plain<Problem> }
+export type Outcome =
+  | { readonly pieces: readonly Buffer[]; readonly isReplayed: boolean }
+  | { readonly problem: Plain<Problem> }
+
+const callerLeft = new RingsetError('BAD_REQUEST', 'the connection has ended')
 
 export const hasEffects = ({ idempotency }: DescMethod): boolean =>
   idempotency === MethodOptions_IdempotencyLevel.IDEMPOTENCY_UNKNOWN
@@ -149,7 +157,7 @@ export class Dispatcher {
   ): Promise<Buffer> {
     const given = requestOfBinary(method.input, request)
     const { answer } = await this.#execute(operatorCaller(operator), method, given, idempotencyKey)
-    return binaryOf(method.output, answer)
+    return binaryOf(method.output, jsonOf(method.output, answer))
   }
 
   /** Ends the calls that wait for events. */
@@ -174,34 +182,57 @@ export class Dispatcher {
   async dispatch(incoming: Incoming): Promise<Outcome> {
     const startMs = this.#ports.clock.nowMs()
     const method = incoming.method.name
-    let key: string | undefined
+    let caller: KeyCaller | undefined
     this.#metrics.count('api_calls_total')
     try {
-      const caller = await this.authenticate(incoming.header('authorization'), incoming.method)
-      key = caller.key.name
-      caller.enter()
-      const outcome = await this.#authorize(incoming, caller).finally(() => caller.leave())
+      caller = await this.authenticate(incoming.header('authorization'), incoming.method)
+      const outcome = await this.#charged(incoming, caller)
       // That of `Sync` is the time until an event.
       if (method !== 'Sync')
         this.#metrics.observe('api_call_ms', this.#ports.clock.nowMs() - startMs)
-      this.#log.debug('api_call', { method, key })
+      this.#log.debug('api_call', { method, key: caller.name })
       return outcome
     } catch (error) {
       const problem = problemOf(error)
       const { code, status } = problem
+      const key = caller?.name
       this.#metrics.count(status < 500 ? 'api_refused_total' : 'api_failed_total')
       if (status < 500) this.#log.debug('api_refused', { method, key, code })
       else if (code === 'INTERNAL') this.#bugs.warn(method, { method, key, error })
       else this.#failures.warn(code, { method, key, code, reason: reasonOf(error) })
+      if (code === 'RATE_LIMITED') await caller?.delayRefusal()
       return { problem }
     }
   }
 
-  async #authorize(incoming: Incoming, caller: Caller): Promise<Outcome> {
+  /** Everything that the call does, up to the encoding of its answer, is charged to the caller. */
+  async #charged(incoming: Incoming, caller: KeyCaller): Promise<Outcome> {
+    const { method, connection } = incoming
+    const work = caller.begin()
+    caller.enter()
+    // The answer stays in memory until the client has read it.
+    const closed = new Promise<void>(connection.onClose)
+    if (!hasEffects(method) && method !== ServerApi.method.sync) {
+      void closed.then(() => work.cancel(callerLeft))
+    }
+    try {
+      return await work.run(async () => {
+        const { answer, isReplayed = false } = await this.#authorize(incoming, caller, work)
+        const pieces = await encodeAnswer(incoming.answers, method.output, answer, work)
+        return { pieces, isReplayed }
+      })
+    } finally {
+      caller.leave()
+      caller.end(work)
+      void closed.then(() => work.release())
+    }
+  }
+
+  async #authorize(incoming: Incoming, caller: KeyCaller, work: CallWork): Promise<Answered> {
     const { method: described } = incoming
     const needed = getOption(described, scope)
-    const { actsAs } = caller
-    const principal = caller.bot === undefined ? 'user' : 'bot'
+    const { actsAs, bot }: Caller = caller
+    const principal = bot === undefined ? 'user' : 'bot'
     if (actsAs !== undefined && !principalsOf(described).includes(principal)) {
       throw new RingsetError('SCOPE_MISSING', `a ${principal} cannot call ${described.name}`)
     }
@@ -210,8 +241,11 @@ export class Dispatcher {
     }
     const field = ownFieldOf(described)
     const defaults = actsAs && field ? { [field]: actsAs } : {}
-    const meter = caller instanceof UserCaller ? caller.meterRequest() : undefined
-    const request = await incoming.read(described.input, defaults, meter)
+    const body = await incoming.receive(work, caller.meterInput())
+    work.debit(body.length)
+    await work.pace()
+    work.debit(prices.value * incoming.requests.admit(described.input, body, caller.shape))
+    const request = incoming.requests.decode(described.input, body, defaults)
     const idempotencyKey = incoming.header(idempotencyHeader)
     if (actsAs !== undefined) checkAsUser(actsAs, principal, described, request, idempotencyKey)
     const authorization = incoming.header('authorization')
@@ -219,12 +253,8 @@ export class Dispatcher {
     // The key may have been revoked while a slow request arrived.
     await verify()
     const origin = { secret: secretOf(authorization)!, connection: incoming.connection, verify }
-    if (!(caller instanceof UserCaller)) {
-      return await this.#execute(caller, described, request, idempotencyKey, origin)
-    }
-    const answered = await this.#execute(caller, described, request, idempotencyKey, origin)
-    caller.chargeAnswer(JSON.stringify(answered.answer).length)
-    return answered
+    await work.pace()
+    return await this.#execute(caller, described, request, idempotencyKey, origin)
   }
 
   async #execute(
@@ -238,7 +268,6 @@ export class Dispatcher {
     const request = method.resolve?.(given) ?? given
     refuseOwn(caller, method, request)
     const { actsAs } = caller
-    caller.charge(((actsAs && method.userCost) || (method.cost?.(request) ?? 1)) - 1)
     const isExempt = actsAs !== undefined && isAboutOwnData(described)
     if (!isExempt && !method.names(request).every(name => caller.owns(name))) {
       const text =
@@ -249,16 +278,16 @@ export class Dispatcher {
     const { asUser, asBackend } = this.#ports
     const actor = actsAs === undefined ? asBackend() : asUser(actsAs)
     const call: Call = { ...this.#ports, caller, actor, idempotency, origin, isPartial: false }
-    const run = async (): Promise<JsonObject> => {
+    const run = async (): Promise<object> => {
       const isExact = 'exact' in request && request.exact === true
       if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
-      return jsonOf(described.output, await method.run(request, call))
+      return await method.run(request, call)
     }
     const title = this.#auditTitle(method, request, caller)
-    if (title === undefined) return await this.#once(call, run)
+    if (title === undefined) return await this.#once(call, described, run)
     const { audit, nodeId: node } = this.#options
     const facts = { actor: caller.name, via: caller.via, node, title }
-    return await this.#once(call, () => audit.record(facts, run))
+    return await this.#once(call, described, () => audit.record(facts, run))
   }
 
   /** The test users of drills and of `roll` share an entry, or they would hide all others. */
@@ -278,7 +307,7 @@ export class Dispatcher {
     return title
   }
 
-  async #once(call: Call, run: () => Promise<JsonObject>): Promise<Answered> {
+  async #once(call: Call, { output }: DescMethod, run: () => Promise<object>): Promise<Answered> {
     // The answers of users would displace those of back ends. The routers know their keys.
     const isUser = call.caller.actsAs !== undefined && call.caller.bot === undefined
     if (call.idempotency === undefined || isUser) return { answer: await run() }
@@ -286,9 +315,9 @@ export class Dispatcher {
     const owner = call.caller.key?.hash ?? 'operators'
     const earlier = this.#answers.begin(owner, id, contentId, call.clock.nowMs())
     if (earlier !== undefined) return { answer: JSON.parse(earlier), isReplayed: true }
-    let answer: JsonObject | undefined
+    let answer: object | undefined
     try {
-      answer = await run()
+      answer = jsonOf(output, await run())
       return { answer }
     } finally {
       this.#answers.end(owner, id, call.isPartial ? undefined : answer && JSON.stringify(answer))

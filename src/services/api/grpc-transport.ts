@@ -16,11 +16,12 @@ import type { HttpServerOptions } from '../../net/clients/http-server.ts'
 import { type Problem, ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { grpcPathOf, type Plain } from '../../net/rpc/plain.ts'
 import { ignoreError } from '../../net/transports/socket-transport.ts'
+import { binaryAnswers } from './answer-pieces.ts'
 import { requestBytes } from './callers.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import { problemOf, retryAfterOf } from './problem.ts'
 import { reflect, reflectionPaths } from './reflection.ts'
-import { binaryOf, requestOfBinary } from './wire.ts'
+import { binaryRequests } from './wire.ts'
 
 type Stream = ServerReadableStream<Buffer, Buffer>
 
@@ -144,25 +145,26 @@ export class GrpcTransport {
     const outcome = await this.#dispatcher.dispatch({
       method,
       header: name => stream.metadata.get(name)[0]?.toString(),
-      read: async (schema, defaults, meter) => {
+      requests: binaryRequests,
+      answers: binaryAnswers,
+      receive: async (work, meter) => {
         this.#anonymous.delete(stream.getPeer())
-        const message = await firstMessage(stream)
+        // The library reports a message only when all of it is in memory.
+        const message = await (meter ? work.read(() => firstMessage(stream)) : firstMessage(stream))
         meter?.(message.length)
-        return requestOfBinary(schema, message, defaults)
+        return message
       },
       connection: {
         hold: () => {},
-        onClose: listener => void stream.once('cancelled', listener)
+        // The library also reports this after the answer.
+        onClose(listener) {
+          if (stream.cancelled) listener()
+          else stream.once('cancelled', listener)
+        }
       }
     })
     if ('problem' in outcome) done(statusOf(outcome.problem))
-    else {
-      try {
-        done(null, binaryOf(method.output, outcome.answer))
-      } catch {
-        done({ code: status.INTERNAL, details: 'the answer cannot be encoded' })
-      }
-    }
+    else done(null, Buffer.concat(outcome.pieces))
   }
 }
 
@@ -176,6 +178,7 @@ function firstMessage(stream: Stream): Promise<Buffer> {
     }
     const timer = setTimeout(end, requestMs)
     stream.on('data', end).on('end', end).on('close', end)
+    if (stream.destroyed) end()
   })
 }
 

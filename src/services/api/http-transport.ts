@@ -4,16 +4,20 @@ import type { Socket } from 'node:net'
 import { RingsetError } from '../../base/errors.ts'
 import { packagePath } from '../../config/package-path.ts'
 import { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { type Meter, requestBytes } from './callers.ts'
+import type { InputMeter } from '../foundation/budgets/budgets.ts'
+import { jsonAnswers } from './answer-pieces.ts'
+import { requestBytes } from './callers.ts'
 import { type Dispatcher, type Outcome, pathOf } from './dispatcher.ts'
 import { problemOf, retryAfterOf } from './problem.ts'
 import { EventStream } from './sync/event-stream.ts'
-import { requestOfJson } from './wire.ts'
+import { jsonRequests } from './wire.ts'
 
 const methodsByPath = new Map(ServerApi.methods.map(method => [pathOf(method), method]))
 const descriptionPath = '/openapi.json'
 /** `Sync` as Server-Sent Events. */
 export const eventsPath = '/v1/events'
+
+const formats = { requests: jsonRequests, answers: jsonAnswers }
 
 /** See `HttpServer.hold`. */
 type Hold = (socket: Socket, forMs: number) => void
@@ -38,7 +42,8 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
         method: ServerApi.method.sync,
         header,
         connection: { ...connection, stream },
-        read: async (schema, defaults) => requestOfJson(schema, queryOf(request), defaults)
+        ...formats,
+        receive: async () => queryOf(request)
       })
       if (response.headersSent) stream.end('problem' in outcome ? outcome.problem : undefined)
       else respond(response, outcome)
@@ -55,10 +60,12 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
         method,
         header,
         connection,
-        read: async (schema, defaults, meter) =>
-          requestOfJson(schema, await readBody(request, meter), defaults)
+        ...formats,
+        receive: (_, meter) => readBody(request, meter)
       })
       respond(response, outcome)
+      // The rest of a refused body is discarded.
+      request.resume()
     }
   }
 }
@@ -70,7 +77,7 @@ function queryOf({ url = '', headers }: IncomingMessage): Buffer {
 }
 
 /** Any content type is accepted: a browser cannot send the key without a preflight request. */
-function readBody(request: IncomingMessage, meter: Meter | undefined): Promise<Buffer> {
+function readBody(request: IncomingMessage, meter: InputMeter | undefined): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = []
     let bytes = 0
@@ -81,8 +88,7 @@ function readBody(request: IncomingMessage, meter: Meter | undefined): Promise<B
         meter?.(bytes)
         chunks.push(chunk)
       } catch (error) {
-        // The rest is discarded.
-        request.off('data', take)
+        request.off('data', take).pause()
         chunks.length = 0
         reject(error)
       }
@@ -97,10 +103,16 @@ function readBody(request: IncomingMessage, meter: Meter | undefined): Promise<B
 
 function respond(response: ServerResponse, outcome: Outcome): void {
   response.setHeader('cache-control', 'no-store').setHeader('x-content-type-options', 'nosniff')
-  if ('answer' in outcome) {
+  if ('pieces' in outcome) {
     if (outcome.isReplayed) response.setHeader('idempotent-replayed', 'true')
     response.setHeader('content-type', 'application/json')
-    response.end(`${JSON.stringify(outcome.answer)}\n`)
+    const { pieces } = outcome
+    response.setHeader(
+      'content-length',
+      pieces.reduce((sum, { length }) => sum + length, 0)
+    )
+    for (const piece of pieces.slice(0, -1)) response.write(piece)
+    response.end(pieces.at(-1))
     return
   }
   const { problem } = outcome

@@ -97,10 +97,6 @@ export interface Method<Request, Response> {
   resolve?(request: Request): Request
   /** The uids for which a mistake would look like a success: see `refuseMistakenUids`. */
   targets?(request: Request): readonly string[]
-  /** The number of calls that it counts as for the rate limit. Default: 1. */
-  cost?(request: Request): number
-  /** The same for a user or a bot, if it differs. */
-  readonly userCost?: number
   run(request: Request, call: Call): Promise<Response>
 }
 
@@ -109,21 +105,10 @@ export type Methods = {
   readonly [Name in MethodName]: Method<ApiRequest<Name>, ApiResponse<Name>>
 }
 
-/** Limit of the messages or users of one call. */
-export const batchItems = 500
-
-/** The cost of a page of users, accounts or groups. */
-export const pageCost = (): number => 100
-
 /** A key that can act as a user could reach the other tenants. Throws TENANT_NOT_ISOLATED. */
 export function requireIsolation({ caller, config }: Call): void {
   if (caller.key?.tenant && !config.cluster.isolateTenants)
     throw new RingsetError('TENANT_NOT_ISOLATED')
-}
-
-/** The cost of a batch. Throws BAD_REQUEST. */
-export function batchCost(name: string, items: readonly unknown[]): number {
-  return inRange(`the number of ${name}`, items.length, 1, batchItems)
 }
 
 /** Throws BAD_REQUEST. */

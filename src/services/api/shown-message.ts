@@ -1,12 +1,27 @@
 import type * as api from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '../../net/rpc/plain.ts'
-import type { Message } from '../../sdk/client/message-api.ts'
+import { workOfDecoding } from '../../protocol/content/content.ts'
+import type { Message } from '../../protocol/packets/layouts.ts'
+import { ReceivedMessage } from '../../sdk/client/receiving/received-message.ts'
+import { currentWork } from '../foundation/budgets/call-work.ts'
 
-/** A message as the API returns it. */
-export function shownMessage(message: Message): Plain<api.Message> {
-  const { session, msgid, from, atMs, type, editedAtMs, recalled, pinned, reactions } = message
+/** Maps items that may take long, such as messages, and waits for the budget between them. */
+export async function mapPaced<T, R>(items: readonly T[], convert: (item: T) => R): Promise<R[]> {
+  const work = currentWork()
+  const converted: R[] = []
+  for (const item of items) {
+    await work?.pace()
+    converted.push(convert(item))
+  }
+  return converted
+}
+
+/** A message as the API returns it. The values of its content are charged to the present call. */
+export function shownMessage(session: string, stored: Message): Plain<api.Message> {
+  const message = new ReceivedMessage(session, stored)
+  const { msgid, from, atMs, type, editedAtMs, recalled, pinned, reactions, content } = message
   const isOpaque = type === 'bytes' || type === 'other'
-  const { content } = message
+  currentWork()?.debit(workOfDecoding(stored))
   return {
     session,
     msgid,

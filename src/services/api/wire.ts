@@ -3,7 +3,6 @@ import {
   type DescMessage,
   fromBinary,
   fromJson,
-  getOption,
   isFieldSet,
   type JsonObject,
   type JsonValue,
@@ -12,19 +11,41 @@ import {
   toBinary
 } from '@bufbuild/protobuf'
 import { RingsetError } from '../../base/errors.ts'
-import { required, values } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type Fields, isStruct } from '../../net/rpc/plain.ts'
 import { withBase64 } from '../../protocol/content/content-json.ts'
+import { admitJson, type ShapeLimits } from '../../protocol/work/json-shape.ts'
+import { admitBinary, admitParsed, checkItems, rulesOf } from './admission.ts'
 
 /** Values for the texts that a request omits, by their names. */
 export type Defaults = Readonly<Record<string, string>>
+
+/** How a port encodes requests. */
+export interface RequestFormat {
+  /** Returns the number of values, before `decode`. Throws REQUEST_TOO_LARGE and BAD_REQUEST. */
+  admit(schema: DescMessage, body: Buffer, limits: ShapeLimits): number
+  decode(schema: DescMessage, body: Buffer, defaults: Defaults): Fields
+}
+
+export const jsonRequests: RequestFormat = {
+  admit: (_, body, limits) => admitJson(body, limits),
+  decode: requestOfJson
+}
+
+export const binaryRequests: RequestFormat = {
+  admit: (schema, body, limits) => wellFormed(() => admitBinary(schema, body, limits)),
+  decode: requestOfBinary
+}
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 const shownChars = 300
 
 /** Throws BAD_REQUEST. An empty body is an empty object. */
 export function requestOfJson(schema: DescMessage, body: Buffer, defaults?: Defaults): Fields {
-  return checked(schema, defaults, () => fromJson(schema, JSON.parse(utf8.decode(body) || '{}')))
+  return checked(schema, defaults, () => {
+    const json = JSON.parse(utf8.decode(body) || '{}')
+    admitParsed(schema, json)
+    return fromJson(schema, json)
+  })
 }
 
 /** Throws BAD_REQUEST. */
@@ -37,16 +58,20 @@ function checked(
   defaults: Defaults | undefined,
   decode: () => Message
 ): Fields {
-  let message: Message
-  try {
-    message = decode()
-  } catch (error) {
-    throw malformed((error as Error).message.replaceAll('ringset.api.v1.', '').slice(0, shownChars))
-  }
+  const message = wellFormed(decode)
   for (const [name, value] of Object.entries(defaults ?? {})) {
     if (Reflect.get(message, name) === '') Reflect.set(message, name, value)
   }
   return plainMessage(schema, message, '')
+}
+
+function wellFormed<T>(read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof RingsetError) throw error
+    throw malformed((error as Error).message.replaceAll('ringset.api.v1.', '').slice(0, shownChars))
+  }
 }
 
 const malformed = (text: string): RingsetError => new RingsetError('BAD_REQUEST', text)
@@ -57,10 +82,11 @@ function plainMessage(schema: DescMessage, message: Message, path: string): Fiel
   const entries = schema.fields.map(field => {
     const name = path + field.jsonName
     const value = (message as unknown as Fields)[field.localName]
-    if (getOption(field, required) && !isFieldSet(message, field)) {
+    if (rulesOf(field).isRequired && !isFieldSet(message, field)) {
       throw malformed(`${name} is required`)
     }
     if (!Array.isArray(value)) return [field.localName, plainValue(field, value, name)]
+    checkItems(field, value.length)
     return [field.localName, value.map((item, i) => plainValue(field, item, `${name}[${i}]`))]
   })
   return Object.fromEntries(entries)
@@ -74,9 +100,9 @@ function plainValue(field: DescField, value: unknown, name: string): unknown {
     if (value > Number.MAX_SAFE_INTEGER) throw malformed(`${name} is too large`)
     return Number(value)
   }
-  const words = getOption(field, values)
-  if (words !== '' && !words.split(' ').includes(value as string)) {
-    throw malformed(`${name} must be one of: ${words}`)
+  const { words } = rulesOf(field)
+  if (words !== undefined && !words.includes(value as string)) {
+    throw malformed(`${name} must be one of: ${words.join(' ')}`)
   }
   return value
 }

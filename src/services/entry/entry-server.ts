@@ -16,6 +16,7 @@ import { codedError, failureOf } from './http-errors.ts'
 import { refuseForeignHosts, refuseForeignPages } from './known-hosts.ts'
 import { addPage } from './page-files.ts'
 import { Callers } from './service/callers.ts'
+import { admitJsonBodies } from './service/json-bodies.ts'
 import type { EntryContext, EntryService } from './service/service.ts'
 import { ServiceRoutes } from './service/service-routes.ts'
 import { SignInHooks } from './service/sign-in-hooks.ts'
@@ -138,6 +139,7 @@ async function addServices(
   users: Pick<EntryContext, 'callers' | 'signIns' | 'devices'>
 ): Promise<void> {
   await refuseForeignPages(api, options)
+  admitJsonBodies(api)
   if (options.settings.signIn === 'demo') refuseForeignHosts(api)
   api.addHook('onSend', async (_, reply) => {
     if (!reply.hasHeader('cache-control')) reply.header('cache-control', 'no-store')

@@ -337,12 +337,7 @@ export class ClientRequests {
       this.#options.times.requestDeadlineMs,
       (result, workBytes) => {
         const failed = result instanceof RingsetError
-        this.#reads.finished(
-          uid,
-          costBytes,
-          costBytes + costOf(result, workBytes),
-          this.#env.nowMs()
-        )
+        this.#finished(part, costBytes + costOf(result, workBytes))
         if (connection.phase === 'open' && !failed) {
           const next = this.#synced(part, result.payload)
           if (next !== undefined) {
@@ -385,12 +380,13 @@ export class ClientRequests {
    * @param onDone gets that answer after it was sent; undefined: none was sent.
    */
   #ask<K extends LogicRequest>(
-    { connection, request, costBytes }: Read,
+    read: Read,
     kind: K,
     payload: PayloadOf<K>,
     answerKind: KindName,
     onDone?: (sent: PayloadOf<AnswerKind<K>> | undefined) => void
   ): void {
+    const { connection, request } = read
     const { uid } = connection
     this.#caller.request(
       kind,
@@ -401,7 +397,7 @@ export class ClientRequests {
         connection.inFlight--
         // The set does not answer: each waiting request would wait for the whole timeout again.
         if (failed && errorCodes[result.code].retry) this.#failWaiting(uid, result)
-        this.#reads.finished(uid, costBytes, costOf(result, workBytes), this.#env.nowMs())
+        this.#finished(read, costOf(result, workBytes))
         const isOpen = connection.phase === 'open'
         if (isOpen && !failed) {
           this.#links.send(connection.connId, answer(request, answerKind, result.payload))
@@ -412,6 +408,11 @@ export class ClientRequests {
         onDone?.(undefined)
       }
     )
+  }
+
+  #finished({ connection, costBytes }: Read, workBytes: number): void {
+    this.#env.metrics.count('user_work_bytes_total', workBytes)
+    this.#reads.finished(connection.uid, costBytes, workBytes, this.#env.nowMs())
   }
 
   #failWaiting(uid: string, error: RingsetError): void {

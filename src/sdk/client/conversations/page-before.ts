@@ -15,31 +15,50 @@ export type Range = HistoryPage
 
 const maxReadMessages = 1_000
 
+/** Limits the work of a server for one page. */
+export interface PageBound {
+  /** A range that would need more reads is made smaller. */
+  readonly readsMax: number
+  /** Whether the page must end, although it has only this number of messages that count. */
+  isFull(count: number): boolean
+  /**
+   * After a range without a message that counts: the newest msgid from `lowest` on that may have
+   * one. @param skipped the messages so far that do not count.
+   */
+  skip(oldest: Message, skipped: number, lowest: number): Promise<number> | undefined
+}
+
 /**
  * The newest `limit` messages of a session before the msgid `before`. Handles breaks, where msgids
  * jump, and the parts of a group that the user may not read. If only older messages cannot be read,
- * ARCHIVE_UNAVAILABLE has the fact `archivedTo`.
+ * ARCHIVE_UNAVAILABLE has the fact `archivedTo`. `last`: the newest msgid that it has not examined.
  */
 export async function pageBefore(
   read: ReadPage,
   before: number,
   limit: number,
-  counts: Counts
-): Promise<Range & { readonly hasOlder: boolean }> {
+  counts: Counts,
+  bound?: PageBound
+): Promise<Range & { readonly hasOlder: boolean; readonly last: number }> {
   const end = await read(before, 1)
   const range = emptyRange(end)
   const { archivedTo = 0 } = end
   let last = readableUpTo(end, endBefore(end.messages[0], Math.min(before - 1, end.latest)))
   let missing = limit
   let skipped = 0
+  let width = maxReadMessages
   const empty: Disappearance[] = []
   while (last >= Math.max(end.first, 1) && missing > 0) {
     // The routers may have enough, so the archive is read separately.
     const lowest = last > archivedTo ? archivedTo + 1 : 1
-    const from = Math.max(last - Math.min(missing + skipped, maxReadMessages) + 1, lowest)
-    const found = await readRange(read, from, last).catch(error => {
+    const from = Math.max(last - Math.min(missing + skipped, width) + 1, lowest)
+    const found = await readRange(read, from, last, bound?.readsMax).catch(error => {
       throw withBoundary(error, archivedTo)
     })
+    if (typeof found === 'number') {
+      width = found
+      continue
+    }
     range.stale ||= found.stale
     if (found.latest < last) {
       // A copy lacks the newest messages: end with those that it has.
@@ -65,8 +84,15 @@ export async function pageBefore(
     // A timer can leave any number of placeholders.
     const stubs = empty.find(range => range.emptyFrom <= next && next <= range.last)
     last = readableUpTo(end, stubs ? stubs.emptyFrom - 1 : next)
+    if (bound?.isFull(limit - missing)) break
+    if (bound && oldest && !found.messages.some(counts)) {
+      last = Math.min(
+        last,
+        (await bound.skip(oldest, skipped, Math.max(lowest, end.first))) ?? last
+      )
+    }
   }
-  return { ...range, hasOlder: last >= Math.max(end.first, 1) }
+  return { ...range, last, hasOlder: last >= Math.max(end.first, 1) }
 }
 
 export const isArchiveFailure = (error: unknown): error is RingsetError =>
@@ -153,20 +179,29 @@ function endBefore(next: Message | undefined, msgid: number): number {
 
 /**
  * The messages from `from` to `to`, in several pages if needed. `latest` is below `to` if the last
- * page comes from a copy that lacks messages.
+ * page comes from a copy that lacks messages. If that would take more than `readsMax` reads, the
+ * result is a smaller number of messages to read instead.
  */
-async function readRange(read: ReadPage, from: number, to: number) {
+async function readRange(
+  read: ReadPage,
+  from: number,
+  to: number,
+  readsMax = Number.POSITIVE_INFINITY
+) {
   const messages: Message[] = []
   let stale = false
   let latest = to
   let breakAfter: Message | undefined
-  for (let next = from; next <= to; ) {
+  for (let next = from, reads = 1; next <= to; reads++) {
     const page = await read(next, to - next + 1)
     stale ||= page.stale
     latest = page.latest
     messages.push(...page.messages.filter(({ msgid }) => msgid <= to))
     breakAfter = page.messages.find(message => message.msgid > to && isBreak(message))
     next = (page.messages.at(-1)?.msgid ?? to) + 1
+    const left = to - next + 1
+    const { length } = page.messages
+    if (left > 0 && reads + left / length > readsMax) return Math.min(left, length * (readsMax - 1))
   }
   return { messages, stale, latest, breakAfter }
 }

@@ -5,7 +5,7 @@ import { compare, parsePlace, placeText } from '../../../protocol/search/positio
 import { groupSession } from '../../../protocol/session.ts'
 import type { Call } from '../calls.ts'
 import { sessionOf } from '../client-arguments.ts'
-import type { CallOptions, Message, SearchPage, SearchRange } from '../message-api.ts'
+import type { CallOptions, SearchPage, SearchRange } from '../message-api.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
 
 export type ReadResults = (request: PayloadOf<'SEARCH'>) => Promise<PayloadOf<'SEARCH_OK'>>
@@ -92,30 +92,41 @@ export async function searchMessages(
   words: string,
   range: SearchRange
 ): Promise<SearchPage> {
+  const { results, ...page } = await searchResults(read, uid, words, range)
+  const messages = results.map(({ session, message }) => new ReceivedMessage(session, message))
+  return { messages, ...page }
+}
+
+/** The same with the messages as they are stored. @param isFull ends the page early. */
+export async function searchResults(
+  read: ReadResults,
+  uid: string,
+  words: string,
+  range: SearchRange,
+  isFull = (): boolean => false
+): Promise<Omit<SearchPage, 'messages'> & Pick<Answer, 'results'>> {
   if (words !== '') rules.text(searchLimits.queryBytes)(words, 'search.words')
   const checked = rangeFields(range, 'search.range')
   const session = checked.in === undefined ? '' : sessionOf(uid, checked.in, 'search.range.in')
-  const messages: Message[] = []
+  const results: Answer['results'] = []
   const { from, hasFiles, sinceMs, beforeMs } = checked
   // A position is a time, a msgid and a session. No session sorts after `~`.
   let after = checked.after || (beforeMs === undefined ? '' : `${beforeMs}/0/~`)
   let partial = false
-  for (let count = 0; count < requestsMax && messages.length < checked.limit; count++) {
+  for (let count = 0; count < requestsMax && results.length < checked.limit; count++) {
     const answer = await read({
       uid,
       words,
       session,
       from,
       hasFiles,
-      limit: checked.limit - messages.length,
+      limit: checked.limit - results.length,
       after
     })
-    for (const { session, message } of answer.results) {
-      if (message.atMs >= sinceMs) messages.push(new ReceivedMessage(session, message))
-    }
+    results.push(...answer.results.filter(({ message }) => message.atMs >= sinceMs))
     partial ||= answer.isPartial
     after = Number.parseInt(answer.next, 10) < sinceMs ? '' : answer.next
-    if (after === '') break
+    if (after === '' || isFull()) break
   }
-  return { messages, next: after || undefined, partial }
+  return { results, next: after || undefined, partial }
 }

@@ -14,8 +14,10 @@ export interface ClientWire {
   answer(packet: MqttPacket, error: RingsetError | undefined): void
   /** False when the packet was dropped. */
   toGateway(packet: Packet): boolean
-  /** Charges a packet that the gateway does not see to the budget of the user. */
-  charge(sizeBytes: number): void
+  /** Charges the conversion of a message for the client to the budget of its user. */
+  debit(workBytes: number): void
+  /** Whether that budget allows the next message. Otherwise the connection is flushed later. */
+  mayWork(): boolean
   /** Ends the connection. */
   fail(error: RingsetError): void
 }

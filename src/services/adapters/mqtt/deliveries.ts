@@ -125,7 +125,7 @@ export class Deliveries {
   writeRoom(room: string, messages: readonly RoomMessage[], areKept: boolean): void {
     const { uid, wire, subscriptions, metrics } = this.#parts
     for (const message of messages) {
-      if (!this.#isOpen || (!areKept && wire.backlogBytes > backlogBytesMax)) {
+      if (!this.#isOpen || (!areKept && (wire.backlogBytes > backlogBytesMax || !wire.mayWork()))) {
         metrics.count('room_skipped_total')
         continue
       }
@@ -133,6 +133,7 @@ export class Deliveries {
       for (const match of subscriptions.matches(publication.topic, message.from === uid)) {
         this.#send({ ...packetOf(publication, match), retain: areKept })
       }
+      wire.debit(publication.workBytes)
     }
   }
 
@@ -158,9 +159,11 @@ export class Deliveries {
 
   #write(session: string, message: Message): void {
     const place = { session, msgid: message.msgid }
-    for (const [publication, match] of this.#matchesOf(session, message)) {
+    const matches = this.#matchesOf(session, message)
+    for (const [publication, match] of matches) {
       this.#unsent.push({ packet: packetOf(publication, match), place })
     }
+    this.#parts.wire.debit(matches[0]?.[0].workBytes ?? 0)
     this.#writeUnsent()
   }
 
@@ -191,7 +194,7 @@ export class Deliveries {
   }
 
   #hasRoom(): boolean {
-    return this.#unsent.length === 0 && this.#mayWrite()
+    return this.#unsent.length === 0 && this.#mayWrite() && this.#parts.wire.mayWork()
   }
 
   #nextPacketId(): number {

@@ -4,6 +4,8 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { Log } from '../../../base/ports.ts'
 import type { FailureLog } from '../../../net/failure-log.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
+import { workOfValue } from '../../../protocol/work/work.ts'
+import { type CallWork, uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ClientWire } from './client-wire.ts'
 import {
   type ConnectRequest,
@@ -59,6 +61,9 @@ export interface MqttLink {
 export class MqttConnection implements ClientWire {
   readonly #link: MqttLink
   readonly #env: MqttEnv
+  /** Deliveries wait for the budget of the user. */
+  #isPaced = false
+  #lastWork: CallWork | undefined
   #phase: 'new' | 'starting' | 'forwarded' | 'open' | 'leaving' | 'ending' | 'closed' = 'new'
   #request: ConnectRequest | undefined
   #session: MqttSession | undefined
@@ -111,21 +116,37 @@ export class MqttConnection implements ClientWire {
     }
     const session = this.#session!
     if (packet.cmd !== 'pingreq') this.#onActivity()
+    const unpaidBytes = sizeBytes - this.#serve(session, packet, sizeBytes)
+    if (unpaidBytes > 0) this.#link.charge(unpaidBytes)
+  }
+
+  /** @returns how many bytes of the packet are paid for by the message that it concerns. */
+  #serve(session: MqttSession, packet: MqttPacket, sizeBytes: number): number {
     if (packet.cmd === 'publish' && this.#phase === 'open') {
       this.#env.metrics.count('mqtt_publishes_total')
-      session.publishes.add(packet, sizeBytes)
-      return
+      return session.publishes.add(packet, sizeBytes)
     }
     const isAwaited = packet.cmd === 'puback' && session.deliveries.onPuback(packet.messageId!)
-    // A plain PUBACK costs less than the message that it acknowledges.
-    if (!isAwaited || packet.properties !== undefined) this.charge(sizeBytes)
+    if (isAwaited && packet.properties === undefined) return sizeBytes
     if (packet.cmd === 'pingreq') this.send({ cmd: 'pingresp' })
-    else if (packet.cmd === 'subscribe') this.#waitFor(session.subscribe(packet))
-    else if (packet.cmd === 'unsubscribe') this.#waitFor(session.unsubscribe(packet))
+    else if (packet.cmd === 'subscribe') this.#work(packet, () => session.subscribe(packet))
+    else if (packet.cmd === 'unsubscribe') this.#work(packet, () => session.unsubscribe(packet))
     else if (packet.cmd === 'disconnect') this.#disconnect(packet)
     else if (packet.cmd !== 'puback' && packet.cmd !== 'publish') {
       throw violation('protocolError', `${packet.cmd.toUpperCase()} is not expected`)
     }
+    return 0
+  }
+
+  /** Charges a packet and all work for it to the user. The next packet waits for that work. */
+  #work(packet: object, task: () => Promise<void>): void {
+    const charged = this.#env.budgets.run(this.#request!.uid, async work => {
+      this.#lastWork = work
+      work.debit(workOfValue(packet))
+      await work.pace()
+      if (this.#phase !== 'closed') await task()
+    })
+    this.#waitFor(charged)
   }
 
   /** The client has left, and all of its packets are read. */
@@ -142,7 +163,7 @@ export class MqttConnection implements ClientWire {
     if (received.kind === 'ERROR' && received.bootId === 0) {
       this.fail(new RingsetError(errorCodeOf(received.payload.code), received.payload.text))
     } else if (received.kind === 'KICK') this.fail(kickError(received))
-    else if (received.kind === 'CONNECTED') this.#waitFor(this.#start(received))
+    else if (received.kind === 'CONNECTED') this.#work(received, () => this.#start(received))
     else if (received.kind === 'REDIRECT') this.#redirect(received.payload.addresses)
     else if (received.kind === 'RECONNECT') {
       const { withinMs, addresses } = received.payload
@@ -193,11 +214,26 @@ export class MqttConnection implements ClientWire {
   }
 
   toGateway(packet: Packet): boolean {
-    return this.#phase !== 'closed' && this.#link.toGateway(packet)
+    return this.#phase !== 'closed' && uncharged(() => this.#link.toGateway(packet))
   }
 
-  charge(sizeBytes: number): void {
-    this.#link.charge(sizeBytes)
+  debit(workBytes: number): void {
+    if (workBytes > 0) this.#env.budgets.of(this.#request!.uid).debit(workBytes)
+  }
+
+  mayWork(): boolean {
+    const { budgets } = this.#env
+    const { uid } = this.#request!
+    if (this.#isPaced) return false
+    if (budgets.find(uid)?.hasRoom !== false) return true
+    this.#isPaced = true
+    void budgets
+      .run(uid, work => work.pace())
+      .then(() => {
+        this.#isPaced = false
+        this.#link.wake()
+      })
+    return false
   }
 
   fail(error: RingsetError): void {
@@ -299,6 +335,8 @@ export class MqttConnection implements ClientWire {
 
   #close(): void {
     void this.#session?.end()
+    // The start of a session that has ended may never settle.
+    this.#lastWork?.abandon()
     this.#phase = 'closed'
     clearTimeout(this.#timer)
     this.#link.close()

@@ -7,6 +7,7 @@ import { AddressBook } from '../../../sdk/client/connection/address-book.ts'
 import type { DialEvents } from '../../../sdk/client/core-env.ts'
 import { freshStream } from '../../../sdk/client/sending/message-key.ts'
 import { defaultOutboxOptions, Outbox } from '../../../sdk/client/sending/outbox.ts'
+import type { Budgets } from '../../foundation/budgets/budgets.ts'
 import type { SessionStore, StoredSession } from '../../foundation/devices/stored-session.ts'
 import type { ClientWire } from './client-wire.ts'
 import { type ConnectRequest, numberOf } from './connect-request.ts'
@@ -19,10 +20,6 @@ import { Subscriptions } from './subscriptions.ts'
 const saveMs = 1_000
 /** Limit of the topic filters in one packet. */
 const filtersMax = 64
-/** What each of them costs the budget of its user, in addition to its size. */
-const filterCostBytes = 128
-/** What a write of the session costs the budget of its user. */
-const saveCostBytes = 2 * 1024
 const lastAcksMax = 1_000
 /** The value of Retain Handling for "send no retained messages". */
 const withoutRetained = 2
@@ -34,6 +31,7 @@ export interface SessionEnv {
   readonly random: Random
   readonly metrics: Metrics
   readonly store: SessionStore
+  readonly budgets: Budgets
 }
 
 /**
@@ -189,7 +187,8 @@ export class MqttSession {
     stored?.advance(cursors)
     if (!stored?.needsSave) return
     this.#saveAtMs = Number.POSITIVE_INFINITY
-    this.#save()
+    this.#env.budgets
+      .run(this.#request.uid, () => this.#save())
       .catch(error => this.#onSaveFailed(error))
       .finally(() => {
         this.#saveAtMs = this.#env.clock.nowMs() + saveMs
@@ -212,12 +211,10 @@ export class MqttSession {
       const text = `a packet needs an identifier and 1 to ${filtersMax} filters`
       throw violation('protocolError', text)
     }
-    this.#wire.charge(count * filterCostBytes)
   }
 
   async #saveSubscriptions(): Promise<void> {
     if (this.#stored === undefined || this.#phase === 'ended') return
-    this.#wire.charge(saveCostBytes)
     await this.#save()
   }
 

@@ -10,6 +10,7 @@ import { silentLog } from '../../../base/ports.ts'
 import { createToken } from '../../../net/clients/token.ts'
 import { answer, type Packet } from '../../../protocol/packets/packet.ts'
 import { isUid, p2pSession } from '../../../protocol/session.ts'
+import type { BudgetRates } from '../../foundation/budgets/budgets.ts'
 import { SessionStore } from '../../foundation/devices/stored-session.ts'
 import { MqttCodec } from './mqtt-codec.ts'
 import { escapeLevel, inboxTopic, TopicFilter, targetOf } from './topics.ts'
@@ -85,10 +86,13 @@ it.each([
 describe('a connection', () => {
   const credentials = { username: 'ann', password: Buffer.from(createToken('s', 'ann', 2 ** 42)) }
 
-  async function open(request: Partial<IConnectPacket> = {}, options: ListenerTestOptions = {}) {
-    const charges: number[] = []
+  async function open(
+    request: Partial<IConnectPacket> = {},
+    options: ListenerTestOptions = {},
+    rates?: BudgetRates
+  ) {
     const log = { ...silentLog, warn: vi.fn() }
-    const { listener, ports, received } = await startMqttListener(options, charges, log)
+    const { listener, ports, received } = await startMqttListener(options, log, rates)
     const client = new RawMqtt(ports.mqtt, { ...credentials, ...request })
     onTestFinished(() => listener.stop())
     const connack = await client.next('connack')
@@ -106,7 +110,7 @@ describe('a connection', () => {
       }
       listener.send(1, answer(send, 'ERROR', error))
     }
-    return { client, connack, sends, ack, refuse, charges, log }
+    return { client, connack, sends, ack, refuse, log }
   }
 
   it('acknowledges publishes after their commit, in order, and a repeated one once', async () => {
@@ -197,15 +201,12 @@ describe('a connection', () => {
     expect(performance.now() - startMs).toBeGreaterThan(200)
   })
 
-  it('charges each topic filter', async () => {
-    const { client, charges } = await open()
-    const costOf = async (filters: number): Promise<number> => {
-      charges.length = 0
-      await client.subscribe(...Array<string>(filters).fill('x'))
-      return charges.reduce((sum, bytes) => sum + bytes, 0)
-    }
-    const encodedBytes = 4
-    expect((await costOf(21)) - (await costOf(1))).toBe(20 * (128 + encodedBytes))
+  it('lets a user wait who has used up the budget with topic filters', async () => {
+    const rates = { readBytesPerSecondPerUser: 10_000, sendBytesPerSecondPerUser: 0 }
+    const { client } = await open({}, {}, rates)
+    const startMs = performance.now()
+    for (let i = 0; i < 2; i++) await client.subscribe(...Array<string>(64).fill('x'))
+    expect(performance.now() - startMs).toBeGreaterThan(200)
   })
 })
 

@@ -2,6 +2,7 @@ import type { Instruments } from '../../../base/ports.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { Translate } from '../../../net/clients/client-listener.ts'
 import { FailureLog } from '../../../net/failure-log.ts'
+import type { Budgets } from '../../foundation/budgets/budgets.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'
 import { SessionStore } from '../../foundation/devices/stored-session.ts'
 import type { Records } from '../../foundation/records/records.ts'
@@ -10,6 +11,7 @@ import { MqttTransport } from './mqtt-transport.ts'
 export interface MqttOptions extends Instruments {
   readonly bootId: number
   readonly records: Records
+  readonly budgets: Budgets
   readonly forwarder: Forwarder | undefined
 }
 
@@ -22,10 +24,10 @@ export interface MqttService {
 
 /** MQTT for the gateways of one node: see docs/build/mqtt.md. */
 export function createMqttService(options: MqttOptions): MqttService {
-  const { bootId, records, clock, log, metrics } = options
+  const { bootId, records, budgets, clock, log, metrics } = options
   const store = new SessionStore(records, clock.wallMs)
   const refusals = new FailureLog(log, 'mqtt_refused')
-  const env = { clock, log, refusals, metrics, store, random: new Prng(bootId, 'mqtt') }
+  const env = { clock, log, refusals, metrics, store, budgets, random: new Prng(bootId, 'mqtt') }
   const translator = (forwarder: Forwarder | undefined): Translate => {
     const shared = { ...env, forwarder }
     return (stream, charge) => new MqttTransport(stream, charge, shared)

@@ -2,12 +2,20 @@ import { isUtf8 } from 'node:buffer'
 import type { IPublishPacket } from 'mqtt-packet'
 import { RingsetError } from '../../../base/errors.ts'
 import { parseJson } from '../../../base/parse-json.ts'
-import { decodeBody, type Encoded, encodeBody } from '../../../protocol/content/content.ts'
+import {
+  type Decoded,
+  decodeBody,
+  type Encoded,
+  encodeBody,
+  packLimits,
+  workOfDecoding
+} from '../../../protocol/content/content.ts'
 import { messageTypes } from '../../../protocol/content/message-check.ts'
 import { isBreak } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import type { RoomMessage } from '../../../protocol/packets/room-kinds.ts'
+import { admitJson } from '../../../protocol/work/json-shape.ts'
 import { amendmentKind, statusOf } from '../../../sdk/client/conversations/amendments.ts'
 import { escapeLevel, inboxTopic, roomTopic } from './topics.ts'
 
@@ -15,7 +23,10 @@ const binaryType = 'application/octet-stream'
 /** The fields of the SDK's `Content` as JSON. */
 const structuredType = 'application/vnd.ringset.content+json'
 
-/** The body of a PUBLISH, as the SDK takes it. Throws BAD_PACKET. */
+/** A new message is free for its readers, up to its size and this much work. */
+const freeWorkBytes = 1024
+
+/** The body of a PUBLISH, as the SDK takes it. Throws BAD_PACKET and REQUEST_TOO_LARGE. */
 export function bodyOf({ payload, properties }: IPublishPacket): unknown {
   const bytes = payload as Buffer
   const isText = isUtf8(bytes)
@@ -25,6 +36,7 @@ export function bodyOf({ payload, properties }: IPublishPacket): unknown {
   if (properties?.contentType !== structuredType) {
     return isText && properties?.contentType !== binaryType ? bytes.toString() : bytes
   }
+  admitJson(bytes, { values: packLimits.values, depth: 2 * packLimits.depth })
   const body = parseJson(bytes.toString())
   if (body === undefined) throw new RingsetError('BAD_PACKET', 'the payload is not JSON')
   return body
@@ -41,6 +53,7 @@ export class Publication {
   readonly topic: string
   readonly #message: Encoded & { readonly from: string; readonly atMs: number }
   readonly #id: number
+  #workBytes = 0
   readonly #update: { readonly kind: string; readonly target: number } | undefined
 
   constructor(
@@ -54,6 +67,11 @@ export class Publication {
     this.#update = update
   }
 
+  /** The work of `render` so far that is not free. */
+  get workBytes(): number {
+    return Math.max(this.#workBytes - this.#message.body.length - freeWorkBytes, 0)
+  }
+
   /** The payload, and the properties for MQTT 5. Amendments are always JSON. */
   render(asJson: boolean): Pick<IPublishPacket, 'payload' | 'properties'> {
     const { from, atMs, type, body } = this.#message
@@ -62,10 +80,11 @@ export class Publication {
     if (asJson || this.#update !== undefined) {
       const fields = { msgid: this.#id, from, atMs, ...this.#update, ...this.#content() }
       const payload = JSON.stringify(fields, bytesAsBase64)
+      this.#workBytes += payload.length
       return { payload, properties: { ...text, contentType: 'application/json' } }
     }
     if (type === messageTypes.structured) {
-      return { payload: decodeBody(this.#message).content.text, properties: text }
+      return { payload: this.#decode().content.text, properties: text }
     }
     const isText = type === messageTypes.text || type === messageTypes.url
     return {
@@ -74,11 +93,16 @@ export class Publication {
     }
   }
 
+  #decode(): Decoded {
+    this.#workBytes += workOfDecoding(this.#message)
+    return decodeBody(this.#message)
+  }
+
   #content(): object {
     const { body } = this.#message
     const kind = this.#update?.kind ?? 'edit'
     if (kind !== 'edit') return body.length === 0 ? {} : { emoji: body.toString() }
-    const { type, content } = decodeBody(this.#message)
+    const { type, content } = this.#decode()
     return type === 'bytes' || type === 'other' ? { type, body } : { type, ...content }
   }
 }

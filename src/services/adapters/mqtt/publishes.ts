@@ -60,16 +60,17 @@ export class Publishes {
     return this.#open.length <= receiveMaximum && this.#openBytes < openBytesMax
   }
 
-  /** Throws for a packet that ends the connection. */
-  add(packet: IPublishPacket, sizeBytes: number): void {
+  /**
+   * Throws for a packet that ends the connection.
+   * @returns how many of its bytes the gateway charges, when it gets the message.
+   */
+  add(packet: IPublishPacket, sizeBytes: number): number {
     refuseFeatures(packet)
-    const { wire } = this.#parts
     const packetId = packet.qos === 1 ? packet.messageId : undefined
     if (packetId !== undefined && this.#open.some(open => open.packetId === packetId)) {
       if (!packet.dup) throw violation('protocolError', 'the packet identifier is in use')
       // The PUBACK of the first transmission answers this one too.
-      wire.charge(sizeBytes)
-      return
+      return 0
     }
     const publish: Publish = { packetId, sizeBytes }
     this.#open.push(publish)
@@ -79,12 +80,11 @@ export class Publishes {
       this.#acknowledge()
     }
     try {
-      const otherBytes = sizeBytes - this.#start(packet, done).body.length
-      if (otherBytes > envelopeBytes) wire.charge(otherBytes)
+      return this.#start(packet, done).body.length + envelopeBytes
     } catch (error) {
       if (!(error instanceof RingsetError)) throw error
-      wire.charge(sizeBytes)
       done(error)
+      return 0
     }
   }
 

@@ -70,7 +70,7 @@ const byPacket = {
   puback: {
     ...ofRequests,
     ...all('badTopicName', 'BAD_TOPIC', 'GROUP_NOT_FOUND', 'GROUP_DISSOLVED', 'USER_UNKNOWN'),
-    ...all('badPayload', 'BAD_PACKET', 'INVALID_ARGUMENT')
+    ...all('badPayload', 'BAD_PACKET', 'INVALID_ARGUMENT', 'REQUEST_TOO_LARGE')
   },
   suback: { ...ofRequests, BAD_TOPIC: 'badTopicFilter' },
   disconnect: {

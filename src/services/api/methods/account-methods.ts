@@ -8,7 +8,7 @@ import { checkRecipient, type MailedLink, mailLink } from '../../foundation/acco
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { hasConversations } from '../../foundation/users/known-users.ts'
-import { type Call, inRange, type Methods, pageCost, requireIsolation } from '../method.ts'
+import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { invitationTexter, maskedNumber } from './sms-methods.ts'
 
@@ -160,7 +160,6 @@ export const accountMethods = {
   },
   listAccounts: {
     names: () => [],
-    cost: pageCost,
     async run({ pageToken }, call) {
       const after = positionOf(call, pageToken, 'accounts') || undefined
       const { accounts, next, isPartial } = await call.accounts.list(
@@ -209,7 +208,6 @@ export const accountMethods = {
   },
   listTeamLinks: {
     names: () => [],
-    cost: pageCost,
     async run({ pageToken }, call) {
       const after = positionOf(call, pageToken, 'team links') || undefined
       const { links, next, isPartial } = await new TeamLinks(call).list(after)

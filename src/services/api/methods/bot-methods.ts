@@ -3,7 +3,7 @@ import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import { botSuffix, isBotUid, isUid } from '../../../protocol/session.ts'
 import { Bots } from '../../features/bots/bots.ts'
 import { Streams, streamLimits } from '../../features/bots/streams.ts'
-import { inRange, type Methods, namesAt, pageCost, requireIsolation, sessionAt } from '../method.ts'
+import { inRange, type Methods, namesAt, requireIsolation, sessionAt } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 
 /** A piece counts as one further call for this number of members. */
@@ -56,7 +56,6 @@ export const botMethods = {
   },
   listBots: {
     names: () => [],
-    cost: pageCost,
     async run({ pageToken }, call) {
       const after = positionOf(call, pageToken, 'bots') || undefined
       const { bots, next, isPartial } = await new Bots(call).list(after, call.caller.tenant?.prefix)

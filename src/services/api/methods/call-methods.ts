@@ -1,13 +1,12 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { callTargetOf } from '../../features/calls/call-access.ts'
 import { turnCredentials } from '../../features/calls/turn-credentials.ts'
-import { type Methods, pageCost } from '../method.ts'
+import type { Methods } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 
 export const callMethods = {
   listCalls: {
     names: () => [],
-    cost: pageCost,
     async run({ pageToken }, call) {
       const after = positionOf(call, pageToken, 'calls') || undefined
       const { calls, next, isPartial } = await call.calls.list(after, call.caller.tenant?.prefix)

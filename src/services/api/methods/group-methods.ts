@@ -8,7 +8,7 @@ import type {
   MemberQuery
 } from '../../../sdk/client/groups/group-api.ts'
 import { sortedMembers } from '../../../sdk/client/groups/group-state.ts'
-import { type Call, inRange, type Methods, pageCost } from '../method.ts'
+import { type Call, inRange, type Methods } from '../method.ts'
 import { namePage } from '../name-pages.ts'
 
 interface OfGroup {
@@ -21,11 +21,6 @@ type OfUser = OfGroup & { readonly uid: string }
 const groupName = ({ group }: OfGroup): string[] => [group]
 const withUsers = ({ group, uids }: OfUsers): string[] => [group, ...uids]
 const withUser = ({ group, uid }: OfUser): string[] => [group, uid]
-
-/** A change of a group takes a step for each of this many users. */
-const usersPerCall = 200
-const costOf = (uids: readonly string[]): number => Math.ceil(uids.length / usersPerCall) || 1
-const cost = ({ uids }: OfUsers): number => costOf(uids)
 
 const statusChanges: Record<string, { verb: string; effect: string } | undefined> = {
   archived: {
@@ -57,7 +52,6 @@ export const groupMethods = {
   createGroup: {
     audit: { of: 'people', title: ({ group }) => `Create group ${group}` },
     names: ({ group, owner, members }) => [group, owner, ...members],
-    cost: ({ members }) => costOf(members),
     run(request, call) {
       const members = [...new Set([request.owner, ...request.members])]
       return groupOf(request, call).create({ ...(request.settings as GroupSettings), members })
@@ -66,7 +60,6 @@ export const groupMethods = {
   getGroup: { names: groupName, run: shownGroup },
   listGroups: {
     names: () => [],
-    cost: pageCost,
     async run({ pageToken }, call) {
       const { names, ...page } = await namePage(call, 'groups', pageToken)
       const groups = await Promise.all(names.map(group => shownGroup({ group }, call)))
@@ -91,7 +84,6 @@ export const groupMethods = {
         members.push(...page.members)
         after = page.next
       }
-      call.caller.charge(Math.floor(members.length / groupLimits.pageMembers))
       return { members: sortedMembers(members), nextPageToken: after?.toString() }
     }
   },
@@ -117,19 +109,16 @@ export const groupMethods = {
   addGroupMembers: {
     audit: { of: 'people', title: ({ uids, group }) => `Add ${some(uids)} to group ${group}` },
     names: withUsers,
-    cost,
     run: (request, call) => groupOf(request, call).add(request.uids)
   },
   removeGroupMembers: {
     audit: { of: 'people', title: ({ uids, group }) => `Remove ${some(uids)} from group ${group}` },
     names: groupName,
-    cost,
     run: (request, call) => groupOf(request, call).remove(request.uids)
   },
   declineGroupRequests: {
     audit: { of: 'people', title: ({ uids, group }) => `Decline ${some(uids)} in group ${group}` },
     names: groupName,
-    cost,
     run: (request, call) => groupOf(request, call).decline(request.uids)
   },
   joinGroup: {
@@ -155,7 +144,6 @@ export const groupMethods = {
       result: () => 'The role is changed.'
     },
     names: withUsers,
-    cost,
     async run(request, call) {
       const { uids, role } = request
       const group = groupOf(request, call)
@@ -167,13 +155,11 @@ export const groupMethods = {
   muteGroupMembers: {
     audit: { of: 'people', title: ({ uids, group }) => `Mute ${some(uids)} in group ${group}` },
     names: groupName,
-    cost,
     run: (request, call) => groupOf(request, call).mute(request.uids, { untilMs: request.untilMs })
   },
   unmuteGroupMembers: {
     audit: { of: 'people', title: ({ uids, group }) => `Unmute ${some(uids)} in group ${group}` },
     names: groupName,
-    cost,
     run: (request, call) => groupOf(request, call).unmute(request.uids)
   },
   createGroupInvitation: {

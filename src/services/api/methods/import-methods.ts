@@ -1,4 +1,3 @@
-import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import { namesOfSession } from '../../../protocol/session.ts'
 import { importConversation } from '../../features/import/import-conversation.ts'
 import { importLimits, importMessages, uidsOf } from '../../features/import/import-messages.ts'
@@ -13,7 +12,6 @@ export const importMethods = {
         dryRun ? undefined : `Import ${users.length} users from ${source.slice(0, 16)}`
     },
     names: ({ prefix, users }) => [prefix, ...users.flatMap(({ uid }) => uid ?? [])],
-    cost: ({ users }) => 10 * inRange('the number of users', users.length, 1, importLimits.users),
     async run({ prefix, source, dryRun, users: people }, call) {
       const users = []
       // One after the other, because two people may want the same name.
@@ -29,8 +27,6 @@ export const importMethods = {
         dryRun ? undefined : `Import conversation ${id.slice(0, 40)} from ${source.slice(0, 16)}`
     },
     names: ({ prefix, members }) => [prefix, ...members],
-    cost: ({ members }) =>
-      inRange('the number of members', members.length, 1, groupLimits.listedMembers),
     run: (request, call) => importConversation(call, request)
   },
   importMessages: {
@@ -41,9 +37,10 @@ export const importMethods = {
       ...namesOfSession(session),
       ...messages.flatMap(uidsOf)
     ],
-    cost: ({ messages, skipped }) =>
-      1 +
-      inRange('the number of messages', messages.length + skipped.length, 0, importLimits.messages),
-    run: (request, call) => importMessages(call, request)
+    run(request, call) {
+      const count = request.messages.length + request.skipped.length
+      inRange('the number of messages', count, 0, importLimits.messages)
+      return importMessages(call, request)
+    }
   }
 } satisfies Partial<Methods>

@@ -13,9 +13,10 @@ import {
   peerOf
 } from '../../../protocol/session.ts'
 import { emojiRule } from '../../../sdk/client/conversations/amendments.ts'
-import { ReceivedMessage } from '../../../sdk/client/receiving/received-message.ts'
+import { searchResults } from '../../../sdk/client/conversations/search.ts'
+import { currentWork } from '../../foundation/budgets/call-work.ts'
+import { contentAfter, contentBefore, type MessagePage } from '../message-pages.ts'
 import {
-  batchCost,
   type Call,
   type ConversationFields,
   inRange,
@@ -27,7 +28,7 @@ import {
 } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { problemOf } from '../problem.ts'
-import { shownMessage } from '../shown-message.ts'
+import { mapPaced, shownMessage } from '../shown-message.ts'
 
 type SendRequest = Plain<api.SendMessageRequest>
 
@@ -77,6 +78,39 @@ const names = (request: Pick<SendRequest, 'from' | 'to' | 'group' | 'session'>) 
 const hasPlace = ({ to, group, session }: ConversationFields): boolean =>
   (to ?? group ?? session) !== undefined
 
+/**
+ * A page of messages ends after this much work. That of a back end has room for the most messages
+ * of the default size limit.
+ */
+const pageWorkBytes = { user: 1024 * 1024, key: 16 * 1024 * 1024 } as const
+/** The size of the largest page of a router. */
+const readBytes = 256 * 1024
+
+const pageWorkOf = ({ caller }: Call): number => pageWorkBytes[caller.actsAs ? 'user' : 'key']
+const isPageFull = (call: Call): boolean => (currentWork()?.spentBytes ?? 0) >= pageWorkOf(call)
+
+/** @param from is not included. */
+async function readMessages(
+  { uid, thread: root, pageToken, ...request }: Plain<api.ListMessagesRequest>,
+  call: Call,
+  { session, isBackward, from }: { session: string; isBackward: boolean; from: number }
+): Promise<MessagePage> {
+  const limit = limitOf(request.limit)
+  if (root !== undefined) {
+    const range = { uid, session, root, limit, backward: isBackward }
+    const msgid = isBackward ? from : from + 1
+    const { page, hasOlder } = await call.asBackend().request(uid, 'THREAD', { ...range, msgid })
+    const edge = page.messages.at(isBackward ? 0 : -1)?.msgid
+    const hasMore = isBackward ? hasOlder : edge !== undefined && edge < page.latest
+    return { ...page, messages: page.messages.filter(isContent), next: hasMore ? edge : undefined }
+  }
+  const read = call.asBackend().pageReader(uid, session)
+  // A caller without page tokens takes an empty page for the end of the history.
+  const isFull = (count: number) => (count > 0 || pageToken !== undefined) && isPageFull(call)
+  if (!isBackward) return await contentAfter(read, from, limit, isFull)
+  return await contentBefore(read, from, limit, { isFull, readsMax: pageWorkOf(call) / readBytes })
+}
+
 function reacting(kind: 'react' | 'unreact'): Methods['addReaction'] {
   return {
     audit: { of: 'people', title: ({ uid }) => `Change a reaction of ${uid}` },
@@ -102,7 +136,6 @@ export const messageMethods = {
   sendMessages: {
     audit: { of: 'people', title: ({ messages }) => `Send ${messages.length} messages` },
     names: ({ messages }) => messages.flatMap(names),
-    cost: ({ messages }) => batchCost('messages', messages),
     async run({ messages }, call) {
       if (call.idempotency !== undefined) checkRepeatable(messages)
       const results = await Promise.all(
@@ -162,32 +195,21 @@ export const messageMethods = {
   listMessages: {
     names: request => namesAt(request.uid, request),
     async run(request, call) {
-      const { asBackend } = call
-      const { uid, afterMsgid, beforeMsgid, thread: root } = request
+      const { uid, afterMsgid, beforeMsgid, pageToken } = request
       if (afterMsgid !== undefined) oneOf({ afterMsgid, beforeMsgid })
+      checkUid(uid)
       const session = sessionAt(uid, request)
-      const limit = limitOf(request.limit)
-      if (root !== undefined) {
-        checkUid(uid)
-        const backward = afterMsgid === undefined
-        const msgid = backward ? (beforeMsgid ?? Number.MAX_SAFE_INTEGER) : afterMsgid + 1
-        const { page } = await call.asBackend().request(uid, 'THREAD', {
-          uid,
-          session,
-          root,
-          msgid,
-          backward,
-          limit
-        })
-        const messages = page.messages
-          .filter(isContent)
-          .map(message => shownMessage(new ReceivedMessage(session, message)))
-        return { messages, latestMsgid: page.latest, stale: page.stale }
+      const position = /^(after|before) (\d+)$/.exec(positionOf(call, pageToken, session))
+      const isBackward = position ? position[1] === 'before' : afterMsgid === undefined
+      const from = Number(position?.[2] ?? afterMsgid ?? beforeMsgid ?? Number.MAX_SAFE_INTEGER)
+      const page = await readMessages(request, call, { session, isBackward, from })
+      const next = `${isBackward ? 'before' : 'after'} ${page.next}`
+      return {
+        messages: await mapPaced(page.messages, message => shownMessage(session, message)),
+        latestMsgid: page.latest,
+        stale: page.stale,
+        nextPageToken: page.next === undefined ? undefined : pageTokenOf(call, next, session)
       }
-      const { messages, latest, stale } = await (afterMsgid === undefined
-        ? asBackend().historyBefore(uid, session, beforeMsgid ?? Number.MAX_SAFE_INTEGER, limit)
-        : asBackend().history(uid, session, afterMsgid + 1, limit))
-      return { messages: messages.map(shownMessage), latestMsgid: latest, stale }
     }
   },
   listThreads: {
@@ -258,7 +280,6 @@ export const messageMethods = {
     }
   },
   searchMessages: {
-    userCost: 5,
     names: request =>
       (hasPlace(request) ? namesAt(request.uid, request) : [request.uid]).concat(
         request.from || []
@@ -276,9 +297,12 @@ export const messageMethods = {
       }
       // The router skips other tenants: a page that was filtered here would reveal their matches.
       const prefix = call.caller.tenant?.prefix
-      const { messages, next, partial } = await call.asBackend().search(uid, words, range, prefix)
+      const read = call.asBackend().resultReader(uid, prefix)
+      const { results, next, partial } = await searchResults(read, uid, words, range, () =>
+        isPageFull(call)
+      )
       return {
-        messages: messages.map(shownMessage),
+        messages: await mapPaced(results, ({ session, message }) => shownMessage(session, message)),
         nextPageToken: next && pageTokenOf(call, next),
         partial
       }
@@ -292,10 +316,9 @@ export const messageMethods = {
       const { conversations, next } = await call.asBackend().request(uid, 'CONVERSATIONS', page)
       const visible = conversations.filter(({ state }) => ownsSession(call, state.session))
       return {
-        conversations: visible.map(({ state, message, group }) => {
+        conversations: await mapPaced(visible, ({ state, message, group }) => {
           const { session, unread, readTo, peerReadTo } = state
           const parts = parseSession(session)
-          const latest = isContent(message) ? new ReceivedMessage(session, message) : undefined
           return {
             session,
             unread,
@@ -304,7 +327,7 @@ export const messageMethods = {
             title: group?.title,
             peer: peerOf(parts, uid),
             group: isGroup(session) ? parts.routingKey : undefined,
-            latest: latest && shownMessage(latest)
+            latest: isContent(message) ? shownMessage(session, message) : undefined
           }
         }),
         nextPageToken: next === '' ? undefined : pageTokenOf(call, next)

@@ -1,13 +1,12 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { checkUid } from '../../../protocol/session.ts'
-import { batchCost, type Methods, oneOf } from '../method.ts'
+import { type Methods, oneOf } from '../method.ts'
 import { ignoreUnknownUser } from '../mistaken-uids.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 
 export const profileMethods = {
   getProfiles: {
     names: ({ uids }) => uids,
-    cost: ({ uids }) => batchCost('uids', uids),
     async run({ uids }, { directory }) {
       const profiles = await Promise.all(uids.map(uid => directory.fullProfile(uid)))
       return { profiles: profiles.filter(profile => profile !== undefined) }

@@ -1,4 +1,3 @@
-import { roomLimits } from '../../../protocol/packets/room-kinds.ts'
 import { type Methods, oneOf } from '../method.ts'
 
 export const roomMethods = {
@@ -32,8 +31,7 @@ export const roomMethods = {
     // A tenant may ban any user from its own rooms.
     names: ({ room }) => [room],
     // A longer list is refused anyway.
-    targets: ({ ban }) => (ban.length > roomLimits.bannedUsers ? [] : ban),
-    cost: ({ ban }) => Math.min(ban.length, roomLimits.bannedUsers) || 1,
+    targets: ({ ban }) => ban,
     run: ({ room, exact: _, ...change }, { asBackend }) => asBackend().configureRoom(room, change)
   }
 } satisfies Partial<Methods>

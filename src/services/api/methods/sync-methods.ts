@@ -17,7 +17,7 @@ export const syncMethods = {
   sync: {
     names: ({ uid }) => [uid],
     async run({ uid, device, since, waitSeconds = waitSecondsDefault, limit = eventsMax }, call) {
-      const { origin, caller, clock, tokenKeys } = call
+      const { origin, clock, tokenKeys } = call
       if (origin === undefined) throw new RingsetError('BAD_REQUEST', 'the call has no key')
       requireIsolation(call)
       checkUid(uid)
@@ -35,7 +35,6 @@ export const syncMethods = {
         limit: inRange('limit', limit, 1, eventsMax),
         secret,
         connection,
-        charge: calls => caller.charge(calls),
         // The gateway ends the connection of a token that is not valid any more.
         ...(!isToken(secret) && { key: { issue, verify } })
       })

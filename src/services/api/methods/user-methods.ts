@@ -5,15 +5,7 @@ import type { ApiResponse } from '../../../net/rpc/api-calls.ts'
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { KeyCaller } from '../callers.ts'
-import {
-  batchCost,
-  type Call,
-  inRange,
-  type Methods,
-  ownsSession,
-  pageCost,
-  requireIsolation
-} from '../method.ts'
+import { type Call, inRange, type Methods, ownsSession, requireIsolation } from '../method.ts'
 import { checkUser } from '../mistaken-uids.ts'
 import { namePage } from '../name-pages.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
@@ -146,12 +138,10 @@ export const userMethods = {
   },
   getUsers: {
     names: ({ uids }) => uids,
-    cost: ({ uids }) => batchCost('uids', uids),
     run: async ({ uids }, call) => ({ users: await usersOf(call, uids) })
   },
   listUsers: {
     names: () => [],
-    cost: pageCost,
     async run({ pageToken }, call) {
       const { names, ...page } = await namePage(call, 'users', pageToken)
       return { users: await usersOf(call, names), ...page }

@@ -1,5 +1,7 @@
 import type { ServerResponse } from 'node:http'
 import { EventSchema } from '../../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { workOfValue } from '../../../protocol/work/work.ts'
+import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { jsonOf } from '../wire.ts'
 import type { SyncEvent } from './events.ts'
 
@@ -37,6 +39,10 @@ export class EventStream {
     }
     const data = event && `data: ${JSON.stringify(jsonOf(EventSchema, event))}\n`
     response.write(`id: ${position}\n${data ?? ''}\n`)
+    const work = currentWork()
+    work?.debit(Math.max(workOfValue(event), data?.length ?? 0))
+    // A stream keeps nothing of what it has read for earlier events.
+    work?.release()
   }
 
   end(problem: object | undefined): void {

@@ -11,7 +11,6 @@ import {
 import { parseSession, peerOf } from '../../../protocol/session.ts'
 import { amendmentKind } from '../../../sdk/client/conversations/amendments.ts'
 import { groupEventOf } from '../../../sdk/client/groups/group-state.ts'
-import { ReceivedMessage } from '../../../sdk/client/receiving/received-message.ts'
 import { shownMessage } from '../shown-message.ts'
 
 export type SyncEvent = Plain<api.Event>
@@ -34,7 +33,7 @@ function detailsOf(
   session: string,
   message: Message
 ): (Partial<SyncEvent> & { type: string }) | undefined {
-  const shown = () => shownMessage(new ReceivedMessage(session, message))
+  const shown = () => shownMessage(session, message)
   if (isBreak(message)) {
     return { type: 'gap', firstMsgid: lastBefore(message) + 1, lastMsgid: message.msgid }
   }

@@ -10,6 +10,7 @@ import {
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { DialEvents } from '../../../sdk/client/core-env.ts'
+import { uncharged } from '../../foundation/budgets/call-work.ts'
 
 /**
  * Speaks the client protocol over a stream to a gateway. That may be in this process, so no packet
@@ -32,7 +33,7 @@ export function linkGateway(stream: Duplex, events: DialEvents): void {
   const send = (packet: Packet): boolean => {
     const writer = new ByteWriter(256)
     encodeFrame(writer, packet, linkIndex, linkIndex, 0, 0)
-    queueMicrotask(() => stream.writable && stream.write(writer.finish()))
+    uncharged(() => queueMicrotask(() => stream.writable && stream.write(writer.finish())))
     return stream.writable
   }
   stream.on('data', (chunk: Buffer) => queueMicrotask(() => read(chunk)))
@@ -40,5 +41,5 @@ export function linkGateway(stream: Duplex, events: DialEvents): void {
     const cause = stream.errored ?? undefined
     queueMicrotask(() => events.onClose(new RingsetError('UNREACHABLE', undefined, {}, cause)))
   })
-  events.onOpen({ send, close: () => stream.destroy() })
+  events.onOpen({ send, close: () => uncharged(() => stream.destroy()) })
 }

@@ -9,6 +9,7 @@ import type { ClientState, DialEvents } from '../../../sdk/client/core-env.ts'
 import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
 import { defaultOutboxOptions, Outbox } from '../../../sdk/client/sending/outbox.ts'
 import { type ReadReceived, readMissed } from '../../features/bots/missed-messages.ts'
+import { uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'
 import { cursorBytes, type StoredSession } from '../../foundation/devices/stored-session.ts'
@@ -83,7 +84,7 @@ export class SyncDevice {
         nowMs,
         wallMs,
         token: done => done(issue?.() ?? secret),
-        dial: (_, events) => this.#dial(events),
+        dial: (_, events) => uncharged(() => this.#dial(events)),
         onState: (state, error) => this.#onState(state, error),
         onStarted: stored.isResumed ? undefined : () => this.#onStarted()
       },

@@ -1,6 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { Random } from '../../../base/ports.ts'
 import { Prng } from '../../../base/prng.ts'
+import { currentWork } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'
 import {
@@ -23,8 +24,6 @@ const answerBytes = 256 * 1024
 const keepAliveMs = 45_000
 /** A stream ends after this time, because only the next one confirms its events. */
 const streamMs = 600_000
-/** The number of calls that the opening of a device counts as. It writes twice. */
-const openingCost = 10
 /** Ticks are frequent for `activeMs` after a message. All devices are visited rarely. */
 const tickMs = { active: 100, idle: 5_000 }
 const activeMs = 1_000
@@ -49,7 +48,6 @@ export interface SyncCall {
   /** For a key: `issue` makes a connect token, and `verify` rejects when the key has ended. */
   readonly key?: { issue(): string; verify(): Promise<unknown> }
   readonly connection: SyncConnection
-  charge(calls: number): void
 }
 
 export interface SyncAnswer {
@@ -231,7 +229,6 @@ export class SyncDevices {
     const { uid, secret, since } = call
     const deviceId = httpPrefix + call.device
     this.#closeDevice(slot)
-    call.charge(openingCost - 1)
     this.#context.metrics.count('sync_opened_total')
     const lifetime = { cleanStart: false, sessionSeconds: sessionSecondsMax }
     const stored = (await this.#store.open(uid, deviceId, lifetime))!
@@ -323,6 +320,7 @@ const noResult = (): void => {}
 
 async function fill(events: SyncEvent[], device: SyncDevice, limit: number): Promise<void> {
   for (let bytes = 0; events.length < limit && bytes < answerBytes; ) {
+    await currentWork()?.pace()
     const taken = await device.take().catch(error => {
       // The next call meets the error again.
       if (events.length === 0) throw error

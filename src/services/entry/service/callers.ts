@@ -5,6 +5,7 @@ import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { operatorOrigin, verifyToken } from '../../../net/clients/token.ts'
 import type { Current } from '../../../net/reloaded.ts'
 import { type UserRole, userRoles } from '../../../protocol/records/account-records.ts'
+import type { Budgets, UserAccount } from '../../foundation/budgets/budgets.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** The owner of a connect token. */
@@ -37,6 +38,7 @@ export interface CallerOptions {
   /** The accepted cluster secrets. The first one signs connect tokens. */
   readonly tokenKeys: Current<readonly Buffer[]>
   readonly clock: Clock
+  readonly budgets: Budgets
   /** Rejects if the set of the user does not respond. */
   accessOf(uid: string): Promise<UserAccess>
 }
@@ -103,9 +105,15 @@ export class Callers {
       throw error
     }
     const { uid, signInId, isSignedIn } = caller
-    if (!isRecovery || !isSignedIn) this.#ofUser.take(uid)
-    else if (this.#ofUser.tryTake(uid) > 0) this.#ofSignIn.take(`${signInId} ${uid}`)
+    await this.accountOf(caller).limited(() => {
+      if (!isRecovery || !isSignedIn) this.#ofUser.take(uid)
+      else if (this.#ofUser.tryTake(uid) > 0) this.#ofSignIn.take(`${signInId} ${uid}`)
+    })
     return caller
+  }
+
+  accountOf({ uid }: Caller): UserAccount {
+    return this.#options.budgets.of(uid)
   }
 
   /**

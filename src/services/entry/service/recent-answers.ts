@@ -1,4 +1,5 @@
 import { LRUCache } from 'lru-cache'
+import { uncharged } from '../../foundation/budgets/call-work.ts'
 
 /** An answer is used for this time without a new request. A ban counts within a second. */
 const freshMs = 800
@@ -27,7 +28,7 @@ export class RecentAnswers<T> {
   get(key: string, request: () => Promise<T>): Promise<T> {
     const known = this.#entries.get(key)
     if (known !== undefined && this.#nowMs() < known.freshUntilMs) return known.answer
-    const answer = request().then(
+    const answer = uncharged(request).then(
       value => {
         entry.last = { value, atMs: this.#nowMs() }
         entry.freshUntilMs = this.#nowMs() + freshMs

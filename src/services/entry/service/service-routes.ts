@@ -1,8 +1,11 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
 import type { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
+import { prices, workOfValue } from '../../../protocol/work/work.ts'
+import type { CallWork } from '../../foundation/budgets/call-work.ts'
 import { answers, jsonSchema } from '../api-schemas.ts'
 import type { Caller, Callers } from './callers.ts'
+import { jsonSizeOf } from './json-bodies.ts'
 
 /**
  * Who may call a route. `user`, `viewer`, `administrator`: the owner of a connect token with at
@@ -44,6 +47,12 @@ export interface Call<A, Body, Query, Params> {
   readonly reply: FastifyReply
 }
 
+/** A request whose head was accepted. Without `work`, it is not charged to a user. */
+interface Admitted {
+  readonly caller?: Caller
+  readonly work?: CallWork
+}
+
 /** The HTTP routes of one service. */
 export class ServiceRoutes {
   /** A scope of Fastify for this service alone: for content type parsers and `onClose`. */
@@ -72,7 +81,7 @@ export class ServiceRoutes {
     ) => Promise<Answer extends z.ZodType ? z.input<Answer> : unknown>
   ): void {
     const { method, path, summary, access, body, query, params, answer } = route
-    const callers = new WeakMap<FastifyRequest, Caller | undefined>()
+    const admitted = new WeakMap<FastifyRequest, Admitted>()
     const isOpen = access === 'public' || access === 'custom'
     this.app.route({
       ...route.options,
@@ -89,38 +98,64 @@ export class ServiceRoutes {
       // The schemas above only describe the route: zod also applies refinements and conversions.
       validatorCompiler: () => () => true,
       onRequest: async request => {
-        callers.set(request, await this.#admit(request, access, route.isRecovery))
+        admitted.set(request, await this.#admit(request, access, route.isRecovery))
       },
       handler: async (request, reply) => {
-        const caller = callers.get(request)
+        const { caller, work } = admitted.get(request)!
         // A client can hold the body back until after its sign-out.
         if (caller !== undefined && request.body !== undefined) {
           await this.#callers.check(caller)
           await this.#requireAccess(caller, access)
         }
-        const call = {
-          caller,
-          request,
-          reply,
-          params: parse(params, request.params, 'params'),
-          query: parse(query, request.query, 'querystring'),
-          body: parse(body, request.body, 'body')
+        const run = () => {
+          const call = {
+            caller,
+            request,
+            reply,
+            params: parse(params, request.params, 'params'),
+            query: parse(query, request.query, 'querystring'),
+            body: parse(body, request.body, 'body')
+          }
+          return handle(call as unknown as Call<A, Body, Query, Params>)
         }
-        return await handle(call as unknown as Call<A, Body, Query, Params>)
+        if (caller === undefined || work === undefined) return await run()
+        return await this.#charged({ caller, work }, reply, run, answer !== undefined)
       }
     })
   }
 
-  async #admit(
-    request: FastifyRequest,
-    access: Access,
-    isRecovery?: boolean
-  ): Promise<Caller | undefined> {
+  async #admit(request: FastifyRequest, access: Access, isRecovery?: boolean): Promise<Admitted> {
     if (access === 'public') this.#callers.limitAddress(request)
-    if (access === 'public' || access === 'custom') return undefined
+    if (access === 'public' || access === 'custom') return {}
     const caller = await this.#callers.authenticate(request, isRecovery)
     await this.#requireAccess(caller, access)
-    return caller
+    // An intruder could use up the budget of the user.
+    if (isRecovery) return { caller }
+    const account = this.#callers.accountOf(caller)
+    return { caller, work: await account.limited(() => account.admit()) }
+  }
+
+  /** Charges the body, all that the handler does, and its answer if that is JSON. */
+  async #charged(
+    { caller, work }: Required<Admitted>,
+    { request, raw }: FastifyReply,
+    run: () => Promise<unknown>,
+    isJson: boolean
+  ): Promise<unknown> {
+    const { bytes, values } = jsonSizeOf(request)
+    this.#callers.accountOf(caller).meterInput()(bytes)
+    work.debit(bytes + values * prices.value)
+    try {
+      return await work.run(async () => {
+        await work.pace()
+        const result = await run()
+        if (isJson) work.hold(workOfValue(result))
+        return result
+      })
+    } finally {
+      if (raw.destroyed || raw.writableFinished) work.release()
+      else raw.once('close', () => work.release())
+    }
   }
 
   async #requireAccess(caller: Caller, access: Access): Promise<void> {

@@ -29,7 +29,6 @@ type Loss = ApiResponse<'importMessages'>['losses'][number]
 
 /** See docs/reference/limits.md. */
 export const importLimits = {
-  users: 20,
   messages: 2_000,
   /** Reactions and leaving members of one message. */
   additions: 2_000,

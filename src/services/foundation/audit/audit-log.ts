@@ -4,6 +4,7 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { Log } from '../../../base/ports.ts'
 import { within } from '../../../base/wait.ts'
 import { type AuditEntry, operatorRecords } from '../../../protocol/records/operator-records.ts'
+import { uncharged } from '../budgets/call-work.ts'
 import { type Collection, type FoundPage, newestFirst } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 import { ignoreUnavailable, readAvailable } from '../records/sets.ts'
@@ -64,7 +65,7 @@ export class AuditLog {
     this.#unstored.set(entry.id, { ...entry, text, updatedAtMs: Date.now() })
     if (this.#unstored.size > unstoredMax)
       this.#unstored.delete(this.#unstored.keys().next().value!)
-    this.#storing ??= this.#store()
+    this.#storing ??= uncharged(() => this.#store())
     return this.#storing
   }
 

@@ -3,6 +3,7 @@ import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
 import type { Accounts } from '../accounts/accounts.ts'
+import type { Budgets } from '../budgets/budgets.ts'
 import type { Directory } from '../directory/directory.ts'
 import type { Records } from '../records/records.ts'
 import type { NodeBackend } from './node-backend.ts'
@@ -13,6 +14,7 @@ export interface ServiceContext extends Instruments {
   /** Changes in place. */
   readonly config: ClusterConfig
   readonly records: Records
+  readonly budgets: Budgets
   readonly directory: Directory
   readonly accounts: Accounts
   table(): TableView

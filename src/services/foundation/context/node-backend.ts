@@ -1,6 +1,9 @@
 import type { AnswerKind, PayloadOf, RequestKind } from '../../../protocol/packets/kinds.ts'
 import { BackendCalls } from '../../../sdk/backend/logic-client.ts'
 import type { BackendLink } from '../../../sdk/backend/node-links.ts'
+import type { ReadPage } from '../../../sdk/client/conversations/page-before.ts'
+import type { ReadResults } from '../../../sdk/client/conversations/search.ts'
+import { chargedRequest } from '../budgets/call-work.ts'
 
 /** Sends a request to the set of a uid, group, room or slot. */
 export type SendRequest = <K extends RequestKind>(
@@ -17,8 +20,24 @@ export class NodeBackend extends BackendCalls {
   readonly request: SendRequest
 
   constructor(link: Pick<BackendLink, 'env' | 'route'>, request: SendRequest) {
-    super({ ...link, deadlineMs: callDeadlineMs, ready: async () => {}, isClosed: () => false })
+    super({
+      ...link,
+      deadlineMs: callDeadlineMs,
+      ready: async () => {},
+      isClosed: () => false,
+      charge: chargedRequest
+    })
     this.request = request
+  }
+
+  /** The single reads of `history`. */
+  override pageReader(uid: string, session: string): ReadPage {
+    return super.pageReader(uid, session)
+  }
+
+  /** The single reads of `search`. */
+  override resultReader(uid: string, prefix: string | undefined): ReadResults {
+    return super.resultReader(uid, prefix)
   }
 
   /** Deactivated and erased users are banned too. */

@@ -16,7 +16,6 @@ import { changeIds, type GroupOptions } from '../../../sdk/backend/logic-client.
 import type { Sent } from '../../../sdk/client/api.ts'
 import { type GroupCall, GroupHandle } from '../../../sdk/client/groups/group.ts'
 import type { Group } from '../../../sdk/client/groups/group-api.ts'
-import { callDeadlineMs } from './node-backend.ts'
 import type { ShownText, UserGateway, UserRequest } from './user-gateway.ts'
 
 type Own<Options> = Omit<Options, 'uid'>
@@ -89,16 +88,7 @@ export class UserCalls {
   ): Promise<PayloadOf<AnswerKind<K>>> {
     const slot = this.#gateway.ports.env.table().slotOf(name)
     const own = { ...payload, uid: this.#uid } as PayloadOf<K>
-    return new Promise((resolve, reject) =>
-      this.#gateway.forward(slot, kind, own, {
-        deadlineMs: callDeadlineMs,
-        onDone: result => {
-          if (result instanceof RingsetError) reject(result)
-          else
-            resolve((result as { readonly payload: unknown }).payload as PayloadOf<AnswerKind<K>>)
-        }
-      })
-    )
+    return this.#gateway.forward(slot, kind, own)
   }
 
   /**

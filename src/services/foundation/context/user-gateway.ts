@@ -1,12 +1,15 @@
 import { ignoring, RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { FieldText } from '../../../protocol/hook.ts'
-import type { PayloadOf, RequestWith } from '../../../protocol/packets/kinds.ts'
+import type { AnswerKind, PayloadOf, RequestWith } from '../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
+import type { WorkMeter } from '../../../protocol/work/work.ts'
+import { carriesMessage } from '../../../roles/route/message-refusal.ts'
 import type { RequestOptions, RouteEnv } from '../../../roles/route/route-types.ts'
 import { withinTenant } from '../../../roles/transfer/requests/tenant-isolation.ts'
 import { AppendIdentity } from '../../../sdk/backend/append.ts'
-import type { NodeBackend } from './node-backend.ts'
+import { chargedRequest } from '../budgets/call-work.ts'
+import { callDeadlineMs, type NodeBackend } from './node-backend.ts'
 
 /** The requests that a user can make. */
 export type UserRequest = RequestWith<'gateways'>
@@ -40,17 +43,23 @@ export class UserGateway {
     this.ports = ports
   }
 
-  forward<K extends UserRequest>(
+  async forward<K extends UserRequest>(
     slot: number,
     kind: K,
-    payload: PayloadOf<K>,
-    options: RequestOptions<K>
-  ): void {
+    payload: PayloadOf<K>
+  ): Promise<PayloadOf<AnswerKind<K>>> {
     const request = packet(kind, payload) as Packet<UserRequest>
-    this.admit(request.payload.uid, request).then(
-      () => this.ports.callLogic(slot, kind, payload, options),
-      options.onDone
-    )
+    await this.admit(request.payload.uid, request)
+    const send = (meter: WorkMeter | undefined) =>
+      new Promise<unknown>((resolve, reject) =>
+        this.ports.callLogic(slot, kind, payload, {
+          deadlineMs: callDeadlineMs,
+          meter,
+          onDone: (result: RingsetError | { readonly payload: unknown }) =>
+            result instanceof RingsetError ? reject(result) : resolve(result.payload)
+        })
+      )
+    return (await chargedRequest(carriesMessage(kind), send)) as PayloadOf<AnswerKind<K>>
   }
 
   /** Rejects with OUTSIDE_TENANT and BANNED. It knows no bans of a set that is down. */

@@ -8,6 +8,8 @@ import type { LiveRow, Rows } from '../../../../raft/replica/state-machine.ts'
 export class RowWork implements WorkMeter {
   /** All work since the start of the router. */
   bytes = 0
+  /** Rows that were read from the store. The router reports and resets it. */
+  storedRows = 0
   /** The work of each command of the entry that was applied last. */
   readonly ofCommands: number[] = []
   /** The count at which the present request would have had no work. Undefined between requests. */
@@ -35,6 +37,7 @@ export class RowWork implements WorkMeter {
 
   /** Counts a row that was read from the store, or found missing there, and returns it. */
   read(row: Buffer | undefined): Buffer | undefined {
+    this.storedRows++
     this.bytes += prices.storedRow + (row?.length ?? 0) * prices.storedByte
     return row
   }

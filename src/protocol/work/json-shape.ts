@@ -1,0 +1,43 @@
+import { RingsetError } from '../../base/errors.ts'
+
+/** Bounds of the structure of a document. The key of an object is not a value. */
+export interface ShapeLimits {
+  readonly values: number
+  readonly depth: number
+}
+
+const quote = 0x22
+const comma = 0x2c
+const backslash = 0x5c
+/** With this bit, a bracket is a brace. */
+const braceBit = 0x20
+const openBrace = 0x7b
+const closeBrace = 0x7d
+
+/**
+ * Counts the values of a JSON text without parsing it, in one pass that allocates nothing. The
+ * count is exact for a valid text, except that an empty list or object counts twice.
+ * Throws REQUEST_TOO_LARGE as soon as a limit is exceeded.
+ */
+export function admitJson(bytes: Uint8Array, limits: ShapeLimits): number {
+  let values = 1
+  let depth = 0
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at]!
+    if (byte === quote) {
+      for (at++; at < bytes.length && bytes[at] !== quote; at++) if (bytes[at] === backslash) at++
+    } else if ((byte | braceBit) === closeBrace) depth--
+    else if (byte === comma || (byte | braceBit) === openBrace) {
+      if (byte !== comma) depth++
+      checkShape(++values, depth, limits)
+    }
+  }
+  return values
+}
+
+/** Throws REQUEST_TOO_LARGE. */
+export function checkShape(values: number, depth: number, limits: ShapeLimits): void {
+  if (values <= limits.values && depth <= limits.depth) return
+  const limit = depth > limits.depth ? `${limits.depth} levels` : `${limits.values} values`
+  throw new RingsetError('REQUEST_TOO_LARGE', `a request may have at most ${limit}`)
+}
