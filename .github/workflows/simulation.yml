@@ -34,3 +34,20 @@ jobs:
           name: failing-seeds-${{ matrix.seconds }}s-${{ github.sha }}
           path: failures
           retention-days: 90
+
+  costs:
+    name: Expensive requests
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npx vitest run test/long/costs.test.ts
+        env:
+          RINGSET_LONG: "1"

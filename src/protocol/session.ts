@@ -19,6 +19,7 @@ export function isUid(uid: string): boolean {
     // Applications in plain JavaScript may pass any type.
     typeof uid === 'string' &&
     uid !== '' &&
+    uid.length <= hardLimits.uidBytes &&
     !controlCharacters.test(uid) &&
     uid.isWellFormed() &&
     platformBytes.encodedLength(uid) <= hardLimits.uidBytes

@@ -9,14 +9,16 @@ export const prices = {
   request: 512,
   /** A number, a text, a list or a structure that is decoded or encoded, without its bytes. */
   value: 32,
+  /** The same in a request that is not a packet. It is also checked and converted. */
+  requestValue: 128,
   /** A row that is read from the store, and each of its bytes. */
-  storedRow: 32,
+  storedRow: 64,
   storedByte: 1 / 32,
   /** A row that is found in the cache. */
   cachedRow: 4,
   /** A row that a command writes. */
   writtenRow: 128,
-  /** Each byte of the memory of a row, when it is decoded or written, and when it is only used. */
+  /** Each byte of the memory of a row, when all of it is processed, and when it is only used. */
   convertedByte: 1 / 8,
   cachedByte: 1 / 64,
   /** A step of a long read, in addition to its rows. */
@@ -30,14 +32,17 @@ export interface WorkMeter {
   bytes: number
 }
 
-/** The work to decode or encode a value, such as the payload of a packet. It must have no cycle. */
-export function workOfValue(value: unknown): number {
+/**
+ * The work to decode or encode a value, such as the payload of a packet. It must have no cycle.
+ * @param price of each value in it.
+ */
+export function workOfValue(value: unknown, price: number = prices.value): number {
   if (value === undefined) return 0
-  if (typeof value === 'string' || value instanceof Uint8Array) return prices.value + value.length
-  let bytes = prices.value
-  if (Array.isArray(value)) for (const item of value) bytes += workOfValue(item)
+  if (typeof value === 'string' || value instanceof Uint8Array) return price + value.length
+  let bytes = price
+  if (Array.isArray(value)) for (const item of value) bytes += workOfValue(item, price)
   else if (typeof value === 'object') {
-    for (const name in value) bytes += workOfValue((value as Record<string, unknown>)[name])
+    for (const name in value) bytes += workOfValue((value as Record<string, unknown>)[name], price)
   }
   return bytes
 }

@@ -318,3 +318,33 @@ describe('long reads', () => {
     expect(turns(2).map(codeOf)).toEqual(['SLOT_SEALED'])
   })
 })
+
+describe('a long page', () => {
+  it('is read in steps, and ends with the message that was the latest at its start', () => {
+    const world = new RouterWorld(oneSetTable(), ['s1'])
+    const header = world.sessionHeader('ann', 'bob')
+    const send = (id: number) =>
+      world.post(leader, 'APPEND', appendPayload('ann', 'bob', id), header)
+    for (let id = 1; id <= 300; id++) send(id)
+    world.settle()
+    const { env, router } = world.leader('s1')
+    // Each step takes a whole slice.
+    let runningMs = 0
+    env.runningMs = () => runningMs++
+    const range = {
+      uid: 'bob',
+      session: p2pSession('ann', 'bob'),
+      from: 1,
+      limit: 999,
+      copy: false
+    }
+    const read = world.post(leader, 'HISTORY_READ', range, header)
+    router.flush()
+    expect(env.take().filter(({ packet }) => packet.sequence === read)).toEqual([])
+    send(301)
+    world.pass(200)
+    const { latest, messages } = (world.answer(read) as Packet<'HISTORY_READ_OK'>).payload
+    expect(latest).toBe(300)
+    expect(messages.map(({ msgid }) => msgid)).toEqual(Array.from({ length: 300 }, (_, i) => i + 1))
+  })
+})

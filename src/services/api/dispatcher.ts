@@ -244,7 +244,7 @@ export class Dispatcher {
     const body = await incoming.receive(work, caller.meterInput())
     work.debit(body.length)
     await work.pace()
-    work.debit(prices.value * incoming.requests.admit(described.input, body, caller.shape))
+    work.debit(prices.requestValue * incoming.requests.admit(described.input, body, caller.shape))
     const request = incoming.requests.decode(described.input, body, defaults)
     const idempotencyKey = incoming.header(idempotencyHeader)
     if (actsAs !== undefined) checkAsUser(actsAs, principal, described, request, idempotencyKey)

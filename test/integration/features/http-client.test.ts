@@ -374,6 +374,35 @@ describe('a call with a token', () => {
     expect(codes.filter(code => code !== 'RATE_LIMITED')).toEqual(['BAD_REQUEST'])
   })
 
+  it('is refused before it is converted if it has too many values', async () => {
+    const uids = { group: 'absent', uids: Array(260_000).fill('a') }
+    const fields = { to: 'max', content: { fields: { a: Array(346_000).fill({}) } } }
+    const answers = [
+      await new HttpUser('oli').post('remove-group-members', uids),
+      await new HttpUser('pam').post('send-message', fields)
+    ]
+    expect(answers.map(({ code }) => code)).toEqual(['REQUEST_TOO_LARGE', 'REQUEST_TOO_LARGE'])
+  })
+
+  it('gets few large pages at once, and all messages by their tokens', async () => {
+    const logic = cluster.logicClient()
+    const append = (uid: string, body: string) => logic.append({ uid, to: 'writer', body })
+    await Promise.all(Array.from({ length: 24 }, () => append('quin', 'a'.repeat(65_000))))
+    await Promise.all(Array.from({ length: 6 }, () => append('ray', '\u0001'.repeat(65_000))))
+    const ray = new HttpUser('ray')
+    const pages = Array.from({ length: 40 }, () => ray.post('list-messages', { to: 'writer' }))
+
+    const quin = new HttpUser('quin')
+    const newer = await quin.call('list-messages', { to: 'writer' })
+    const older = await quin.call('list-messages', { to: 'writer', pageToken: newer.nextPageToken })
+    expect(older.messages.length + newer.messages.length).toBe(24)
+    expect([older.messages[0].msgid, older.nextPageToken]).toEqual([1, undefined])
+    expect((await api.listMessages({ uid: 'quin', to: 'writer' })).messages).toHaveLength(24)
+
+    const codes = (await Promise.all(pages)).map(({ code }) => code)
+    expect(new Set(codes)).toEqual(new Set([undefined, 'RATE_LIMITED']))
+  })
+
   it('reads and leaves a group of another tenant, but does not write to it', async () => {
     const group = 'before-isolation'
     await api.createGroup({ group, owner: 'ora', members: ['acme-pia'] })

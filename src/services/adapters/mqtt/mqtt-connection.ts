@@ -4,7 +4,7 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { Log } from '../../../base/ports.ts'
 import type { FailureLog } from '../../../net/failure-log.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
-import { workOfValue } from '../../../protocol/work/work.ts'
+import { prices, workOfValue } from '../../../protocol/work/work.ts'
 import { type CallWork, uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ClientWire } from './client-wire.ts'
 import {
@@ -142,7 +142,7 @@ export class MqttConnection implements ClientWire {
   #work(packet: object, task: () => Promise<void>): void {
     const charged = this.#env.budgets.run(this.#request!.uid, async work => {
       this.#lastWork = work
-      work.debit(workOfValue(packet))
+      work.debit(workOfValue(packet, prices.requestValue))
       await work.pace()
       if (this.#phase !== 'closed') await task()
     })

@@ -144,7 +144,7 @@ export class ServiceRoutes {
   ): Promise<unknown> {
     const { bytes, values } = jsonSizeOf(request)
     this.#callers.accountOf(caller).meterInput()(bytes)
-    work.debit(bytes + values * prices.value)
+    work.debit(bytes + values * prices.requestValue)
     try {
       return await work.run(async () => {
         await work.pace()

@@ -15,6 +15,13 @@ export interface AccountLimits {
   readonly metrics?: Metrics
 }
 
+/**
+ * An actor who has used this share of the capacity of its bucket pauses after each full turn.
+ * Otherwise a burst would be in each of the turns that the message of another user needs.
+ */
+const burstShare = 1 / 4
+const burstPauseMs = 5
+
 /** A call, as its account schedules it. */
 export interface Scheduled {
   /** Rises with the time of arrival. */
@@ -109,7 +116,14 @@ export class Account {
   readonly wake = (): void => {
     if (this.#isTurnScheduled) return
     this.#isTurnScheduled = true
-    setImmediate(this.#nextTurn)
+    setImmediate(this.#endTurn)
+  }
+
+  readonly #endTurn = (): void => {
+    const { work, turnBytes } = this.#limits
+    const isInBurst = this.#bucket.tokens < (1 - burstShare) * work.capacity
+    if (isInBurst && this.#turnBytes >= turnBytes) setTimeout(this.#nextTurn, burstPauseMs)
+    else this.#nextTurn()
   }
 
   /** It serves one call, because the work of a step is known only afterwards. */

@@ -91,7 +91,7 @@ describe('the budget of a user', () => {
     call('eve', 'batch', () =>
       Promise.all(numbers.map(i => chargedRequest(true, async () => sent.push(i))))
     )
-    await pass(3_000)
+    await pass(10_000)
     expect(sent).toEqual(numbers)
   })
 

@@ -5,7 +5,7 @@ import { type WorkMeter, workOfValue } from '../../../protocol/work/work.ts'
 import type { Account, Scheduled } from './account.ts'
 
 /** The price of a request of a service to a set, in addition to the work that its answer states. */
-export const stepBytes = 2 * 1024
+export const stepBytes = 4 * 1024
 /** A call that has not begun after this time is refused. */
 export const waitMaxMs = 2_000
 

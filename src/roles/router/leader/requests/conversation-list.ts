@@ -27,6 +27,8 @@ type Answer = PayloadOf<'CONVERSATIONS_OK'>
 export const conversationsMax = 200
 /** Size of a conversation in an answer, without the body of its message. */
 const overheadBytes = 320
+/** Conversations that one step of a page reads. */
+const stepConversations = 32
 const typicalPositionBytes = 160
 
 /** Reads the sessions of a user in the order of their newest content messages, in pages. */
@@ -59,10 +61,11 @@ export class ConversationList {
     }
     const conversations: Answer['conversations'] = []
     const { work } = this.#parts
-    const startBytes = work.bytes
+    const startBytes = work.ofRequest
     let bytes = 0
     let passed = 0
     for (; passed < Math.min(size, following.length); passed++) {
+      if (passed > 0 && passed % stepConversations === 0) yield
       const { session } = following[passed]!
       const participant = listedParticipant(this.#parts, uid, session)
       const preview = participant?.preview(this.#parts.rows)
@@ -75,7 +78,7 @@ export class ConversationList {
       const stored = this.#preview(row, preview.msgid, preview.atMs)
       const message = messageViewOf(this.#parts, row, uid).show(stored)
       bytes += overheadBytes + messageBytes(message)
-      const isFull = Math.max(bytes, work.bytes - startBytes) > this.#limits.pageBytes
+      const isFull = Math.max(bytes, work.ofRequest - startBytes) > this.#limits.pageBytes
       if (conversations.length > 0 && isFull) break
       const state = shownState(this.#parts, uid, participant)
       const group = participant.summary(stored)

@@ -10,16 +10,13 @@ import { prices } from '../../../../protocol/work/work.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
-import { allMessages } from '../../state/participants/pair-participant.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
-import { isPiece } from '../../state/retention/bases.ts'
 import type { Admission, RouterParts } from '../admission.ts'
-import { readBase } from '../channels/base-pieces.ts'
 import { checkAppend } from '../conversations/append-check.ts'
 import { findAddRefusals, readPins, readReactions } from '../conversations/conversation-reads.ts'
 import type { OrderBuilder } from '../conversations/order-builder.ts'
 import type { OrderCache } from '../conversations/order-cache.ts'
-import { participantOf, privacyOf } from '../conversations/user-views.ts'
+import { privacyOf } from '../conversations/user-views.ts'
 import type { Receipts } from '../delivery/receipts.ts'
 import { userDataOf } from '../erasure/user-data.ts'
 import { GroupReads } from '../groups/group-reads.ts'
@@ -27,7 +24,7 @@ import { listMentions, listThreads, readThread } from '../groups/thread-requests
 import { type Proposals, refusalCode } from '../proposals.ts'
 import { checkRecordNames, findLocalRecords, readRecords } from '../records/record-reads.ts'
 import type { Replies } from '../replies.ts'
-import { extentOf, withArchive } from '../retention/archived-history.ts'
+import { extentOf } from '../retention/archived-history.ts'
 import { ArchivedTargets } from '../retention/archived-targets.ts'
 import { checkRetention, retentionOf } from '../retention/policy-requests.ts'
 import type { StorageQuota } from '../retention/storage-quota.ts'
@@ -40,6 +37,7 @@ import { DeviceSync } from '../sync/device-sync.ts'
 import { MessagePages } from '../sync/message-pages.ts'
 import { Contacts } from './contacts.ts'
 import { ConversationList, placeOf } from './conversation-list.ts'
+import { HistoryAnswers } from './history-answers.ts'
 import { slotNames } from './slot-names.ts'
 
 const readKinds = [
@@ -71,8 +69,9 @@ const readKinds = [
   'RECORDS_FIND',
   'RECORDS_READ'
 ] as const
-/** Reads that may examine all sessions of a user or a whole roster, or wait for the disk. */
+/** Reads that may examine many sessions, members or messages, or wait for the disk. */
 const longKinds = [
+  'HISTORY_READ',
   'GROUP_MEMBERS',
   'THREADS',
   'MENTIONS',
@@ -132,7 +131,7 @@ export class Reads {
   readonly #proposals: Proposals
   readonly #receipts: Receipts
   readonly #storage: StorageQuota
-  readonly #pages: MessagePages
+  readonly #history: HistoryAnswers
   readonly #sync: DeviceSync
   readonly #conversations: ConversationList
   readonly #contacts: Contacts
@@ -160,8 +159,9 @@ export class Reads {
     this.#proposals = proposals
     this.#receipts = receipts
     this.#storage = handlers.storage
-    this.#pages = new MessagePages(parts, limits)
-    this.#sync = new DeviceSync(handlers, this.#pages)
+    const pages = new MessagePages(parts, limits)
+    this.#history = new HistoryAnswers(handlers, pages)
+    this.#sync = new DeviceSync(handlers, pages)
     this.#conversations = new ConversationList(
       parts,
       limits,
@@ -359,6 +359,7 @@ export class Reads {
   }
 
   #steps(from: EndpointId, request: LongRead): NonNullable<DueRead['rest']> {
+    if (request.kind === 'HISTORY_READ') return this.#history.answer(from, request.payload)
     if (request.kind === 'SYNC') return this.#sync.answer(request.payload)
     if (request.kind === 'CONVERSATIONS') return this.#conversations.page(request.payload)
     if (request.kind === 'RECORDS_READ') return readRecords(this.#parts, from, request.payload)
@@ -504,9 +505,6 @@ export class Reads {
       case 'ONLINE':
         this.#replies.ok(from, request, 'ONLINE_OK', this.#contacts.online(request.payload))
         return
-      case 'HISTORY_READ':
-        this.#answerHistory(from, request)
-        return
       case 'RETENTION':
         this.#answer(from, request, retentionOf(this.#parts, this.#limits, request.payload))
         return
@@ -588,59 +586,6 @@ export class Reads {
       this.#targets.fetch(payload, found =>
         answer(typeof found === 'string' ? found : check(found))
       )
-  }
-
-  #answerHistory(from: EndpointId, request: Packet<'HISTORY_READ'>): void {
-    const stored = this.#history(from, request.payload)
-    if (typeof stored === 'string' || isFrom(from, 'router')) {
-      this.#answer(from, request, stored)
-      return
-    }
-    const limit = Math.min(request.payload.limit, this.#limits.pageMessages)
-    const wanted = { ...request.payload, limit, limitBytes: this.#limits.pageBytes }
-    const answer = this.#answerLater(from, request)
-    withArchive(this.#parts, wanted, stored, page => answer(page ?? 'ARCHIVE_UNAVAILABLE'))
-  }
-
-  /**
-   * Other routers get the messages as they are stored. Back ends that act for no user read all
-   * messages of a group.
-   */
-  #history(
-    caller: EndpointId,
-    request: PayloadOf<'HISTORY_READ'>
-  ): PayloadOf<'HISTORY_READ_OK'> | ErrorCode {
-    const { uid, session, from, limit } = request
-    const { machine, rows } = this.#parts
-    const { pageBytes } = this.#limits
-    const row = machine.sessions.get(rows, this.#routes.homeSlot(session), session)
-    const stale = machine.ownership.state(rows, row.slot) !== 'owned'
-    if (isFrom(caller, 'router')) {
-      const base = readBase(this.#parts, row, request, pageBytes)
-      // Before the last piece, a message only keeps the gap open.
-      const count = base !== undefined && isPiece(base) ? 1 : limit
-      return { ...this.#pages.ofCopy(row, from, count), stale, ...(base && { base }) }
-    }
-    const reader =
-      uid === ''
-        ? {
-            row,
-            latest: row.latest,
-            readable: allMessages,
-            received: allMessages,
-            member: undefined
-          }
-        : participantOf(this.#parts, row, uid)
-    if (reader === undefined) {
-      // The join may be on its way to the copy.
-      if (stale) return { session, first: 0, latest: 0, messages: [], stale, readable: [] }
-      return machine.groups.info(rows, row).version === 0 ? 'GROUP_NOT_FOUND' : 'NOT_MEMBER'
-    }
-    const ranges = request.received ? reader.received : reader.readable
-    const { page } = this.#pages.ofUser(uid, reader, ranges, from, limit, pageBytes)
-    if (reader.member === undefined) return { ...page, stale }
-    const readable = ranges.map(range => ({ ...range, to: Math.min(range.to, reader.latest) }))
-    return { ...page, stale, readable }
   }
 
   #lookup(uids: readonly string[]): PayloadOf<'LOOKUP_OK'> {

@@ -173,7 +173,7 @@ function* searchIn(
     const next = yield* verify(sessions, after, found, results)
     return results.answer(next, results.isPartial || found.hasGaps)
   }
-  return results.answer(yield* scan(sessions, after, results), needsArchive)
+  return results.answer(yield* scan(parts, sessions, after, results), needsArchive)
 }
 
 /** Undefined if the archive has failed. */
@@ -303,13 +303,21 @@ interface Head extends SearchPosition {
 
 /** Merges the stored timelines by time. @returns where the next page begins. */
 function* scan(
+  { machine }: RouterParts,
   sessions: readonly SearchedSession[],
   after: SearchPosition | undefined,
   results: Results
 ): Generator<undefined, SearchPosition | undefined> {
+  /** The message that was read last, and the entry that was applied then. */
+  let last: { readonly head: Head; readonly message: Message; readonly index: number } | undefined
   const headOf = (source: SearchedSession, place: SearchPosition | undefined): Head | undefined => {
     const message = source.following(place)
-    return message && { ...source.placeOf(message), source }
+    last = message && {
+      head: { ...source.placeOf(message), source },
+      message,
+      index: machine.index
+    }
+    return last?.head
   }
   const heads: Head[] = []
   for (const source of sessions) {
@@ -321,8 +329,9 @@ function* scan(
   for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
     yield
     const { source } = head
-    // It is read again, because it may have been recalled during the pause.
-    const stored = source.read(head.msgid)
+    // An entry may have recalled it during the pause.
+    const isKnown = last?.head === head && last.index === machine.index
+    const stored = isKnown ? last!.message : source.read(head.msgid)
     if (stored !== undefined) results.examine(source, source.view.show(stored))
     const next = headOf(source, head)
     if (next !== undefined) {

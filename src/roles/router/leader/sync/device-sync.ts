@@ -91,7 +91,7 @@ export class DeviceSync {
       if (work.ofRequest - startBytes >= partWorkBytes) return answerOf(found, next, work)
       yield
       next++
-      if (cursor !== undefined) this.#compare(found, request, session, cursor)
+      if (cursor !== undefined) yield* this.#compare(found, request, session, cursor)
       if (found.more && found.roomBytes <= 0) break
     }
     return answerOf(found, 0, work)
@@ -119,7 +119,7 @@ export class DeviceSync {
     if (recent.sessions === undefined) return false
     for (const session of new Set([...recent.sessions, ...recent.groups])) {
       yield
-      this.#compare(found, request, session, 0)
+      yield* this.#compare(found, request, session, 0)
     }
     found.startMs = start.startMs
     return true
@@ -189,7 +189,12 @@ export class DeviceSync {
    * message.
    * It reports that cursor only if the session also has a head.
    */
-  #compare(found: Found, request: Request, session: string, reported: number): void {
+  *#compare(
+    found: Found,
+    request: Request,
+    session: string,
+    reported: number
+  ): Generator<void, void> {
     const { uid, fromNewest, startMs } = request
     const participant = listedParticipant(this.#ports.parts, uid, session)
     if (participant === undefined) return
@@ -211,7 +216,7 @@ export class DeviceSync {
       // A page has one period of membership. Its `first` moves the cursor to that period.
       const { from, to } = participant.received.find(period => period.to > skipped)!
       const next = { from: skipped > cursor ? Math.max(from, skipped + 1) : from, to }
-      const read = this.#read(found, request, participant, next, cursor)
+      const read = yield* this.#read(found, request, participant, next, cursor)
       found.pages.push(read.page)
       found.roomBytes -= read.bytes
       found.more ||= !read.whole
@@ -219,13 +224,13 @@ export class DeviceSync {
   }
 
   /** A passive device gets summaries of a large group, unless it shows it and lacks little. */
-  #read(
+  *#read(
     found: Found,
     request: Request,
     participant: Participant,
     range: MsgidRange,
     cursor: number
-  ): ReadPage {
+  ): Generator<void, ReadPage> {
     const { parts, limits } = this.#ports
     const { uid, shown } = request
     const { row, latest, member } = participant
@@ -235,7 +240,7 @@ export class DeviceSync {
       (shown.includes(row.session) && latest - from < groupLimits.missedMessages) ||
       !(member && parts.machine.groups.info(parts.rows, row).isLarge)
     if (wantsAll) {
-      return this.#pages.ofUser(
+      return yield* this.#pages.ofUserInSteps(
         uid,
         participant,
         [range],

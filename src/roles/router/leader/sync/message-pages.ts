@@ -17,6 +17,9 @@ import type { SessionRoute } from '../session-routes.ts'
 /** Size of a message in an answer, without its body. */
 export const messageOverheadBytes = 160
 
+/** Messages that one step of a long page reads. */
+const stepMessages = 128
+
 /**
  * `bytes`: the size of the page, or the work on its rows if that is more. `whole`: the page ends
  * with the latest message.
@@ -116,5 +119,60 @@ export class MessagePages {
     const first = page.first && Math.max(Math.min(page.first, latest + 1), ranges[0]!.from)
     const shown = { session: row.session, first, latest, messages }
     return { page: shown, bytes, whole: whole && ranges.at(-1)!.to >= latest }
+  }
+
+  /**
+   * The same in steps, between which entries may be applied. The page ends with the latest message
+   * of its first step, so it shows at least the amendments up to its `latest`.
+   */
+  *ofUserInSteps(
+    uid: string,
+    participant: Pick<Participant, 'row' | 'latest'>,
+    ranges: readonly MsgidRange[],
+    from: number,
+    limit: number,
+    limitBytes: number
+  ): Generator<undefined, ReadPage> {
+    const { machine, rows } = this.#parts
+    const { slot, session } = participant.row
+    const { latest } = participant
+    const count = Math.min(limit, this.#limits.pageMessages)
+    let read = this.ofUser(
+      uid,
+      participant,
+      ranges,
+      from,
+      Math.min(count, stepMessages),
+      limitBytes
+    )
+    const { page } = read
+    const { messages } = page
+    const known = ranges.map(range => ({ ...range, to: Math.min(range.to, latest) }))
+    let { bytes, whole } = read
+    for (
+      let full = stepMessages;
+      !whole && messages.length === full && full < count;
+      full += stepMessages
+    ) {
+      yield
+      const now = { row: machine.sessions.get(rows, slot, session), latest }
+      const next = messages.at(-1)!.msgid + 1
+      read = this.ofUser(
+        uid,
+        now,
+        known,
+        next,
+        Math.min(count - full, stepMessages),
+        limitBytes - bytes
+      )
+      // Messages that have expired meanwhile would leave a gap.
+      if (read.page.first > next) break
+      // Only the first message of the whole page may exceed its size.
+      if (read.page.messages.length === 1 && bytes + read.bytes > limitBytes) break
+      messages.push(...read.page.messages)
+      bytes += read.bytes
+      whole = read.whole
+    }
+    return { page, bytes, whole }
   }
 }

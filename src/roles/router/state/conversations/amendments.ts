@@ -92,6 +92,7 @@ export class Amendments {
       version: 1,
       move: 'derived',
       extraBytes: row => 200 + 48 * row.edits.length + 80 * row.reactionCount,
+      isScanned: true,
       blank: key => ({
         key,
         dirty: false,

@@ -12,12 +12,19 @@ interface ListRow<T> extends Row {
 export class ListTable<T> {
   readonly #table: SlotTable<ListRow<T>>
 
-  constructor(catalog: RowCatalog, name: string, move: 'derived' | 'copied', item: Field<T>) {
+  constructor(
+    catalog: RowCatalog,
+    name: string,
+    move: 'derived' | 'copied',
+    item: Field<T>,
+    { isScanned = false } = {}
+  ) {
     const field = list(item)
     this.#table = new SlotTable<ListRow<T>>(catalog, {
       name,
       version: 1,
       move,
+      isScanned,
       extraBytes: row => (typeof row.items[0] === 'number' ? 8 : 100) * row.items.length,
       blank: key => ({ key, dirty: false, items: [] }),
       read: (row, reader) => Object.assign(row, { items: field.read(reader) }),

@@ -54,6 +54,8 @@ export type CachedRowKind<T extends Row> = RowFormat & {
    * have only a few numbers needs none.
    */
   extraBytes?(row: T): number
+  /** Its users go through all of it, so a use costs as much work as its decoding. */
+  readonly isScanned?: boolean
   /** The value of a row that is not stored. */
   blank(key: string): T
   read(row: T, reader: ByteReader): void

@@ -29,6 +29,8 @@ abstract class RowTable<T extends Row> implements RowCache {
   protected readonly kind: CachedRowKind<T>
   readonly #catalog: RowCatalog
   readonly #work: RowWork
+  /** Of the memory of a row in the cache, for each use. */
+  readonly #pricePerByte: number
   #young = new Map<string, T>()
   #old = new Map<string, T>()
   /** The touched rows, as a list through `live.next`. */
@@ -39,12 +41,13 @@ abstract class RowTable<T extends Row> implements RowCache {
     this.kind = kind
     this.#catalog = catalog
     this.#work = catalog.work
+    this.#pricePerByte = kind.isScanned ? prices.convertedByte : prices.cachedByte
   }
 
   protected cached(id: string): T | undefined {
     const row = this.#young.get(id) ?? this.#renew(id)
     if (row === undefined) return undefined
-    this.#work.bytes += prices.cachedRow + row.live!.sizeBytes * prices.cachedByte
+    this.#work.bytes += prices.cachedRow + row.live!.sizeBytes * this.#pricePerByte
     return row
   }
 

@@ -71,7 +71,7 @@ export class Threads {
   readonly #omitted: ListTable<number>
 
   constructor(catalog: RowCatalog) {
-    this.replies = new ListTable(catalog, 'thread-replies', 'derived', reply)
+    this.replies = new ListTable(catalog, 'thread-replies', 'derived', reply, { isScanned: true })
     this.involvements = new ListTable(catalog, 'thread-involvements', 'derived', involvement)
     this.marks = new ListTable(catalog, 'thread-marks', 'copied', mark)
     this.mentions = new ListTable(catalog, 'group-mentions', 'derived', mention)

@@ -5813,7 +5813,7 @@ export const ServerApi: GenService<{
   },
   /**
    * Returns the online state and the connected devices of up to 500 users, also of users who hide
-   * their state from their contacts. Each user counts for the rate limit.
+   * their state from their contacts.
    *
    * @generated from rpc ringset.api.v1.ServerApi.GetUsers
    */
@@ -5845,7 +5845,7 @@ export const ServerApi: GenService<{
     output: typeof CheckUserResponseSchema;
   },
   /**
-   * Returns the profiles of up to 500 users. Each user counts for the rate limit.
+   * Returns the profiles of up to 500 users.
    *
    * @generated from rpc ringset.api.v1.ServerApi.GetProfiles
    */
@@ -6033,8 +6033,7 @@ export const ServerApi: GenService<{
     output: typeof DoneSchema;
   },
   /**
-   * Lists the built-in accounts and the users of the identity provider, by uid. A page counts as
-   * 100 calls.
+   * Lists the built-in accounts and the users of the identity provider, by uid.
    *
    * @generated from rpc ringset.api.v1.ServerApi.ListAccounts
    */
@@ -6140,7 +6139,7 @@ export const ServerApi: GenService<{
   },
   /**
    * Appends messages with their original times. It skips those up to the last imported position.
-   * Each message counts for the rate limit. Fails with CONVERSATION_IN_USE after a live message.
+   * Fails with CONVERSATION_IN_USE after a live message.
    *
    * @generated from rpc ringset.api.v1.ServerApi.ImportMessages
    */

@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest'
+import { packagePath } from '../../src/config/package-path.ts'
+import { searchCosts, worstOf } from '../support/costs/search.ts'
+
+/**
+ * What one user may cause in a second, by any request that is sent as often as its charges allow.
+ * If an operation exceeds one of these, make it cheaper, or count its work where it is done.
+ */
+const ceilings = {
+  allocatedBytes: 96 * 1024 * 1024,
+  rowsRead: 40_000,
+  answerBytes: 2.5 * 1024 * 1024
+} as const
+
+it('no request of a user causes much more work than it is charged', async () => {
+  const program = packagePath('dist', 'bin', 'ringset.js')
+  const only = new RegExp(process.env.RINGSET_PROBES ?? '')
+  const findings = await searchCosts({ program, isCounting: true, only })
+  for (const [column, ceiling] of Object.entries(ceilings) as [keyof typeof ceilings, number][]) {
+    console.table(worstOf(findings, column, 10))
+    const above = findings.filter(finding => !(finding[column] <= ceiling))
+    expect.soft(worstOf(above, column, 20), column).toEqual({})
+  }
+  const failed = findings.filter(({ outcome }) => /INTERNAL|TIMEOUT|closed/.test(outcome))
+  expect.soft(failed.map(({ probe, outcome }) => `${probe.name}: ${outcome}`)).toEqual([])
+  // Otherwise the probes do not reach the hostile state, or the counting is broken.
+  expect(Math.max(...findings.map(({ rowsRead }) => rowsRead))).toBeGreaterThan(1_000)
+}, 1_200_000)

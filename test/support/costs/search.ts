@@ -1,0 +1,212 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { dataFolder } from '../../../src/config/data-folder.ts'
+import { botLimits } from '../../../src/services/features/bots/bots.ts'
+import {
+  allocatedBytes,
+  type Inspected,
+  inspectNode
+} from '../../../src/verify/bench/counts/inspected.ts'
+import type { TestCluster } from '../test-cluster.ts'
+import { startTarget } from './hostile-state.ts'
+import { type Answer, Attack, type Port, type Probe } from './probes.ts'
+
+/** What one probe causes in each second, if the attacker sends it as often as the limits allow. */
+export interface Finding {
+  readonly probe: Probe
+  readonly outcome: string
+  readonly requests: number
+  readonly cpuMs: number
+  readonly rowsRead: number
+  readonly answerBytes: number
+  /** 0 unless it is counted. */
+  readonly allocatedBytes: number
+  /** Not per second: the longest time in which the node served no one else. */
+  readonly stretchMs: number
+}
+
+/** The default limits of a user, per second. The search turns them off, and counts the charges. */
+const allowed = { workBytes: 2 * 1024 * 1024, sentBytes: 64 * 1024 }
+const callsPerSecond: Partial<Record<Port, number>> = {
+  http: botLimits.callsPerSecond,
+  grpc: botLimits.callsPerSecond,
+  entry: 20
+}
+const withoutLimits = {
+  limits: { readBytesPerSecondPerUser: 0, sendBytesPerSecondPerUser: 0 },
+  entry: { requestsPerMinutePerUser: 1_000_000 }
+}
+
+/** These destroy what other probes need, so they run last, in this order. */
+const destructive = [
+  /remove/,
+  /recall/,
+  /RETENTION|SETTINGS/,
+  /leave-group|dissolve/,
+  /DELETE.*devices|logout|sign-out/
+]
+
+/** A probe is repeated until it has taken this time, at most this often. */
+const repeatMs = 40
+const repeatsMax = 24
+
+export const inspect = (test: TestCluster): Promise<Inspected> =>
+  inspectNode(dataFolder(test.directory).nodeLogFile('n1'))
+
+/** What a node has used since the previous reading. */
+export interface Usage {
+  readonly cpuMs: number
+  readonly stretchMs: number
+  readonly rssBytes: number
+}
+
+/**
+ * Runs in the node, and measures its main thread by the scheduler of Linux. A stretch is the time
+ * between two calls of a fast timer, without the time in which other processes had the processor.
+ */
+const usageMeter = `(() => {
+  const { readFileSync } = process.getBuiltinModule('node:fs')
+  const read = () => {
+    const [ran, waited] = readFileSync('/proc/thread-self/schedstat', 'latin1').split(' ')
+    return { cpuMs: ran / 1e6, ownMs: performance.now() - waited / 1e6 }
+  }
+  let last = read()
+  let usage = { startMs: last.cpuMs, stretchMs: 0, rssBytes: 0 }
+  setInterval(() => {
+    const now = read()
+    usage.stretchMs = Math.max(usage.stretchMs, now.ownMs - last.ownMs)
+    last = now
+  }, 2).unref()
+  const sample = () => { usage.rssBytes = Math.max(usage.rssBytes, process.memoryUsage.rss()) }
+  setInterval(sample, 100).unref()
+  globalThis.takeUsage = () => {
+    sample()
+    last = read()
+    const taken = { ...usage, cpuMs: last.cpuMs - usage.startMs }
+    usage = { startMs: last.cpuMs, stretchMs: 0, rssBytes: 0 }
+    return taken
+  }
+})()`
+
+/** Returns the function that reads the usage of the node. */
+export async function meterUsage(node: Inspected): Promise<() => Promise<Usage>> {
+  const evaluate = async (expression: string) => {
+    const answer = await node.post('Runtime.evaluate', { expression, returnByValue: true })
+    return (answer as { result: { value: Usage } }).result.value
+  }
+  await evaluate(usageMeter)
+  return () => evaluate('takeUsage()')
+}
+
+async function countersOf(test: TestCluster) {
+  const { metrics } = await test.cluster.control.node('n1').status()
+  return {
+    workBytes: metrics.user_work_bytes_total ?? 0,
+    sentBytes: metrics.user_sent_bytes_total ?? 0,
+    rowsRead: metrics.router_rows_read_total ?? 0
+  }
+}
+
+/** Sends a probe until the limit of calls, which cannot be turned off, lets it pass. */
+async function sendAdmitted(probe: Probe): Promise<Answer> {
+  for (let attempt = 0; ; attempt++) {
+    const answer = await probe.send()
+    if (answer.outcome !== 'RATE_LIMITED' || attempt === 1 || probe.port === 'entry') return answer
+    await pause(Math.min(answer.retryAfterMs, 1_000))
+  }
+}
+
+export interface SearchOptions {
+  readonly program: string
+  /** Counts allocations, and measures no times. */
+  readonly isCounting: boolean
+  readonly only?: RegExp
+}
+
+/** Runs each probe against a node with hostile state: see docs/internals/testing.md. */
+export async function searchCosts({
+  program,
+  isCounting,
+  only
+}: SearchOptions): Promise<Finding[]> {
+  const { test, target, close } = await startTarget(program, withoutLimits)
+  const attack = new Attack(target)
+  const node = await inspect(test)
+  try {
+    const untimed = async () => ({ cpuMs: 0, stretchMs: 0 })
+    const takeUsage = isCounting ? untimed : await meterUsage(node)
+    const counter = isCounting ? allocatedBytes : undefined
+    const measure = async (probe: Probe): Promise<Finding> => {
+      // The first request fills the caches, and lets V8 compile its code.
+      let answer = await sendAdmitted(probe)
+      const before = await countersOf(test)
+      await counter?.start(node)
+      await takeUsage()
+      const sums = { requests: 0, sentBytes: 0, answerBytes: 0 }
+      const most = probe.port in callsPerSecond ? repeatsMax / 8 : repeatsMax
+      for (const endMs = performance.now() + repeatMs; sums.requests < most; ) {
+        answer = await sendAdmitted(probe)
+        sums.requests++
+        sums.sentBytes += answer.sentBytes
+        sums.answerBytes += answer.answerBytes
+        if (performance.now() > endMs) break
+      }
+      const { cpuMs, stretchMs } = await takeUsage()
+      const bytes = (await counter?.stop(node)) ?? 0
+      const after = await countersOf(test)
+      const rate = callsPerSecond[probe.port]
+      const sentBytes = rate
+        ? sums.sentBytes - 1024 * sums.requests
+        : after.sentBytes - before.sentBytes
+      const seconds = Math.max(
+        rate ? sums.requests / rate : 0,
+        sentBytes / allowed.sentBytes,
+        (after.workBytes - before.workBytes) / allowed.workBytes
+      )
+      return {
+        probe,
+        stretchMs,
+        outcome: answer.outcome,
+        requests: sums.requests / seconds,
+        cpuMs: cpuMs / seconds,
+        rowsRead: (after.rowsRead - before.rowsRead) / seconds,
+        answerBytes: sums.answerBytes / seconds,
+        allocatedBytes: bytes / seconds
+      }
+    }
+    const rankOf = ({ operation }: Probe): number =>
+      destructive.findIndex(names => names.test(operation))
+    const probes = (await attack.probes()).filter(({ name }) => only?.test(name) !== false)
+    const findings: Finding[] = []
+    for (const probe of probes.sort((a, b) => rankOf(a) - rankOf(b)))
+      findings.push(await measure(probe))
+    return findings
+  } finally {
+    node.close()
+    attack.disconnect()
+    await close()
+  }
+}
+
+/** The findings with the highest values of a column, one for each operation, as a table. */
+export function worstOf(
+  findings: readonly Finding[],
+  column: keyof Finding & `${string}${'s' | 'Read'}`,
+  count: number
+) {
+  const sorted = findings.toSorted((a, b) => b[column] - a[column])
+  const keyOf = ({ probe }: Finding): string => `${probe.port} ${probe.operation}`
+  const firsts = sorted.filter(
+    (one, i) => sorted.findIndex(other => keyOf(other) === keyOf(one)) === i
+  )
+  return Object.fromEntries(
+    firsts.slice(0, count).map(({ probe, outcome, ...numbers }) => [
+      probe.name,
+      {
+        outcome,
+        ...Object.fromEntries(
+          Object.entries(numbers).map(([name, value]) => [name, Math.round(value)])
+        )
+      }
+    ])
+  )
+}
