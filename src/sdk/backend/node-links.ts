@@ -21,6 +21,7 @@ import { routeTicker } from '../client/ticker.ts'
 import { nodeAddresses, pemText } from './backend-arguments.ts'
 import { clientCredential } from './client-credential.ts'
 import { FirstTable } from './first-table.ts'
+import { freshId48 } from './fresh-ids.ts'
 
 /** How the calls of a back end reach the routers. */
 export interface BackendLink {
@@ -89,6 +90,8 @@ export class NodeLinks implements BackendLink {
   readonly route: RouteClient
   readonly #ownEndpoint: EndpointId
   #knownRouters = new Set<EndpointId>()
+  /** The endpoints that have an open link. */
+  readonly #linked = new Set<EndpointId>()
   readonly #firstTable: FirstTable
   #closed = false
 
@@ -99,8 +102,8 @@ export class NodeLinks implements BackendLink {
     this.#credential = clientCredential(checked)
     this.deadlineMs = deadlineMs
     this.#firstTable = new FirstTable(addresses.map(address => parseDialed(address).address))
-    const random = new Prng(Math.floor(Math.random() * Number.MAX_SAFE_INTEGER))
-    const bootId = random.id48()
+    const random = new Prng(freshId48())
+    const bootId = freshId48()
     const name = checked.name ?? `logic-client-${randomUUID()}`
     this.#ownEndpoint = `client/${name}`
     const nowMs = (): number => performance.now()
@@ -115,7 +118,11 @@ export class NodeLinks implements BackendLink {
       metrics: noMetrics,
       clock: { nowMs, wallMs: () => Date.now() },
       random,
-      onDial: (address, failure) => this.#firstTable.onDial(address, failure),
+      onDial: (address, failure) => {
+        this.#firstTable.onDial(address, failure)
+        const refusal = this.#finalRefusal()
+        if (refusal !== undefined) this.route.refuseAll(refusal)
+      },
       onHints: hints => {
         for (const hint of hints) this.route.learn(hint)
       },
@@ -123,7 +130,11 @@ export class NodeLinks implements BackendLink {
         traced?.trace.received(to, from, packet)
         this.route.onPacket(from, packet)
       },
-      onPeer: (peer, up) => this.route.onPeer(peer, up)
+      onPeer: (peer, up) => {
+        if (up) this.#linked.add(peer)
+        else this.#linked.delete(peer)
+        this.route.onPeer(peer, up)
+      }
     })
     this.events = new Emitter((event, error) =>
       log.warn('client_listener_failed', { event, error: `${error}` })
@@ -157,6 +168,13 @@ export class NodeLinks implements BackendLink {
     if (this.#closed) throw notSent(closedError())
     if (this.#keeper.view().epoch === 0) await this.#firstTable.wait(this.deadlineMs)
     if (this.#closed) throw closedError()
+    const refusal = this.#finalRefusal()
+    if (refusal !== undefined) throw refusal
+  }
+
+  /** Why no node accepts this client. After a restore, the nodes are of another cluster. */
+  #finalRefusal(): RingsetError | undefined {
+    return this.#linked.size === 0 ? this.#firstTable.finalError() : undefined
   }
 
   async close(): Promise<void> {
@@ -183,7 +201,10 @@ export class NodeLinks implements BackendLink {
       }
     }
     for (const endpoint of this.#knownRouters)
-      if (!present.has(endpoint)) this.#network.forget(endpoint)
+      if (!present.has(endpoint)) {
+        this.#network.forget(endpoint)
+        this.#linked.delete(endpoint)
+      }
     this.#knownRouters = present
     this.route.onTable()
     this.#firstTable.end()
