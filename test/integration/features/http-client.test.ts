@@ -266,13 +266,10 @@ describe('sync', () => {
       return fetch(`${near}/v1/events?device=d`, { headers })
     }
     const token = cluster.token('hasty')
-    const answers = await Promise.all(Array.from({ length: 30 }, () => open(token)))
-    await new HttpUser('hasty', token).sync({ waitSeconds: 0 })
-    const texts = await Promise.all(answers.map(answer => answer.text()))
-    expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200]))
-    expect(texts).toContainEqual(
-      expect.stringMatching(/^retry: \d+\nevent: problem\n.*"retry":true/)
-    )
+    await new HttpUser('hasty', token).post('get-key', { padding: 'a'.repeat(1_000_000) })
+    const refused = await open(token)
+    expect(refused.status).toBe(200)
+    expect(await refused.text()).toMatch(/^retry: \d+\nevent: problem\n.*"retry":true/)
     expect((await open(cluster.token('hasty', -1))).status).toBe(401)
   })
 
