@@ -1,4 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
+import { endOfString } from '../../base/parse-json.ts'
 
 /** Bounds of the structure of a document. The key of an object is not a value. */
 export interface ShapeLimits {
@@ -8,7 +9,6 @@ export interface ShapeLimits {
 
 const quote = 0x22
 const comma = 0x2c
-const backslash = 0x5c
 /** With this bit, a bracket is a brace. */
 const braceBit = 0x20
 const openBrace = 0x7b
@@ -19,16 +19,15 @@ const closeBrace = 0x7d
  * count is exact for a valid text, except that an empty list or object counts twice.
  * Throws REQUEST_TOO_LARGE as soon as a limit is exceeded.
  */
-export function admitJson(bytes: Uint8Array, limits: ShapeLimits): number {
+export function admitJson(json: string, limits: ShapeLimits): number {
   let values = 1
   let depth = 0
-  for (let at = 0; at < bytes.length; at++) {
-    const byte = bytes[at]!
-    if (byte === quote) {
-      for (at++; at < bytes.length && bytes[at] !== quote; at++) if (bytes[at] === backslash) at++
-    } else if ((byte | braceBit) === closeBrace) depth--
-    else if (byte === comma || (byte | braceBit) === openBrace) {
-      if (byte !== comma) depth++
+  for (let at = 0; at < json.length; at++) {
+    const code = json.charCodeAt(at)
+    if (code === quote) at = endOfString(json, at)
+    else if ((code | braceBit) === closeBrace) depth--
+    else if (code === comma || (code | braceBit) === openBrace) {
+      if (code !== comma) depth++
       checkShape(++values, depth, limits)
     }
   }

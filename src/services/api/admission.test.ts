@@ -19,20 +19,21 @@ const fieldsOf = (message: DescMessage): DescMessage['fields'] =>
   )
 
 /** The code of the refusal in each format, or `ok`. */
-function outcomes(schema: DescMessage, request: object, shape = userShape): string[] {
+function outcomes(schema: DescMessage, request: object, shape = userShape): Promise<string[]> {
   const bodies = [
-    [jsonRequests, Buffer.from(JSON.stringify(request))],
+    [jsonRequests(), Buffer.from(JSON.stringify(request))],
     [binaryRequests, Buffer.from(toBinary(schema, fromJson(schema, request as never)))]
   ] as const
-  return bodies.map(([format, body]) => {
-    try {
-      format.admit(schema, body, shape)
-      format.decode(schema, body, {})
-      return 'ok'
-    } catch (error) {
-      return (error as { code: string }).code
-    }
-  })
+  return Promise.all(
+    bodies.map(([format, body]) =>
+      format(schema, body, shape)
+        .then(admitted => admitted.convert({}))
+        .then(
+          () => 'ok',
+          error => error.code
+        )
+    )
+  )
 }
 
 const both = (outcome: string): string[] => [outcome, outcome]
@@ -53,28 +54,39 @@ describe('a request', () => {
     [10_000, userShape, 'REQUEST_TOO_LARGE'],
     [groupLimits.members, keyShape, 'ok'],
     [groupLimits.members + 1, keyShape, 'BAD_REQUEST']
-  ])('with %i uids and the limits %j is %s', (count, shape, outcome) => {
+  ])('with %i uids and the limits %j is %s', async (count, shape, outcome) => {
     const request = { group: 'g', uids: Array(count).fill('a') }
-    expect(outcomes(api.GroupUsersRequestSchema, request, shape)).toEqual(both(outcome))
+    expect(await outcomes(api.GroupUsersRequestSchema, request, shape)).toEqual(both(outcome))
   })
 
-  it('may have the fields of the largest content, and not many more', () => {
+  it('may have the fields of the largest content, and not many more', async () => {
     const wide = (count: number) =>
       Object.fromEntries(Array.from({ length: count }, (_, i) => [i, {}]))
     const deep = (levels: number): object => (levels === 0 ? {} : { a: deep(levels - 1) })
     const of = (fields: object) => outcomes(api.SendMessageRequestSchema, withFields(fields))
-    expect(of(wide(contentLimits.fieldValues))).toEqual(both('ok'))
-    expect(of(deep(contentLimits.fieldDepth))).toEqual(both('ok'))
-    expect(of(wide(contentLimits.fieldValues + 1))).toEqual(both('BAD_REQUEST'))
-    expect(of(deep(40))).toEqual(both('REQUEST_TOO_LARGE'))
+    expect(await of(wide(contentLimits.fieldValues))).toEqual(both('ok'))
+    expect(await of(deep(contentLimits.fieldDepth))).toEqual(both('ok'))
+    expect(await of(wide(contentLimits.fieldValues + 1))).toEqual(both('BAD_REQUEST'))
+    expect(await of(deep(40))).toEqual(both('REQUEST_TOO_LARGE'))
   })
 
-  it('cannot hide fields from the scan behind a wrong wire type', () => {
+  it('cannot hide fields from the scan behind a wrong wire type', async () => {
     // `until_ms` is a varint. The decoder would take the length for its value, and read on.
     const { untilMs, uids } = api.MuteGroupMembersRequestSchema.field
     const hidden = Buffer.from([(untilMs.number << 3) | 2, 3, (uids.number << 3) | 2, 1, 97])
-    expect(() => binaryRequests.admit(api.MuteGroupMembersRequestSchema, hidden, keyShape)).toThrow(
-      /wire type/
+    const admitted = binaryRequests(api.MuteGroupMembersRequestSchema, hidden, keyShape)
+    await expect(admitted).rejects.toThrow(/wire type/)
+  })
+
+  it('cannot hide values from the count behind a charset', async () => {
+    // The character has the byte of a quotation mark.
+    const body = Buffer.from(
+      JSON.stringify({ group: '\u4e22', uids: Array(7_000).fill(0) }),
+      'utf16le'
+    )
+    const format = jsonRequests('application/json; charset=utf-16le')
+    await expect(format(api.GroupUsersRequestSchema, body, userShape)).rejects.toThrow(
+      /6000 values/
     )
   })
 
@@ -87,7 +99,7 @@ describe('a request', () => {
     const text = fc.string({ unit: fc.constantFrom(...'"\\,[]{}a') })
     fc.assert(
       fc.property(fc.array(fc.oneof(text, fc.jsonValue({ maxDepth: 4 }))), value => {
-        expect(admitJson(Buffer.from(JSON.stringify(value)), keyShape)).toBe(count(value))
+        expect(admitJson(JSON.stringify(value), keyShape)).toBe(count(value))
       })
     )
   })

@@ -33,6 +33,7 @@ import {
   secretOf,
   UserCallers
 } from './callers.ts'
+import { refuseCreator, refuseOwn } from './lock-out.ts'
 import type { ApiPorts, Call, Idempotency, Method, Origin } from './method.ts'
 import { methods } from './methods/methods.ts'
 import { refuseMistakenUids } from './mistaken-uids.ts'
@@ -132,7 +133,7 @@ export class Dispatcher {
     const method = described && (methods[name as MethodName] as Method<object, object>)
     if (!described || !method?.confirmation) throw new RingsetError('BAD_REQUEST', 'no such action')
     const { audit, confirmation } = method
-    const given = requestOfJson(described.input, Buffer.from(JSON.stringify(json)))
+    const given = requestOfJson(described.input, JSON.stringify(json))
     const request = method.resolve?.(given) ?? given
     refuseOwn(operator, method, request)
     const api = this.callsOf({ ...operator, hasAuditEntry: true })
@@ -244,8 +245,9 @@ export class Dispatcher {
     const body = await incoming.receive(work, caller.meterInput())
     work.debit(body.length)
     await work.pace()
-    work.debit(prices.requestValue * incoming.requests.admit(described.input, body, caller.shape))
-    const request = incoming.requests.decode(described.input, body, defaults)
+    const admitted = await incoming.requests(described.input, body, caller.shape)
+    work.debit(prices.requestValue * admitted.values)
+    const request = admitted.convert(defaults)
     const idempotencyKey = incoming.header(idempotencyHeader)
     if (actsAs !== undefined) checkAsUser(actsAs, principal, described, request, idempotencyKey)
     const authorization = incoming.header('authorization')
@@ -281,6 +283,7 @@ export class Dispatcher {
     const run = async (): Promise<object> => {
       const isExact = 'exact' in request && request.exact === true
       if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
+      await refuseCreator(call, method, request)
       return await method.run(request, call)
     }
     const title = this.#auditTitle(method, request, caller)
@@ -322,17 +325,6 @@ export class Dispatcher {
     } finally {
       this.#answers.end(owner, id, call.isPartial ? undefined : answer && JSON.stringify(answer))
     }
-  }
-}
-
-/** The last administrator could otherwise lose access. */
-function refuseOwn(
-  { uid }: Pick<Caller, 'uid'>,
-  method: Method<object, object>,
-  request: object
-): void {
-  if (method.locksOut && uid !== undefined && method.names(request).includes(uid)) {
-    throw new RingsetError('FORBIDDEN', 'only another administrator can do this to your account')
   }
 }
 

@@ -17,8 +17,6 @@ const descriptionPath = '/openapi.json'
 /** `Sync` as Server-Sent Events. */
 export const eventsPath = '/v1/events'
 
-const formats = { requests: jsonRequests, answers: jsonAnswers }
-
 /** See `HttpServer.hold`. */
 type Hold = (socket: Socket, forMs: number) => void
 
@@ -42,8 +40,9 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
         method: ServerApi.method.sync,
         header,
         connection: { ...connection, stream },
-        ...formats,
-        receive: async () => queryOf(request)
+        requests: jsonRequests(),
+        answers: jsonAnswers,
+        receive: async () => Buffer.from(queryOf(request))
       })
       const problem = 'problem' in outcome ? outcome.problem : undefined
       // An EventSource never connects again after any status but 200.
@@ -64,7 +63,8 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
         method,
         header,
         connection,
-        ...formats,
+        requests: jsonRequests(header('content-type')),
+        answers: jsonAnswers,
         receive: (_, meter) => readBody(request, meter)
       })
       respond(response, outcome)
@@ -75,9 +75,9 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
 }
 
 /** As JSON. A client that connects again keeps its URL, so the header has the later position. */
-function queryOf({ url = '', headers }: IncomingMessage): Buffer {
+function queryOf({ url = '', headers }: IncomingMessage): string {
   const fields = Object.fromEntries(new URLSearchParams(url.slice(eventsPath.length)))
-  return Buffer.from(JSON.stringify({ ...fields, since: headers['last-event-id'] || fields.since }))
+  return JSON.stringify({ ...fields, since: headers['last-event-id'] || fields.since })
 }
 
 /** Any content type is accepted: a browser cannot send the key without a preflight request. */

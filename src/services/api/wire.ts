@@ -11,6 +11,9 @@ import {
   toBinary
 } from '@bufbuild/protobuf'
 import { RingsetError } from '../../base/errors.ts'
+import { parseExactJson } from '../../base/parse-json.ts'
+import { textOfBody } from '../../net/body-text.ts'
+import { StreamMessageRequestSchema } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type Fields, isStruct } from '../../net/rpc/plain.ts'
 import { withBase64 } from '../../protocol/content/content-json.ts'
 import { admitJson, type ShapeLimits } from '../../protocol/work/json-shape.ts'
@@ -19,32 +22,46 @@ import { admitBinary, admitParsed, checkItems, rulesOf } from './admission.ts'
 /** Values for the texts that a request omits, by their names. */
 export type Defaults = Readonly<Record<string, string>>
 
-/** How a port encodes requests. */
-export interface RequestFormat {
-  /** Returns the number of values, before `decode`. Throws REQUEST_TOO_LARGE and BAD_REQUEST. */
-  admit(schema: DescMessage, body: Buffer, limits: ShapeLimits): number
-  decode(schema: DescMessage, body: Buffer, defaults: Defaults): Fields
+/** A request whose structure is within the limits. */
+export interface AdmittedRequest {
+  readonly values: number
+  /** Throws BAD_REQUEST. */
+  convert(defaults: Defaults): Fields
 }
 
-export const jsonRequests: RequestFormat = {
-  admit: (_, body, limits) => admitJson(body, limits),
-  decode: requestOfJson
+/** How a port encodes requests. Rejects with REQUEST_TOO_LARGE and BAD_REQUEST. */
+export type RequestFormat = (
+  schema: DescMessage,
+  body: Buffer,
+  limits: ShapeLimits
+) => Promise<AdmittedRequest>
+
+/** @param contentType the header, which may name a charset. */
+export function jsonRequests(contentType?: string): RequestFormat {
+  return async (schema, body, limits) => {
+    const json = await textOfBody(body, contentType)
+    const values = admitJson(json, limits)
+    return { values, convert: defaults => requestOfJson(schema, json, defaults) }
+  }
 }
 
-export const binaryRequests: RequestFormat = {
-  admit: (schema, body, limits) => wellFormed(() => admitBinary(schema, body, limits)),
-  decode: requestOfBinary
+export const binaryRequests: RequestFormat = async (schema, body, limits) => {
+  const values = wellFormed(() => admitBinary(schema, body, limits))
+  return { values, convert: defaults => requestOfBinary(schema, body, defaults) }
 }
 
-const utf8 = new TextDecoder('utf-8', { fatal: true })
 const shownChars = 300
 
 /** Throws BAD_REQUEST. An empty body is an empty object. */
-export function requestOfJson(schema: DescMessage, body: Buffer, defaults?: Defaults): Fields {
+export function requestOfJson(schema: DescMessage, json: string, defaults?: Defaults): Fields {
   return checked(schema, defaults, () => {
-    const json = JSON.parse(utf8.decode(body) || '{}')
-    admitParsed(schema, json)
-    return fromJson(schema, json)
+    const given = parseExactJson(json || '{}') as JsonObject | null
+    admitParsed(schema, given)
+    if (schema !== StreamMessageRequestSchema || typeof given?.text !== 'string') {
+      return fromJson(schema, given)
+    }
+    // A piece may begin or end with half of a surrogate pair, which `fromJson` refuses.
+    return Object.assign(fromJson(schema, { ...given, text: '' }), { text: given.text })
   })
 }
 
@@ -92,8 +109,19 @@ function plainMessage(schema: DescMessage, message: Message, path: string): Fiel
   return Object.fromEntries(entries)
 }
 
+/** A `Struct` holds doubles, so the sender's library may have rounded a 64-bit integer already. */
+function hasLongInteger(struct: unknown): boolean {
+  if (typeof struct === 'object') return Object.values(struct ?? {}).some(hasLongInteger)
+  const size = typeof struct === 'number' ? Math.abs(struct) : 0
+  return size > Number.MAX_SAFE_INTEGER && size <= 2 ** 64
+}
+
 function plainValue(field: DescField, value: unknown, name: string): unknown {
-  if (value === undefined || isStruct(field)) return value
+  if (value === undefined) return value
+  if (isStruct(field)) {
+    if (!hasLongInteger(value)) return value
+    throw malformed(`${name} has an integer above 2^53 − 1; send it as a string`)
+  }
   if (field.message !== undefined) return plainMessage(field.message, value as Message, `${name}.`)
   if (value instanceof Uint8Array) return Buffer.from(value)
   if (typeof value === 'bigint') {

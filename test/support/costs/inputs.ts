@@ -51,7 +51,13 @@ const listSizes = [200, 5_900, 260_000]
 const numbers = [1, 100, 200, 1_000, 5_000]
 const requestBytes = 1024 * 1024
 
-const textUnits = { escaped: '\u0001', marks: '\u0301\u0316', words: 'a ', scripts: 'ǅ界 ' }
+const textUnits = {
+  escaped: '\u0001',
+  marks: '\u0301\u0316',
+  words: 'a ',
+  scripts: 'ǅ界 ',
+  tokens: ':1'
+}
 const filled = (unit: string, bytes: number): string =>
   unit.repeat(Math.floor(bytes / Buffer.byteLength(unit)))
 const nested = (levels: number): object => (levels === 1 ? {} : { a: nested(levels - 1) })
@@ -102,7 +108,7 @@ function* extremesOf(shape: Shape, name: string): Generator<[string, Make]> {
       for (const [kind, unit] of Object.entries(textUnits)) {
         // JSON has six bytes for an escaped character.
         const size = kind === 'escaped' ? Math.min(bytes, requestBytes / 6.2) : bytes
-        if (bytes <= 65_000 || kind === 'words')
+        if (bytes <= 65_000 || kind === 'words' || kind === 'tokens')
           yield [`${bytes} bytes ${kind}`, () => filled(unit, size)]
       }
     }

@@ -114,7 +114,7 @@ export class Attack {
         const json = encoder(input, jsonBytes)
         yield probeOf('http', operation, input.name, () => post(json()))
         // Both ports treat a text alike.
-        if (/bytes (escaped|marks|scripts)/.test(input.name)) continue
+        if (/bytes (escaped|marks|scripts|tokens)/.test(input.name)) continue
         const message = encoder(input, binary)
         yield probeOf('grpc', operation, input.name, () =>
           this.#grpc(grpcPathOf(method), secret, message())

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { IPublishPacket } from 'mqtt-packet'
-import { RingsetError } from '../../../base/errors.ts'
-import { parseJson } from '../../../base/parse-json.ts'
+import { RingsetError, reasonOf } from '../../../base/errors.ts'
+import { parseExactJson } from '../../../base/parse-json.ts'
 import {
   type Decoded,
   decodeBody,
@@ -30,16 +30,20 @@ const freeWorkBytes = 1024
 export function bodyOf({ payload, properties }: IPublishPacket): unknown {
   const bytes = payload as Buffer
   const isText = isUtf8(bytes)
-  if (!isText && properties?.payloadFormatIndicator === true) {
+  const isStructured = properties?.contentType === structuredType
+  if (!isText && (isStructured || properties?.payloadFormatIndicator === true)) {
     throw new RingsetError('BAD_PACKET', 'the payload is not UTF-8')
   }
-  if (properties?.contentType !== structuredType) {
+  if (!isStructured) {
     return isText && properties?.contentType !== binaryType ? bytes.toString() : bytes
   }
-  admitJson(bytes, { values: packLimits.values, depth: 2 * packLimits.depth })
-  const body = parseJson(bytes.toString())
-  if (body === undefined) throw new RingsetError('BAD_PACKET', 'the payload is not JSON')
-  return body
+  const json = bytes.toString()
+  admitJson(json, { values: packLimits.values, depth: 2 * packLimits.depth })
+  try {
+    return parseExactJson(json)
+  } catch (error) {
+    throw new RingsetError('BAD_PACKET', `the payload is not exact JSON: ${reasonOf(error)}`)
+  }
 }
 
 /** Throws like `bodyOf` and `encodeBody`. */

@@ -96,7 +96,6 @@ export const botMethods = {
       const piece = {
         ...request,
         session: sessionAt(from, request),
-        text: text.toWellFormed(),
         idleMs
       }
       return {

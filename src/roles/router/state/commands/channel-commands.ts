@@ -23,6 +23,7 @@ import {
   introduceSession
 } from './apply-message.ts'
 import { type AppliedEntry, command, type Handler, routing, sizedMessage } from './command.ts'
+import { type PlannedMessage, planMessage } from './message-rows.ts'
 
 export interface ImportResult {
   /** Everything up to this position of the source's channel is applied. */
@@ -47,14 +48,24 @@ export interface ImportItem extends Copy {
 const importBatch: Handler = {
   number: 5,
   execute: executeImport,
-  listSessions(reader, _, add) {
+  plan(planning, reader) {
     reader.string(hardLimits.nameBytes)
     reader.varint()
     for (let count = reader.varint(); count > 0; count--) {
-      const { slot, session } = readItem(reader)
-      add(slot, session)
+      const message = plannedItem(planning.state, readItem(reader))
+      if (message !== undefined) planMessage(planning, message)
     }
   }
+}
+
+/** Undefined for an introduction, and for an item whose rows are in the cache. */
+export function plannedItem(
+  { sessions }: RouterState,
+  item: ImportItem
+): PlannedMessage | undefined {
+  if (sessions.isWarm(item.session) || introductionOf(item.session) !== undefined) return undefined
+  const { message, ...copy } = item
+  return { ...copy, from: () => (isState(message) ? '' : decodeMessage(message).from) }
 }
 
 /** The commands that keep the copies of sessions in other sets up to date. */

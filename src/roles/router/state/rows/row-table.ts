@@ -15,6 +15,9 @@ import type { RowWork } from './row-work.ts'
 
 export type RowReader = Pick<Rows, 'get'>
 
+/** For a row that is about to be overwritten, so that its stored form is not read. */
+export const noRows: RowReader = { get: () => undefined }
+
 /** Memory of a row with a few numbers: its objects, its strings without text, and a map entry. */
 const baseRowBytes = 320
 
@@ -31,7 +34,7 @@ abstract class RowTable<T extends Row> implements RowCache {
   readonly #work: RowWork
   /** Of the memory of a row in the cache, for each use. */
   readonly #pricePerByte: number
-  #young = new Map<string, T>()
+  protected young = new Map<string, T>()
   #old = new Map<string, T>()
   /** The touched rows, as a list through `live.next`. */
   #firstDirty: TableRow<T> | undefined
@@ -45,7 +48,7 @@ abstract class RowTable<T extends Row> implements RowCache {
   }
 
   protected cached(id: string): T | undefined {
-    const row = this.#young.get(id) ?? this.#renew(id)
+    const row = this.young.get(id) ?? this.#renew(id)
     if (row === undefined) return undefined
     this.#work.bytes += prices.cachedRow + row.live!.sizeBytes * this.#pricePerByte
     return row
@@ -55,7 +58,7 @@ abstract class RowTable<T extends Row> implements RowCache {
   #renew(id: string): T | undefined {
     const old = this.#old.get(id)
     if (old === undefined) return undefined
-    this.#young.set(id, old)
+    this.young.set(id, old)
     this.#catalog.charge(old.live!.sizeBytes)
     return old
   }
@@ -75,7 +78,7 @@ abstract class RowTable<T extends Row> implements RowCache {
     const row = this.decode(rows, key)
     row.live = new TableRow(this.kind, row)
     this.#measure(row)
-    this.#young.set(id, row)
+    this.young.set(id, row)
     return row
   }
 
@@ -84,7 +87,7 @@ abstract class RowTable<T extends Row> implements RowCache {
    * has touched.
    */
   evict(id: string): void {
-    this.#young.delete(id)
+    this.young.delete(id)
     this.#old.delete(id)
   }
 
@@ -115,12 +118,12 @@ abstract class RowTable<T extends Row> implements RowCache {
   }
 
   rotate(): void {
-    this.#old = this.#young
-    this.#young = new Map()
+    this.#old = this.young
+    this.young = new Map()
   }
 
   reset(): void {
-    this.#young = new Map()
+    this.young = new Map()
     this.#old = new Map()
     this.#firstDirty = this.#lastDirty = undefined
   }
@@ -144,11 +147,6 @@ export class SlotTable<T extends Row> extends RowTable<T> {
   /** @param id unique among the rows of all slots. */
   ofSlot(rows: RowReader, slot: number, id: string): T {
     return this.cached(id) ?? this.load(rows, id, slotRowKey(slot, this.kind.name, id))
-  }
-
-  /** Adds the key of the row to `keys`, unless the row is in the cache. */
-  addUncached(slot: number, id: string, keys: string[]): void {
-    if (this.cached(id) === undefined) keys.push(slotRowKey(slot, this.kind.name, id))
   }
 
   /** For scans: does not add the row to the cache. */
