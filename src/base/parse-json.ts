@@ -7,16 +7,25 @@ export function parseJson<T = unknown>(text = ''): T | undefined {
   }
 }
 
-/** In valid JSON: an escape, a quotation mark, a colon, or a number. */
-const tokens = /\\.|[":]|-?\d[\d.eE+-]*/g
+const quote = 0x22
+const backslash = 0x5c
 
-/** Calls `replace` for each colon and each number outside the strings of a valid JSON text. */
-function replaceTokens(json: string, replace: (token: string) => string): string {
-  let isInString = false
-  return json.replace(tokens, token => {
-    if (token === '"') isInString = !isInString
-    return isInString || token === '"' ? token : replace(token)
-  })
+/** The index of the quotation mark that ends the string at `start`, or one beyond the text. */
+export function endOfString(json: string, start: number): number {
+  let at = start + 1
+  while (at < json.length && json.charCodeAt(at) !== quote) {
+    at += json.charCodeAt(at) === backslash ? 2 : 1
+  }
+  return at
+}
+
+/** The colons and the numbers outside the strings of a valid JSON text. */
+function* tokensOf(json: string): Generator<RegExpExecArray> {
+  const tokens = /[":]|-?\d[\d.eE+-]*/g
+  for (let found = tokens.exec(json); found !== null; found = tokens.exec(json)) {
+    if (found[0] === '"') tokens.lastIndex = endOfString(json, found.index) + 1
+    else yield found
+  }
 }
 
 /** The digits of a number without its exponent, and without zeros at both ends. */
@@ -60,15 +69,14 @@ function* partsOf(whole: unknown): Generator<[key: string | undefined, value: un
 export function parseExactJson(json: string): unknown {
   const value = JSON.parse(json)
   let keys = 0
-  replaceTokens(json, token => {
+  for (const [token] of tokensOf(json)) {
     if (token === ':') keys++
     else if (!isExact(token)) {
       throw new SyntaxError(
         `the number ${token.slice(0, 40)} would be rounded; send it as a string`
       )
     }
-    return token
-  })
+  }
   for (const [key] of partsOf(value)) if (key !== undefined) keys--
   if (keys > 0) throw new SyntaxError('an object has a key twice')
   return value
@@ -79,7 +87,14 @@ export function parseWithLongNumbers(json: string): unknown {
   const value = JSON.parse(json)
   // Only a number with 16 digits, or with 3 in its exponent, can be inexact.
   if (!/[:,[]\s*-?(?:[\d.]{16}|[\d.]+[eE][+-]?\d{3})/.test(json)) return value
-  return JSON.parse(replaceTokens(json, at => (at === ':' || isExact(at) ? at : `"${at}"`)))
+  let quoted = ''
+  let end = 0
+  for (const { 0: token, index } of tokensOf(json)) {
+    if (token === ':' || isExact(token)) continue
+    quoted += `${json.slice(end, index)}"${token}"`
+    end = index + token.length
+  }
+  return JSON.parse(quoted + json.slice(end))
 }
 
 /** Whether a string of a parsed JSON value has half of a surrogate pair, which UTF-8 lacks. */

@@ -52,6 +52,17 @@ export function unpack(bytes: Uint8Array, limits: PackLimits): unknown {
   }
 }
 
+/** The values that `unpack` examines at most. */
+export function countValues(bytes: Uint8Array, limits: PackLimits): number {
+  let values = 0
+  for (let at = 0; values < limits.values; values++) {
+    const token = tokenAt(bytes, at)
+    if (token === undefined) break
+    at += token.headBytes + (token.kind === 'map' || token.kind === 'array' ? 0 : token.length)
+  }
+  return values
+}
+
 /** An application that copies `__proto__` to another object would change its prototype. */
 const keyOf = (key: unknown): unknown => (key === '__proto__' ? '__proto_' : key)
 

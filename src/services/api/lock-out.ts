@@ -2,7 +2,7 @@
 import { RingsetError } from '../../base/errors.ts'
 import { operatorRecords } from '../../protocol/records/operator-records.ts'
 import type { Caller } from './callers.ts'
-import { type Call, type Method, pageCost } from './method.ts'
+import type { Call, Method } from './method.ts'
 
 type AnyMethod = Method<object, object>
 
@@ -40,12 +40,11 @@ export async function keepAnAdministrator(call: Call, uid: string): Promise<void
   throw new RingsetError('FORBIDDEN', text)
 }
 
-/** Accounts have no index by role, so the search counts for the rate limit of the key. */
-async function* administrators({ caller, config, accounts }: Call): AsyncGenerator<string> {
+/** Accounts have no index by role. */
+async function* administrators({ config, accounts }: Call): AsyncGenerator<string> {
   yield* config.entry.administrators
   let after: string | undefined
   do {
-    caller.charge(pageCost())
     const page = await accounts.list(after)
     for (const { uid, role, state } of page.accounts) {
       if (role === 'administrator' && (state === 'active' || state === 'provider')) yield uid

@@ -3,7 +3,6 @@ import {
   type DescMessage,
   fromBinary,
   fromJson,
-  getOption,
   isFieldSet,
   type JsonObject,
   type JsonValue,
@@ -13,16 +12,43 @@ import {
 } from '@bufbuild/protobuf'
 import { RingsetError } from '../../base/errors.ts'
 import { parseExactJson } from '../../base/parse-json.ts'
-import {
-  required,
-  StreamMessageRequestSchema,
-  values
-} from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { textOfBody } from '../../net/body-text.ts'
+import { StreamMessageRequestSchema } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type Fields, isStruct } from '../../net/rpc/plain.ts'
 import { withBase64 } from '../../protocol/content/content-json.ts'
+import { admitJson, type ShapeLimits } from '../../protocol/work/json-shape.ts'
+import { admitBinary, admitParsed, checkItems, rulesOf } from './admission.ts'
 
 /** Values for the texts that a request omits, by their names. */
 export type Defaults = Readonly<Record<string, string>>
+
+/** A request whose structure is within the limits. */
+export interface AdmittedRequest {
+  readonly values: number
+  /** Throws BAD_REQUEST. */
+  convert(defaults: Defaults): Fields
+}
+
+/** How a port encodes requests. Rejects with REQUEST_TOO_LARGE and BAD_REQUEST. */
+export type RequestFormat = (
+  schema: DescMessage,
+  body: Buffer,
+  limits: ShapeLimits
+) => Promise<AdmittedRequest>
+
+/** @param contentType the header, which may name a charset. */
+export function jsonRequests(contentType?: string): RequestFormat {
+  return async (schema, body, limits) => {
+    const json = await textOfBody(body, contentType)
+    const values = admitJson(json, limits)
+    return { values, convert: defaults => requestOfJson(schema, json, defaults) }
+  }
+}
+
+export const binaryRequests: RequestFormat = async (schema, body, limits) => {
+  const values = wellFormed(() => admitBinary(schema, body, limits))
+  return { values, convert: defaults => requestOfBinary(schema, body, defaults) }
+}
 
 const shownChars = 300
 
@@ -30,6 +56,7 @@ const shownChars = 300
 export function requestOfJson(schema: DescMessage, json: string, defaults?: Defaults): Fields {
   return checked(schema, defaults, () => {
     const given = parseExactJson(json || '{}') as JsonObject | null
+    admitParsed(schema, given)
     if (schema !== StreamMessageRequestSchema || typeof given?.text !== 'string') {
       return fromJson(schema, given)
     }
@@ -48,16 +75,20 @@ function checked(
   defaults: Defaults | undefined,
   decode: () => Message
 ): Fields {
-  let message: Message
-  try {
-    message = decode()
-  } catch (error) {
-    throw malformed((error as Error).message.replaceAll('ringset.api.v1.', '').slice(0, shownChars))
-  }
+  const message = wellFormed(decode)
   for (const [name, value] of Object.entries(defaults ?? {})) {
     if (Reflect.get(message, name) === '') Reflect.set(message, name, value)
   }
   return plainMessage(schema, message, '')
+}
+
+function wellFormed<T>(read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof RingsetError) throw error
+    throw malformed((error as Error).message.replaceAll('ringset.api.v1.', '').slice(0, shownChars))
+  }
 }
 
 const malformed = (text: string): RingsetError => new RingsetError('BAD_REQUEST', text)
@@ -68,10 +99,11 @@ function plainMessage(schema: DescMessage, message: Message, path: string): Fiel
   const entries = schema.fields.map(field => {
     const name = path + field.jsonName
     const value = (message as unknown as Fields)[field.localName]
-    if (getOption(field, required) && !isFieldSet(message, field)) {
+    if (rulesOf(field).isRequired && !isFieldSet(message, field)) {
       throw malformed(`${name} is required`)
     }
     if (!Array.isArray(value)) return [field.localName, plainValue(field, value, name)]
+    checkItems(field, value.length)
     return [field.localName, value.map((item, i) => plainValue(field, item, `${name}[${i}]`))]
   })
   return Object.fromEntries(entries)
@@ -96,9 +128,9 @@ function plainValue(field: DescField, value: unknown, name: string): unknown {
     if (value > Number.MAX_SAFE_INTEGER) throw malformed(`${name} is too large`)
     return Number(value)
   }
-  const words = getOption(field, values)
-  if (words !== '' && !words.split(' ').includes(value as string)) {
-    throw malformed(`${name} must be one of: ${words}`)
+  const { words } = rulesOf(field)
+  if (words !== undefined && !words.includes(value as string)) {
+    throw malformed(`${name} must be one of: ${words.join(' ')}`)
   }
   return value
 }

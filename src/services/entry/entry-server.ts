@@ -11,12 +11,12 @@ import { FailureLog } from '../../net/failure-log.ts'
 import { type ApiOptions, addApiRoutes } from './api-routes.ts'
 import { addDeviceRoutes } from './devices/device-routes.ts'
 import { Devices } from './devices/devices.ts'
-import { readExactJson } from './exact-json.ts'
 import { readForwardedFor } from './forwarded-for.ts'
 import { codedError, failureOf } from './http-errors.ts'
 import { refuseForeignHosts, refuseForeignPages } from './known-hosts.ts'
 import { addPage } from './page-files.ts'
 import { Callers } from './service/callers.ts'
+import { readJsonBodies } from './service/json-bodies.ts'
 import type { EntryContext, EntryService } from './service/service.ts'
 import { ServiceRoutes } from './service/service-routes.ts'
 import { SignInHooks } from './service/sign-in-hooks.ts'
@@ -81,7 +81,7 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   })
   // Browsers send other types without asking whether the site of the page may send requests here.
   app.removeContentTypeParser('text/plain')
-  readExactJson(app)
+  readJsonBodies(app)
   handleErrors(app, log, metrics)
   readForwardedFor(app, log, metrics)
   if (settings.hstsMs > 0 && settings.publicUrl?.startsWith('https:')) {
@@ -115,7 +115,11 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
     if (settings.signIn === 'demo') refuseForeignHosts(page)
     await addPage(page, options)
   })
-  await app.register(async scope => options.addConsole?.(scope, callers))
+  await app.register(async scope => {
+    // An operator may name as many users as a body can hold.
+    readJsonBodies(scope, maxBodyBytes)
+    await options.addConsole?.(scope, callers)
+  })
   try {
     await app.listen({ host: at.host, port: at.port })
   } catch (cause) {

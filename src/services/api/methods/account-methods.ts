@@ -9,7 +9,7 @@ import { readAvailable } from '../../foundation/records/sets.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { hasConversations } from '../../foundation/users/known-users.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
-import { type Call, inRange, type Methods, pageCost, requireIsolation } from '../method.ts'
+import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { invitationTexter, maskedNumber } from './sms-methods.ts'
 
@@ -163,7 +163,6 @@ export const accountMethods = {
   },
   listAccounts: {
     names: () => [],
-    cost: pageCost,
     async run({ pageToken }, call) {
       const after = positionOf(call, pageToken, 'accounts') || undefined
       const { accounts, next, isPartial } = await call.accounts.list(
@@ -212,7 +211,6 @@ export const accountMethods = {
   },
   listTeamLinks: {
     names: () => [],
-    cost: pageCost,
     async run({ pageToken }, call) {
       const after = positionOf(call, pageToken, 'team links') || undefined
       const { links, next, isPartial } = await new TeamLinks(call).list(after)
