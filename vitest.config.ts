@@ -30,6 +30,23 @@ const ofProcesses = {
 /** They have time limits and nodes of a low priority, so no other test runs beside them. */
 const timedDrills = ['test/integration/cluster/chaos.test.ts']
 
+/**
+ * Each takes long, and combines mechanisms that have faster tests of their own. They run only in
+ * the long run, which keeps `.ci/run` below 20 minutes.
+ */
+const slowIntegration = [
+  'archive',
+  'chat-page-environments',
+  'chat-page-installed',
+  'cluster/copied-folders',
+  'cluster/examples',
+  'cluster/key-rotation',
+  'cluster/pins',
+  'data-life',
+  'load-balancers',
+  'three-machines'
+].map(name => `test/integration/${name}.test.ts`)
+
 function project(name: string, options: Options): TestProjectInlineConfiguration {
   return { test: { name, include: [`test/${name}/**/*.test.ts`], testTimeout, expect, ...options } }
 }
@@ -59,7 +76,7 @@ export default defineConfig({
       project('integration', {
         ...ofProcesses,
         maxWorkers: isLongRun ? 1 : 2,
-        exclude: timedDrills,
+        exclude: [...timedDrills, ...(isLongRun ? [] : slowIntegration)],
         sequence: { groupOrder: 1 }
       }),
       project('integration-alone', {

@@ -1,4 +1,4 @@
-import { textOf } from '../../config/text-of.ts'
+import { readFileSync } from 'node:fs'
 
 /** How the recent time was spent. The first three are shares of the elapsed time, from 0 to 1. */
 export interface ProcessorShares {
@@ -78,7 +78,7 @@ function numbersIn(text = ''): number[] {
 /** A sandbox may forbid these files. */
 function optionalText(path: string): string | undefined {
   try {
-    return textOf(path)
+    return readFileSync(path, 'utf8')
   } catch {
     return undefined
   }

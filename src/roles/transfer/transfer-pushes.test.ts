@@ -115,10 +115,28 @@ describe('heartbeats', () => {
     expect(harness.links.take(connId, 'ERROR')[0]).toMatchObject({ sequence: 2 })
   })
 
+  const answerPing = (harness: TransferHarness): void => {
+    const found = { pages: [], more: false, next: 0, costBytes: 0, ...noChanges }
+    harness.reply(harness.take('SYNC').at(-1)!, 'SYNC_OK', found)
+  }
+
+  it('do not count the wait for a slow set as silence of the client', () => {
+    const harness = new TransferHarness()
+    const connId = harness.online()
+    harness.client(connId, ping(1_000))
+    harness.pass(2_500)
+    answerPing(harness)
+    harness.pass(1_900)
+    expect(harness.links.closed.has(connId)).toBe(false)
+    harness.pass(1_200)
+    expect(harness.links.closed.get(connId)).toBe('IDLE_TIMEOUT')
+  })
+
   it('keep the connection; twice the announced interval without one ends it', () => {
     const harness = new TransferHarness()
     const connId = harness.online()
     harness.client(connId, ping(2_000))
+    answerPing(harness)
     harness.pass(3_000)
     harness.client(connId, packet('PUSH_ACK', { cursors: [] }))
     harness.pass(3_900)
@@ -135,7 +153,7 @@ describe('heartbeats', () => {
     const harness = new TransferHarness()
     const connId = harness.online()
     harness.client(connId, ping(intervalMs))
-    harness.take('SYNC')
+    answerPing(harness)
     harness.pass(endsMs - 100)
     expect(harness.links.closed.has(connId)).toBe(false)
     harness.pass(300)

@@ -532,7 +532,7 @@ export class Transfer implements TransferRole {
       this.#end(connection, 'TOKEN_EXPIRED')
       return
     }
-    if (connection.phase === 'forwarded') connection.heardAtMs = now
+    if (connection.phase === 'forwarded' || connection.pinging) connection.heardAtMs = now
     const idleAtMs = connection.heardAtMs + connection.idleMs
     if (connection.phase === 'open' && now >= idleAtMs) {
       this.#end(connection, 'IDLE_TIMEOUT')

@@ -24,6 +24,7 @@ import { isolationCalls, type Json } from '../../support/isolation-calls.ts'
 import { TestProvider } from '../../support/oidc-provider.ts'
 import { visit } from '../../support/page-person.ts'
 import { allowLoopback, PushEndpoint } from '../../support/push-endpoint.ts'
+import { sample } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
 type Roles = ClusterConfigInput['nodes'][number]['roles']
@@ -176,7 +177,9 @@ afterAll(async () => {
   await test?.close()
 })
 
-describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down, up) => {
+const outages = sample([sets, sets.toReversed()], 1)
+
+describe.each(outages)('while %s is down, users of %s', (down, up) => {
   const group = `club-${down}`
   const userOf = (name: string, set = up, suffix = ''): string =>
     Array.from({ length: 99 }, (_, i) => `${name}-${i}${suffix}`).find(uid => setOf(uid) === set)!

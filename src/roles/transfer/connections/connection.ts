@@ -110,7 +110,9 @@ export class Connection implements WheelEntry {
     this.idleMs = idleMs
   }
 
-  endPing(): void {
+  /** A client sends no heartbeat while it waits for the answer, so its silence begins now. */
+  endPing(nowMs: number): void {
+    this.heardAtMs = nowMs
     this.pinging = false
     this.recentPushes = undefined
   }

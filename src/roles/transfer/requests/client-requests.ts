@@ -346,7 +346,7 @@ export class ClientRequests {
           }
         }
         connection.inFlight--
-        connection.endPing()
+        connection.endPing(this.#env.nowMs())
         if (connection.phase === 'open' && failed) this.#fail(connection, request, result)
       }
     )
@@ -418,7 +418,7 @@ export class ClientRequests {
   #failWaiting(uid: string, error: RingsetError): void {
     for (const { connection, request } of this.#reads.withdraw(uid)) {
       connection.inFlight--
-      if (request.kind === 'PING') connection.endPing()
+      if (request.kind === 'PING') connection.endPing(this.#env.nowMs())
       if (connection.phase === 'open') this.#fail(connection, request, error)
     }
   }
