@@ -38,15 +38,16 @@ function digitsOf(number: string): string {
 
 /**
  * Whether a number of JSON keeps its value as a double. A fraction may also have more digits than
- * its double needs, as `%.17g` of C writes it.
+ * its double needs, as `%.17g` of C writes it. A long integer would come back with an exponent,
+ * which other languages read as a fraction.
  */
 function isExact(literal: string): boolean {
   const value = Number(literal)
   if (!Number.isFinite(value)) return false
+  if (!/[.eE]/.test(literal)) return value === 0 || literal === `${value}`
   const digits = digitsOf(literal)
   if (digits === digitsOf(`${value}`)) return true
-  const isInteger = !/[.eE]/.test(literal)
-  return !isInteger && digits.length <= 100 && digits === digitsOf(value.toPrecision(digits.length))
+  return digits.length <= 100 && digits === digitsOf(value.toPrecision(digits.length))
 }
 
 /** The keys and the values of a parsed JSON value, at any depth. */

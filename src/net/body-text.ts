@@ -25,7 +25,10 @@ export async function textOfBody(body: Buffer, contentType = ''): Promise<string
     if (decoder.encoding === 'windows-1252' && isUtf8(body)) return utf8Text(body)
     return decoder.decode(body)
   } catch {
-    throw new RingsetError('BAD_REQUEST', `the body cannot be read in the charset ${label}`)
+    throw new RingsetError(
+      'BAD_REQUEST',
+      `the body cannot be read in the charset ${label}; send UTF-8, or use a label such as iso-8859-1`
+    )
   }
 }
 

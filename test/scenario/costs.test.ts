@@ -3,6 +3,7 @@ import type { GroupWrite } from '../../src/raft/replica/store.ts'
 import type { Variant } from '../../src/verify/sim/tampering.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'
+import { isLongRun } from '../support/sample.ts'
 import { calm, watchPackets } from '../support/scripted-world.ts'
 
 /**
@@ -98,15 +99,15 @@ function idleCluster(sets: number, seconds: number) {
   return { world, packetsPerSet: packets / sets / seconds }
 }
 
-it('an idle set of 64 sends no more than one of 2, and a change decodes only its own set', () => {
-  const { world, packetsPerSet } = idleCluster(64, 2)
+it('an idle set of many sends no more than one of 2, and a change decodes only its own set', () => {
+  const { world, packetsPerSet } = isLongRun ? idleCluster(64, 2) : idleCluster(16, 6)
   // The periodic packets of a set repeat every 6 s. Only many sets average that in less time.
   expect(packetsPerSet).toBeLessThan(1.05 * idleCluster(2, 6).packetsPerSet)
 
-  const { keeper } = world.node('s40-a')
+  const { keeper } = world.node('s10-a')
   const before = keeper.view().table!
   world.node('s7-b').crash('killed', 0)
-  world.kernel.runUntil(19_000)
+  world.kernel.runUntil(world.kernel.nowMs() + 2_000)
   const after = keeper.view().table!
   expect(after.sets.filter(set => !before.sets.includes(set)).map(({ id }) => id)).toEqual(['s7'])
   expect(after.runs).toBe(before.runs)

@@ -4,12 +4,13 @@ import { narrow } from '../../src/verify/sim/faults/network-faults.ts'
 import { slotsOnTheirWay } from '../../src/verify/sim/faults/slot-operations.ts'
 import type { Swarm } from '../../src/verify/sim/swarm.ts'
 import type { World } from '../../src/verify/sim/world.ts'
-import { sample } from '../support/sample.ts'
+import { isLongRun, sample } from '../support/sample.ts'
 import { leaderOf, moveSlot, play, repeatedly, slotOfSession } from '../support/scripted-world.ts'
 
 const seeds = sample([1, 2, 3, 4, 5], 1)
-/** A first piece needs 1.6 s on this link. */
 const bytesPerSecond = 20_000
+/** The time that the first window of a link needs. */
+const firstPieceMs = 1_600
 /** The users send their history until this time, and little afterwards. */
 const filledMs = 3_000
 const quiet: Partial<Swarm> = { users: 4, sendEveryMs: 1_000, snapshotChunkBytes: 128 * 1024 }
@@ -56,10 +57,12 @@ function watchQueue(world: World, node: SimProcess, fromMs: number): { longestMs
 }
 
 describe.each(seeds)('on a slow link, seed %d', seed => {
-  it.each([
-    { transfer: 'snapshots', trailingEntries: 8 },
-    { transfer: 'logs', trailingEntries: 10_000 }
-  ] as const)('a replica catches up by $transfer', ({ transfer, trailingEntries }) => {
+  const ways = [
+    { transfer: 'logs', trailingEntries: 10_000 },
+    { transfer: 'snapshots', trailingEntries: 8 }
+  ] as const
+
+  it.each(sample(ways, 1))('a replica catches up by $transfer', ({ transfer, trailingEntries }) => {
     const found = measured({ seed, seconds: 35, world: { sets: 1, trailingEntries } }, world => {
       let follower!: SimProcess
       let queue = { longestMs: Number.POSITIVE_INFINITY }
@@ -81,27 +84,30 @@ describe.each(seeds)('on a slow link, seed %d', seed => {
     })
     expect(found.first).toBeGreaterThan(200_000)
     expect(found.behind).toBeLessThan(10)
-    expect(found.longestMs).toBeLessThan(1_000)
+    // The window alternates between its minimum and twice that, which needs 0.8 s.
+    expect(found.longestMs).toBeLessThan(firstPieceMs)
   })
 
-  it('a channel delivers what has waited for its set', () => {
-    const found = measured({ seed, seconds: 30, world: { users: 6 } }, world => {
-      const ofSet = (id: string) => world.nodes.filter(({ nodeId }) => nodeId.startsWith(id))
-      at(world, 900, () => {
-        for (const from of ofSet('s1')) {
-          for (const to of ofSet('s2')) {
-            world.network.setBandwidth(from, to, bytesPerSecond)
-            world.network.setBandwidth(to, from, bytesPerSecond)
+  if (isLongRun) {
+    it('a channel delivers what has waited for its set', () => {
+      const found = measured({ seed, seconds: 30, world: { users: 6 } }, world => {
+        const ofSet = (id: string) => world.nodes.filter(({ nodeId }) => nodeId.startsWith(id))
+        at(world, 900, () => {
+          for (const from of ofSet('s1')) {
+            for (const to of ofSet('s2')) {
+              world.network.setBandwidth(from, to, bytesPerSecond)
+              world.network.setBandwidth(to, from, bytesPerSecond)
+            }
           }
-        }
+        })
+        repeatedly(world, { fromMs: 1_000, untilMs: filledMs, everyMs: 50 }, () => {
+          for (const backend of world.devices) backend.sendSome(25)
+        })
+        return () => ({ open: slotsOnTheirWay(world), ...world.transferWatch!.bytes.channels })
       })
-      repeatedly(world, { fromMs: 1_000, untilMs: filledMs, everyMs: 50 }, () => {
-        for (const backend of world.devices) backend.sendSome(25)
-      })
-      return () => ({ open: slotsOnTheirWay(world), ...world.transferWatch!.bytes.channels })
+      expect(found.first).toBeGreaterThan(50_000)
     })
-    expect(found.first).toBeGreaterThan(50_000)
-  })
+  }
 
   it('several slots move at once', () => {
     const found = measured({ seed, seconds: 20, world: {} }, world => {

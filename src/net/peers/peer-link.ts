@@ -227,8 +227,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
   }
 
   /**
-   * Shows the peer that this process runs, and with what delays. All links are due at the same times, so that a process
-   * receives many packets in one turn.
+   * Shows the peer that this process runs, and with what delays. All links are due at the same
+   * times, so that a process receives many packets in one turn.
    */
   #keepAlive(nowMs: number, limits: PeerLimits): void {
     const { bytesWritten } = this.socket

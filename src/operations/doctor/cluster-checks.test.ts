@@ -80,7 +80,17 @@ describe('the checks of a cluster', () => {
     expect(wrong({})).toEqual([])
     const checks = clusterChecks(sampleOf(), plain).map(({ check }) => check)
     expect(checks).toEqual([
-      ...['nodes', 'leaders', 'replicas', 'tables', 'processes', 'node-disks', 'damage', 'clocks'],
+      ...[
+        'nodes',
+        'resources',
+        'leaders',
+        'replicas',
+        'tables',
+        'processes',
+        'node-disks',
+        'damage',
+        'clocks'
+      ],
       ...['event-loops', 'invariants', 'versions', 'feature-level']
     ])
   })
@@ -88,7 +98,7 @@ describe('the checks of a cluster', () => {
   it('name the replicas of a lost machine, and its replacement', () => {
     const say: Shape['say'] = (status, id) =>
       id === 3 ? undefined : { ...status, supervised: true }
-    const [nodes, , replicas] = clusterChecks(sampleOf({ say }), plain)
+    const [nodes, , , replicas] = clusterChecks(sampleOf({ say }), plain)
     expect(nodes!.remedy).toContain('if its machine is lost, replace it')
     expect(replicas!.text).toBe('1 of 5 are down; the others are healthy and up to date')
   })

@@ -116,10 +116,21 @@ function hasLongInteger(struct: unknown): boolean {
   return size > Number.MAX_SAFE_INTEGER && size <= 2 ** 64
 }
 
+/**
+ * The keys of a `Struct` have no order: Go and PostgreSQL's `jsonb` change it. A retry must still
+ * have the same content as the first call.
+ */
+function withSortedKeys(struct: unknown): unknown {
+  if (Array.isArray(struct)) return struct.map(withSortedKeys)
+  if (typeof struct !== 'object' || struct === null) return struct
+  const entries = Object.entries(struct).sort(([a], [b]) => (a < b ? -1 : 1))
+  return Object.fromEntries(entries.map(([key, value]) => [key, withSortedKeys(value)]))
+}
+
 function plainValue(field: DescField, value: unknown, name: string): unknown {
   if (value === undefined) return value
   if (isStruct(field)) {
-    if (!hasLongInteger(value)) return value
+    if (!hasLongInteger(value)) return withSortedKeys(value)
     throw malformed(`${name} has an integer above 2^53 − 1; send it as a string`)
   }
   if (field.message !== undefined) return plainMessage(field.message, value as Message, `${name}.`)

@@ -108,7 +108,7 @@ class HttpUser {
     onTestFinished(() => closing.abort())
     const headers = { authorization: `Bearer ${this.secret}`, 'last-event-id': lastId ?? '' }
     const answer = await fetch(`${url}/v1/events?device=d`, { headers, signal: closing.signal })
-    expect(answer.headers.get('content-type')).toBe('text/event-stream')
+    expect(answer.headers.get('content-type')).toBe('text/event-stream; charset=utf-8')
     return (async function* () {
       let text = ''
       for await (const piece of answer.body!.pipeThrough(new TextDecoderStream())) {

@@ -16,7 +16,7 @@ export const attackerBot = 'mallory:bot'
 const owner = 'owner'
 
 /**
- * The groups in which the attacker is an admin. In each, the message `targetMsgid` is the worst one.
+ * The groups in which the attacker is an admin. In each, `targetMsgid` is the worst message.
  * - `texts`: the longest texts, of characters that JSON escapes.
  * - `fields`: messages with the most values.
  * - `amended`: one message, whose reactions were set and removed 6,000 times.

@@ -97,6 +97,8 @@ class Calls:
                 raise RingsetError("BODY_TOO_LARGE")
         except UnicodeEncodeError:
             raise RingsetError("INVALID_ARGUMENT", "the body has a lone surrogate") from None
+        if key is not None and not isinstance(key, str):
+            raise RingsetError("INVALID_ARGUMENT", "the key must be str")
         key_id = None if key is None else id_of_key(checked(key, _KEY_BYTES))
         checked_uid(uid)
         # Earlier calls have earlier deadlines, so this wait needs none.

@@ -15,6 +15,8 @@ from .packets import Device
 from .routing import Counters, Route
 from .sessions import checked
 
+_TIMEOUT_MAX_S = 86_400
+
 
 class _Client:
     def __init__(
@@ -25,8 +27,10 @@ class _Client:
         name: str = "python",
         timeout_s: float = 10,
     ) -> None:
-        if isinstance(addresses, str) or not addresses or not timeout_s > 0:
-            raise RingsetError("INVALID_ARGUMENT", "give a list of addresses and a timeout above 0")
+        if isinstance(addresses, str) or not addresses:
+            raise RingsetError("INVALID_ARGUMENT", "addresses must be a list of HOST:PORT")
+        if not isinstance(timeout_s, (int, float)) or not 0 < timeout_s <= _TIMEOUT_MAX_S:
+            raise RingsetError("INVALID_ARGUMENT", "timeout_s must be above 0, and at most a day")
         for address in addresses:
             split_address(address)
         credential = Credential(os.path.abspath(credential_file))

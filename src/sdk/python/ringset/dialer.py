@@ -17,6 +17,7 @@ _NEXT_ADDRESS_S = 0.25
 """The delay before a further address of a name is tried (RFC 8305, section 5)."""
 _LOOKUP_S = 0.3
 """The time limit of a lookup when an older result is known."""
+_CREDENTIAL_ADVICE = "give the file that `ringset pki issue backend NAME` has written"
 
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 _Address = tuple[socket.AddressFamily, Any]
@@ -38,7 +39,7 @@ class Credential:
         try:
             self._read()
         except OSError as error:
-            raise RingsetError("BAD_CREDENTIAL", f"{path}: {error}") from error
+            raise RingsetError("BAD_CREDENTIAL", f"{path}: {error}; {_CREDENTIAL_ADVICE}") from error
 
     def context(self) -> ssl.SSLContext:
         """Reads a changed file again. A worker that may not read it keeps the old content."""

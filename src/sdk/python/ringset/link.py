@@ -67,6 +67,9 @@ class Link:
             self.error = RingsetError(error.code, f"{self.address}: {error.text}")
         except ssl.SSLCertVerificationError as error:
             self.error = RingsetError("UNAUTHENTICATED", f"{self.address}: {error.verify_message}")
+        except ssl.SSLError as error:
+            advice = "" if error.reason != "WRONG_VERSION_NUMBER" else "; give the peer port of a node"
+            self.error = RingsetError("UNREACHABLE", f"{self.address}: {error!r}{advice}")
         except (OSError, EOFError, UnicodeError, RuntimeError) as error:
             self.error = RingsetError("UNREACHABLE", f"{self.address}: {error!r}")
         finally:

@@ -55,6 +55,9 @@ export function resume(
   const { basis } = presented
   const isOtherHistory = isRolledBack || (basis ? basis.clusterId !== clusterId : isRestored)
   if (!isOtherHistory && confirm(stored, presented, clusterId)) return true
+  // The backup has all that the client has confirmed before, so its backlog need not be skipped.
+  const isOfOriginal = basis !== undefined && basis.clusterId === stored.history.clusterId
+  if (isOfOriginal && !isRolledBack && confirm(stored, presented, basis.clusterId)) return false
   const { count } = revisionOf(stored)
   if (!isOtherHistory && revisionAfter(presented).count < count) return false
   // The session lacks events that the client has processed. They were stored before the mark.

@@ -36,7 +36,10 @@ export function encodePosition(secret: string, { issuer, cursors, basis }: Posit
 /** Throws BAD_REQUEST. */
 export function checkPosition(given: string): void {
   if (/^[\w-]{1,1977}\.[\w-]{22}$/.test(given)) return
-  throw new RingsetError('BAD_REQUEST', 'since is not from an earlier answer')
+  throw new RingsetError(
+    'BAD_REQUEST',
+    'since must be the unchanged position of an earlier answer; omit it to continue after the confirmed events'
+  )
 }
 
 /** Undefined for a position of another stored session. @param given has passed `checkPosition`. */

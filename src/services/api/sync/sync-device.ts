@@ -277,8 +277,10 @@ export class SyncDevice {
     }
     this.#clusterId = cluster.clusterId
     if (!resume(stored, presented, cluster)) this.#reset = 'due'
-    else if (typeof presented !== 'string') {
-      this.#inbox.restore([...presented.cursors].map(([session, msgid]) => ({ session, msgid })))
+    if (typeof presented !== 'string') {
+      const cursors = [...presented.cursors].map(([session, msgid]) => ({ session, msgid }))
+      // These are the cursors that `resume` has confirmed.
+      this.#inbox.restore(cursors.filter(({ session, msgid }) => stored.cursorOf(session) >= msgid))
     }
     this.isStarted = stored.isResumed
   }

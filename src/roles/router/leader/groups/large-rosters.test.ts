@@ -148,7 +148,8 @@ describe('the base of a large group', () => {
   it('comes in smaller pieces over a slow link', () => {
     const made = new RosterWorld({ retention })
     made.expire()
-    made.isLate = ({ length }) => length > 10_000 && made.piecesBytes.length > 1
+    for (const { env } of made.nodes.values()) env.link.windowBytes = 8_192
+    made.isLate = ({ length }) => length > 10_000
     made.change(owner, 'add', { uids: [bob] })
     made.passUntil(() => made.countRows('s2', 'group-info') > 0)
     made.expectSameCopies()
