@@ -1,8 +1,8 @@
 /**
  * What the most expensive requests of one user cost the others: `node --import tsx
- * test/support/measure-costs.ts [seconds] [probes…]`, on Linux, after `npm run build`. With `search`
- * in place of the seconds, it times all probes. The environment variable PROGRAM names another
- * build. See docs/reference/measurements.md.
+ * test/support/measure-costs.ts [seconds] [probes…]`, on Linux, after `npm run build`. With
+ * `search` in place of the seconds, it times all probes. The environment variable PROGRAM names
+ * another build. See docs/reference/measurements.md.
  */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
