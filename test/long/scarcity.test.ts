@@ -15,7 +15,7 @@ type Faults = RequestOf<'setFaults'>
 const nodeIds = ['m1', 'm2', 'm3']
 const noFaults: Faults = {
   links: [],
-  leaseMs: 120_000,
+  leaseMs: 60_000,
   isolatedGroups: [],
   disk: undefined,
   clockOffsetMs: 0,

@@ -5,6 +5,7 @@ import type { Certificate } from '../certificate.ts'
 import { PieceBudget } from '../piece-budget.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
 import { type ClientOrigin, ClientOrigins, type OriginLimits } from './client-origins.ts'
+import { SocketPacer } from './paced-socket.ts'
 
 export interface HttpTimeouts {
   /** Time to receive a request. For the first one, it includes the TLS handshake. */
@@ -62,7 +63,7 @@ class BoundedRequest extends IncomingMessage {
 /**
  * An HTTP or HTTPS server for untrusted clients. It adds the limits that `node:http` lacks: each
  * connection has a deadline at all times and one request in progress, and no group of addresses can
- * take all connections.
+ * take all connections or the time of the parser.
  */
 export class HttpServer {
   /** Does not listen yet. */
@@ -70,6 +71,7 @@ export class HttpServer {
   readonly #options: HttpServerOptions
   readonly #timeouts: HttpTimeouts
   readonly #origins: ClientOrigins
+  readonly #pacer = new SocketPacer()
   /** The one whose last request began longest ago is first. */
   readonly #connections = new Map<Socket, Connection>()
   /** See `hold`. */
@@ -145,7 +147,7 @@ export class HttpServer {
       return undefined
     }
     if (this.#connections.size >= limits.connections) this.#evict()
-    const socket = certificate?.secure(plain) ?? plain
+    const socket = this.#pacer.pace(certificate?.secure(plain) ?? plain, origin)
     const connection: Connection = {
       origin,
       waiting: 0,

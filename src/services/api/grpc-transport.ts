@@ -11,14 +11,16 @@ import {
   status
 } from '@grpc/grpc-js'
 import { RingsetError } from '../../base/errors.ts'
-import { ClientOrigins } from '../../net/clients/client-origins.ts'
+import { type ClientOrigin, ClientOrigins } from '../../net/clients/client-origins.ts'
 import type { HttpServerOptions } from '../../net/clients/http-server.ts'
+import { SocketPacer, stopPacing } from '../../net/clients/paced-socket.ts'
 import { type Problem, ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { grpcPathOf, type Plain } from '../../net/rpc/plain.ts'
 import { ignoreError } from '../../net/transports/socket-transport.ts'
 import { binaryAnswers } from './answer-pieces.ts'
 import { requestBytes } from './callers.ts'
 import type { Dispatcher } from './dispatcher.ts'
+import { Http2Frames } from './http2-frames.ts'
 import { problemOf, retryAfterOf } from './problem.ts'
 import { reflect, reflectionPaths } from './reflection.ts'
 import { binaryRequests } from './wire.ts'
@@ -29,6 +31,23 @@ const callsPerConnection = 100
 /** Time for the first call of a connection with a valid key, and for the message of a call. */
 const requestMs = 10_000
 const idleMs = 600_000
+
+/** Limit of the data that one address has sent without a key, and that no call has read. */
+const unreadBytesPerAddress = 16 * 1024 * 1024
+/** The flag and the length before each message. */
+const prefixBytes = 5
+
+interface Connection {
+  readonly socket: Socket
+  readonly origin: ClientOrigin
+  /** Both are undefined during the TLS handshake. `input` is what `grpc` reads. */
+  readonly grpc?: Server
+  readonly input?: Socket
+  /** It has shown the key of a back end. */
+  hasKey: boolean
+  /** Also of refused calls: the library keeps their data until the client ends them. */
+  unreadBytes: number
+}
 
 const same = (bytes: Buffer): Buffer => bytes
 
@@ -50,86 +69,122 @@ export class GrpcTransport {
   readonly #options: HttpServerOptions
   readonly #dispatcher: Dispatcher
   readonly #origins: ClientOrigins
-  readonly #grpc = new Server({
-    'grpc.max_receive_message_length': requestBytes,
-    'grpc.max_concurrent_streams': callsPerConnection,
-    'grpc.max_connection_idle_ms': idleMs
-  })
-  readonly #sockets = new Set<Socket>()
-  /** The connections that have not shown a key yet, by address and port, oldest first. */
-  readonly #anonymous = new Map<string, Socket>()
+  readonly #pacer = new SocketPacer()
+  readonly #connections = new Set<Connection>()
+  /** The connections that have not shown a key or a token yet, oldest first. */
+  readonly #anonymous = new Set<Connection>()
+  readonly #unreadBytes = new WeakMap<ClientOrigin, number>()
 
   constructor(options: HttpServerOptions, dispatcher: Dispatcher) {
     this.#options = options
     this.#dispatcher = dispatcher
     this.#origins = new ClientOrigins(options.limits, options.clock)
-    for (const method of ServerApi.methods) {
-      const handler = (stream: Stream, done: sendUnaryData<Buffer>) =>
-        this.#serve(method, stream, done)
-      // The bytes are those of a unary call, but the key is checked before the message is read.
-      this.#grpc.register(grpcPathOf(method), handler, same, same, 'clientStream')
-    }
-    for (const path of reflectionPaths) {
-      this.#grpc.register(path, this.#reflect.bind(this), same, same, 'bidi')
-    }
-    const injector = this.#grpc.createConnectionInjector(ServerCredentials.createInsecure())
     this.server = createServer({ noDelay: true }, plain => {
-      if (!this.#accept(plain)) return
+      const connection = this.#accept(plain)
+      if (connection === undefined) return
       const secure = options.certificate?.secure(plain, ['h2'])
-      if (secure === undefined) injector.injectConnection(plain)
+      if (secure === undefined) this.#open(connection, plain)
       secure?.on('error', ignoreError).once('secure', () => {
         // Only `tls.Server` resets this flag, for which HTTP/2 would wait.
-        injector.injectConnection(Object.assign(secure, { secureConnecting: false }))
+        this.#open(connection, Object.assign(secure, { secureConnecting: false }))
       })
     })
   }
 
   /** Lets clients finish their calls, and makes them open no more. */
   drain(): void {
-    this.#grpc.tryShutdown(() => {})
+    for (const { grpc } of this.#connections) grpc?.tryShutdown(() => {})
   }
 
   closeConnections(): void {
-    for (const socket of this.#sockets) socket.destroy()
+    for (const { socket } of this.#connections) socket.destroy()
   }
 
-  #accept(socket: Socket): boolean {
+  #accept(socket: Socket): Connection | undefined {
     const { limits, onRefused } = this.#options
     socket.on('error', ignoreError)
-    const isFull = this.#sockets.size >= limits.connections
+    const isFull = this.#connections.size >= limits.connections
     const [oldest] = this.#anonymous
     const origin = isFull && !oldest ? undefined : this.#origins.enter(socket.remoteAddress ?? '')
     if (origin === undefined) {
       onRefused()
       socket.destroy()
-      return false
+      return undefined
     }
-    if (isFull && oldest) {
-      onRefused()
-      this.#anonymous.delete(oldest[0])
-      oldest[1].destroy()
-    }
-    const peer = `${socket.remoteAddress}:${socket.remotePort}`
-    const isAnonymous = (): boolean => this.#anonymous.get(peer) === socket
-    const timer = setTimeout(() => isAnonymous() && socket.destroy(), limits.requestMs ?? requestMs)
-    this.#sockets.add(socket)
-    this.#anonymous.set(peer, socket)
+    if (isFull && oldest) this.#refuse(oldest)
+    const connection: Connection = { socket, origin, hasKey: false, unreadBytes: 0 }
+    const timer = setTimeout(
+      () => this.#anonymous.has(connection) && socket.destroy(),
+      limits.requestMs ?? requestMs
+    )
+    this.#connections.add(connection)
+    this.#anonymous.add(connection)
     socket.once('close', () => {
       clearTimeout(timer)
-      if (isAnonymous()) this.#anonymous.delete(peer)
-      this.#sockets.delete(socket)
+      this.#anonymous.delete(connection)
+      this.#connections.delete(connection)
       this.#origins.leave(origin)
+      this.#addUnread(connection, -connection.unreadBytes)
+      connection.grpc?.forceShutdown()
     })
-    return true
+    return connection
+  }
+
+  #refuse(connection: Connection): void {
+    this.#options.onRefused()
+    this.#anonymous.delete(connection)
+    connection.socket.destroy()
+  }
+
+  /** Each connection has its own server, because a call cannot name a paced connection. */
+  #open(connection: Connection, socket: Socket): void {
+    const grpc = new Server({
+      'grpc.enable_channelz': 0,
+      'grpc.max_receive_message_length': requestBytes,
+      'grpc.max_concurrent_streams': callsPerConnection,
+      'grpc.max_connection_idle_ms': idleMs
+    })
+    for (const method of ServerApi.methods) {
+      const handler = (stream: Stream, done: sendUnaryData<Buffer>) =>
+        this.#serve(connection, method, stream, done)
+      // The bytes are those of a unary call, but the key is checked before the message is read.
+      grpc.register(grpcPathOf(method), handler, same, same, 'clientStream')
+    }
+    for (const path of reflectionPaths) {
+      grpc.register(path, this.#reflect.bind(this, connection), same, same, 'bidi')
+    }
+    const input = this.#pacer.pace(socket, connection.origin).on('error', ignoreError)
+    Object.assign(connection, { grpc, input })
+    grpc.createConnectionInjector(ServerCredentials.createInsecure()).injectConnection(input)
+    if (connection.origin.exempt) return
+    const frames = new Http2Frames()
+    input.on('data', (chunk: Buffer) => {
+      if (connection.hasKey || connection.socket.destroyed) return
+      const unreadBytes = this.#addUnread(connection, frames.take(chunk))
+      if (frames.isFragmented || unreadBytes > unreadBytesPerAddress) this.#refuse(connection)
+    })
+  }
+
+  /** Returns the new sum of the connection's address. */
+  #addUnread(connection: Connection, changeBytes: number): number {
+    const addedBytes = Math.max(changeBytes, -connection.unreadBytes)
+    const sumBytes = (this.#unreadBytes.get(connection.origin) ?? 0) + addedBytes
+    connection.unreadBytes += addedBytes
+    this.#unreadBytes.set(connection.origin, sumBytes)
+    return sumBytes
   }
 
   /** Each request counts as a call of the key. The next one is read when its answer is sent. */
-  async #reflect(stream: ServerDuplexStream<Buffer, Buffer>): Promise<void> {
+  async #reflect(
+    connection: Connection,
+    stream: ServerDuplexStream<Buffer, Buffer>
+  ): Promise<void> {
     const authorization = stream.metadata.get('authorization')[0]?.toString()
     try {
       await this.#dispatcher.authenticate(authorization)
-      this.#anonymous.delete(stream.getPeer())
+      this.#anonymous.delete(connection)
       for await (const request of stream.iterator({ destroyOnReturn: false })) {
+        this.#addUnread(connection, -prefixBytes - request.length)
         const caller = await this.#dispatcher.authenticate(authorization)
         caller.enter()
         caller.leave()
@@ -141,16 +196,27 @@ export class GrpcTransport {
     }
   }
 
-  async #serve(method: DescMethod, stream: Stream, done: sendUnaryData<Buffer>): Promise<void> {
+  async #serve(
+    connection: Connection,
+    method: DescMethod,
+    stream: Stream,
+    done: sendUnaryData<Buffer>
+  ): Promise<void> {
     const outcome = await this.#dispatcher.dispatch({
       method,
       header: name => stream.metadata.get(name)[0]?.toString(),
       requests: binaryRequests,
       answers: binaryAnswers,
       receive: async (work, meter) => {
-        this.#anonymous.delete(stream.getPeer())
+        this.#anonymous.delete(connection)
+        if (meter === undefined) {
+          connection.hasKey = true
+          this.#addUnread(connection, -connection.unreadBytes)
+          stopPacing(connection.input!)
+        }
         // The library reports a message only when all of it is in memory.
         const message = await (meter ? work.read(() => firstMessage(stream)) : firstMessage(stream))
+        this.#addUnread(connection, -prefixBytes - message.length)
         meter?.(message.length)
         return message
       },

@@ -3,6 +3,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import type { Socket } from 'node:net'
 import { RingsetError } from '../../base/errors.ts'
 import { packagePath } from '../../config/package-path.ts'
+import { stopPacing } from '../../net/clients/paced-socket.ts'
 import { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
 import { jsonAnswers } from './answer-pieces.ts'
@@ -65,7 +66,10 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
         connection,
         requests: jsonRequests(header('content-type')),
         answers: jsonAnswers,
-        receive: (_, meter) => readBody(request, meter)
+        receive(_, meter) {
+          if (meter === undefined) stopPacing(request.socket)
+          return readBody(request, meter)
+        }
       })
       respond(response, outcome)
       // The rest of a refused body is discarded.

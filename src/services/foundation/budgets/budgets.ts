@@ -59,20 +59,23 @@ export class UserAccount extends Account {
   /** Begins a call of a client. Throws RATE_LIMITED. */
   admit(): CallWork {
     if (this.debtMs > waitMaxMs) throw overdrawn(this)
-    this.#input.refill(this.#clock.nowMs())
-    if (this.#input.tokens < 0) throw this.#sentTooMuch()
     return new CallWork(this, true)
   }
 
   /**
-   * Charges the bytes of one request as they arrive. The function throws RATE_LIMITED beyond the
-   * overdraft. It then returns the charge, so that one of several large requests succeeds.
+   * Charges the bytes of one request as they arrive. The function throws RATE_LIMITED for a large
+   * request while earlier ones are not paid, and beyond the overdraft. It then returns the charge,
+   * so that one of several large requests succeeds. A small request is never refused.
    */
   meterInput(): InputMeter {
     const input = this.#input
+    input.refill(this.#clock.nowMs())
+    const isInDebt = input.tokens < 0
     let chargedBytes = 0
     return totalBytes => {
-      const dueBytes = Math.max(totalBytes - freeInputBytes, 0)
+      const dueBytes = totalBytes - freeInputBytes
+      if (dueBytes <= 0) return
+      if (isInDebt) throw this.#sentTooMuch()
       input.tokens -= dueBytes - chargedBytes
       chargedBytes = dueBytes
       if (input.tokens >= -userLimits.overdraftBytes) return

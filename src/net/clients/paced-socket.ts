@@ -1,0 +1,163 @@
+import type { Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import { TokenBucket, TokenBuckets } from '../../base/token-bucket.ts'
+import type { ClientOrigin } from './client-origins.ts'
+
+/** The limits of one client address at one port. See docs/reference/limits.md. */
+export const parsingLimits = {
+  /** A parser gets this much at once. The parsers of Node cannot be interrupted. */
+  sliceBytes: 2 * 1024,
+  /** No further slice begins in a turn of the event loop after this time. */
+  turnMs: 0.25,
+  msPerSecond: 200,
+  burstMs: 100
+} as const
+
+const rate = { perSecond: parsingLimits.msPerSecond, capacity: parsingLimits.burstMs }
+/** Limit of the budgets; the one that was used longest ago is forgotten. */
+const addressesMax = 20_000
+
+/** The time that one address may use, in milliseconds, and its connections that have data. */
+class Turns extends TokenBucket {
+  readonly #waiting = new Set<PacedSocket>()
+  #isScheduled = false
+  #startedMs = 0
+
+  enqueue(socket: PacedSocket): void {
+    this.#waiting.add(socket)
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    this.#schedule()
+  }
+
+  /** The ticks and promises that a turn has caused run between the two, so their time counts. */
+  readonly #schedule = (): void => {
+    setImmediate(this.#feed)
+    setImmediate(this.#charge)
+  }
+
+  readonly #feed = (): void => {
+    this.#startedMs = performance.now()
+    for (const socket of this.#waiting) {
+      this.#waiting.delete(socket)
+      if (socket.feed()) this.#waiting.add(socket)
+      if (performance.now() - this.#startedMs > parsingLimits.turnMs) return
+    }
+  }
+
+  readonly #charge = (): void => {
+    this.refill(this.#startedMs)
+    // A pause of the whole process must not stop the address for five times as long.
+    this.tokens -= Math.min(performance.now() - this.#startedMs, parsingLimits.burstMs)
+    if (this.tokens < 0) setTimeout(this.#continue, this.waitMs)
+    else this.#continue()
+  }
+
+  readonly #continue = (): void => {
+    if (this.#waiting.size > 0) this.#schedule()
+    else this.#isScheduled = false
+  }
+}
+
+/**
+ * Limits the time that the bytes of each client address take in the parsers of HTTP and HTTP/2, and
+ * in the handlers up to their first wait. No user is known at that point, and Node parses all that
+ * has arrived in one turn: thousands of requests, chunks or frames from each connection (ADR 263).
+ */
+export class SocketPacer {
+  readonly #turns = new TokenBuckets(rate, Turns, addressesMax)
+
+  /** Returns the stream that the parser must read. A proxy is not paced. */
+  pace(socket: Socket, { network, exempt }: ClientOrigin): Socket {
+    if (exempt) return socket
+    const turns = this.#turns.of(network, performance.now())
+    // The servers of Node accept any duplex stream as a connection.
+    return new PacedSocket(socket, paced => turns.enqueue(paced)) as unknown as Socket
+  }
+}
+
+/** Ends the pacing of a connection that has shown the key of a back end. */
+export function stopPacing(socket: Duplex): void {
+  if (socket instanceof PacedSocket) socket.isPaced = false
+}
+
+/** A socket whose received data is passed on in slices, when its address has a turn. */
+class PacedSocket extends Duplex {
+  isPaced = true
+  readonly #socket: Socket
+  readonly #enqueue: (socket: PacedSocket) => void
+  #isWanted = false
+
+  constructor(socket: Socket, enqueue: (socket: PacedSocket) => void) {
+    // Slices that collected here would reach the parser together.
+    super({ readableHighWaterMark: 1 })
+    this.#socket = socket
+    this.#enqueue = enqueue
+    socket
+      .on('readable', () => this.#onReady())
+      .on('end', () => this.push(null))
+      .on('timeout', () => this.emit('timeout'))
+      .on('error', error => this.destroy(error))
+      .on('close', () => this.destroy())
+  }
+
+  get remoteAddress(): string | undefined {
+    return this.#socket.remoteAddress
+  }
+
+  get remotePort(): number | undefined {
+    return this.#socket.remotePort
+  }
+
+  get encrypted(): boolean {
+    return 'encrypted' in this.#socket
+  }
+
+  get bytesRead(): number {
+    return this.#socket.bytesRead
+  }
+
+  setTimeout(timeoutMs: number): this {
+    this.#socket.setTimeout(timeoutMs)
+    return this
+  }
+
+  /** Passes on one slice. Returns whether another one may follow. */
+  feed(): boolean {
+    if (!this.#isWanted || this.destroyed) return false
+    const { readableLength } = this.#socket
+    const isAll = !this.isPaced || readableLength <= parsingLimits.sliceBytes
+    const slice = this.#socket.read(isAll ? undefined : parsingLimits.sliceBytes)
+    if (slice === null) return false
+    this.#isWanted = false
+    if (this.push(slice)) this.#isWanted = true
+    return true
+  }
+
+  #onReady(): void {
+    if (this.isPaced) this.#enqueue(this)
+    else while (this.feed());
+  }
+
+  override _read(): void {
+    this.#isWanted = true
+    if (this.#socket.readableLength > 0) queueMicrotask(() => this.#onReady())
+    else this.#socket.read(0)
+  }
+
+  override _writev(chunks: { chunk: Buffer }[], done: (error?: Error | null) => void): void {
+    this.#socket.cork()
+    for (const { chunk } of chunks.slice(0, -1)) this.#socket.write(chunk)
+    this.#socket.write(chunks.at(-1)!.chunk, done)
+    this.#socket.uncork()
+  }
+
+  override _final(done: () => void): void {
+    this.#socket.end(done)
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.#socket.destroy()
+    done(error)
+  }
+}
