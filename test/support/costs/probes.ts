@@ -316,9 +316,11 @@ const probeOf = (port: Port, operation: string, input: string, send: Probe['send
   send
 })
 
+/** A new kind without an answer fails the search, until `unanswered` lists it. */
+const answerTimeoutMs = 20_000
 /** The offset of `sequence` in a frame. */
 const sequenceAt = 14
-const unanswered: readonly KindName[] = ['PUSH_ACK', 'SIGNAL', 'ROOM_LEAVE']
+const unanswered: readonly KindName[] = ['HURRY', 'PUSH_ACK', 'SIGNAL', 'ROOM_LEAVE']
 
 /** From the table of permissions, which another test compares with a gateway. */
 function kindsOfUsers(): KindName[] {
@@ -395,7 +397,8 @@ class Link {
     )
     if (socket.destroyed) this.answered(id, 'closed')
     else socket.write(bytes)
-    return await answer
+    const timer = setTimeout(() => this.answered(id, 'TIMEOUT'), answerTimeoutMs)
+    return await answer.finally(() => clearTimeout(timer))
   }
 
   answered(id: number, outcome: string, retryAfterMs = 0): void {
