@@ -196,6 +196,7 @@ groups:
             ringset_table_conflicts_total > 0
             or ringset_arbiter_state_lost > 0
             or ringset_router_misrouted_total > 0
+            or ringset_router_rolled_back_total > 0
           )
         labels: { severity: critical }
         annotations:

@@ -29,7 +29,12 @@ const minuteMs = 60_000
 const hourMs = 60 * minuteMs
 
 export function hasBrokenInvariant({ metrics }: NodeStatus): boolean {
-  const names = ['table_conflicts_total', 'arbiter_state_lost', 'router_misrouted_total']
+  const names = [
+    'table_conflicts_total',
+    'arbiter_state_lost',
+    'router_misrouted_total',
+    'router_rolled_back_total'
+  ]
   return names.some(name => (metrics[name] ?? 0) > 0)
 }
 

@@ -263,6 +263,9 @@ describe('the checks of a cluster', () => {
     expect(wrong({ say: onNode(2, { metrics }) })).toMatchObject([
       { check: 'invariants', level: 'fail', text: 'node n2: router_misrouted_total is 2' }
     ])
+    expect(wrong({ say: onNode(2, { metrics: { router_rolled_back_total: 1 } }) })).toMatchObject([
+      { check: 'invariants', level: 'fail', text: expect.stringContaining('older copies') }
+    ])
     expect(wrong({ say: onNode(2, { version: '0.2.0' }) })).toMatchObject([
       { check: 'versions', level: 'warn', text: 'nodes run 0.1.0 and 0.2.0' }
     ])

@@ -397,6 +397,12 @@ function invariants({ nodes: all }: ClusterSample): Finding[] {
       return [fail('invariants', `node ${id}: ${name} is ${count}`, remedy)]
     })
   )
+  for (const { id, status } of all) {
+    if (!status?.metrics.router_rolled_back_total) continue
+    const text = `node ${id}: a set runs on older copies of its folders, so messages between sets are skipped; the log line set_rolled_back names it`
+    const remedy = 'see "Copies of data folders" in docs/operate/backup.md'
+    found.push(fail('invariants', text, remedy))
+  }
   return orOk(found, 'invariants', 'none is broken')
 }
 

@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { route } from '../../../../test/support/router-entries.ts'
 import { twoSetTable, uidsOf } from '../../../../test/support/router-table.ts'
 import { RouterWorld } from '../../../../test/support/router-world.ts'
+import type { Position } from '../../../protocol/packets/layouts.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '../../../protocol/session.ts'
 import { compileTable } from '../../../protocol/table/compile-table.ts'
 
@@ -23,6 +25,24 @@ describe('a moving slot', () => {
     world.cut.delete('arbiter/1')
     world.pass(3_000)
     expect([send(2), imported()]).toEqual(['ERROR', true])
+  })
+
+  it('lets its new set notice that a device has been in another history of the old one', () => {
+    const before = twoSetTable()
+    const [ann] = uidsOf(before, 's1', 1) as [string]
+    const world = new RouterWorld(before, ['s1', 's2'])
+    let connSeq = 0
+    const connect = (to: string, highWaterMark?: Position) => {
+      const request = { uid: ann, route: route({ connSeq: ++connSeq }), issuedAtMs: 2 ** 48 }
+      const answer = world.ask(to, 'REGISTER', { ...request, highWaterMark }, world.routedBy(ann))
+      return (answer as Packet<'REGISTER_OK'>).payload
+    }
+    const { position } = connect('router/s1/1')
+    world.lead('s1', 2)
+    world.move(ann, 's2')
+    expect(connect('router/s2/1', position).isRolledBack).toBeUndefined()
+    const further = { ...position, index: position.index + 100 }
+    expect(connect('router/s2/1', further).isRolledBack).toBe(true)
   })
 
   it('gets no pushes after the seal, and the newest one if the move is aborted', () => {

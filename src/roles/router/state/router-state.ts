@@ -2,7 +2,7 @@ import type { Message, Route } from '../../../protocol/packets/layouts.ts'
 import type { SlotSpace } from '../../../protocol/table/slot-of.ts'
 import { slotOfKey } from '../../../protocol/table/slot-of.ts'
 import type { Rows } from '../../../raft/replica/state-machine.ts'
-import { Branches } from './branches.ts'
+import { Branches, FormerLogs } from './branches.ts'
 import { ChangeLog } from './change-log.ts'
 import { Channels } from './channels.ts'
 import { Amendments } from './conversations/amendments.ts'
@@ -82,6 +82,7 @@ export class RouterState {
   readonly channels: Channels
   readonly changes: ChangeLog
   readonly branches: Branches
+  readonly formerLogs: FormerLogs
   readonly transfers: Transfers
   readonly presence: Presence
   readonly access: Access
@@ -118,6 +119,7 @@ export class RouterState {
     this.channels = new Channels(catalog)
     this.changes = new ChangeLog(catalog)
     this.branches = new Branches(catalog)
+    this.formerLogs = new FormerLogs(catalog)
     this.transfers = new Transfers(catalog)
     this.presence = new Presence(catalog, this.transfers, (slot, uid) =>
       listener.connectionsChanged?.(slot, uid)

@@ -14,6 +14,8 @@ import { OutgoingChannel } from './outgoing-channel.ts'
 /** The outbox is trimmed after this many acknowledged items, or after this time. */
 const trimItems = 4_096
 const trimMs = 1_000
+/** Longer than a leader that has lost its majority can answer. */
+const behindMaxMs = 15_000
 
 type Batch = Pick<PayloadOf<'CHANNEL'>, 'firstPosition' | 'items'>
 
@@ -21,6 +23,8 @@ interface TargetSet {
   readonly channel: OutgoingChannel
   trimmedAtMs: number
   trimming: boolean
+  /** Since this time the target lacks items that it has acknowledged before. */
+  behindSinceMs?: number | undefined
 }
 
 /** The leader's senders of the channels to all other sets. */
@@ -167,6 +171,7 @@ export class ChannelSender {
     if (result === 'redirected') channel.rewind(nowMs)
     else if (result === 'failed') channel.failed(nowMs)
     else if (this.#isInOutbox(channel, result.position)) {
+      this.#checkTarget(channel, result.position, nowMs)
       channel.answered(call, result.position, nowMs)
     } else {
       this.#ports.parts.calls.avoid(call)
@@ -185,12 +190,28 @@ export class ChannelSender {
    * them, so it is an error only if a majority confirms this one.
    */
   #reportPosition(channel: OutgoingChannel, position: number): void {
-    const { env, replica } = this.#ports.parts
+    const { replica, setId } = this.#ports.parts
     replica.read(confirmed => {
       if (!confirmed || this.#isInOutbox(channel, position)) return
-      const { targetSet } = channel
-      env.log.error('channel_acknowledged_beyond_its_end', { targetSet, position })
+      this.#reportRollback(setId, channel, position)
     })
+  }
+
+  /** A former leader of the target may state an old position, but only for a short time. */
+  #checkTarget(channel: OutgoingChannel, position: number, nowMs: number): void {
+    const target = this.#targets.get(channel.targetSet)
+    if (target === undefined) return
+    target.behindSinceMs = position < channel.acked ? (target.behindSinceMs ?? nowMs) : undefined
+    if (nowMs - (target.behindSinceMs ?? nowMs) < behindMaxMs) return
+    target.behindSinceMs = nowMs
+    this.#reportRollback(channel.targetSet, channel, position)
+  }
+
+  /** One end of a channel has lost committed entries: all its replicas have older folders. */
+  #reportRollback(olderSet: string, { targetSet }: OutgoingChannel, position: number): void {
+    const { env } = this.#ports.parts
+    env.metrics.count('router_rolled_back_total')
+    env.log.error('set_rolled_back', { olderSet, targetSet, position })
   }
 
   #trim(target: TargetSet, nowMs: number): void {

@@ -576,7 +576,7 @@ export class Requests {
     replies.ok(caller, request, 'REGISTER_OK', {
       newerConnSeq,
       position,
-      isRolledBack: isRolledBack(parts, highWaterMark, position) || undefined
+      isRolledBack: isRolledBack(parts, request.slot, highWaterMark, position) || undefined
     })
   }
 

@@ -50,12 +50,16 @@ export class BranchStart {
  */
 export function isRolledBack(
   { machine, rows }: RouterParts,
+  slot: number,
   highWaterMark: Position | undefined,
   position: Position
 ): boolean {
   if (highWaterMark?.branch === undefined) return false
   const { slotEpoch, branch, index } = highWaterMark
-  // After a move, the mark belongs to the log of another set. Epochs only rise.
-  if (slotEpoch !== position.slotEpoch) return slotEpoch > position.slotEpoch
-  return !machine.branches.contains(rows, { branch, index }, position.index)
+  // Epochs only rise.
+  if (slotEpoch > position.slotEpoch) return true
+  const isOwn = machine.branches.contains(rows, { branch, index }, position.index)
+  if (slotEpoch === position.slotEpoch) return !isOwn
+  // After a move, the mark belongs to the log of another set.
+  return !isOwn && machine.formerLogs.refutes(rows, slot, highWaterMark)
 }

@@ -71,10 +71,19 @@ export const slotCommands = {
   slotStep: command({
     number: 10,
     layout: struct({ step: oneOf(slotSteps), slot: u16(), move: uint(), epoch: uint() }),
-    apply({ ownership, gaps }, { step, slot, move, epoch }, { rows, space }) {
+    apply(state, { step, slot, move, epoch }, { rows, space }) {
+      const { ownership, gaps, branches, formerLogs } = state
       const done = ownership.step(rows, space.slotCount, slot, step, move, epoch)
       // A lost set may have announced messages that were lost with it.
       if (done && step === 'take') gaps.closeHome(rows, slot)
+      if (done && step === 'seal') {
+        const slotEpoch = ownership.slotEpoch(rows, slot)
+        formerLogs.sealed(rows, slot, {
+          slotEpoch,
+          sealIndex: state.index,
+          branches: branches.all(rows)
+        })
+      }
       return { done }
     }
   }),
