@@ -49,15 +49,24 @@ export function bestSuccessor(state: RaftState): Progress | undefined {
   )
 }
 
+/** After this many checks without progress of its disk, a leader also hands over to slow disks. */
+const hungChecksMax = 16
+
 /**
  * A leader whose disk hangs cannot acknowledge anything, but its heartbeats prevent elections. It
  * hands over when, for the whole check-quorum interval, the other disks had entries that its own
- * had not.
+ * had not. They must have stored one within an interval: an equally slow successor would not help.
  */
 export function leaveHungDisk(state: RaftState): void {
-  const { stableIndex, commit } = state.log
-  const hangs = commit > stableIndex && stableIndex === state.stableAtCheck
-  state.stableAtCheck = commit > stableIndex ? stableIndex : -1
+  const { stableIndex, commit, lastIndex } = state.log
+  const before = state.diskCheck
+  const isBehind = commit > stableIndex
+  const isStuck = isBehind && stableIndex === before?.stableIndex && before.behindChecks > 0
+  const behindChecks = isStuck ? before.behindChecks + 1 : Number(isBehind)
+  const areOthersFast =
+    commit > (before?.lastIndex ?? state.termStart - 1) || (isStuck && before.areOthersFast)
+  state.diskCheck = { stableIndex, lastIndex, behindChecks, areOthersFast }
+  const hangs = isStuck && (areOthersFast || behindChecks > hungChecksMax)
   const successor = hangs ? bestSuccessor(state) : undefined
   if (successor !== undefined) startHandOver(state, successor.id)
 }

@@ -52,6 +52,15 @@ interface Quarantine {
   readonly amnesiac: boolean
 }
 
+interface DiskCheck {
+  readonly stableIndex: number
+  readonly lastIndex: number
+  /** Checks in a row at which the others had more than this same `stableIndex`. */
+  readonly behindChecks: number
+  /** They have committed an entry in the interval in which it was appended. */
+  readonly areOthersFast: boolean
+}
+
 /**
  * The state of one replica in memory, and the few changes that all rules need. The rules are
  * functions over it, one file per topic. It is private to `src/raft`.
@@ -123,8 +132,8 @@ export class RaftState {
   repairTurn: RepairTurn = { replica: 0, ticks: 0 }
   handOverTo: ReplicaId = 0
   handOverElapsed = 0
-  /** `stableIndex` at the last check if the others had committed beyond it, else −1. */
-  stableAtCheck = -1
+  /** While leading: what the last `leaveHungDisk` has found. */
+  diskCheck: DiskCheck | undefined
   /** Spare followers get the entries up to this index now. */
   batchIndex = 0
   /** A follower may need entries or a commit index. */
@@ -272,7 +281,7 @@ export class RaftState {
     this.mayRepair = false
     this.repairTurn = { replica: 0, ticks: 0 }
     this.handOverTo = 0
-    this.stableAtCheck = -1
+    this.diskCheck = undefined
     this.pumpDue = false
     this.batchIndex = 0
     this.uncommittedBytes = 0

@@ -144,3 +144,32 @@ it.each(seeds)('with a tenth of a core for each node, 26 slots move (seed %d)', 
   })
   expect(found.moved).toBe(26)
 })
+
+describe.each(seeds)('with syncs of 1.2 s on all disks, seed %d', seed => {
+  const world = { sets: 1, users: 2, shared: true, tickMs: 10, diskMinMs: 1, diskMeanMs: 0 }
+  const slowFrom = (fromMs: number, seconds: number) =>
+    measured({ seed, seconds, world }, world => {
+      const term = () =>
+        leaderOf(world, 's1')
+          .replicas.find(it => it.group === 's1')!
+          .api.status().term
+      const setFactor = (factor: number): void => {
+        for (const { drive } of world.nodes) drive.factor = factor
+      }
+      at(world, fromMs, () => setFactor(1_200))
+      return () => {
+        setFactor(1)
+        return { term: term(), acks: world.acks.size }
+      }
+    })
+
+  it('the leader stays, and messages are stored', () => {
+    const { term, acks } = slowFrom(2_000, 25)
+    expect(term).toBe(1)
+    expect(acks).toBeGreaterThan(12)
+  })
+
+  it('an election ends after a few rounds', () => {
+    expect(slowFrom(0, 25).term).toBeLessThan(5)
+  })
+})

@@ -139,7 +139,7 @@ interface Filters {
  * The work for one character or byte in each step of a comparison. A unit takes at most about 5 ns,
  * also for the slowest texts.
  */
-const workOf = { scan: 1, unpack: 8, foldUnicode: 16, splitAscii: 8, splitUnicode: 40 } as const
+const workOf = { scan: 1, unpack: 12, foldUnicode: 16, splitAscii: 8, splitUnicode: 40 } as const
 
 /** A search. A text matches if each word begins one of its words, and it has each run anywhere. */
 export class SearchQuery {

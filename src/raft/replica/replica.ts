@@ -17,6 +17,7 @@ import {
   type ReplicaId,
   type Role
 } from '../types.ts'
+import { DiskDelay } from './disk-delay.ts'
 import { Distance } from './distance.ts'
 import { HeldRows } from './held-rows.ts'
 import { MessageGate } from './message-gate.ts'
@@ -150,6 +151,7 @@ class Replica implements ReplicaApi {
   readonly #grid: TickGrid
   readonly #starvation: Starvation
   readonly #distance: Distance
+  readonly #diskDelay: DiskDelay
 
   readonly #proposals = new PendingProposals()
   readonly #reads = new ReadQueue()
@@ -177,6 +179,7 @@ class Replica implements ReplicaApi {
     const { electionTicks, heartbeatTicks } = options.config
     const electionMs = options.config.electionTicks * options.tickMs
     this.#distance = new Distance(electionMs, id => options.roundTripMs?.(id))
+    this.#diskDelay = new DiskDelay(electionMs)
     this.#starvation = new Starvation(
       nowMs,
       ((electionTicks + heartbeatTicks) * options.tickMs) / 2
@@ -418,7 +421,9 @@ class Replica implements ReplicaApi {
     this.#starvation.tick(nowMs)
     const distance = this.#distance
     if (nowMs >= distance.checkAtMs) this.#checkDistance(nowMs)
-    this.#raft.timeoutFactor = Math.max(this.#starvation.factor, distance.factor)
+    // A leader must still notice soon that its disk is slower than the others.
+    const ofDisk = this.#role === 'leader' ? 1 : this.#diskDelay.factor
+    this.#raft.timeoutFactor = Math.max(this.#starvation.factor, distance.factor, ofDisk)
     const { windowBytes } = this.#options
     if (this.#role === 'leader' && windowBytes !== undefined) this.#raft.setWindows(windowBytes)
     const ticks = this.#grid.advance(nowMs, heartbeatDue => this.#raft.tick(heartbeatDue))
@@ -509,8 +514,11 @@ class Replica implements ReplicaApi {
       if (this.#role === 'follower') this.#readAheadFor(append.entries)
       this.#appending++
       const { hardState, truncateFrom, entries, mustSync: sync } = append
+      const { clock } = this.#options
+      const startedMs = clock.nowMs()
       this.#store.write({ hardState, truncateFrom, entries, sync }, () => {
         this.#appending--
+        if (sync) this.#diskDelay.synced(clock.nowMs() - startedMs)
         const { term, lastTerm, lastIndex } = append.ack
         this.#vouching.reached(term, lastTerm, lastIndex)
         raft.appended(append.ack)

@@ -1,0 +1,25 @@
+/** A candidate waits for its own write, and then for that of a voter. */
+const writesPerTimeout = 2
+const factorMax = 32
+
+/**
+ * Lengthens the election timeout of a replica whose synced writes are slow. Otherwise each election
+ * would be abandoned before its votes are on disk. One long write changes nothing.
+ */
+export class DiskDelay {
+  factor = 1
+  readonly #electionMs: number
+  #lastMs = 0
+
+  constructor(electionMs: number) {
+    this.#electionMs = electionMs
+  }
+
+  /** @param writeMs from the start of a synced write to its end, with its wait for earlier ones. */
+  synced(writeMs: number): void {
+    const repeatedMs = Math.min(writeMs, this.#lastMs)
+    this.#lastMs = writeMs
+    const needed = Math.floor((writesPerTimeout * repeatedMs) / this.#electionMs)
+    this.factor = Math.min(Math.max(needed, 1), factorMax)
+  }
+}
