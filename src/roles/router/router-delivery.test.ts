@@ -125,6 +125,16 @@ describe('presence', () => {
     expect(renew(world, leader, 'transfer/t1', 12).kind).toBe('RENEW_OK')
   })
 
+  it('waits longer for the renewal of a starved instance', () => {
+    const world = new RouterWorld(oneSetTable(), ['s1'], { transferLeaseMs: 500 })
+    world.register(leader, 'ann', route())
+    world.leader('s1').env.link.lagMs = 300
+    world.pass(1_400)
+    expect(online(world, leader)).toBe(1)
+    world.pass(200)
+    expect(online(world, leader)).toBe(0)
+  })
+
   it('takes a renewal only from the transfer itself, and only as leader', () => {
     const world = new RouterWorld(oneSetTable(), ['s1'])
     expect(codeOf(renew(world, leader, 'transfer/t2'))).toBe('FORBIDDEN')

@@ -1,3 +1,4 @@
+import { stretchedMs } from '../../../base/retry/recurring-lag.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import { transferEndpoint } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
@@ -14,11 +15,6 @@ interface Lease {
   connections: number
   expiring: boolean
 }
-
-/**
- * A longer time between two ticks means that this process was stalled, and RENEW packets may wait
- * unread in its sockets.
- */
 
 /**
  * Leases of gateway instances, only in the leader's memory. An instance that does not renew in time
@@ -103,7 +99,11 @@ export class Leases {
     this.#lastTickMs = nowMs
     this.#leases.forEach((lease, id) => {
       if (stalledMs > stallMs) lease.untilMs += stalledMs
-      if (lease.untilMs <= nowMs && !lease.expiring) this.#expire(id, lease)
+      if (lease.untilMs > nowMs || lease.expiring) return
+      // The expiry would make all users of a starved gateway sign in again.
+      const lagMs = this.#ports.parts.env.lagMs(transferEndpoint(lease.transferId))
+      const graceMs = stretchedMs(this.#leaseMs, lagMs) - this.#leaseMs
+      if (nowMs >= lease.untilMs + graceMs) this.#expire(id, lease)
     })
     // A stall is noticed by the time between two ticks.
     return 0

@@ -322,7 +322,8 @@ export class SimNetwork {
   }
 
   #lost(side: Side): void {
-    if (side.state !== 'up') return
+    // A starved process may get here only after the link has opened again.
+    if (side.state !== 'up' || side.open) return
     side.state = 'lost'
     const lostNumber = ++side.lostNumber
     side.process.after(lostMs + 100 * this.#random.float(), () => {
@@ -373,7 +374,7 @@ export class SimNetwork {
     kernel.schedule(silent ? handshakeMs : roundTripMs, () => {
       if (link.attempt !== attempt || link.whole) return
       if (!silent && !other.process.alive && other.process.powered) {
-        process.enqueue(() => this.#down(dialer, true))
+        process.enqueue(() => dialer.open || this.#down(dialer, true))
         this.#redial(link)
       } else if (this.#mayOpen(link)) this.#open(link)
       else this.#redial(link)
