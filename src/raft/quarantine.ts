@@ -13,8 +13,9 @@ export function askForCommit(state: RaftState): void {
   const { quarantine } = state
   if (quarantine === undefined || quarantine.target > 0 || state.leader === 0) return
   if (quarantine.token !== 0 && quarantine.ticks < state.config.electionTicks) return
-  // Random, so that an answer to a request from before a restart is not accepted.
-  quarantine.token = state.random.id48()
+  // Random, so that an answer to a request from before a restart is not accepted. It stays the
+  // same, because on a slow link each answer arrives after the next request.
+  quarantine.token ||= state.random.id48()
   quarantine.ticks = 0
   state.send({
     type: 'readIndex',

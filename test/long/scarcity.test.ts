@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
@@ -60,17 +61,36 @@ function receivedBytes(pid: number): number {
     .reduce((sum, line) => sum + Number(/bytes_received:(\d+)/.exec(line)?.[1] ?? 0), 0)
 }
 
-it('an empty replica is filled over a slow link, once, and the link is named', async () => {
-  for (let i = 0; i < messages; i++) await send(`${i} `.repeat(30))
+/** Starts a follower again without its database, behind a slow link. */
+async function emptyFollower(): Promise<{ leader: string; empty: string }> {
   const leader = await cluster.leader('s1')
   const empty = nodeIds.findLast(id => id !== leader)!
   await cluster.cluster.killNode(empty)
-  rmSync(join(dataFolder(cluster.directory).nodeFolder(empty), 'db', 'level'), { recursive: true })
+  rmSync(join(dataFolder(cluster.directory).nodeFolder(empty), 'db'), { recursive: true })
   const link = { peer: empty, address: cluster.peerAddress(empty), direction: 'both', cut: false }
   const links = [{ ...link, flapMs: 0, delayMs: 0, jitterMs: 0, lossShare: 0, bytesPerSecond }]
   for (const id of nodeIds) if (id !== empty) await disturb(id, { links })
   await cluster.cluster.startNode(empty)
+  return { leader, empty }
+}
 
+it('an empty replica gets each entry of the log once over a slow link', async () => {
+  const bodies = Array.from({ length: 600 }, () => randomBytes(3_000).toString('base64'))
+  for (const body of bodies) await send(body)
+  const { empty } = await emptyFollower()
+  await eventually('both replicas of the node are healed', 55_000, async () => {
+    await send('meanwhile')
+    return logOf(empty).filter(line => line.includes('replica_healed')).length >= 2
+  })
+  const carriedBytes = receivedBytes(cluster.pids().get(empty)!)
+  const sizeBytes = bodies.join('').length
+  console.log(`a log of ${sizeBytes} bytes; the node received ${carriedBytes}`)
+  expect(carriedBytes).toBeLessThan(1.3 * sizeBytes)
+})
+
+it('an empty replica is filled by a snapshot over a slow link, once, and the link is named', async () => {
+  for (let i = 0; i < messages; i++) await send(`${i} `.repeat(30))
+  const { leader, empty } = await emptyFollower()
   const ended = await eventually('the snapshot is installed', 100_000, async () => {
     await send('meanwhile')
     return logOf(leader).find(line =>

@@ -58,17 +58,20 @@ function watchQueue(world: World, node: SimProcess, fromMs: number): { longestMs
 
 describe.each(seeds)('on a slow link, seed %d', seed => {
   const ways = [
-    { transfer: 'logs', trailingEntries: 10_000 },
-    { transfer: 'snapshots', trailingEntries: 8 }
+    { transfer: 'logs', trailingEntries: 10_000, disk: 'a new disk' },
+    { transfer: 'logs', trailingEntries: 10_000, disk: 'its disk' },
+    { transfer: 'snapshots', trailingEntries: 8, disk: 'its disk' }
   ] as const
 
-  it.each(sample(ways, 1))('a replica catches up by $transfer', ({ transfer, trailingEntries }) => {
+  it.each(sample(ways, 1))('a replica with $disk catches up by $transfer', way => {
+    const { transfer, trailingEntries, disk } = way
     const found = measured({ seed, seconds: 35, world: { sets: 1, trailingEntries } }, world => {
       let follower!: SimProcess
       let queue = { longestMs: Number.POSITIVE_INFINITY }
       at(world, 900, () => {
         follower = followerOf(world, 's1')
         follower.crash('killed', 0)
+        if (disk === 'a new disk') follower.replaceDisk()
       })
       fill(world)
       at(world, filledMs + 2_000, () => {

@@ -49,6 +49,8 @@ export interface Surroundings {
   /** Nodes with a running process on this machine, whether they respond or not. */
   readonly living: ReadonlySet<string>
   readonly clocks: readonly ClockReading[]
+  /** All nodes must have this epoch. While slots move, the newest one is always on its way. */
+  readonly dueEpoch?: number | undefined
   /** Undefined when no leader of the arbiters responds. */
   readonly issued: IssuedTable | undefined
 }
@@ -61,16 +63,16 @@ export interface Attention {
 /** All checks of the data that nodes report. At least one node has responded. */
 export function clusterChecks(
   sample: ClusterSample,
-  { config, living, clocks, issued }: Surroundings
+  { config, living, clocks, issued, dueEpoch }: Surroundings
 ): Finding[] {
   return [
     ...nodeChecks(sample, living),
-    ...orOk(shortageChecks(sample), 'resources', 'no disk, processor or link slows a node down'),
+    ...resources(sample),
     ...leaders(sample),
     ...serviceChecks(sample),
     ...lostSets(sample),
     ...replicas(sample),
-    ...tables(sample, issued),
+    ...tables(sample, issued, dueEpoch),
     ...addresses(sample),
     ...outdatedAddresses(sample, config),
     ...processes(sample),
@@ -116,6 +118,12 @@ export function attentionOf(sample: ClusterSample): Attention {
   return { problems, warnings: texts('warn') }
 }
 
+function resources(sample: ClusterSample): Finding[] {
+  const isComplete = sample.nodes.every(({ status }) => status !== undefined)
+  const nodes = isComplete ? 'a node' : 'the nodes that respond'
+  return orOk(shortageChecks(sample), 'resources', `no disk, processor or link slows ${nodes} down`)
+}
+
 export const supervisorRemedy = 'start the node with its supervisor, for example with systemctl'
 
 /** @param living as in `Surroundings`. */
@@ -143,7 +151,8 @@ export function nodeChecks({ nodes: all }: ClusterSample, living: ReadonlySet<st
         ? `if it is paused: ringset node resume ${id}`
         : `if it does not run: ringset node start ${id}`
       const onMachine = `${supervisorRemedy}; if its machine is lost, replace it (docs/operate/machines.md)`
-      return [fail('nodes', text, `check its log; ${supervised ? onMachine : remedy}`)]
+      const log = lives ? 'check its log for `shortage_began`, and its CPU quota' : 'check its log'
+      return [fail('nodes', text, `${log}; ${supervised ? onMachine : remedy}`)]
     }
     if (status.state === 'running') return []
     return [warn('nodes', `node ${id} is ${status.state}`, 'wait and repeat the check')]
@@ -237,7 +246,11 @@ function replicas(sample: ClusterSample): Finding[] {
   return orOk(found, 'replicas', `${subject}healthy and up to date`)
 }
 
-function tables(sample: ClusterSample, issued: IssuedTable | undefined): Finding[] {
+function tables(
+  sample: ClusterSample,
+  issued: IssuedTable | undefined,
+  dueEpoch?: number
+): Finding[] {
   const { nodes: all, table } = sample
   const found: Finding[] = []
   const foreign = issued && foreignTables(sample, issued)
@@ -251,7 +264,7 @@ function tables(sample: ClusterSample, issued: IssuedTable | undefined): Finding
   }
   const epoch = table?.epoch ?? 0
   for (const { id, status } of all) {
-    if (status === undefined || status.epoch >= epoch) continue
+    if (status === undefined || status.epoch >= (dueEpoch ?? epoch)) continue
     const text = `node ${id} has the routing table of epoch ${status.epoch}, but the newest is ${epoch}`
     found.push(
       warn(
@@ -261,7 +274,7 @@ function tables(sample: ClusterSample, issued: IssuedTable | undefined): Finding
       )
     )
   }
-  return orOk(found, 'tables', `all nodes have epoch ${epoch}`)
+  return orOk(found, 'tables', `all nodes have epoch ${dueEpoch ?? epoch}`)
 }
 
 /** Empty unless the routing table has an arbiter at an address that it has left. */

@@ -6,6 +6,7 @@ import { dataFolder } from '../../config/data-folder.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readCredential } from '../../config/secrets.ts'
 import { ClusterControl, type ClusterSample } from '../../services/control/cluster-control.ts'
+import { defaultTimeoutMs } from '../../services/control/control-client.ts'
 import { issuedTable } from '../../services/control/issued-tables.ts'
 import { readRecord } from '../launch/cluster-record.ts'
 import { isRunning } from '../launch/node-process.ts'
@@ -58,7 +59,8 @@ export interface DoctorOptions {
   readonly secretsDirectory?: string | undefined
 }
 
-const answerMs = 2_000
+/** As for `status`, so that both commands describe a slow node in the same way. */
+const answerMs = defaultTimeoutMs
 /** Time within which a changed table reaches all nodes. */
 const convergeMs = 1_000
 
@@ -190,7 +192,7 @@ async function clusterFindings(
   const look = async (sample: ClusterSample): Promise<Finding[]> => {
     const issued = await issuedTable(control, sample)
     return [
-      ...clusterChecks(sample, { ...around, clocks, issued }),
+      ...clusterChecks(sample, { ...around, clocks, issued, dueEpoch: first.table?.epoch }),
       ...restoredCluster(sample),
       ...refusedCopies(sample),
       ...storageChecks(sample),

@@ -9,6 +9,9 @@ export const shortageRemedies = {
   link: 'transfers continue at this rate; if it is unexpected, check the network between the two machines'
 } as const
 
+const hungRemedy =
+  'read the kernel log; if the disk does not recover, replace the machine (docs/operate/machines.md)'
+
 export type Resource = keyof typeof shortageRemedies
 
 /** The shortages of all nodes. Each text is a sentence without a capital letter and a full stop. */
@@ -21,6 +24,8 @@ export function shortagesIn({ nodes }: ClusterSample): (Shortage & { readonly no
 /** No finding in a healthy cluster. */
 export function shortageChecks(sample: ClusterSample): Finding[] {
   return shortagesIn(sample).map(({ resource, text, isHung }) =>
-    (isHung ? fail : warn)('resources', text, shortageRemedies[resource as Resource] ?? '')
+    isHung
+      ? fail('resources', text, hungRemedy)
+      : warn('resources', text, shortageRemedies[resource as Resource] ?? '')
   )
 }
