@@ -1,6 +1,7 @@
 import { counted, grouped } from '../../src/base/counted.ts'
 import type { ChaosProgress } from '../../src/verify/chaos/chaos-options.ts'
 import { useText } from '../../src/verify/chaos/observe/processor-use.ts'
+import { isFailure } from '../../src/verify/chaos/report/checks/verdicts.ts'
 import type { ComparedFigure, Comparison } from '../../src/verify/chaos/report/compare.ts'
 import { impactCells, impactColumns } from '../../src/verify/chaos/report/impact.ts'
 import type { Percentiles, RecoveryTimes } from '../../src/verify/chaos/report/recovery.ts'
@@ -23,7 +24,11 @@ export function contractOf(report: ChaosReport): object {
     scenario,
     seed,
     verdict,
-    checks: checks.map(({ name, ok, detail, examples }) => ({ name, ok, detail, examples })),
+    safety: report.safety,
+    time: report.time,
+    checks: checks.map(({ name, ok, detail, examples, timeLimit = false }) => {
+      return { name, ok, detail, examples, timeLimit }
+    }),
     acked,
     lost,
     duplicated,
@@ -31,6 +36,7 @@ export function contractOf(report: ChaosReport): object {
     delivery,
     live,
     rate: report.conditions.rate,
+    users: report.conditions.users,
     paths: report.paths,
     impact: report.impact,
     notTested: report.notTested,
@@ -74,7 +80,8 @@ export function eraseLine(): void {
   if (process.stderr.isTTY) process.stderr.write('\r\u001b[K')
 }
 
-function printChecks({ checks: all, verdict, notTested }: ChaosReport, isVerbose: boolean): void {
+function printChecks(report: ChaosReport, isVerbose: boolean): void {
+  const { checks: all, notTested } = report
   const checks = all.filter(
     ({ name, ok }) => isVerbose || ok !== true || name.startsWith('program')
   )
@@ -82,15 +89,16 @@ function printChecks({ checks: all, verdict, notTested }: ChaosReport, isVerbose
   if (hidden > 0)
     print(`${paint('ok     ', 'green')}  ${counted(hidden, 'check')} passed; --verbose lists them`)
   const wide = Math.max(...checks.map(({ name }) => name.length))
-  for (const { name, ok, detail, examples } of checks) {
+  for (const check of checks) {
+    const { name, ok, detail, examples } = check
     const mark =
       ok === true
         ? paint('ok     ', 'green')
         : ok === 'unknown'
           ? paint('unknown', 'yellow')
-          : verdict === 'inconclusive'
-            ? paint('slow   ', 'yellow')
-            : paint('FAILED ', 'red')
+          : isFailure(check, report)
+            ? paint('FAILED ', 'red')
+            : paint('slow   ', 'yellow')
     print(`${mark}  ${name.padEnd(wide)}  ${clean(detail)}`)
     for (const example of examples) print(`         ${paint(clean(example), 'dim')}`)
   }
@@ -156,6 +164,10 @@ export function printReport(report: ChaosReport, isVerbose: boolean): void {
   )
   const wait = longestWaitText(report)
   if (wait !== undefined) print(clean(wait))
+  const { safety, time } = report
+  print(
+    `safety: ${paint(safety, verdictColours[safety])}, time: ${paint(time, verdictColours[time])}`
+  )
   print(`${paint(verdict, verdictColours[verdict])}: ${clean(verdictText(report))} Seed ${seed}.`)
   const advice = adviceText(report)
   if (advice !== '') print(advice)

@@ -51,3 +51,36 @@ export async function waitUntil<T>(
     await pause(intervalMs, signal)
   }
 }
+
+/**
+ * A time limit that begins again with every sign of progress. A slow machine therefore gets the
+ * time that it needs, and a cluster that is stuck gets `limitMs`.
+ */
+export class Patience {
+  readonly #limitMs: number
+  #sinceMs = performance.now()
+  #leastLeft = Number.POSITIVE_INFINITY
+  #mostDone = Number.NEGATIVE_INFINITY
+
+  constructor(limitMs: number) {
+    this.#limitMs = limitMs
+  }
+
+  get isOver(): boolean {
+    return performance.now() - this.#sinceMs >= this.#limitMs
+  }
+
+  renew(): void {
+    this.#sinceMs = performance.now()
+  }
+
+  /**
+   * Only a new record of one of the counts is progress, so a count that goes up and down cannot
+   * extend the wait for ever.
+   */
+  note(left: number, done = 0): void {
+    if (left < this.#leastLeft || done > this.#mostDone) this.renew()
+    this.#leastLeft = Math.min(this.#leastLeft, left)
+    this.#mostDone = Math.max(this.#mostDone, done)
+  }
+}

@@ -8,6 +8,7 @@ import { type AttachOptions, obstaclesOn } from '../../../src/verify/chaos/clust
 import { undoDrill } from '../../../src/verify/chaos/cluster/undo.ts'
 import type { RollWork } from '../../../src/verify/chaos/faults/operations.ts'
 import { setsOn } from '../../../src/verify/chaos/faults/targets.ts'
+import { decisiveVerdict } from '../../../src/verify/chaos/report/checks/verdicts.ts'
 import { compareReports } from '../../../src/verify/chaos/report/compare.ts'
 import { readReports } from '../../../src/verify/chaos/report/read-reports.ts'
 import { runChaos } from '../../../src/verify/chaos/run.ts'
@@ -38,13 +39,14 @@ import {
   showProgress
 } from '../../output/chaos-output.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { makeReportFolder } from '../../report-folder.ts'
 import { StopSignals } from '../../stop-signals.ts'
+import { PendingJunit } from './chaos-junit.ts'
 
 interface SeedOptions extends JsonOptions {
   readonly seed?: number
   readonly rate?: number
   readonly report?: string
+  readonly safetyOnly?: true
 }
 
 interface RunOptions extends SeedOptions, TargetOptions {
@@ -127,6 +129,7 @@ function configureRun(command: Command): void {
     )
     .argument('<scenario>', 'name of a built-in scenario (see chaos list), or a YAML file')
     .addOption(seedOption())
+    .addOption(safetyOption())
     .option('--duration <s>', 'seconds of load; a shorter load has shorter faults', seconds)
     .addOption(
       new Option('--round-trip <ms>', 'distance between the sites of a scenario such as site-down')
@@ -160,7 +163,10 @@ function configureRun(command: Command): void {
     'ringset chaos run leader-kill --attach --data .ringset --accept-outages',
     'ringset chaos run observe --attach --connect m1:7011'
   )
-  command.action((scenario: string, options: RunOptions) => runScenario(scenario, options))
+  command.action((scenario: string, options: RunOptions) => {
+    const junit = new PendingJunit(options.report, scenario)
+    return junit.around(() => runScenario(scenario, options, junit))
+  })
 }
 
 function configureSuite(command: Command): void {
@@ -181,6 +187,7 @@ function configureSuite(command: Command): void {
       1
     )
     .addOption(seedOption())
+    .addOption(safetyOption())
     .option(
       '--report <dir>',
       'folder for suite.json, junit.xml and a report folder per scenario; with --runs, passed runs keep only report.json'
@@ -191,12 +198,20 @@ function configureSuite(command: Command): void {
     'ringset chaos suite --only leader-kill,zone-down',
     'ringset chaos suite --runs 20 --seed 1 --report ./soak'
   )
-  command.action(suite)
+  command.action((options: SuiteCommandOptions) => {
+    const junit = new PendingJunit(options.report, 'suite')
+    return junit.around(() => suite(options, junit))
+  })
 }
 
 function seedOption(): Option {
   const about = 'seed for the choice of faults and conversations (default: random)'
   return new Option('--seed <n>', about).argParser(wholeNumber(0, seedMax))
+}
+
+function safetyOption(): Option {
+  const about = 'let only the verdict on safety decide the exit code, as on a shared CI machine'
+  return new Option('--safety-only', about)
 }
 
 function shellCommand(text: string): string {
@@ -245,13 +260,16 @@ async function listForCluster(options: JsonOptions & TargetOptions): Promise<voi
   print('Run one: ringset chaos run NAME --attach')
 }
 
-async function runScenario(nameOrFile: string, options: RunOptions): Promise<void> {
+async function runScenario(
+  nameOrFile: string,
+  options: RunOptions,
+  junit: PendingJunit
+): Promise<void> {
   const { seed = drawnSeed(), duration, report, json } = options
   const found = findScenario(nameOrFile, options.attach ? 'running' : 'temporary')
   const named = withRoundTrip(found, options.roundTrip)
   const scenario = duration === undefined ? named : withDuration(named, duration)
   const attach = attachOptions(options)
-  if (report !== undefined) makeReportFolder(report)
   note(`${scenario.name}, seed ${seed}: ${scenario.proves}`)
   const { externalFaults } = scenario
   let kept: string | undefined
@@ -261,10 +279,14 @@ async function runScenario(nameOrFile: string, options: RunOptions): Promise<voi
   const run = (signal: AbortSignal) =>
     runChaos({
       rate: options.rate,
+      isSafetyOnly: options.safetyOnly,
       scenario,
       seed,
       reportDirectory: report,
-      onProgress: showProgress,
+      onProgress: progress => {
+        junit.reached(progress.phase)
+        showProgress(progress)
+      },
       roll: rollNodes,
       attach,
       program: options.with,
@@ -274,7 +296,8 @@ async function runScenario(nameOrFile: string, options: RunOptions): Promise<voi
     })
   try {
     const done = await stoppable(run, externalFaults ? 'checking the results' : undefined)
-    process.exitCode = verdictCodes[done.verdict]
+    junit.keep()
+    process.exitCode = verdictCodes[decisiveVerdict(done, options.safetyOnly)]
     if (json) printJson({ ...contractOf(done), kept })
     else printReport(done, options.verbose === true)
     if (report !== undefined) note(`report: ${report}/report.html`)
@@ -304,7 +327,7 @@ function attachOptions(options: RunOptions): AttachOptions | undefined {
   return undefined
 }
 
-async function suite(options: SuiteCommandOptions): Promise<void> {
+async function suite(options: SuiteCommandOptions, junit: PendingJunit): Promise<void> {
   const { minutes: budget, runs, only, report, json, seed = drawnSeed() } = options
   const scenarios =
     only?.map(name => findScenario(name)) ??
@@ -315,21 +338,26 @@ async function suite(options: SuiteCommandOptions): Promise<void> {
   if (twice !== undefined) {
     throw new RingsetError('USAGE', `two scenarios have the name ${twice.name}`)
   }
-  if (report !== undefined) makeReportFolder(report)
   const count = scenarios.length * runs
   const done = await stoppable(signal =>
     runSuite({
       scenarios,
       runs,
       rate: options.rate,
+      isSafetyOnly: options.safetyOnly,
       seed,
       budgetSeconds: budget === undefined ? undefined : budget * 60,
       reportDirectory: report,
       onScenario: ({ name, proves }, own, i) =>
         note(`[${i + 1}/${count}] ${name}, seed ${own}: ${proves}`),
-      onRun: ({ scenario, verdict, failures }) =>
-        note(`  ${scenario}: ${[verdict, ...failures].join(', ')}`),
-      onProgress: showProgress,
+      onRun: ({ scenario, verdict, failures }) => {
+        junit.keep()
+        note(`  ${scenario}: ${[verdict, ...failures].join(', ')}`)
+      },
+      onProgress: progress => {
+        junit.reached(progress.phase)
+        showProgress(progress)
+      },
       roll: rollNodes,
       signal
     })

@@ -7,6 +7,8 @@ export interface ChaosOptions {
   readonly seed: number
   /** Messages per second. Default: that of the scenario, or less after a calibration. */
   readonly rate?: number | undefined
+  /** Only the verdict on safety counts in `junit.xml`, and in a suite. */
+  readonly isSafetyOnly?: boolean | undefined
   /** If raised, the load ends early, and the drill continues to its verdict. */
   readonly finish?: AbortSignal | undefined
   /**
@@ -38,6 +40,8 @@ export interface ChaosProgress {
     | 'load'
     | 'healing'
     | 'settling'
+    | 'trying all functions'
+    | 'reading back'
     | 'judging'
     | 'removing test users'
   readonly secondsLeft: number

@@ -5,7 +5,7 @@ import { pause, waitUntil } from '../../base/wait.ts'
 import { homeNodesOf } from '../../config/rules/zone-rules.ts'
 import { compileTable } from '../../protocol/table/compile-table.ts'
 import { routerAddresses } from '../traffic/addresses.ts'
-import { calibrate } from '../traffic/calibration.ts'
+import { calibrate, type LoadShare } from '../traffic/calibration.ts'
 import { Features } from '../traffic/features/features.ts'
 import { HistoryRecorder } from '../traffic/history-recorder.ts'
 import type { ServiceCheck } from '../traffic/service-check/service-check.ts'
@@ -20,6 +20,7 @@ import { failureText } from './failure-text.ts'
 import { FaultSchedule } from './faults/fault-schedule.ts'
 import { putBack } from './faults/put-back.ts'
 import { gatewaysOn } from './faults/targets.ts'
+import { firstRate, measureRoom, withFewerUsers } from './fit-load.ts'
 import { ClusterWatch } from './observe/cluster-watch.ts'
 import { externalFaults } from './observe/external-faults.ts'
 import { judgeRun } from './observe/judge-run.ts'
@@ -28,7 +29,7 @@ import { PresenceLog } from './observe/presence-log.ts'
 import { PresenceWatch } from './observe/presence-watch.ts'
 import { ProcessDeaths } from './observe/process-deaths.ts'
 import { ProcessorMeter, type ProcessorUse } from './observe/processor-use.ts'
-import { readBack } from './observe/read-back.ts'
+import { readEachReplica } from './observe/read-back.ts'
 import { RecentRate } from './observe/recent-rate.ts'
 import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
 import { sinkBacklog } from './observe/sink-backlog.ts'
@@ -36,7 +37,7 @@ import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
 import { Program } from './program/program.ts'
 import { unjudgedProgram } from './program/program-checks.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
-import type { ReportCheck, RunFacts } from './report/report-checks.ts'
+import { lateCodes, type ReportCheck, type RunFacts } from './report/report-checks.ts'
 import { clearReport, historyFile, writeReport } from './report/report-folder.ts'
 import { unfinished } from './unfinished.ts'
 
@@ -48,8 +49,9 @@ const failedSettleMs = 5_000
 /** Load after the last fault was repaired, to check that the cluster serves all users. */
 const finalLoadMs = 2_000
 const progressMs = 500
-/** With fewer messages, the time to the first acknowledgement is mostly the wait for a message. */
-const leastRatePerSet = 25
+/** Without a fault, this many messages must be acknowledged, at most `baselineMs` late. */
+const baselineMessages = 3
+const baselineMs = 20_000
 
 /**
  * Runs a scenario against a cluster and checks the result. In all cases the drill's own cluster is
@@ -100,7 +102,7 @@ class ChaosRun {
   #programChecks: ReportCheck[] | undefined
   #sinkBacklog: string[] | undefined
   #removed: Promise<string[] | undefined> | undefined
-  #phase: ChaosProgress['phase'] = 'connecting'
+  #phase: ChaosProgress['phase'] = 'starting'
   /** Reasons why the cluster did not recover. */
   readonly #failures: string[] = []
   /** 0: the load has not begun. */
@@ -110,6 +112,13 @@ class ChaosRun {
   #left: Promise<void> | undefined
   #healedMs = 0
   #processors: ProcessorUse | null = null
+  #processorsAtEnd: ProcessorUse | null = null
+  #room: LoadShare = { share: 1, hasRoom: true }
+  #users = 0
+  /** The final reads that did not succeed; undefined: the drill did not get that far. */
+  #unread: string[] | undefined
+  /** Why the cluster did not serve the users before any fault. */
+  #failedBaseline: string | undefined
   #logs: LogMeter | undefined
   #tableAsked = false
   #tableEpoch = 0
@@ -135,14 +144,11 @@ class ChaosRun {
   }
 
   async whole(): Promise<ChaosReport> {
-    const { roundTripMs } = this.#options.scenario
-    if (roundTripMs !== undefined) await this.#schedule.separateZones(roundTripMs)
-    await this.#leadersAtHome()
-    const workload = await this.#connect()
-    await this.#leadersAtHome()
-    await this.#begin(workload)
+    const workload = await this.#baseline()
+    if (workload === undefined) return this.#report(this.#startMs, performance.now(), [])
     await this.#startProgram()
     const startMs = await this.#load(workload)
+    const processors = this.#meter()
     this.#phase = 'healing'
     this.#progress()
     const ends = [workload.end(), this.#features?.end(), this.#program?.finish(this.#patienceMs)]
@@ -158,14 +164,57 @@ class ChaosRun {
     this.#programChecks = await this.#program?.checks(this.#schedule.faults[0]?.atMs)
     await this.#checkService(workload)
     await this.#verifyFeatures(workload, missing.length === 0)
-    if (missing.length === 0) missing.push(...(await this.#unread(workload)))
-    else missing.push('messages were not read back, because the cluster had not settled')
+    missing.push(...(await this.#readBack(workload, missing.length === 0)))
+    this.#processorsAtEnd = processors.use()
     this.#phase = 'judging'
     this.#progress()
     // Let an interruption be noticed before the synchronous work begins.
     await pause(0)
     this.#throwIfStopped()
     return this.#report(startMs, endMs, missing)
+  }
+
+  /**
+   * Connects the users, and starts their traffic. Undefined: the cluster does not serve them even
+   * without a fault, so faults would show nothing.
+   */
+  async #baseline(): Promise<Workload | undefined> {
+    const { roundTripMs } = this.#options.scenario
+    const processors = this.#meter()
+    const startMs = performance.now()
+    try {
+      if (roundTripMs !== undefined) await this.#schedule.separateZones(roundTripMs)
+      await this.#leadersAtHome()
+      await this.#measureRoom()
+      const workload = await this.#connect()
+      await this.#leadersAtHome()
+      await this.#begin(workload)
+      return workload
+    } catch (error) {
+      this.#throwIfStopped()
+      if (!(error instanceof RingsetError && lateCodes.includes(error.code))) throw error
+      this.#failedBaseline = failureText(error)
+      this.#processors = processors.use()
+      this.#startMs = startMs
+      return undefined
+    }
+  }
+
+  #meter(): ProcessorMeter {
+    const { processes } = this.#arena
+    return new ProcessorMeter({ nodes: () => processes?.processes().map(({ pid }) => pid) ?? [] })
+  }
+
+  get #isCalibrated(): boolean {
+    return this.#options.rate === undefined && this.#options.scenario.workload.calibrate
+  }
+
+  async #measureRoom(): Promise<void> {
+    if (!this.#isCalibrated) return
+    const { scenario, signal } = this.#options
+    this.#phase = 'calibrating'
+    this.#progress()
+    this.#room = await measureRoom(this.#arena, scenario, signal)
   }
 
   /** Repairs the cluster and checks what was observed; undefined: nothing was observed. */
@@ -226,13 +275,17 @@ class ChaosRun {
     const { scenario, seed, signal } = this.#options
     const { cluster, secret, credential, prefix, token } = this.#arena
     const { config, control } = cluster
+    const plan = withFewerUsers(scenario.workload, this.#room.share, config.sets.length)
+    this.#users = plan.users
+    this.#phase = 'connecting'
+    this.#progress()
     const shared = {
       config,
       prefix,
       token,
       onName: recordNames(this.#arena.changes),
       table: compileTable(await control.any(node => node.table())),
-      plan: scenario.workload
+      plan
     }
     const entries = await entryUrls(cluster)
     // Only entry points lead users to the gateways in the home of their set.
@@ -240,7 +293,7 @@ class ChaosRun {
     const history = this.#history
     const workload = new Workload({ ...shared, secret, credential, entry, history, seed })
     this.#workload = workload
-    await workload.connect(() => this.#throwIfStopped())
+    await this.#unlessStopped(workload.connect(() => this.#throwIfStopped()))
     this.#features = new Features({
       ...shared,
       entries,
@@ -277,19 +330,25 @@ class ChaosRun {
     this.#throwIfStopped()
   }
 
-  /** Starts the traffic, and chooses its rate. */
+  /** Starts the traffic, and chooses its rate. Rejects with TIMEOUT if it is not acknowledged. */
   async #begin(workload: Workload): Promise<void> {
-    const { scenario, rate } = this.#options
+    const { scenario, rate, signal } = this.#options
+    const { share } = this.#room
     const most = scenario.workload.messagesPerSecond
-    const least = leastRatePerSet * this.#arena.cluster.config.sets.length
-    workload.rate = rate ?? most
+    const least = firstRate(scenario, this.#arena.cluster.config.sets.length) * share
+    workload.rate = this.#isCalibrated ? least : (rate ?? most)
     workload.start()
     this.#features?.start()
-    if (rate !== undefined || !scenario.workload.calibrate || most <= least) return
-    this.#phase = 'calibrating'
-    this.#progress()
-    await this.#unlessStopped(calibrate(workload, { least, most }))
-    this.#progress(`${workload.rate} messages per second; --rate sets another number`)
+    const timeoutMs = baselineMs + (1_000 * baselineMessages) / workload.rate
+    const isServed = (): boolean => workload.acked >= baselineMessages
+    if (!(await waitUntil(isServed, { timeoutMs, intervalMs: 20, signal }))) {
+      const text = `${workload.acked} of ${workload.sent} messages were acknowledged`
+      throw new RingsetError('TIMEOUT', text)
+    }
+    if (!this.#isCalibrated) return
+    if (share === 1) await this.#unlessStopped(calibrate(workload, { least, most }))
+    const load = `${this.#users} users, ${workload.rate} messages per second`
+    this.#progress(`${load}; --rate sets another number`)
   }
 
   async #startProgram(): Promise<void> {
@@ -319,8 +378,7 @@ class ChaosRun {
     const loadMs = (quietSeconds + scenario.seconds) * 1_000
     this.#phase = 'load'
     const { processes } = this.#arena
-    const nodes = (): number[] => processes?.processes().map(({ pid }) => pid) ?? []
-    const processors = new ProcessorMeter({ nodes })
+    const processors = this.#meter()
     const ids = this.#arena.cluster.config.nodes.map(({ id }) => id)
     this.#logs = processes && new LogMeter(processes, ids)
     const startMs = performance.now()
@@ -400,6 +458,8 @@ class ChaosRun {
   /** Slots may have moved after the end of the load, and sets may have been added. */
   async #checkService(workload: Workload): Promise<void> {
     const { cluster } = this.#arena
+    this.#phase = 'trying all functions'
+    this.#progress()
     const { table } = await this.#unlessStopped(cluster.control.sample())
     if (table !== undefined) workload.adopt(compileTable(table))
     const electedMs = Math.max(0, ...this.#watch.leaderChanges.map(({ atMs }) => atMs))
@@ -407,12 +467,20 @@ class ChaosRun {
       await this.#unlessStopped(this.#serviceCheck.run(cluster.config, electedMs))
   }
 
-  /** Reads all messages back and returns those that could not be read. */
-  #unread(workload: Workload): Promise<string[]> {
+  /**
+   * Reads all messages back, also if devices are behind: only a read can show a loss then. Returns
+   * what new devices did not get from the replicas.
+   */
+  async #readBack(workload: Workload, isSettled: boolean): Promise<string[]> {
     const { cluster, lasting } = this.#arena
+    this.#phase = 'reading back'
+    this.#progress()
+    const traffic = workload.readBack()
+    this.#unread = await this.#unlessStopped(traffic.byCalls(isSettled, settleMs))
+    if (!isSettled || this.#unread.length > 0) return this.#unread
     // On a running cluster, only its operators choose the leaders.
     const control = lasting ? undefined : cluster.control
-    return this.#unlessStopped(readBack(workload.readBack(), control, settleMs))
+    return this.#unlessStopped(readEachReplica(traffic, control, settleMs))
   }
 
   #reportEvent(event: string): void {
@@ -448,28 +516,29 @@ class ChaosRun {
   }
 
   async #report(startMs: number, endMs: number, missing: readonly string[]): Promise<ChaosReport> {
-    const { reportDirectory } = this.#options
+    const { reportDirectory, isSafetyOnly } = this.#options
     const facts = await this.#facts(startMs, endMs, missing)
     const report = buildReport({ ...facts, notRemoved: await this.#removeUsers() })
-    if (reportDirectory !== undefined) writeReport(reportDirectory, report)
+    if (reportDirectory !== undefined) writeReport(reportDirectory, report, isSafetyOnly)
     return report
   }
 
   /** Omits the traffic of the calibration, and copies what the end of the clients would change. */
   #trafficSince(startMs: number) {
     const { cluster, receiver } = this.#arena
-    const workload = this.#workload!
-    const features = this.#features!
+    const workload = this.#workload
+    const features = this.#features
     const entries = cluster.config.nodes.filter(node =>
       node.roles.some(role => role.role === 'entry')
     )
     return {
-      rate: workload.rate,
-      hasReachedRetention: workload.hasReachedRetention,
-      samples: workload.samples().filter(({ dueMs }) => dueMs >= startMs),
-      reads: workload.reads.filter(({ atMs }) => atMs >= startMs),
-      errors: new Map(workload.errors),
-      attempts: [...workload.groupMessages, ...features.samples].filter(
+      rate: workload?.rate ?? 0,
+      users: this.#users,
+      hasReachedRetention: workload?.hasReachedRetention === true,
+      samples: workload?.samples().filter(({ dueMs }) => dueMs >= startMs) ?? [],
+      reads: workload?.reads.filter(({ atMs }) => atMs >= startMs) ?? [],
+      errors: new Map(workload?.errors),
+      attempts: [...(workload?.groupMessages ?? []), ...(features?.samples ?? [])].filter(
         operation => operation.atMs >= startMs
       ),
       features,
@@ -488,9 +557,10 @@ class ChaosRun {
     const faults = scenario.externalFaults
       ? externalFaults(this.#watch, cluster.config, { startMs, endMs })
       : this.#schedule.faults
-    const workload = this.#workload!
+    const workload = this.#workload
+    workload?.recordUnfinished()
     const idle = this.#serviceCheck?.idle
-    const outages = [...workload.outages, ...(idle?.outages ?? [])]
+    const outages = [...(workload?.outages ?? []), ...(idle?.outages ?? [])]
     const logs = logsWithMoves(this.#arena, this.#watch.nodes, startMs)
     const taken = logs === undefined ? [] : takings(logs)
     for (const { node, ...owner } of taken) this.#history.add(node, 'ok', 'owner', null, owner)
@@ -531,13 +601,17 @@ class ChaosRun {
       missing,
       serviceCheck: signal.aborted ? undefined : this.#serviceCheck,
       connections: [
-        ...workload.lateLogins,
+        ...(workload?.lateLogins ?? []),
         ...droppedEarly(outages, faults, this.#healedMs),
         ...cutWhileIdle(idle?.cuts ?? [], faults, gatewaysOf)
       ],
       programChecks: this.#programChecks,
       ...judged,
+      unread: this.#unread,
+      failedBaseline: this.#failedBaseline,
       processors: this.#processors,
+      processorsAtEnd: this.#processorsAtEnd,
+      hasRoom: this.#room.hasRoom,
       sealedMs: logs && sealedTimes(logs)
     }
   }

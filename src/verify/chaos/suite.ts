@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
 import type { ChaosOptions } from './chaos-options.ts'
+import { decisiveVerdict } from './report/checks/verdicts.ts'
 import { junitFile, junitOfSuite } from './report/junit.ts'
 import type { ChaosReport } from './report/report.ts'
 import { rowOf, type SuiteRow, type SuiteRun } from './report/suite-rows.ts'
@@ -118,8 +119,10 @@ async function runOne(options: ChaosOptions, several: boolean, drill: Drill): Pr
   const run = { scenario: scenario.name, seed }
   try {
     const report = await drill({ ...options, reportDirectory })
-    const { verdict, checks, faults } = report
+    const { faults } = report
+    const verdict = decisiveVerdict(report, options.isSafetyOnly)
     if (verdict === 'interrupted') throw new RingsetError('CANCELLED', 'the drill was stopped')
+    const checks = verdict === 'pass' ? [] : report.checks
     if (several && verdict === 'pass' && reportDirectory !== undefined) {
       keepOnlyReport(reportDirectory)
     }

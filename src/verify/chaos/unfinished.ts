@@ -6,7 +6,7 @@ import { remaining } from './observe/remaining.ts'
 
 /**
  * Waits for slots that move, replicas that are quarantined or behind, and gateways that a fault has
- * drained, each for up to `patienceMs`. Describes those that do not finish.
+ * drained, each until it has made no progress for `patienceMs`. Describes those that do not finish.
  */
 export async function unfinished(
   { cluster, changes }: Arena,

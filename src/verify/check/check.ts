@@ -36,6 +36,7 @@ import {
   readSendRequest,
   readSendResult,
   readSequence,
+  readUnfinished,
   readUnregister,
   readUnregisterResult,
   type UnregisterRequest
@@ -195,6 +196,12 @@ class HistoryChecker {
       case 'member':
         this.#inboxes.member(readMember(this.#ok(line), number))
         break
+      case 'unfinished': {
+        const { uid, device } = readUnfinished(this.#ok(line), number)
+        this.#inboxes.unfinished(uid, device)
+        this.#groups.unfinished(uid, device)
+        break
+      }
       case 'owner':
         this.#authority.owner(readOwner(this.#ok(line), number), number)
         break

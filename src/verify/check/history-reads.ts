@@ -38,17 +38,22 @@ export class HistoryReads {
 
   ended(session: string, read: HistoryRead, page: HistoryPage, line: number): void {
     this.#findings.judged++
-    this.#messages.session(session).sighted(page.latest)
+    const messages = this.#messages.session(session)
+    messages.sighted(page.latest)
     for (const message of page.messages) {
-      if ('first' in message) this.#messages.session(session).expired(message.msgid, message.first)
-      else if (message.after === undefined) this.#messages.received({ session, ...message }, line)
+      if ('first' in message) messages.expired(message.msgid, message.first)
+      else if (message.after === undefined) {
+        this.#messages.received({ session, ...message }, line)
+        messages.stored.add(message.msgid)
+      }
     }
+    const late = lateness(read, page)
+    if (late !== undefined) messages.denied.push({ first: page.latest + 1, last: read.known })
     const { uid } = read
     if (uid !== undefined && page.messages.length > 0) {
       this.#recipients.got(session, uid, page.messages.length, line)
     }
-    const { first } = this.#messages.session(session)
-    const problem = lateness(read, page) ?? gap(read, page, first) ?? behindReader(read, page)
+    const problem = late ?? gap(read, page, messages.first) ?? behindReader(read, page)
     if (problem !== undefined) {
       this.#findings.bad(() => `line ${line}: the page of ${quote(session)} ${problem}`)
     }

@@ -27,6 +27,8 @@ export class Inboxes {
   readonly #devices = new Map<string, Map<string, string>>()
   /** device name → its uid; undefined if several users have a device of this name */
   readonly #users = new Map<string, string | undefined>()
+  /** Keys of the devices that had not caught up when the recording ended. */
+  readonly #unfinished = new Set<string>()
   readonly #loss = new Findings()
   readonly #duplicates = new Findings()
   readonly #order = new Findings()
@@ -42,6 +44,10 @@ export class Inboxes {
     this.#deliveriesRecorded = true
     const device = this.device(member.uid, member.device)
     getOrInsert(this.#members, member.session, () => new Map()).set(device, member)
+  }
+
+  unfinished(uid: string, device: string): void {
+    this.#unfinished.add(this.device(uid, device))
   }
 
   /** Records that the user has this device, which must therefore receive p2p messages. */
@@ -154,12 +160,27 @@ export class Inboxes {
       const until = member?.until ?? Number.MAX_SAFE_INTEGER
       this.#loss.judged += acked.size
       const held = inboxes?.get(device)?.msgids ?? nothing
-      for (const [first, last] of acked.without(held, from, until)) {
+      // A device that has not caught up may still get everything after its newest message.
+      const dueUntil = this.#unfinished.has(device) ? Math.min(until, held.last ?? 0) : until
+      this.#judgeByReads(messages, device, Math.max(from, dueUntil + 1), until)
+      for (const [first, last] of acked.without(held, from, dueUntil)) {
         const message = messages.nameAt(first)
         const what = message === undefined ? '' : ` (${message})`
         const lost = `${span(first, last)}${what} was acknowledged, never received`
         this.#loss.bad(() => `${place(session, device)}: ${lost}`, last - first + 1)
       }
+    }
+  }
+
+  /** Without a receive, only a read that succeeded shows whether a message is stored or lost. */
+  #judgeByReads(messages: SessionMessages, device: string, from: number, until: number): void {
+    const where = place(messages.session, device)
+    for (const [first, last] of messages.acked.without(messages.stored, from, until)) {
+      const isDenied = messages.denied.some(range => range.first <= last && first <= range.last)
+      const what = `${where}: ${span(first, last)} was acknowledged`
+      const count = last - first + 1
+      if (isDenied) this.#loss.bad(() => `${what}, and a later read did not find it`, count)
+      else this.#loss.undecided(() => `${what}, and could neither be received nor read`, count)
     }
   }
 

@@ -40,6 +40,10 @@ interface Message {
 export class SessionMessages {
   readonly session: string
   readonly acked = new RunSet()
+  /** The msgids that a page of history has shown. */
+  readonly stored = new RunSet()
+  /** The msgids that were known before a read, and that its current page did not reach. */
+  readonly denied: { readonly first: number; readonly last: number }[] = []
   /** The msgids of the messages that announce an expiry. */
   readonly expiries = new Set<number>()
   /** The messages before this one have expired. */

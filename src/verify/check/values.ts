@@ -59,6 +59,9 @@ export const readMember = valueAs(
 )
 export type Member = ReturnType<typeof readMember>
 
+/** `unfinished`: the recording ended before the device had caught up. */
+export const readUnfinished = valueAs(z.object({ uid: name, device: name }))
+
 /** `expiry`: the message `msgid` says that those before `first` have expired. */
 export const readExpiry = valueAs(z.object({ session: name, msgid: position, first: position }))
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { chooseRate, type Strain } from './calibration.ts'
+import { chooseRate, chooseShare, type Strain } from './calibration.ts'
 
 it.each<[string, (rate: number) => Strain, number]>([
   ['a large machine', () => ({ busyShare: 0.1, ackMs: 5 }), 300],
@@ -13,4 +13,14 @@ it.each<[string, (rate: number) => Strain, number]>([
     return strainAt(tried)
   })
   expect(rate).toBe(expected)
+})
+
+it.each([
+  [0.5, { share: 1, hasRoom: true }],
+  [1.5, { share: 1 / 4, hasRoom: true }],
+  [4, { share: 1 / 8, hasRoom: true }],
+  [100, { share: 1 / 8, hasRoom: false }]
+])('a load that needs %d of the machine is halved until there is room', async (need, expected) => {
+  const measure = async (share: number) => ({ busyShare: Math.min(1, need * share), ackMs: 5 })
+  expect(await chooseShare(measure)).toEqual(expected)
 })

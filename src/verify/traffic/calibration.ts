@@ -22,6 +22,7 @@ const busyShareMax = 0.6
 const promptMs = 50
 const slowerTimes = 3
 const stepMs = 1_000
+const leastShare = 1 / 8
 
 /**
  * The highest rate that leaves room for a recovery. It begins with the least rate and doubles it,
@@ -44,23 +45,45 @@ export async function chooseRate(
   return rate
 }
 
+/** A part of a load. */
+export interface LoadShare {
+  /** 1, 1/2, 1/4 or 1/8. */
+  readonly share: number
+  /** False: the processors were too busy even with the smallest share. */
+  readonly hasRoom: boolean
+}
+
+/** Halves a load until the processors have room for a recovery. */
+export async function chooseShare(measure: (share: number) => Promise<Strain>): Promise<LoadShare> {
+  // New processes still compile their code, so the whole load gets a second chance.
+  for (const share of [1, 1, 1 / 2, 1 / 4, leastShare]) {
+    if ((await measure(share)).busyShare <= busyShareMax) return { share, hasRoom: true }
+  }
+  return { share: leastShare, hasRoom: false }
+}
+
 /** Chooses the rate of a workload that has started. */
 export async function calibrate(workload: Workload, range: RateRange): Promise<void> {
-  workload.rate = await chooseRate(range, async rate => {
-    workload.rate = rate
-    const before = processorTimes(cpus())
-    const first = workload.sent
-    await pause(stepMs)
-    const { idle, total } = processorTimes(cpus())
-    const nowMs = performance.now()
-    const samples = workload.samples().slice(first)
-    const waitsMs = Float64Array.from(
-      samples,
-      message => (message.ackedMs || nowMs) - message.dueMs
-    ).sort()
-    const busyShare = total > before.total ? 1 - (idle - before.idle) / (total - before.total) : 0
-    return { busyShare, ackMs: waitsMs[waitsMs.length >> 1] ?? stepMs }
-  })
+  workload.rate = await chooseRate(range, rate => strainAt(workload, rate))
+}
+
+/** Runs a workload that has started for a second at this rate. */
+export async function strainAt(workload: Workload, rate: number): Promise<Strain> {
+  workload.rate = rate
+  const first = workload.sent
+  const busyShare = await busyShareOver(stepMs)
+  const nowMs = performance.now()
+  const samples = workload.samples().slice(first)
+  const waitsMs = Float64Array.from(samples, ({ ackedMs, dueMs }) => (ackedMs || nowMs) - dueMs)
+  return { busyShare, ackMs: waitsMs.sort()[waitsMs.length >> 1] ?? stepMs }
+}
+
+/** The share of the next `ms` in which the processors of this machine are in use. */
+export async function busyShareOver(ms: number): Promise<number> {
+  const before = processorTimes(cpus())
+  await pause(ms)
+  const { idle, total } = processorTimes(cpus())
+  return total > before.total ? 1 - (idle - before.idle) / (total - before.total) : 0
 }
 
 export type Processors = readonly { readonly times: Readonly<Record<string, number>> }[]

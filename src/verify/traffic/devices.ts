@@ -1,5 +1,5 @@
 import { silentLog } from '../../base/ports.ts'
-import { waitUntil } from '../../base/wait.ts'
+import { Patience, waitUntil } from '../../base/wait.ts'
 import { isGroup, parseSession } from '../../protocol/session.ts'
 import type { BasicClient, ClientSettings, Message } from '../../sdk/client/api.ts'
 import { createClient } from '../../sdk/client/node/node.ts'
@@ -14,8 +14,6 @@ import type { WorkloadOptions } from './workload-options.ts'
 export interface Device extends GroupDevice {
   readonly store: MemoryStore
   client: BasicClient
-  /** Timeout of the first connection. */
-  readonly connectTimeoutMs: number
 }
 
 interface DevicesOptions {
@@ -42,11 +40,14 @@ const classes: Readonly<Record<string, 'mobile' | 'desktop'>> = { d1: 'mobile', 
  */
 export class Devices {
   readonly connections = new ConnectionLog()
+  isClosed = false
   readonly #options: DevicesOptions
   readonly #byUser = new Map<string, Device[]>()
   readonly #sessionsOf = new Map<string, string[]>()
   /** Session → highest msgid acknowledged or received. */
   readonly #latest = new Map<string, number>()
+  /** How often a device has received a message beyond its newest one of the session. */
+  #advances = 0
 
   constructor(options: DevicesOptions) {
     this.#options = options
@@ -78,14 +79,11 @@ export class Devices {
     return this.#latest.get(session) ?? 0
   }
 
-  /**
-   * Adds a device that must receive all sessions of its user from the first message on.
-   * @param connectTimeoutMs if the client cannot connect in this time, it is closed permanently.
-   */
-  add(uid: string, deviceId: string, connectTimeoutMs = dayMs): Device {
+  /** Adds a device that must receive all sessions of its user from the first message on. */
+  add(uid: string, deviceId: string): Device {
     const store = new MemoryStore()
     const client = this.#client(uid, deviceId, store)
-    const device = { uid, deviceId, store, client, connectTimeoutMs, held: new Map() }
+    const device = { uid, deviceId, store, client, held: new Map() }
     this.#byUser.set(uid, [...this.of(uid), device])
     this.#listen(device)
     this.groups?.expect(device)
@@ -97,11 +95,17 @@ export class Devices {
   restart(device: Device): void {
     device.client = this.#client(device.uid, device.deviceId, device.store)
     this.#listen(device)
-    void device.client.connect({ timeoutMs: dayMs }).catch(() => {})
+    this.connect(device)
+  }
+
+  /** The device keeps trying until it is connected. */
+  connect({ client }: Device): void {
+    void client.connect({ timeoutMs: dayMs }).catch(() => {})
   }
 
   async remove(device: Device): Promise<void> {
     const { uid } = device
+    this.recordUnfinished([device])
     this.#byUser.set(
       uid,
       this.of(uid).filter(other => other !== device)
@@ -142,20 +146,32 @@ export class Devices {
     })
   }
 
-  /** Waits until no messages are missing or `withinMs` has passed. Returns the rest. */
+  /** Records the devices that have not caught up, so that no check takes their lag for a loss. */
+  recordUnfinished(devices: readonly Device[] = this.all): void {
+    for (const device of devices) {
+      if (this.missing([device]).length === 0) continue
+      const value = { uid: device.uid, device: device.deviceId }
+      this.#options.history.add('members', 'ok', 'unfinished', null, value)
+    }
+  }
+
+  /** Waits until no messages are missing, or no device has advanced for `withinMs`. Returns the rest. */
   async settle(
     withinMs: number,
     signal?: AbortSignal,
     devices?: readonly Device[]
   ): Promise<string[]> {
+    const patience = new Patience(withinMs)
     const look = (isLast: boolean): string[] | false => {
       const missing = this.missing(devices)
-      return (isLast || missing.length === 0) && missing
+      patience.note(missing.length, this.#advances)
+      return (isLast || patience.isOver || this.isClosed || missing.length === 0) && missing
     }
-    return (await waitUntil(look, { timeoutMs: withinMs, intervalMs: 50, signal }))!
+    return (await waitUntil(look, { intervalMs: 50, signal }))!
   }
 
   async close(): Promise<void> {
+    this.isClosed = true
     await Promise.all(this.all.map(({ client }) => client.close().catch(() => {})))
   }
 
@@ -183,6 +199,7 @@ export class Devices {
     const { uid, deviceId, client } = device
     const name = `${uid}/${deviceId}`
     client.on('message', message => {
+      if (message.msgid > (device.held.get(message.session) ?? 0)) this.#advances++
       if (isGroup(message.session)) this.groups?.received(device, message)
       else this.#received(device, message)
     })

@@ -148,6 +148,7 @@ export class Probe {
 
   #proof(missing: readonly string[]): Proof {
     const { acked, errors: codes, hasReachedRetention } = this.#workload
+    this.#workload.recordUnfinished()
     const judgement = this.#history.judge([
       ...onlyMessages,
       ...(hasReachedRetention ? needsEveryMsgid : [])

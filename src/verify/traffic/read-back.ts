@@ -1,10 +1,12 @@
 import pMap from 'p-map'
 import type { Random } from '../../base/ports.ts'
+import { Patience, pause } from '../../base/wait.ts'
 import type { LogicClient } from '../../sdk/backend/logic-client.ts'
 import type { Devices } from './devices.ts'
 import type { RecordedReads } from './recorded-reads.ts'
 
 const usersAtOnce = 20
+const retryMs = 500
 /**
  * Maximum number of messages to read back. In a longer run, random users read up to this limit,
  * because reading all would take longer than the run.
@@ -37,45 +39,73 @@ export class ReadBack {
     )
   }
 
-  /** Each user, and a backend on behalf of each, reads all sessions. Returns the first failures. */
-  byCalls(): Promise<string[]> {
+  /**
+   * Each user, and a backend on behalf of each, reads all sessions. A read that fails is repeated
+   * until no read has succeeded for `patienceMs`. Returns the first failures.
+   * @param isSettled all replicas and devices have caught up, so no page or count may lag.
+   */
+  byCalls(isSettled = true, patienceMs = 0): Promise<string[]> {
+    const patience = new Patience(patienceMs)
     return this.#forUsers(async uid => {
-      const failed: string[] = []
-      await this.#devices.groups?.recordCounts(uid).catch(() => {
-        failed.push(`${uid} could not read the conversation list`)
-      })
-      for (const session of this.#devices.sessionsOf(uid)) {
-        const { client } = this.#devices.of(uid)[0]!
-        const read = await this.#reads.wholeByUser(client, session)
-        if (!read) failed.push(`${uid} could not read ${session}`)
-        const served = await this.#readByBackend(uid, session)
-        if (!served) failed.push(`a backend could not read ${session} as ${uid}`)
-        if (failed.length > 0) break
+      for (const { failure, read } of this.#readsOf(uid, isSettled)) {
+        while (!(await read())) {
+          if (patience.isOver || this.#devices.isClosed) return [failure]
+          await pause(retryMs)
+        }
+        patience.renew()
       }
-      return failed
+      return []
     })
   }
 
   /**
    * Each user gets a new device that fetches everything from the leader of the user's set.
    * @param deviceId must be new for each call.
-   * @param withinMs timeout for each device.
+   * @param patienceMs how long to wait while no device advances.
    * @returns what is missing on the first devices that do not receive everything.
    */
-  byNewDevices(deviceId: string, withinMs: number): Promise<string[]> {
+  byNewDevices(deviceId: string, patienceMs: number): Promise<string[]> {
     return this.#forUsers(async uid => {
-      const device = this.#devices.add(uid, deviceId, withinMs)
-      await device.client.connect().catch(() => {})
-      const missing = await this.#devices.settle(withinMs, undefined, [device])
+      const device = this.#devices.add(uid, deviceId)
+      this.#devices.connect(device)
+      const missing = await this.#devices.settle(patienceMs, undefined, [device])
       await this.#devices.remove(device)
       return missing
     })
   }
 
-  async #readByBackend(uid: string, session: string): Promise<boolean> {
-    if (this.#backend === undefined) return true
-    const latest = await this.#reads.latest(this.#backend, uid, session)
-    return latest && (await this.#reads.wholeByBackend(this.#backend, uid, session))
+  /** Each `read` resolves with false if it failed. */
+  *#readsOf(
+    uid: string,
+    isSettled: boolean
+  ): Generator<{ failure: string; read(): Promise<boolean> }> {
+    const { groups } = this.#devices
+    const { client } = this.#devices.of(uid)[0]!
+    const reads = this.#reads
+    const backend = this.#backend
+    if (groups !== undefined && isSettled) {
+      yield {
+        failure: `${uid} could not read the conversation list`,
+        read: () =>
+          groups.recordCounts(uid).then(
+            () => true,
+            () => false
+          )
+      }
+    }
+    for (const session of this.#devices.sessionsOf(uid)) {
+      yield {
+        failure: `${uid} could not read ${session}`,
+        read: () => reads.wholeByUser(client, session, isSettled)
+      }
+      if (backend === undefined) continue
+      yield {
+        failure: `a backend could not read ${session} as ${uid}`,
+        read: async () =>
+          (await reads.latest(backend, uid, session)) &&
+          (await reads.wholeByBackend(backend, uid, session, isSettled))
+      }
+    }
   }
 
   /** Starts no further user after a failure, because each failure may take a minute to detect. */

@@ -8,7 +8,7 @@ import type { RecordedOperations } from './recorded-operations.ts'
 interface Range {
   /** Undefined: the newest messages. */
   readonly from?: number
-  /** All replicas have had time to catch up. */
+  /** Only after the load. True: all replicas and devices have caught up. */
   readonly settled?: boolean
 }
 
@@ -75,30 +75,37 @@ export class RecordedReads {
 
   /**
    * After the load: reads the whole session and its newest page. Returns false if a read failed.
+   * @param settled see `Range`.
    */
-  async wholeByUser(client: BasicClient, session: string): Promise<boolean> {
+  async wholeByUser(client: BasicClient, session: string, settled: boolean): Promise<boolean> {
     const options = { timeoutMs: patientMs }
-    const newest = await this.#page(client.uid, session, { settled: true }, () =>
+    const newest = await this.#page(client.uid, session, { settled }, () =>
       client.history(session, { newest: newestPage }, options)
     )
-    const whole = await this.#whole(client.uid, session, from =>
+    const whole = await this.#whole(client.uid, session, settled, from =>
       client.history(session, { from, limit: wholePage }, options)
     )
     return newest !== undefined && whole
   }
 
   /** The same by a backend, on behalf of a member. */
-  wholeByBackend(client: LogicClient, uid: string, session: string): Promise<boolean> {
-    return this.#whole(uid, session, from => client.history(uid, session, from, wholePage))
+  wholeByBackend(
+    client: LogicClient,
+    uid: string,
+    session: string,
+    settled: boolean
+  ): Promise<boolean> {
+    return this.#whole(uid, session, settled, from => client.history(uid, session, from, wholePage))
   }
 
   async #whole(
     uid: string,
     session: string,
+    settled: boolean,
     read: (from: number) => Promise<History>
   ): Promise<boolean> {
     for (let from = 1; ; ) {
-      const page = await this.#page(uid, session, { from, settled: true }, () => read(from))
+      const page = await this.#page(uid, session, { from, settled }, () => read(from))
       if (page === undefined) return false
       const last = page.messages.at(-1)?.msgid ?? 0
       // Stop at a page without progress. The check reports it.
@@ -117,7 +124,8 @@ export class RecordedReads {
     const atMs = performance.now()
     const page = await this.#operations.recorded(uid, 'history', session, request, work, pageValue)
     const error = page === undefined ? 'failed' : undefined
-    if (!range.settled) this.times.push({ uid, atMs, ms: performance.now() - atMs, error })
+    if (range.settled === undefined)
+      this.times.push({ uid, atMs, ms: performance.now() - atMs, error })
     return page
   }
 }

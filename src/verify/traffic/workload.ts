@@ -1,3 +1,4 @@
+import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
 import { pause, within } from '../../base/wait.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
@@ -24,7 +25,8 @@ import type { WorkloadOptions } from './workload-options.ts'
 
 /** Number of messages for each read of a random conversation. */
 const messagesPerRead = 25
-const firstConnectMs = 60_000
+/** The users have this long for each further connection. */
+const firstConnectMs = 30_000
 /** Clients send a lost request again after 8 s, so a connection that needs this fails the limit. */
 const promptLoginMs = 6_000
 const offlineMaxMs = 3_000
@@ -61,7 +63,6 @@ export class Workload {
   readonly #createdAtMs = performance.now()
   #policies: RetentionPolicy[] = []
   #hasServiceCheck = false
-  #closed = false
 
   constructor(options: WorkloadOptions) {
     const { config, credential, history, plan, prefix = '', token = this.#ownToken } = options
@@ -114,19 +115,25 @@ export class Workload {
     })
   }
 
-  /** Connects all users and records which messages each device must receive. */
+  /**
+   * Connects all users and records which messages each device must receive. Rejects with TIMEOUT
+   * if some do not connect, and with the error of a user who is refused.
+   */
   async connect(onProgress: (online: number) => void = () => {}): Promise<void> {
     const { plan } = this.#options
     for (const uid of this.#uids) {
-      this.#devices.add(uid, 'd1', firstConnectMs)
+      this.#devices.add(uid, 'd1')
       if (this.#random.float() >= plan.secondDevices) continue
-      this.#devices.add(uid, 'd2', firstConnectMs)
+      this.#devices.add(uid, 'd2')
     }
     for (const { session } of this.#pairs.all()) this.#devices.declare(session)
     const devices = this.#devices.all
     await signInAll(devices, device => this.#login(device), onProgress)
-    // Without any connection there is nothing to test. This rejects with the reason.
-    if (this.lateLogins.length === devices.length) await devices[0]!.client.connect()
+    const absent = await this.#devices.settle(firstConnectMs)
+    if (absent.length > 0) {
+      const text = `${absent.length} of ${devices.length} devices did not connect: ${absent[0]}`
+      throw new RingsetError('TIMEOUT', text)
+    }
     this.#policies = (await Promise.all(this.#groups.map(([uid]) => this.#policyOf(uid!)))).flat()
     await this.#groupTraffic.create(plan.groups ?? 0, this.#groups[0]!)
     if (this.#backends === undefined) return
@@ -144,8 +151,8 @@ export class Workload {
   }
 
   /** There is no fault yet, so a connection that takes long is a fault of the cluster. */
-  async #login({ client, uid, deviceId, connectTimeoutMs }: Device): Promise<void> {
-    const connected = client.connect({ timeoutMs: connectTimeoutMs }).then(() => true)
+  async #login({ client, uid, deviceId }: Device): Promise<void> {
+    const connected = client.connect({ timeoutMs: dayMs }).then(() => true)
     if (await within(promptLoginMs, connected)) return
     this.lateLogins.push(`${uid}/${deviceId} was not connected within ${promptLoginMs / 1_000} s`)
   }
@@ -231,10 +238,15 @@ export class Workload {
 
   /**
    * Waits until every device is connected and has all acknowledged or received messages, or until
-   * `withinMs` has passed. Returns what is missing.
+   * no device has advanced for `withinMs`. Returns what is missing.
    */
   settle(withinMs: number, signal?: AbortSignal): Promise<string[]> {
     return this.#devices.settle(withinMs, signal)
+  }
+
+  /** Call before the history is checked. See `Devices.recordUnfinished`. */
+  recordUnfinished(): void {
+    this.#devices.recordUnfinished()
   }
 
   /** Call after `settle`. */
@@ -268,7 +280,6 @@ export class Workload {
   }
 
   async close(): Promise<void> {
-    this.#closed = true
     this.end().catch(() => {})
     await Promise.all([this.#devices.close(), this.#backends?.close()])
   }
@@ -336,7 +347,7 @@ export class Workload {
     this.#away.add(device)
     await device.client.close()
     await pause(this.#random.below(offlineMaxMs), this.#driver.signal)
-    if (this.#closed) return
+    if (this.#devices.isClosed) return
     this.#devices.restart(device)
     this.#away.delete(device)
   }
@@ -345,11 +356,7 @@ export class Workload {
   #addDevice(): void {
     const uid = this.#uids[this.#random.below(this.#uids.length)]!
     const known = this.#devices.of(uid).some(({ deviceId }) => deviceId === 'd3')
-    if (!known)
-      void this.#devices
-        .add(uid, 'd3')
-        .client.connect({ timeoutMs: dayMs })
-        .catch(() => {})
+    if (!known) this.#devices.connect(this.#devices.add(uid, 'd3'))
   }
 
   /** Adds a user, who writes to others once connected. */

@@ -45,11 +45,18 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
   afterEach(() => rmSync(drill.folder, { recursive: true, force: true }))
 
   it('loads a cluster, injects faults, checks the result, and leaves only its report', async () => {
-    drill = new Drill(scenario, '--with', `${process.execPath} docs/examples/drill-users.mjs`)
+    drill = new Drill(
+      scenario,
+      '--rate',
+      '40',
+      '--with',
+      `${process.execPath} docs/examples/drill-users.mjs`
+    )
     await drill.said('  load\n')
-    // The nodes have a lower priority, so that they do not delay the simulated users.
+    // Unless the machine is busy, the nodes have a lower priority than the simulated users.
     const nodes = [...drill.processes().keys()].map(pid => getPriority(pid))
-    expect(nodes).toEqual(Array(9).fill(Math.min(getPriority() + 5, 19)))
+    expect([getPriority(), Math.min(getPriority() + 5, 19)]).toContain(nodes[0])
+    expect(nodes).toEqual(Array(9).fill(nodes[0]))
     const exit = await drill.ended
     const verdict = JSON.parse(drill.output)
     const notPassed = (verdict.checks as ReportCheck[]).filter(({ ok }) => ok !== true)
@@ -59,6 +66,8 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
       scenario: 'short',
       seed: 5,
       verdict: 'pass',
+      safety: 'pass',
+      time: 'pass',
       lost: 0,
       duplicated: 0,
       faults: 5
@@ -108,6 +117,10 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
         expect(exit).toBe(3)
         const loaded = !text.includes('starting')
         if (!loaded) expect(drill.progress).toContain('CANCELLED')
+        const junit = readFileSync(join(drill.report, 'junit.xml'), 'utf8')
+        expect(junit).toContain(
+          loaded ? 'interrupted: ' : 'without a verdict (starting): CANCELLED'
+        )
         const file = join(drill.report, 'report.json')
         if (loaded) expect(JSON.parse(readFileSync(file, 'utf8')).verdict).toBe('interrupted')
         expect(ports.length).toBe(text.includes('starting') ? 0 : 27)

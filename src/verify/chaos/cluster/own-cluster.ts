@@ -10,6 +10,7 @@ import type { RunningCluster } from '../../../operations/launch/running-cluster.
 import { KeyOperator } from '../../../operations/operators/key-operator.ts'
 import { usualScopes } from '../../../protocol/table/api-keys.ts'
 import { createToken } from '../../../sdk/backend/create-token.ts'
+import { busyShareOver } from '../../traffic/calibration.ts'
 import { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { ChaosOptions } from '../chaos-options.ts'
 import type { Scenario } from '../scenario.ts'
@@ -27,9 +28,11 @@ type OwnClusterOptions = Pick<
 const dayMs = 86_400_000
 /**
  * Nodes have a lower priority than the drill, whose measurements would otherwise include its own
- * wait for a processor.
+ * wait for a processor. On a machine that is busy with other work, this would starve the nodes.
  */
 const nodeNiceness = 5
+const othersBusyShare = 0.5
+const lookMs = 200
 
 /**
  * Starts a throw-away cluster for a scenario. Its processes are ended and its folder is deleted
@@ -40,7 +43,7 @@ export async function withOwnCluster<T>(
   work: (arena: Arena) => Promise<T>
 ): Promise<T> {
   mustFit(scenario, onKept !== undefined)
-  await sweepFolders()
+  const [busyShare] = await Promise.all([busyShareOver(lookMs), sweepFolders()])
   const plan = await clusterPlan(scenario, scenario.workload.tenants, program !== undefined)
   // The next drill would remove a folder that is named after this process.
   const directory = onKept ? mkdtempSync(join(tmpdir(), 'ringset-kept-')) : drillFolder()
@@ -59,7 +62,7 @@ export async function withOwnCluster<T>(
       config: { ...plan, events: { sinks } },
       dataDirectory: directory,
       signal,
-      niceness: nodeNiceness,
+      ...(busyShare <= othersBusyShare && { niceness: nodeNiceness }),
       onStarted: started => {
         cluster = started
       }

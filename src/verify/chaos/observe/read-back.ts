@@ -14,20 +14,19 @@ interface Group {
 const retryMs = 500
 
 /**
- * Reads all messages back from every replica. Only a leader serves reads, so each replica of a set
+ * Reads all messages from every replica. Only a leader serves reads, so each replica of a set
  * leads in turn, while new devices fetch everything.
  * @param control undefined: leaders do not change, and only they are read.
- * @param withinMs timeout for each hand-over and each device.
+ * @param withinMs timeout for each hand-over, and for devices that make no progress.
  * @returns what could not be read, as text. Stops after the first replica with missing messages.
  */
-export async function readBack(
+export async function readEachReplica(
   traffic: ReadBack,
   control: ClusterControl | undefined,
   withinMs: number
 ): Promise<string[]> {
-  const failed = await traffic.byCalls()
-  if (failed.length > 0) return failed
   if (control === undefined) return traffic.byNewDevices('r1', withinMs)
+  const failed: string[] = []
   const groups = await groupsOf(control)
   const turns = Math.max(...groups.map(({ voters }) => voters.length))
   for (let turn = 0; turn < turns; turn++) {
@@ -39,7 +38,7 @@ export async function readBack(
     const missing = await traffic.byNewDevices(`r${turn + 1}`, withinMs)
     if (missing.length > 0) {
       const led = leaders.map(({ set, replica }) => `replica ${replica} led ${set}`)
-      missing.unshift(`messages are missing while ${led.join(' and ')}`)
+      missing.unshift(`new devices did not get all messages while ${led.join(' and ')}`)
     }
     failed.push(...refused.flat(), ...missing)
     if (failed.length > 0) break

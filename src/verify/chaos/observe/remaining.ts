@@ -1,17 +1,24 @@
-import { waitUntil } from '../../../base/wait.ts'
+import { Patience, waitUntil } from '../../../base/wait.ts'
 import { failureText } from '../failure-text.ts'
 
 const pollMs = 500
 
-/** Polls until nothing is left or `patienceMs` has passed. Returns the rest. */
+/** Polls until nothing is left or the rest has not shrunk for `patienceMs`. Returns the rest. */
 export async function remaining(
   patienceMs: number,
   signal: AbortSignal,
   find: () => Promise<string[]>
 ): Promise<string[]> {
+  const patience = new Patience(patienceMs)
   const look = async (isLast: boolean): Promise<string[] | false> => {
-    const left = await find().catch((error: unknown) => [failureText(error)])
-    return (isLast || left.length === 0) && left
+    const left = await find().then(
+      found => {
+        patience.note(found.length)
+        return found
+      },
+      (error: unknown) => [failureText(error)]
+    )
+    return (isLast || patience.isOver || left.length === 0) && left
   }
-  return (await waitUntil(look, { timeoutMs: patienceMs, intervalMs: pollMs, signal }))!
+  return (await waitUntil(look, { intervalMs: pollMs, signal }))!
 }

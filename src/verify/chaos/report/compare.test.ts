@@ -12,7 +12,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 const report: ChaosReport = {
   ...buildReport(facts()),
-  conditions: { rate: 100, scenarioCrc32: 1, machine: '2 × x', saturated: false }
+  conditions: { rate: 100, users: 40, scenarioCrc32: 1, machine: '2 × x', saturated: false }
 }
 
 /** Recoveries with this time until the first acknowledgement; null: there was none. */
@@ -108,7 +108,7 @@ describe('compared reports', () => {
   })
 
   it('are refused with all reasons if their conditions differ', () => {
-    const other = { rate: 100, scenarioCrc32: 2, machine: '4 × y', saturated: true }
+    const other = { rate: 100, users: 40, scenarioCrc32: 2, machine: '4 × y', saturated: true }
     expect(() => compareReports(runs([1, 1]), runs([1], { conditions: other }))).toThrow(
       expect.objectContaining({
         code: 'USAGE',

@@ -4,10 +4,10 @@ import {
   type OperationSample,
   operationNames
 } from '../../traffic/message-sample.ts'
+import { isDisturbed } from './checks/user-checks.ts'
 import { duration } from './page/report-html.ts'
 import { type FaultRecord, type Percentiles, percentiles } from './recovery.ts'
 import { examplesMax, lateCodes, type ReportCheck, type RunFacts } from './report-checks.ts'
-import { isDisturbed } from './user-checks.ts'
 
 /** The times are those of the operations that succeeded. */
 interface Outcomes extends Percentiles {
@@ -24,8 +24,6 @@ export interface ImpactRow {
 }
 
 const throughEntry: readonly OperationSample['name'][] = ['sign in', 'share a file']
-/** Further codes with which clients give up at their timeout. */
-const timeoutCodes = [...lateCodes, 'NO_ENTRY_POINT', 'NO_GATEWAY', 'CANCELLED']
 
 export function impactRows(facts: RunFacts): ImpactRow[] {
   const { faults, endMs } = facts
@@ -78,7 +76,8 @@ function listed(
 ): ReportCheck[] {
   if (problems === undefined) return []
   const ok = problems.length === 0
-  return [{ name, ok, detail: ok ? passed : failed, examples: problems.slice(0, examplesMax) }]
+  const examples = problems.slice(0, examplesMax)
+  return [{ name, ok, detail: ok ? passed : failed, examples, timeLimit: true }]
 }
 
 /** An operation may fail only near a fault of something that it needs. */
@@ -111,7 +110,7 @@ function worked(
     ok: problems.length === 0,
     detail: texts.join('; '),
     examples: problems.slice(0, examplesMax),
-    timeLimit: wrong.length === 0 && errors.every(({ error }) => timeoutCodes.includes(error))
+    timeLimit: wrong.length === 0 && errors.every(({ error }) => lateCodes.includes(error))
   }
 }
 

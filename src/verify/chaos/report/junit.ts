@@ -1,3 +1,4 @@
+import { isFailure, isNeededForSafety } from './checks/verdicts.ts'
 import { html, type Markup } from './page/report-html.ts'
 import type { ChaosReport } from './report.ts'
 import type { SuiteRow } from './suite-rows.ts'
@@ -6,19 +7,32 @@ export const junitFile = 'junit.xml'
 
 interface TestCase {
   readonly name: string
-  /** `error`: undecided. CI systems would show a skipped test as a success. */
-  readonly result: 'pass' | 'failure' | 'error'
+  /** `error`: undecided. CI systems show a skipped test as a success. */
+  readonly result: 'pass' | 'failure' | 'error' | 'skipped'
   readonly message: string
   readonly lines: readonly string[]
 }
 
-/** JUnit XML with a test case for each check. */
-export function junitOfDrill({ scenario, verdict, checks, durationSeconds }: ChaosReport): string {
-  const cases = checks.map(({ name, ok, detail, examples }): TestCase => {
-    const result = ok === true ? 'pass' : ok === false && verdict === 'fail' ? 'failure' : 'error'
-    return { name, result, message: detail, lines: examples }
+/**
+ * JUnit XML with a test case for each check.
+ * @param isSafetyOnly checks of time that did not pass are skipped, as in the exit code.
+ */
+export function junitOfDrill(report: ChaosReport, isSafetyOnly = false): string {
+  const cases = report.checks.map((check): TestCase => {
+    const { name, ok, detail, examples } = check
+    const isIgnored = isSafetyOnly && !isNeededForSafety(check)
+    const notPassed = isIgnored ? 'skipped' : isFailure(check, report) ? 'failure' : 'error'
+    const isExcused = ok === false && !isFailure(check, report)
+    const message = isExcused ? `too slow on a saturated machine: ${detail}` : detail
+    return { name, result: ok === true ? 'pass' : notPassed, message, lines: examples }
   })
-  return documentOf([suiteOf(scenario, durationSeconds, cases)])
+  return documentOf([suiteOf(report.scenario, report.durationSeconds, cases)])
+}
+
+/** JUnit XML of a drill or suite that has no verdict. */
+export function junitOfError(name: string, reason: string): string {
+  const drill: TestCase = { name: 'drill', result: 'error', message: reason, lines: [] }
+  return documentOf([suiteOf(name, 0, [drill])])
 }
 
 /** JUnit XML with a test case for each run. */
@@ -43,7 +57,7 @@ function suiteOf(scenario: string, seconds: number, cases: readonly TestCase[]):
         : html`<${result} message="${message}">${lines.join('\n')}</${result}>`
     return html`<testcase classname="${scenario}" name="${name}">${content}</testcase>\n`
   })
-  return html`<testsuite name="${scenario}" tests="${cases.length}" failures="${count('failure')}" errors="${count('error')}" time="${seconds}">\n${elements}</testsuite>\n`
+  return html`<testsuite name="${scenario}" tests="${cases.length}" failures="${count('failure')}" errors="${count('error')}" skipped="${count('skipped')}" time="${seconds}">\n${elements}</testsuite>\n`
 }
 
 function documentOf(suites: readonly Markup[]): string {

@@ -1,7 +1,7 @@
 import type { MessageSample } from '../../traffic/message-sample.ts'
+import type { UsualWaits } from './checks/user-checks.ts'
 import type { FaultRecord } from './recovery.ts'
 import { type RunFacts, unexpectedDeaths } from './report-checks.ts'
-import type { UsualWaits } from './user-checks.ts'
 
 /** The user who waited longest in a drill, and how many others waited. */
 export interface LongestWait {

@@ -5,7 +5,6 @@ import type { Outage } from '../../traffic/connection-log.ts'
 import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { Features } from '../../traffic/features/features.ts'
 import type { MessageSample, OperationSample, ReadSample } from '../../traffic/message-sample.ts'
-import { tokenMs } from '../../traffic/service-check/check-users.ts'
 import type { FailStop } from '../faults/fault-injector.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import type { EpochChange, LeaderChange, NodeSights } from '../observe/cluster-watch.ts'
@@ -14,7 +13,7 @@ import type { FollowingChange } from '../observe/followings.ts'
 import type { LogGrowth } from '../observe/log-growth.ts'
 import type { WrongOnline } from '../observe/presence-log.ts'
 import type { ProcessDeath } from '../observe/process-deaths.ts'
-import type { ProcessorUse } from '../observe/processor-use.ts'
+import { isSaturated, type ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { isOperation, type Scenario } from '../scenario.ts'
 import { duration } from './page/report-html.ts'
@@ -36,11 +35,13 @@ export interface RunFacts {
   readonly reads?: readonly ReadSample[]
   /** Messages per second. Default: that of the scenario. */
   readonly rate?: number
+  /** Default: those of the scenario. */
+  readonly users?: number
   /** The cluster was running before the drill, and may have other users. */
   readonly isAttached?: boolean
   /** Operations other than `samples` and `reads`. */
   readonly attempts?: readonly OperationSample[]
-  readonly features?: Pick<Features, 'wrong' | 'failed' | 'omitted'>
+  readonly features?: Pick<Features, 'wrong' | 'failed' | 'omitted'> | undefined
   /** Nodes with an entry point. */
   readonly entryNodes?: readonly string[]
   readonly receiver?: Pick<EventReceiver, 'arrivalMs'> | undefined
@@ -78,6 +79,10 @@ export interface RunFacts {
   readonly logs?: LogGrowth | undefined
   /** Devices and replicas that did not catch up, and slots whose move did not finish. */
   readonly missing: readonly string[]
+  /** The final reads that did not succeed; undefined: none were made. */
+  readonly unread?: readonly string[] | undefined
+  /** Why the cluster did not serve the users before any fault. The drill has ended there. */
+  readonly failedBaseline?: string | undefined
   /** Results of the service check; undefined: it did not run. */
   readonly serviceCheck?:
     | {
@@ -85,6 +90,8 @@ export interface RunFacts {
         readonly tried: readonly string[]
         readonly wrong: readonly string[]
         readonly late: readonly string[]
+        /** Wrong results that no delay can explain. */
+        readonly violations?: readonly string[]
         /** Whether the other functions were not tested because of the problems. */
         readonly isCut?: boolean
       }
@@ -98,10 +105,22 @@ export interface RunFacts {
   readonly invalid?: string
   /** From the first message until all faults were repaired. */
   readonly processors: ProcessorUse | null
+  /** From then until the end of the final reads. */
+  readonly processorsAtEnd?: ProcessorUse | null
+  /** False: the calibration found the processors too busy even for its smallest load. */
+  readonly hasRoom?: boolean
+}
+
+/** Whether the machine may be the cause of delays. */
+export function isTooBusy({ processors, processorsAtEnd = null, hasRoom }: RunFacts): boolean {
+  return hasRoom === false || isSaturated(processors) || isSaturated(processorsAtEnd)
 }
 
 export interface ReportCheck extends Pick<Check, 'name' | 'ok' | 'detail' | 'examples'> {
-  /** It fails only because something took too long, which the machine may have caused. */
+  /**
+   * The check belongs to the verdict on time: a busy machine can make it fail. All other checks
+   * belong to the verdict on safety, and fail only because of a wrong result that was observed.
+   */
   readonly timeLimit?: boolean
 }
 
@@ -116,17 +135,14 @@ export const lateCodes: readonly string[] = [
   'SET_UNAVAILABLE',
   'UNREACHABLE',
   'OVERLOADED',
-  'SET_OVERLOADED'
+  'SET_OVERLOADED',
+  'RATE_LIMITED',
+  'NO_ENTRY_POINT',
+  'NO_GATEWAY',
+  'CANCELLED'
 ]
-/**
- * A busy machine delays acknowledgements as well. If delivery takes more than this many times their
- * median, the build is the cause.
- */
+/** No delivery may take more than this many times the limit, or the longest acknowledgement. */
 const outOfProportionTimes = 3
-/** A step of the service check needs up to this many responses, one after another. */
-const stepResponses = 10
-/** The shortest time limit of the service check: a client has this long to renew its token. */
-const shortestLimitMs = tokenMs / 2
 
 export function judgeChecks({ checks }: Judgement): ReportCheck[] {
   return checks
@@ -145,17 +161,26 @@ export function ownChecks(
   slowUsers: ReadonlySet<string>
 ): ReportCheck[] {
   const { expect } = facts.scenario
-  const checks = [settled(facts), serving(facts), delivered(facts, live, slowUsers)]
-  checks.push(happened(facts), carriedOut(facts))
+  const inTime = [settled(facts), serving(facts), delivered(facts, live, slowUsers)]
+  inTime.push(happened(facts), carriedOut(facts))
+  if (facts.failStops.length > 0) inTime.push(stopped(facts))
+  if (expectsOperations(facts)) inTime.push(operated(facts))
+  if (expect.slotsMoved !== undefined) inTime.push(moved(facts, expect.slotsMoved))
+  const checks: ReportCheck[] = inTime.map(check => ({ ...check, timeLimit: true }))
+  if (facts.unread !== undefined) checks.push(readBack(facts.unread))
   if (facts.invalid !== undefined) checks.push(unreadable(facts.invalid))
   if (facts.deaths !== undefined) checks.push(survived(facts))
   if (facts.serviceCheck !== undefined) checks.push(served(facts, facts.serviceCheck))
-  if (facts.failStops.length > 0) checks.push(stopped(facts))
   if (facts.powerLossUnable !== undefined) checks.push(untestedPowerLoss(facts.powerLossUnable))
-  if (expectsOperations(facts)) checks.push(operated(facts))
-  if (expect.slotsMoved !== undefined) checks.push(moved(facts, expect.slotsMoved))
   if (expect.errors !== undefined) checks.push(erred(facts, expect.errors))
   return checks
+}
+
+/** A read that fails shows neither that its messages are stored nor that they are lost. */
+function readBack(unread: readonly string[]): ReportCheck {
+  const ok = unread.length === 0 || 'unknown'
+  const detail = ok === true ? 'the final reads succeeded' : 'the final reads made no progress'
+  return { name: 'read-back', ok, detail, examples: unread.slice(0, examplesMax) }
 }
 
 function unreadable(value: string): ReportCheck {
@@ -193,12 +218,16 @@ function serving({ faults, samples, healedMs }: RunFacts): ReportCheck {
   }
 }
 
-/** The machine can be the reason only if acknowledgements were slow as well. */
+/**
+ * Most steps compare their result after a timeout. On a busy machine, a result that seems wrong may
+ * therefore only be incomplete.
+ */
 function served(
-  { samples, healedMs, connections = [] }: RunFacts,
-  { tried, wrong, late, isCut }: NonNullable<RunFacts['serviceCheck']>
+  facts: RunFacts,
+  { tried, wrong, late, violations = [], isCut }: NonNullable<RunFacts['serviceCheck']>
 ): ReportCheck {
-  const problems = [...wrong, ...late, ...connections]
+  const { samples, healedMs, connections = [] } = facts
+  const problems = [...violations, ...wrong, ...late, ...connections]
   const repaired = samples.filter(({ dueMs, ackedMs }) => dueMs >= healedMs && ackedMs > 0)
   const ackMs = percentiles(repaired.map(({ dueMs, ackedMs }) => ackedMs - dueMs)).p50Ms
   const texts = [
@@ -212,7 +241,7 @@ function served(
     ok: problems.length === 0,
     detail: texts.join('; '),
     examples: distinct(problems).slice(0, problemsShown),
-    timeLimit: wrong.length === 0 && ackMs * stepResponses * outOfProportionTimes >= shortestLimitMs
+    timeLimit: violations.length === 0 && (wrong.length === 0 || isTooBusy(facts))
   }
 }
 
@@ -225,8 +254,7 @@ function distinct(texts: readonly string[]): string[] {
 
 /**
  * A message that waits for the next heartbeat is not lost, but it arrives late. One such message is
- * too many: a busy machine delays acknowledgements as well, and not single messages. It delays
- * those of all users, so a user who is always slow does not count.
+ * too many, unless acknowledgements were as slow. A user who is always slow does not count.
  */
 function delivered(
   { faults, samples, scenario }: RunFacts,
@@ -251,8 +279,7 @@ function delivered(
       const { session, msgid, sender, receiver, liveWaitMs, ownWait } = message
       const user = ownWait ? sender : receiver
       return `a connected device of ${user} received msgid ${msgid} of ${session} after ${duration(liveWaitMs)}`
-    }),
-    timeLimit: forgotten.length === 0 && p50Ms <= Math.max(mostMs, outOfProportionTimes * ackMs)
+    })
   }
 }
 

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { junitFile, junitOfDrill } from './junit.ts'
+import { junitFile, junitOfDrill, junitOfError } from './junit.ts'
 import { reportPage } from './page/report-page.ts'
 import type { ChaosReport } from './report.ts'
 
@@ -24,22 +24,28 @@ export function programFiles(directory: string): { log: string; history: string 
   return { log: join(directory, 'program.log'), history: join(directory, `program-${history}`) }
 }
 
-export function writeReport(directory: string, report: ChaosReport): void {
+export function writeReport(directory: string, report: ChaosReport, isSafetyOnly = false): void {
   mkdirSync(directory, { recursive: true })
   writeFileSync(join(directory, facts), `${JSON.stringify(report, null, 2)}\n`)
   writeFileSync(join(directory, page), reportPage(report))
-  writeFileSync(join(directory, junitFile), junitOfDrill(report))
+  writeFileSync(join(directory, junitFile), junitOfDrill(report, isSafetyOnly))
+}
+
+/** Writes only `junit.xml`, for a drill or suite that has no verdict, or none yet. */
+export function writeError(directory: string, name: string, reason: string): void {
+  mkdirSync(directory, { recursive: true })
+  writeFileSync(join(directory, junitFile), junitOfError(name, reason))
 }
 
 /**
  * Deletes the files of an earlier drill, so that they are not mistaken for this one's. Other files
- * stay, and so do logs in a folder without a report.
+ * stay, and so do logs in a folder without a report. Each drill replaces `junit.xml` at its start.
  */
 export function clearReport(directory: string): void {
   const files = [page, facts, history].map(name => join(directory, name))
   if (!files.some(existsSync)) return
-  const others = [join(directory, junitFile), ...Object.values(programFiles(directory))]
-  for (const file of [...files, ...others]) rmSync(file, { force: true })
+  for (const file of [...files, ...Object.values(programFiles(directory))])
+    rmSync(file, { force: true })
   const logs = logFolder(directory)
   const names = existsSync(logs) ? readdirSync(logs).filter(name => name.endsWith('.log')) : []
   for (const name of names) rmSync(join(logs, name), { force: true })

@@ -1,6 +1,7 @@
 import { counted, grouped } from '../../../base/counted.ts'
 import type { JudgeName } from '../../check/check.ts'
 import { useText } from '../observe/processor-use.ts'
+import { isFailure } from './checks/verdicts.ts'
 import type { LongestWait } from './longest-wait.ts'
 import { duration } from './page/report-html.ts'
 import type { ChaosReport } from './report.ts'
@@ -56,7 +57,10 @@ export function verdictText(report: ChaosReport): string {
   const { verdict, checks, messages, faults } = report
   const { acked, reversed } = messages
   const order = reversed === 0 ? '' : ` ${grouped(reversed)} of them overtook an earlier one.`
-  const intact = `All ${counted(acked, 'acknowledged message')} arrived once, in the same order on all devices.${order}`
+  const all = `All ${counted(acked, 'acknowledged message')}`
+  const intact = checks.some(({ name, ok }) => name === 'settled' && ok !== true)
+    ? `${all} were received or read back, without a duplicate or a wrong order.`
+    : `${all} arrived once, in the same order on all devices.${order}`
   if (verdict === 'pass') {
     const under = faults.length === 0 ? '' : ` under ${counted(faults.length, 'fault')}`
     return `All ${counted(checks.length, 'check')} passed${under}. ${intact}`
@@ -64,18 +68,25 @@ export function verdictText(report: ChaosReport): string {
   if (verdict === 'interrupted') {
     return `The drill was interrupted after ${Math.round(report.durationSeconds)} s. No check had failed. Checks that need a complete drill were not decided.`
   }
-  const failed = checks.filter(({ ok }) => ok === false)
+  const failed = checks.filter(check => isFailure(check, report))
+  const slow = checks.filter(({ ok }) => ok === false)
+  const baseline = checks.find(({ name }) => name === 'baseline')
+  if (baseline !== undefined && failed.length === 0) {
+    const machine = report.conditions.saturated ? ` ${machineText(report)}` : ''
+    return `No fault was injected, because ${baseline.detail}.${machine}`
+  }
   const open = checks.filter(({ ok }) => ok === 'unknown').map(({ name }) => name)
   const undecided = open.length === 0 ? '' : ` Undecided: ${open.join(', ')}.`
-  if (verdict === 'inconclusive' && failed.length > 0) {
-    return `${machineText(report)} Too slow: ${findings(failed)}${undecided || ` ${intact}`}`
+  const safe = report.safety === 'pass' ? ` ${intact}` : ''
+  if (verdict === 'inconclusive' && slow.length > 0) {
+    return `${machineText(report)} Too slow: ${findings(slow)}${undecided}${safe}`
   }
   if (failed.length > 0) {
     const effects = consequences(byImportance(failed))
     const first = effects.length === 0 ? '' : `${effects.join('; ')}. First findings: `
     return `${failed.length} of ${counted(checks.length, 'check')} failed${harmText(report)}: ${first}${findings(failed)}`
   }
-  return `No check failed, but ${open.length} of ${counted(checks.length, 'check')} could not be decided: ${open.join(', ')}.`
+  return `No check failed, but ${open.length} of ${counted(checks.length, 'check')} could not be decided: ${open.join(', ')}.${safe}`
 }
 
 const findingsMax = 3
@@ -132,17 +143,23 @@ export function adviceText(report: ChaosReport): string {
     return `${scope} Run all drills before a release: ringset chaos suite.${slow}`
   }
   if (verdict === 'inconclusive') {
-    return report.checks.some(({ ok }) => ok === false)
-      ? 'Run the drill again on a less busy machine, or with a lower --rate.'
+    if (report.safety === 'pass' && report.conditions.saturated) {
+      return 'The verdict on time needs a less busy machine. With --safety-only, this result has the exit code 0.'
+    }
+    return report.conditions.saturated
+      ? 'Run the drill again on a less busy machine.'
       : 'The undecided checks say what they lacked. Change the scenario or the machine, and run the drill again.'
   }
   if (verdict !== 'fail') return ''
-  const failed = report.checks.filter(({ ok, timeLimit }) => ok === false && !timeLimit)
-  if (failed.length > 0 && failed.every(({ name }) => name.startsWith('program'))) {
+  const failed = report.checks.filter(check => isFailure(check, report))
+  if (failed.every(({ name }) => name.startsWith('program'))) {
     return "The drill's own users found no wrong result, so look for the cause in your program. With --report, its output is in program.log."
   }
+  if (report.safety !== 'fail') {
+    return 'No wrong result was observed. The cluster was too slow or did not recover, although this machine had spare capacity.'
+  }
   const cause = report.conditions.saturated
-    ? ' The machine was saturated. That may explain delays, but it is not the reason for this verdict.'
+    ? ' The machine was saturated. That may explain delays, but not the wrong results that were observed.'
     : ''
   return `Do not deploy this build before the cause of the failed checks is known and corrected.${cause}`
 }

@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest'
 import { facts, kill, oneAcknowledged, traffic } from '../../../../test/support/drill-facts.ts'
 import { judgeRun } from '../observe/judge-run.ts'
+import { junitOfDrill } from './junit.ts'
 import { reportPage } from './page/report-page.ts'
 import { buildReport } from './report.ts'
 import type { RunFacts } from './report-checks.ts'
+import { adviceText } from './report-words.ts'
 
 /** Messages of the set that are due from then on are not acknowledged. */
 function mute(set: string, fromMs: number) {
@@ -177,37 +179,47 @@ describe('a report', () => {
 
   const busy = { processors: { count: 2, busyShare: 1, waitShare: 0.7 } }
   const slow = { samples: traffic(6_000, 6_600, 12_000) }
-  const sluggish = {
-    samples: traffic(6_000, 6_200, 12_000).map(message => ({
-      ...message,
-      ackedMs: message.dueMs + 60
-    }))
-  }
+  const wrongStep = { serviceCheck: { ...serviceCheck, wrong: ['a receipt is not shown'] } }
+  const behind = { missing: ['b/d holds 0 of 1'] }
+  const unread = oneAcknowledged()
+  unread.add('members', 'ok', 'unfinished', null, { uid: 'b', device: 'd' })
 
   it.each([
-    ['fail', slow],
-    ['inconclusive', { ...slow, ...busy }],
-    ['pass', busy],
-    ['inconclusive', { ...busy, errors: new Map([['TIMEOUT', 9]]) }],
-    ['fail', { ...busy, errors: new Map([['INTERNAL', 9]]) }],
-    ['fail', { ...slow, ...busy, missing: ['b/d holds 0 of 1'] }],
-    ['fail', { ...busy, judgement: oneAcknowledged().judge() }],
-    // Acknowledgements were fast, so the machine is not the cause.
-    ['fail', { ...busy, samples: heartbeatsAlone(0, 12_000) }],
-    ['fail', { ...busy, serviceCheck: { ...serviceCheck, late: ['a kick ends the connection'] } }],
-    ['inconclusive', { ...busy, ...sluggish, serviceCheck: { ...serviceCheck, late: ['a kick'] } }],
-    [
-      'fail',
-      { ...busy, ...sluggish, serviceCheck: { ...serviceCheck, wrong: ['a banned user is shown'] } }
-    ],
-    ['fail', { ...busy, samples: heartbeatsAlone(9_000, 9_015) }],
-    ['inconclusive', { ...busy, samples: heartbeatsAlone(9_000, 10_000, 2_500) }]
-  ] as const)(
-    'has the verdict %s on a machine that may be saturated, in case %#',
-    (verdict, change) => {
-      expect(buildReport(facts(change)).verdict).toBe(verdict)
+    ['pass', 'fail', slow],
+    ['pass', 'inconclusive', { ...slow, ...busy }],
+    ['pass', 'inconclusive', { ...slow, hasRoom: false }],
+    ['pass', 'pass', busy],
+    ['pass', 'inconclusive', { ...busy, errors: new Map([['TIMEOUT', 9]]) }],
+    ['fail', 'pass', { ...busy, errors: new Map([['INTERNAL', 9]]) }],
+    ['pass', 'fail', behind],
+    ['pass', 'inconclusive', { ...behind, processorsAtEnd: busy.processors }],
+    ['fail', 'pass', { ...busy, judgement: oneAcknowledged().judge() }],
+    ['inconclusive', 'inconclusive', { ...busy, ...behind, judgement: unread.judge() }],
+    ['inconclusive', 'pass', { unread: ['b could not read p2p/a/b'] }],
+    ['inconclusive', 'inconclusive', { ...busy, faults: [] }],
+    ['pass', 'inconclusive', { ...busy, samples: heartbeatsAlone(9_000, 9_015) }],
+    ['pass', 'inconclusive', { ...busy, failures: ['TIMEOUT, not ready after 60000 ms'] }],
+    ['fail', 'pass', wrongStep],
+    ['pass', 'inconclusive', { ...busy, ...wrongStep }],
+    ['fail', 'pass', { ...busy, serviceCheck: { ...serviceCheck, violations: ['a ban is lost'] } }],
+    ['inconclusive', 'inconclusive', { ...behind, failedBaseline: 'TIMEOUT' }]
+  ] as const)('says %s of safety and %s of time in case %#', (safety, time, change) => {
+    const report = buildReport(facts(change))
+    const verdict = ['fail', 'inconclusive', 'pass'].find(one => one === safety || one === time)
+    expect(report).toMatchObject({ safety, time, verdict })
+    const isAccepted = !/<(failure|error) /.test(junitOfDrill(report, true))
+    expect(isAccepted).toBe(safety === 'pass')
+    expect(adviceText(report).includes('Do not deploy')).toBe(safety === 'fail')
+  })
+
+  it('names the reason of a failed baseline, and nothing else', () => {
+    const failedBaseline = 'TIMEOUT, 9 of 50 devices did not connect'
+    const report = buildReport(facts({ failedBaseline, faults: [], samples: [] }))
+    expect(report.checks.map(({ name }) => name)).toEqual(['baseline'])
+    for (const text of [junitOfDrill(report), reportPage(report)]) {
+      expect(text).toContain(failedBaseline)
     }
-  )
+  })
 
   it('fails when a process died unexpectedly, and quotes the cause of the first death', () => {
     const cause = 'error node_failed INVARIANT the outbox has a gap'

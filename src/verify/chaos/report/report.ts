@@ -3,9 +3,13 @@ import { violationsOf } from '../../check/check.ts'
 import { needsEveryMsgid } from '../../traffic/history-recorder.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import type { WrongOnline } from '../observe/presence-log.ts'
-import { isSaturated, machineText, type ProcessorUse } from '../observe/processor-use.ts'
+import { machineText, type ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { crc32OfScenario } from '../scenario.ts'
+import { resourceChecks } from './checks/resource-checks.ts'
+import { timeLimits } from './checks/time-limits.ts'
+import { readChecks, sendingOrder, userChecks, usualWaits } from './checks/user-checks.ts'
+import { untilEarlyEnd, type Verdicts, verdictsOf } from './checks/verdicts.ts'
 import { featureChecks, type ImpactRow, impactRows } from './impact.ts'
 import { liveDeliveries } from './live-deliveries.ts'
 import { type LongestWait, longestWait } from './longest-wait.ts'
@@ -19,6 +23,7 @@ import {
   recoveryTimes
 } from './recovery.ts'
 import {
+  isTooBusy,
   judgeChecks,
   ownChecks,
   type ReportCheck,
@@ -27,47 +32,11 @@ import {
 } from './report-checks.ts'
 import { type SecondRow, secondRows } from './report-seconds.ts'
 import { type WorstMessage, worstMessages } from './report-worst.ts'
-import { resourceChecks } from './resource-checks.ts'
 import { homeChecks, type PathRow, pathRows } from './sites.ts'
 import { type Stall, stalls } from './stalls.ts'
-import { timeLimits } from './time-limits.ts'
-import { readChecks, sendingOrder, userChecks, usualWaits } from './user-checks.ts'
-
-/** A failure of these checks is final, because later events cannot correct it. */
-const safety = [
-  'duplicates',
-  'order',
-  'reassigned',
-  'phantoms',
-  'content',
-  'recipients',
-  'session-log',
-  'reads',
-  'sequences',
-  'ownership',
-  'epochs',
-  'terms',
-  'leaders',
-  'history',
-  'processes'
-]
-/** These checks describe the state at the end, so an earlier result has no meaning. */
-const ofTheEnd = ['loss', 'settled', 'serving', 'features', 'homes']
-
-/** Marks checks that need a complete drill as undecided. */
-function untilInterrupted(checks: readonly ReportCheck[]): ReportCheck[] {
-  return checks.map(check => {
-    const { name, ok, detail } = check
-    if (ofTheEnd.includes(name)) {
-      return { name, ok: 'unknown', detail: 'interrupted: needs a complete drill', examples: [] }
-    }
-    if (ok !== false || safety.includes(name)) return check
-    return { ...check, ok: 'unknown', detail: `interrupted: ${detail}` }
-  })
-}
 
 /** Changes with the fields of the report. */
-export const reportFormat = 9
+export const reportFormat = 10
 
 /** Times of two runs are comparable only if these are equal. */
 interface RunConditions {
@@ -75,22 +44,18 @@ interface RunConditions {
   readonly scenarioCrc32: number
   /** Messages per second. */
   readonly rate: number
+  readonly users: number
   /** Processors and memory. */
   readonly machine: string
   readonly saturated: boolean
 }
 
 /** `report.json`. Times are seconds since the load began unless the name says otherwise. */
-export interface ChaosReport {
+export interface ChaosReport extends Verdicts {
   readonly format: typeof reportFormat
   readonly scenario: string
   readonly proves: string
   readonly seed: number
-  /**
-   * `interrupted`: no check had failed. `inconclusive`: no check failed for certain, but some were
-   * undecided, or time limits were missed on a saturated machine.
-   */
-  readonly verdict: 'pass' | 'fail' | 'inconclusive' | 'interrupted'
   readonly conditions: RunConditions
   /** Versions of ringset and Node, and the time at which the load began (ISO 8601). */
   readonly program: { readonly ringset: string; readonly node: string; readonly startedAt: string }
@@ -174,6 +139,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
   const usual = usualWaits(facts)
   const sending = sendingOrder(samples)
   const checks = allChecks(facts, { found, live, usual, sending })
+  const isLossShown = checks.some(({ name, ok }) => name === 'loss' && ok === false)
   const acked = samples.filter(({ ackedMs }) => ackedMs > 0)
   const delivered = samples.filter(({ deliveredMs }) => deliveredMs > 0)
   const ack = percentiles(acked.map(({ dueMs, ackedMs }) => ackedMs - dueMs))
@@ -182,7 +148,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     scenario: scenario.name,
     proves: scenario.proves,
     seed,
-    verdict: verdictOf(checks, facts),
+    ...verdictsOf(checks, facts),
     conditions: conditionsOf(facts),
     program: {
       ringset: version,
@@ -194,8 +160,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
       sent: samples.length,
       acked: acked.length,
       delivered: delivered.length,
-      // Messages in transit when the drill was interrupted are not lost, nor are expired ones.
-      lost: facts.interrupted || facts.hasReachedRetention ? 0 : violationsOf(judgement, 'loss'),
+      lost: isLossShown ? violationsOf(judgement, 'loss') : 0,
       duplicated: violationsOf(judgement, 'duplicates'),
       misdirected: violationsOf(judgement, 'recipients'),
       reversed: sending.reversed,
@@ -256,7 +221,7 @@ function allChecks(facts: RunFacts, { found, live, usual, sending }: Findings): 
     ...(facts.programChecks ?? [])
   ]
   const decided = facts.hasReachedRetention ? all.map(afterExpiry) : all
-  return facts.interrupted ? untilInterrupted(decided) : decided
+  return untilEarlyEnd(decided, facts)
 }
 
 function beforeFaults({ samples, faults, endMs }: RunFacts) {
@@ -264,26 +229,15 @@ function beforeFaults({ samples, faults, endMs }: RunFacts) {
   return samples.filter(({ deliveredMs }) => deliveredMs > 0 && deliveredMs < untilMs)
 }
 
-function conditionsOf({ scenario, rate, processors }: RunFacts): RunConditions {
+function conditionsOf(facts: RunFacts): RunConditions {
+  const { scenario, rate, users } = facts
   return {
     scenarioCrc32: crc32OfScenario(scenario),
     rate: rate ?? scenario.workload.messagesPerSecond,
+    users: users ?? scenario.workload.users,
     machine: machineText(),
-    saturated: isSaturated(processors)
+    saturated: isTooBusy(facts)
   }
-}
-
-/** Wrong messages are a defect on any machine. A missed time limit may be due to the machine. */
-function verdictOf(
-  checks: readonly ReportCheck[],
-  { judgement, processors, interrupted }: RunFacts
-): ChaosReport['verdict'] {
-  if (interrupted) return checks.some(({ ok }) => ok === false) ? 'fail' : 'interrupted'
-  const failed = checks.filter(({ ok }) => ok === false)
-  const saturated = isSaturated(processors)
-  if (failed.some(({ timeLimit }) => !saturated || !timeLimit)) return 'fail'
-  const open = checks.some(({ ok }) => ok !== true) || judgement.verdict === 'unknown'
-  return open ? 'inconclusive' : 'pass'
 }
 
 function recoveryTable(

@@ -19,7 +19,7 @@ it('finds a leader that stays away from its home, and an election without a faul
   expect(homeChecks(facts())).toEqual([])
   expect(homeChecks(facts({ homes: homes('s1-b') }))).toMatchObject([{ ok: true }])
   expect(homeChecks(facts({ homes: homes('s1-a') }))).toMatchObject([
-    { ok: false, timeLimit: false, examples: ['the last leader of s1 is s1-b, outside its home'] }
+    { ok: false, timeLimit: true, examples: ['the last leader of s1 is s1-b, outside its home'] }
   ])
   expect(homeChecks(facts({ homes: homes('s1-b'), faults: [] }))).toMatchObject([
     { ok: false, timeLimit: true, examples: ['s1-b became the leader of s1 without a fault'] }

@@ -63,6 +63,5 @@ export function homeChecks(facts: RunFacts): ReportCheck[] {
     ? 'no leader changed before the first fault, and all were at home at the end'
     : 'leaders have changed without a fault, or have not returned to their homes'
   // A busy machine can cause elections.
-  const timeLimit = away.length === 0
-  return [{ name: 'homes', ok, detail, examples: problems.slice(0, examplesMax), timeLimit }]
+  return [{ name: 'homes', ok, detail, examples: problems.slice(0, examplesMax), timeLimit: true }]
 }

@@ -29,6 +29,12 @@ export class Groups {
   readonly #findings = new Findings()
   readonly #groups = new Map<string, Observed>()
   readonly #devices: GroupValue<'group.device'>[] = []
+  /** The devices that had not caught up when the recording ended, as `uid/device`. */
+  readonly #unfinished = new Set<string>()
+
+  unfinished(uid: string, device: string): void {
+    this.#unfinished.add(`${uid}/${device}`)
+  }
 
   /** False for a line about something else. */
   take(line: HistoryLine, number: number): boolean {
@@ -55,10 +61,19 @@ export class Groups {
       const bad = (text: string): void => this.#findings.bad(() => `${quote(session)}: ${text}`)
       for (const problem of model.problems) bad(problem)
       this.#findings.judged += group.results.length + group.states.length + group.threads.length
-      checkResults(group, model, bad)
+      const unseen = (msgid: number): void => {
+        const text = `no user has got the acknowledged message ${msgid}`
+        const mayFollow = this.#unfinished.size > 0 && msgid > (model.entries.at(-1)?.msgid ?? 0)
+        if (mayFollow) this.#findings.undecided(() => `${quote(session)}: ${text} yet`)
+        else bad(text)
+      }
+      checkResults(group, model, bad, unseen)
       checkVisibility(group, model, bad)
       this.#findings.judged += group.summaries.length
-      for (const device of this.#devices) checkDevice(group, model, device, bad)
+      for (const device of this.#devices) {
+        const isUnfinished = this.#unfinished.has(`${device.uid}/${device.device}`)
+        checkDevice(group, model, { ...device, isUnfinished }, bad)
+      }
       for (const seen of group.threads) {
         const problem = threadProblem(model, seen)
         if (problem !== undefined) bad(`${JSON.stringify(seen)}: expected ${problem}`)
@@ -93,11 +108,14 @@ export class Groups {
   }
 }
 
-/** A device has got each message. A passive one may have got summaries instead. */
+/**
+ * A device has got each message. A passive one may have got summaries instead, and an unfinished
+ * one may lack those after its newest.
+ */
 function checkDevice(
   group: Observed,
   model: GroupModel,
-  { uid, device, passive }: GroupValue<'group.device'>,
+  { uid, device, passive, isUnfinished }: GroupValue<'group.device'> & { isUnfinished: boolean },
   bad: (text: string) => void
 ): void {
   const name = quote(`${uid}/${device}`)
@@ -110,7 +128,10 @@ function checkDevice(
     if (seen.delivered) for (const { msgid } of covered) received.add(msgid)
   }
   const missing = model.deliveriesOf(uid).find(({ msgid }) => !received.has(msgid))
-  if (missing !== undefined) bad(`${name} lacks ${missing.msgid}`)
+  if (missing === undefined) return
+  if (!isUnfinished || [...received].some(msgid => msgid > missing.msgid)) {
+    bad(`${name} lacks ${missing.msgid}`)
+  }
 }
 
 function summaryProblem(
@@ -139,7 +160,12 @@ function summaryProblem(
 }
 
 /** An accepted request is in the timeline once, at its msgid. A refused one is not. */
-function checkResults(group: Observed, model: GroupModel, bad: (text: string) => void): void {
+function checkResults(
+  group: Observed,
+  model: GroupModel,
+  bad: (text: string) => void,
+  unseen: (msgid: number) => void
+): void {
   const msgids = new Map<string, number>()
   for (const { id, msgid } of model.entries) {
     const first = id === undefined ? undefined : msgids.get(id)
@@ -151,7 +177,7 @@ function checkResults(group: Observed, model: GroupModel, bad: (text: string) =>
     if (msgid === 0) {
       if (msgids.has(id ?? '')) bad(`request ${quote(id!)} was refused, but is stored`)
     } else if (model.isLost(msgid)) continue
-    else if (entry === undefined) bad(`no user has got the acknowledged message ${msgid}`)
+    else if (entry === undefined) unseen(msgid)
     else if (entry.kind !== 'hidden' && (entry.from !== uid || entry.id !== id)) {
       bad(`${msgid} was acknowledged to ${quote(uid)}, but is another message`)
     }

@@ -65,6 +65,8 @@ export const dayMs = 86_400_000
 export class CheckUsers {
   /** Wrong results, as text. */
   readonly wrong: string[] = []
+  /** Wrong results that no delay can explain, as text. */
+  readonly violations: string[] = []
   /** Results that did not appear in time, as text. */
   readonly late: string[] = []
   readonly all: CheckUser[] = []
@@ -246,7 +248,7 @@ export async function refused(
     ({ code, facts }: RingsetError) =>
       code === 'CANCELLED' && facts.reason === expected ? expected : code
   )
-  if (code === undefined) users.wrong.push(`a user could ${what}`)
+  if (code === undefined) users.violations.push(`a user could ${what}`)
   // CANCELLED: the check did not wait for it any longer.
   else if (code === 'TIMEOUT' || code === 'CANCELLED') {
     users.late.push(`no response to an attempt to ${what}`)

@@ -123,6 +123,11 @@ export class ServiceCheck {
     return this.#users.wrong
   }
 
+  /** Wrong results that no delay can explain, as text. */
+  get violations(): readonly string[] {
+    return this.#users.violations
+  }
+
   /** Results that did not appear in time, as text. */
   get late(): readonly string[] {
     return this.#users.late
@@ -329,7 +334,7 @@ export class ServiceCheck {
   }
 
   async #compareKept(backend: LogicClient): Promise<void> {
-    this.#users.wrong.push(...(await this.#kept.lost(backend)))
+    this.#users.violations.push(...(await this.#kept.lost(backend)))
   }
 
   #judgeConnections(): void {

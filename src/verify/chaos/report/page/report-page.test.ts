@@ -48,7 +48,7 @@ describe('the page of a report', () => {
     expect(adviceText(passed)).toMatch(/^A pass covers only the faults/)
     const alone = buildReport(facts({ faults: [{ ...kill, sets: ['s1', 's2'] }] }))
     expect(verdictText(alone)).toBe(
-      'No check failed, but 1 of 20 checks could not be decided: untouched.'
+      'No check failed, but 1 of 20 checks could not be decided: untouched. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
     )
     const saturated = { ...alone, conditions: { ...alone.conditions, saturated: true } }
     expect(adviceText(saturated)).toMatch(/^The undecided checks/)

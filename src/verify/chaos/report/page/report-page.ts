@@ -1,5 +1,6 @@
 import { counted, grouped } from '../../../../base/counted.ts'
 import { useText } from '../../observe/processor-use.ts'
+import { isFailure } from '../checks/verdicts.ts'
 import { impactCells, impactColumns } from '../impact.ts'
 import type { Percentiles } from '../recovery.ts'
 import type { ChaosReport } from '../report.ts'
@@ -47,9 +48,12 @@ function factList(report: ChaosReport): Markup {
   const { seed, durationSeconds, messages, historyLines, processors } = report
   const { acked, sent, delivered, lost, duplicated, misdirected, ack, delivery, errors } = messages
   const failed = Object.entries(errors).map(([code, times]) => `${code} ${counted(times, 'time')}`)
-  const isComplete = report.checks.some(({ name, ok }) => name === 'settled' && ok === true)
+  const isComplete = report.checks.some(({ name, ok }) => name === 'loss' && ok !== 'unknown')
   const facts: readonly (readonly [string, string])[] = [
+    ['safety', report.safety],
+    ['time', report.time],
     ['seed', `${seed}`],
+    ['users', `${report.conditions.users}`],
     ['duration', `${durationSeconds.toFixed(0)} s`],
     ['messages per second', `${report.conditions.rate}`],
     ['acknowledged', `${grouped(acked)} of ${grouped(sent)}`],
@@ -75,12 +79,12 @@ function halfAndMost({ count, p50Ms, p99Ms }: Percentiles): string {
 }
 
 /** Failed checks come first, then undecided ones. */
-function checksTable({ checks, verdict }: ChaosReport): Markup {
-  // If the verdict is inconclusive, failed checks only missed time limits.
-  const failed = verdict === 'inconclusive' ? 'too slow' : 'fail'
+function checksTable(report: ChaosReport): Markup {
   const rank = { false: 0, unknown: 1, true: 2 }
-  const sorted = checks.toSorted((a, b) => rank[`${a.ok}`] - rank[`${b.ok}`])
-  const rows = sorted.map(({ name, ok, detail, examples }): Content[] => {
+  const sorted = report.checks.toSorted((a, b) => rank[`${a.ok}`] - rank[`${b.ok}`])
+  const rows = sorted.map((check): Content[] => {
+    const { name, ok, detail, examples } = check
+    const failed = isFailure(check, report) ? 'fail' : 'too slow'
     const mark = ok === true ? 'pass' : ok === false ? failed : 'unknown'
     return [
       html`<b class="${mark}">${mark}</b>`,

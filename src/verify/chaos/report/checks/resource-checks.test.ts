@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { facts, kill } from '../../../../test/support/drill-facts.ts'
-import { buildReport } from './report.ts'
-import type { RunFacts } from './report-checks.ts'
+import { facts, kill } from '../../../../../test/support/drill-facts.ts'
+import { buildReport } from '../report.ts'
+import type { RunFacts } from '../report-checks.ts'
 
 const named = (name: string, change: Partial<RunFacts>) =>
   buildReport(facts(change)).checks.find(check => check.name === name)

@@ -1,7 +1,7 @@
-import { grouped } from '../../../base/counted.ts'
-import type { LogGrowth } from '../observe/log-growth.ts'
-import { type MemoryGrowth, memoryGrowth } from '../observe/memory-growth.ts'
-import { examplesMax, type ReportCheck, type RunFacts } from './report-checks.ts'
+import { grouped } from '../../../../base/counted.ts'
+import type { LogGrowth } from '../../observe/log-growth.ts'
+import { type MemoryGrowth, memoryGrowth } from '../../observe/memory-growth.ts'
+import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'
 
 /**
  * Nodes log faults, elections and moved slots, but no messages. Healthy ones stay below a fifth of
@@ -23,10 +23,12 @@ export function resourceChecks(facts: RunFacts): ReportCheck[] {
   const { logs, scenario } = facts
   const memory = grown(facts)
   const wanted = scenario.expect.memoryTimes !== undefined
-  return [
+  const checks = [
     ...(logs === undefined ? [] : [logged(facts, logs)]),
     ...(wanted || memory.ok !== 'unknown' ? [memory] : [])
   ]
+  // On a busy machine, elections fill the logs and queues fill the memory.
+  return checks.map(check => ({ ...check, timeLimit: true }))
 }
 
 function logged({ samples, sealedMs = [] }: RunFacts, { ms, nodes }: LogGrowth): ReportCheck {

@@ -1,9 +1,9 @@
-import { counted, grouped } from '../../../base/counted.ts'
-import type { MessageSample } from '../../traffic/message-sample.ts'
-import { duration } from './page/report-html.ts'
-import { type FaultRecord, percentiles } from './recovery.ts'
-import { examplesMax, type ReportCheck, type RunFacts } from './report-checks.ts'
-import { electionTimeouts } from './stalls.ts'
+import { counted, grouped } from '../../../../base/counted.ts'
+import type { MessageSample } from '../../../traffic/message-sample.ts'
+import { duration } from '../page/report-html.ts'
+import { type FaultRecord, percentiles } from '../recovery.ts'
+import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'
+import { electionTimeouts } from '../stalls.ts'
 
 /** How long users waited for acknowledgements without a fault. */
 export interface UsualWaits {
@@ -91,7 +91,8 @@ function fairness({ users, usualMs, slowMs }: UsualWaits): ReportCheck {
         : `without a fault, ${slowMs.size} of ${counted(users, 'user')} waited much longer for acknowledgements than the others; median of all users ${duration(usualMs)}`,
     examples: [...slowMs].slice(0, examplesMax).map(([user, ms]) => {
       return `${user} waited ${duration(ms)} for the acknowledgement of a message (median)`
-    })
+    }),
+    timeLimit: true
   }
 }
 

@@ -1,5 +1,6 @@
-import { counted } from '../../../base/counted.ts'
-import { tableSpreads } from '../observe/table-spread.ts'
+import { counted } from '../../../../base/counted.ts'
+import { firstRate } from '../../fit-load.ts'
+import { tableSpreads } from '../../observe/table-spread.ts'
 import {
   type AroundFaults,
   percentiles,
@@ -7,8 +8,8 @@ import {
   underFaults,
   untouched,
   type Waits
-} from './recovery.ts'
-import { examplesMax, type ReportCheck, type RunFacts, withoutMoveLogs } from './report-checks.ts'
+} from '../recovery.ts'
+import { examplesMax, type ReportCheck, type RunFacts, withoutMoveLogs } from '../report-checks.ts'
 
 const noiseMs = 50
 /** Users of a failed gateway must have moved after this time. */
@@ -68,8 +69,10 @@ function acknowledged(
   mostMs: number
 ): ReportCheck {
   const { samples, faults } = facts
-  const times = found.flatMap(({ fault, firstAckMs }) =>
-    firstAckMs === null ? [] : [Math.max(0, firstAckMs - withoutSendersMs(facts, fault))]
+  const times = found.flatMap(({ fault, set, firstAckMs }) =>
+    firstAckMs === null
+      ? []
+      : [Math.max(0, firstAckMs - withoutSendersMs(facts, fault) - idleMs(facts, fault, set))]
   )
   const isReduced = found.some(({ fault }) => withoutSendersMs(facts, fault) > 0)
   const scope = isReduced ? ', without the time in which most users had no gateway' : ''
@@ -89,6 +92,14 @@ function acknowledged(
       return `${set}: no acknowledgement after ${faults[fault]!.action} ${faults[fault]!.nodes.join(', ')}`
     })
   }
+}
+
+/** At a low rate, the wait for the next message is longer than the recovery, and does not count. */
+function idleMs({ rate, scenario, samples, faults }: RunFacts, fault: number, set: string): number {
+  if (rate === undefined || rate >= firstRate(scenario, scenario.sets)) return 0
+  const fromMs = Math.max(faults[fault]!.atMs, faults[fault]!.inForceMs)
+  const next = samples.find(({ homeSet, dueMs }) => homeSet === set && dueMs > fromMs)
+  return next === undefined ? 0 : next.dueMs - fromMs
 }
 
 /**

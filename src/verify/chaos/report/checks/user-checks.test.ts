@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { facts, kill, traffic } from '../../../../test/support/drill-facts.ts'
-import type { MessageSample } from '../../traffic/message-sample.ts'
-import { buildReport } from './report.ts'
-import type { RunFacts } from './report-checks.ts'
-import { longestWaitText } from './report-words.ts'
+import { facts, kill, traffic } from '../../../../../test/support/drill-facts.ts'
+import type { MessageSample } from '../../../traffic/message-sample.ts'
+import { buildReport } from '../report.ts'
+import type { RunFacts } from '../report-checks.ts'
+import { longestWaitText } from '../report-words.ts'
 
 const named = (name: string, change: Partial<RunFacts>) =>
   buildReport(facts(change)).checks.find(check => check.name === name)

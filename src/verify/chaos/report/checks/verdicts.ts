@@ -1,0 +1,97 @@
+import { isTooBusy, type ReportCheck, type RunFacts } from '../report-checks.ts'
+
+export type Verdict = 'pass' | 'fail' | 'inconclusive'
+
+/** The results of a drill (ADR 265). */
+export interface Verdicts {
+  /** The worse one of `safety` and `time`. `interrupted`: no check had failed until then. */
+  readonly verdict: Verdict | 'interrupted'
+  /** `fail`: a wrong result was observed. The speed of the machine cannot cause that. */
+  readonly safety: Verdict
+  /** `inconclusive` also if limits were missed on a saturated machine. */
+  readonly time: Verdict
+}
+
+export function verdictsOf(checks: readonly ReportCheck[], facts: RunFacts): Verdicts {
+  const ofSafety = verdictOf(checks.filter(({ timeLimit }) => !timeLimit))
+  const ofTime = verdictOf(checks.filter(({ timeLimit }) => timeLimit))
+  const isTested =
+    facts.judgement.verdict !== 'unknown' &&
+    checks.every(check => check.ok === true || !isNeededForSafety(check))
+  const safety = ofSafety === 'pass' && !isTested ? 'inconclusive' : ofSafety
+  const isExcused = ofTime === 'fail' && isTooBusy(facts)
+  const time = isExcused || facts.failedBaseline !== undefined ? 'inconclusive' : ofTime
+  if (safety === 'fail' || time === 'fail') return { verdict: 'fail', safety, time }
+  if (facts.interrupted) return { verdict: 'interrupted', safety: 'inconclusive', time }
+  return { verdict: safety === 'pass' ? time : safety, safety, time }
+}
+
+/**
+ * Whether safety is undecided unless the check passes. Correct results prove nothing about faults
+ * that did not happen, or about work that the user's program did not finish.
+ */
+export function isNeededForSafety({ name, timeLimit }: ReportCheck): boolean {
+  return !timeLimit || name === 'faults' || name.startsWith('program')
+}
+
+/** The verdict that decides the exit code. */
+export function decisiveVerdict(
+  { verdict, safety }: Verdicts,
+  isSafetyOnly = false
+): Verdicts['verdict'] {
+  return isSafetyOnly && verdict !== 'interrupted' ? safety : verdict
+}
+
+function verdictOf(checks: readonly ReportCheck[]): Verdict {
+  if (checks.some(({ ok }) => ok === false)) return 'fail'
+  return checks.every(({ ok }) => ok === true) ? 'pass' : 'inconclusive'
+}
+
+/** Whether the check has failed, and the machine cannot be the cause. */
+export function isFailure({ ok, timeLimit }: ReportCheck, { time }: Verdicts): boolean {
+  return ok === false && (!timeLimit || time === 'fail')
+}
+
+/** A failure of these checks is final, because later events cannot correct it. */
+const final = [
+  'duplicates',
+  'order',
+  'reassigned',
+  'phantoms',
+  'content',
+  'recipients',
+  'session-log',
+  'reads',
+  'sequences',
+  'ownership',
+  'epochs',
+  'terms',
+  'leaders',
+  'history',
+  'processes'
+]
+/** These checks describe the state at the end, so an earlier result has no meaning. */
+const ofTheEnd = ['loss', 'settled', 'serving', 'features', 'homes']
+
+/** If the drill has ended early, the checks that need a complete drill are undecided or omitted. */
+export function untilEarlyEnd(checks: ReportCheck[], facts: RunFacts): ReportCheck[] {
+  if (facts.failedBaseline !== undefined) {
+    const detail = `the cluster did not serve the users before any fault: ${facts.failedBaseline}`
+    const failed = checks.filter(({ name, ok }) => ok === false && final.includes(name))
+    return [{ name: 'baseline', ok: 'unknown', detail, examples: [] }, ...failed]
+  }
+  if (!facts.interrupted) return checks
+  return checks.map(check => {
+    const { name, ok, detail } = check
+    if (ofTheEnd.includes(name)) {
+      return {
+        ...check,
+        ok: 'unknown',
+        detail: 'interrupted: needs a complete drill',
+        examples: []
+      }
+    }
+    if (ok !== false || final.includes(name)) return check
+    return { ...check, ok: 'unknown', detail: `interrupted: ${detail}` }
+  })
+}
