@@ -4,11 +4,15 @@
 import { createInterface } from 'node:readline'
 import { createClient } from 'ringset/client'
 
+// The SDK confirms a message when the promise of its listener resolves: here, after the write.
+const say = (...words) => new Promise(done => process.stdout.write(`${words.join(' ')}\n`, done))
+
 const clients = new Map()
 for (const user of process.env.RINGSET_USERS.split(',')) {
   const [uid, token] = user.split('=')
-  const client = createClient({ uid, token, entry: process.env.RINGSET_URL })
-  client.on('message', ({ text, msgid }) => console.log('received', text, msgid, uid))
+  const store = `${process.env.RINGSET_STATE}/${uid}`
+  const client = createClient({ uid, token, entry: process.env.RINGSET_URL, store })
+  client.on('message', ({ text, msgid }) => say('received', text, msgid, uid))
   await client.connect()
   clients.set(uid, client)
 }

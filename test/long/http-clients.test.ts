@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
@@ -78,19 +78,17 @@ describe.skipIf(process.platform !== 'linux')('in a drill', { timeout: 600_000 }
   it.for(cases)('the example in %s passes %s', async ([language, name]) => {
     const result = await usersCheck(name, examples[language]().drill)
     expect(result, JSON.stringify(result)).toMatchObject({ exit: 0, ok: true })
-    expect(result.detail).toMatch(/received once in order; the drill dropped/)
+    expect(result.detail).toMatch(/received once in order; the program had \d+ kills/)
   })
 
-  it('a variant that retries with a new key fails, and the report says why', async () => {
-    cpSync(file('python'), file('careless'), { recursive: true })
-    const attempt = '            wanted = 0\n'
-    const newKey = '            post.add_header("Idempotency-Key", str(uuid.uuid4()))\n'
-    const text = readFileSync(file('python/client.py'), 'utf8')
-    writeFileSync(file('careless/client.py'), text.replace(attempt, attempt + newKey))
-    expect(await usersCheck('leader-kill', ['python3', file('careless/drill.py')])).toMatchObject({
-      exit: 1,
-      failed: expect.arrayContaining(['program-users']),
-      examples: expect.arrayContaining([expect.stringContaining('used a new idempotency key')])
-    })
+  it.for([
+    ['new-key', 'used a new idempotency key'],
+    ['confirms-first', 'Confirm a position only after processing its events'],
+    ['never-confirms', 'Continue from the position of the last answer'],
+    ['does-not-wait', 'Wait for the answer to a message before sending the next one']
+  ] as const)('the variant %s fails, and the report says why', async ([name, sentence]) => {
+    const result = await usersCheck('leader-kill', ['python3', file('python/mistakes.py'), name])
+    expect(result).toMatchObject({ exit: 1, timeLimit: false })
+    expect(result.examples![0]).toContain(sentence)
   })
 })

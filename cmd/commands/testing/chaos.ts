@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { loadConfig } from '../../../src/config/config.ts'
 import { changesText } from '../../../src/operations/launch/open-changes.ts'
 import { restartTimeoutMs } from '../../../src/operations/roll/restarts.ts'
 import { Roll } from '../../../src/operations/roll/roll.ts'
@@ -8,6 +9,10 @@ import { type AttachOptions, obstaclesOn } from '../../../src/verify/chaos/clust
 import { undoDrill } from '../../../src/verify/chaos/cluster/undo.ts'
 import type { RollWork } from '../../../src/verify/chaos/faults/operations.ts'
 import { setsOn } from '../../../src/verify/chaos/faults/targets.ts'
+import {
+  type ProgramFault,
+  programFaults
+} from '../../../src/verify/chaos/program/program-faults.ts'
 import { decisiveVerdict } from '../../../src/verify/chaos/report/checks/verdicts.ts'
 import { compareReports } from '../../../src/verify/chaos/report/compare.ts'
 import { readReports } from '../../../src/verify/chaos/report/read-reports.ts'
@@ -53,6 +58,8 @@ interface RunOptions extends SeedOptions, TargetOptions {
   readonly duration?: number
   readonly roundTrip?: number
   readonly with?: string
+  readonly programFaults?: readonly ProgramFault[]
+  readonly config?: string
   readonly keep?: true
   readonly verbose?: true
   readonly attach?: true
@@ -145,6 +152,17 @@ function configureRun(command: Command): void {
       'run your program in the drill, and check its results',
       shellCommand
     )
+    .option(
+      '--program-faults <kinds>',
+      `with --with: none, or some of ${programFaults.join(', ')}, separated by commas (default: all)`,
+      faultKinds
+    )
+    .addOption(
+      new Option(
+        '--config <file>',
+        'give the temporary cluster the nodes, timeouts and limits of this configuration'
+      ).conflicts(['attach', 'roundTrip'])
+    )
     .addOption(
       new Option('--keep', 'leave the temporary cluster running at the end').conflicts('attach')
     )
@@ -160,6 +178,7 @@ function configureRun(command: Command): void {
     'ringset chaos run leader-kill',
     'ringset chaos run leader-kill --seed 7 --report ./report',
     'ringset chaos run set-down --with "python3 client.py" --keep',
+    'ringset chaos run zone-down --config deploy/cluster.yaml --safety-only',
     'ringset chaos run leader-kill --attach --data .ringset --accept-outages',
     'ringset chaos run observe --attach --connect m1:7011'
   )
@@ -219,6 +238,14 @@ function shellCommand(text: string): string {
   return text
 }
 
+function faultKinds(text: string): ProgramFault[] {
+  if (text === 'none') return []
+  const given = names(text)
+  const kinds = programFaults.filter(kind => given.includes(kind))
+  if (kinds.length === given.length) return kinds
+  throw new InvalidArgumentError(`It must be none, or some of ${programFaults.join(', ')}.`)
+}
+
 function names(text: string): string[] {
   const found = text.split(',').map(name => name.trim())
   if (found.every(name => name !== '')) return [...new Set(found)]
@@ -266,7 +293,11 @@ async function runScenario(
   junit: PendingJunit
 ): Promise<void> {
   const { seed = drawnSeed(), duration, report, json } = options
-  const found = findScenario(nameOrFile, options.attach ? 'running' : 'temporary')
+  if (options.programFaults !== undefined && options.with === undefined) {
+    throw new RingsetError('USAGE', '--program-faults is only valid with --with')
+  }
+  const config = options.config === undefined ? undefined : loadConfig(options.config)
+  const found = findScenario(nameOrFile, options.attach || config ? 'running' : 'temporary')
   const named = withRoundTrip(found, options.roundTrip)
   const scenario = duration === undefined ? named : withDuration(named, duration)
   const attach = attachOptions(options)
@@ -289,7 +320,9 @@ async function runScenario(
       },
       roll: rollNodes,
       attach,
+      config,
       program: options.with,
+      programFaults: options.programFaults,
       onKept: options.keep && onKept,
       // Only the operator knows when external faults are over.
       ...(externalFaults ? { finish: signal, signal: new AbortController().signal } : { signal })

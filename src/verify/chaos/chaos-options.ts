@@ -1,5 +1,7 @@
+import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { AttachOptions } from './cluster/attach.ts'
 import type { RollWork } from './faults/operations.ts'
+import type { ProgramFault } from './program/program-faults.ts'
 import type { Scenario } from './scenario.ts'
 
 export interface ChaosOptions {
@@ -17,6 +19,10 @@ export interface ChaosOptions {
   readonly reportDirectory?: string | undefined
   /** A shell command that runs during the drill, and whose results are part of the verdict. */
   readonly program?: string | undefined
+  /** Default: all. */
+  readonly programFaults?: readonly ProgramFault[] | undefined
+  /** The drill's own cluster gets the layout and the settings of this one. */
+  readonly config?: ClusterConfig | undefined
   /** If given, the drill's own cluster is not removed. Called with its data folder. */
   readonly onKept?: ((directory: string) => void) | undefined
   readonly onProgress: (progress: ChaosProgress) => void

@@ -36,6 +36,7 @@ import { sinkBacklog } from './observe/sink-backlog.ts'
 import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
 import { Program } from './program/program.ts'
 import { unjudgedProgram } from './program/program-checks.ts'
+import { programFaults } from './program/program-faults.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
 import { lateCodes, type ReportCheck, type RunFacts } from './report/report-checks.ts'
 import { clearReport, historyFile, writeReport } from './report/report-folder.ts'
@@ -352,12 +353,21 @@ class ChaosRun {
   }
 
   async #startProgram(): Promise<void> {
-    const { program: command, scenario, reportDirectory, signal } = this.#options
+    const { program: command, scenario, seed, reportDirectory, signal } = this.#options
     if (command === undefined) return
     this.#phase = 'starting the program'
     this.#progress()
     const seconds = Math.ceil(quietSeconds + scenario.seconds)
-    this.#program = new Program({ command, arena: this.#arena, seconds, reportDirectory, signal })
+    this.#program = new Program({
+      command,
+      faults: this.#options.programFaults ?? programFaults,
+      seed,
+      onEvent: event => this.#reportEvent(event),
+      arena: this.#arena,
+      seconds,
+      reportDirectory,
+      signal
+    })
     this.#programChecks = [unjudgedProgram]
     await this.#program.start()
     this.#throwIfStopped()

@@ -10,12 +10,13 @@ import (
 )
 
 func main() {
-	clients := map[string]Client{}
+	outboxes := map[string]chan []string{}
 	ready := make(chan bool)
 	for _, user := range strings.Split(os.Getenv("RINGSET_USERS"), ",") {
 		uid, token, _ := strings.Cut(user, "=")
 		client := Client{URL: os.Getenv("RINGSET_API"), Token: token, Device: "drill"}
-		clients[uid] = client
+		outboxes[uid] = make(chan []string, 100)
+		go send(client, outboxes[uid])
 		onEvent := func(event Event) {
 			if event.Type == "message" {
 				fmt.Println("received", event.Message.Text, event.Msgid, uid)
@@ -27,13 +28,18 @@ func main() {
 	fmt.Println("ready send receive")
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		words := strings.Fields(lines.Text())
-		id, from, to := words[1], words[2], words[3]
-		go func() {
-			if msgid, err := clients[from].Send(to, id, id); err == nil {
-				fmt.Println("sent", id, msgid)
-			} else {
-				fmt.Println("failed", id, err)
-			}
-		}()
+		outboxes[words[2]] <- words
+	}
+}
+
+// send waits for each answer, so that the messages of a user keep their order.
+func send(client Client, outbox chan []string) {
+	for words := range outbox {
+		id, to := words[1], words[3]
+		if msgid, err := client.Send(to, id, id); err == nil {
+			fmt.Println("sent", id, msgid)
+		} else {
+			fmt.Println("failed", id, err)
+		}
 	}
 }

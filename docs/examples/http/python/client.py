@@ -16,6 +16,8 @@ import urllib.request
 import uuid
 
 WAIT_SECONDS = 50
+# A connection can end anywhere in an answer, which then is not valid JSON.
+BROKEN_ANSWER = (OSError, http.client.HTTPException, ValueError)
 
 
 class Refused(Exception):
@@ -24,6 +26,14 @@ class Refused(Exception):
     def __init__(self, problem):
         super().__init__(f"{problem['code']}: {problem['detail']}")
         self.code = problem["code"]
+
+
+def problem_of(error):
+    try:
+        return {"retry": True, **json.load(error)}
+    except BROKEN_ANSWER:
+        # The error of a proxy has no JSON.
+        return {"retry": True}
 
 
 class Client:
@@ -46,13 +56,11 @@ class Client:
                 with urllib.request.urlopen(post, timeout=timeout) as answer:
                     return json.load(answer)
             except urllib.error.HTTPError as error:
-                # The error of a proxy has no JSON.
-                if error.code < 500 and error.code != 429:
-                    problem = json.load(error)
-                    if not problem["retry"]:
-                        raise Refused(problem) from None
-                wanted = int(error.headers.get("Retry-After", 0))
-            except (OSError, http.client.HTTPException):
+                problem = problem_of(error)
+                if not problem["retry"]:
+                    raise Refused(problem) from None
+                wanted = int(error.headers.get("Retry-After") or 0)
+            except BROKEN_ANSWER:
                 pass
             time.sleep(wanted + random.uniform(0, pause))
             pause = min(2 * pause, 5)

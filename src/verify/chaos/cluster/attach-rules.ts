@@ -105,7 +105,14 @@ export function lastingObstacle(scenario: Scenario): RingsetError | undefined {
 export function obstacle(scenario: Scenario, abilities: Abilities): RingsetError | undefined {
   const { config, hasProcesses } = abilities
   const found = lastingObstacle(scenario) ?? (hasProcesses ? undefined : remoteObstacle(scenario))
-  if (found !== undefined) return found
+  return found ?? configObstacle(scenario, config) ?? nodeObstacle(scenario, abilities)
+}
+
+/** Why the targets or the users of a `fitted` scenario do not fit a configuration. */
+export function configObstacle(
+  scenario: Scenario,
+  config: ClusterConfig
+): RingsetError | undefined {
   try {
     selectionsOf(scenario.faults, namesOf(config))
   } catch (error) {
@@ -115,8 +122,7 @@ export function obstacle(scenario: Scenario, abilities: Abilities): RingsetError
     return unable(scenario, 'a gateway with a `wsPort`, for `workload.webSocket`')
   }
   const limits = tooTight(scenario, config)
-  if (limits.length > 0) return unable(scenario, `higher limits: ${limits.join('; ')}`)
-  return nodeObstacle(scenario, abilities)
+  return limits.length > 0 ? unable(scenario, `higher limits: ${limits.join('; ')}`) : undefined
 }
 
 function remoteObstacle(scenario: Scenario): RingsetError | undefined {

@@ -67,12 +67,16 @@ export async function clusterPlan(
     }))
     return [{ ...node, roles: rest }, ...own]
   })
-  const tenants = Array.from({ length: tenantCount }, (_, i) => {
-    return { id: `t${i + 1}`, prefix: tenantPrefix(i + 1), slots: 1 }
-  })
-  const cluster = { name: 'chaos', faultControl: true, tenants }
+  const cluster = { name: 'chaos', faultControl: true, tenants: plannedTenants(tenantCount) }
   if (hasSites) config.sets = config.sets.map((set, i) => ({ ...set, zone: zones[i % 2]! }))
   return { ...config, cluster, entry: { signIn: 'demo' }, files: { reserveBytes: 0 }, nodes }
+}
+
+/** The tenants of the users of a drill, with a slot each. */
+export function plannedTenants(count: number): { id: string; prefix: string; slots: number }[] {
+  return Array.from({ length: count }, (_, i) => {
+    return { id: `t${i + 1}`, prefix: tenantPrefix(i + 1), slots: 1 }
+  })
 }
 
 /** Two free ports for each role. */

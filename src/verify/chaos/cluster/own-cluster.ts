@@ -16,13 +16,14 @@ import type { ChaosOptions } from '../chaos-options.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena } from './arena.ts'
 import { clusterPlan } from './cluster-plan.ts'
+import { copyOf, fittedTo } from './config-copy.ts'
 import { drillFolder, sweepFolders } from './dead-drills.ts'
 import { LogKeeper } from './log-keeper.ts'
 import { detachDisks, NodeDisks } from './node-disks.ts'
 
 type OwnClusterOptions = Pick<
   ChaosOptions,
-  'scenario' | 'reportDirectory' | 'signal' | 'program' | 'onKept'
+  'scenario' | 'reportDirectory' | 'signal' | 'program' | 'onKept' | 'config'
 >
 
 const dayMs = 86_400_000
@@ -39,12 +40,18 @@ const lookMs = 200
  * afterwards, unless it has started and `onKept` is given.
  */
 export async function withOwnCluster<T>(
-  { scenario, reportDirectory, signal, program, onKept }: OwnClusterOptions,
-  work: (arena: Arena) => Promise<T>
+  options: OwnClusterOptions,
+  work: (arena: Arena, scenario: Scenario) => Promise<T>
 ): Promise<T> {
+  const { config, reportDirectory, signal, program, onKept } = options
+  const scenario = config === undefined ? options.scenario : fittedTo(config, options.scenario)
   mustFit(scenario, onKept !== undefined)
   const [busyShare] = await Promise.all([busyShareOver(lookMs), sweepFolders()])
-  const plan = await clusterPlan(scenario, scenario.workload.tenants, program !== undefined)
+  const { tenants } = scenario.workload
+  const hasApi = program !== undefined
+  const plan = await (config
+    ? copyOf(config, tenants, hasApi)
+    : clusterPlan(scenario, tenants, hasApi))
   // The next drill would remove a folder that is named after this process.
   const directory = onKept ? mkdtempSync(join(tmpdir(), 'ringset-kept-')) : drillFolder()
   let isKept = false
@@ -59,7 +66,7 @@ export async function withOwnCluster<T>(
         )
       : undefined
     cluster = await startCluster({
-      config: { ...plan, events: { sinks } },
+      config: { ...plan, events: { ...plan.events, sinks } },
       dataDirectory: directory,
       signal,
       ...(busyShare <= othersBusyShare && { niceness: nodeNiceness }),
@@ -68,7 +75,7 @@ export async function withOwnCluster<T>(
       }
     })
     isKept = onKept !== undefined
-    return await work({ ...arenaOf(cluster, directory), disks, receiver })
+    return await work({ ...arenaOf(cluster, directory), disks, receiver }, scenario)
   } finally {
     if (cluster !== undefined) {
       // Without a timeout, because paused processes cannot react to SIGTERM.

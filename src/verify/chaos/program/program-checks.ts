@@ -25,6 +25,7 @@ export function exitCheck({ exit, hasEnded, lastErrors, firstFaultMs }: Ending):
     return {
       name,
       ok: false,
+      timeLimit: !hasEnded,
       detail,
       examples:
         lastErrors.length > 0 ? [`${detail}: ${lastErrors.at(-1)}`, ...lastErrors.slice(0, -1)] : []

@@ -1,6 +1,8 @@
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
-import { appendFileSync } from 'node:fs'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { appendFileSync, closeSync } from 'node:fs'
+import { StringDecoder } from 'node:string_decoder'
 import { waitUntil, within } from '../../../base/wait.ts'
+import { OutputPipe } from './output-pipe.ts'
 
 interface ProcessOptions {
   /** For the shell. */
@@ -8,6 +10,8 @@ interface ProcessOptions {
   readonly env: NodeJS.ProcessEnv
   /** Gets both output streams. */
   readonly logFile: string
+  /** A free path for the pipe of its output. */
+  readonly pipeFile: string
   readonly onLine: (line: string) => void
 }
 
@@ -16,6 +20,12 @@ export interface ProgramExit {
   readonly status: number | string
   /** By `performance.now`. */
   readonly atMs: number
+}
+
+interface LineReader {
+  take(data: Buffer): void
+  /** Passes on a last line that has no end. */
+  flush(): void
 }
 
 const programLineLength = 4_096
@@ -31,14 +41,22 @@ export class ProgramProcess {
   /** The end of its standard error. */
   readonly lastErrors: string[] = []
   readonly #exited: Promise<void>
-  readonly #child: ChildProcessWithoutNullStreams
+  readonly #child: ChildProcess
   readonly #closed: Promise<unknown>
   readonly #logFile: string
+  readonly #pipe: OutputPipe
+  readonly #output: LineReader
   #loggedBytes = 0
+  #ended: Promise<boolean> | undefined
 
-  constructor({ command, env, logFile, onLine }: ProcessOptions) {
+  constructor({ command, env, logFile, pipeFile, onLine }: ProcessOptions) {
     this.#logFile = logFile
-    const child = spawn(command, { shell: true, detached: true, env })
+    this.#output = this.#lines(onLine)
+    this.#pipe = new OutputPipe(pipeFile, this.#output.take)
+    const writer = this.#pipe.openWriter()
+    const stdio = ['pipe', writer, 'pipe'] as const
+    const child = spawn(command, { shell: true, detached: true, env, stdio: [...stdio] })
+    closeSync(writer)
     this.#child = child
     process.on('exit', this.#kill)
     this.#closed = new Promise(resolve => child.once('close', resolve))
@@ -51,31 +69,53 @@ export class ProgramProcess {
       child.once('exit', (code, signal) => end(code ?? signal!))
     })
     // The exit code shows why the program no longer reads.
-    child.stdin.on('error', () => {})
-    this.#read(child.stdout, onLine)
-    this.#read(child.stderr, line => {
+    child.stdin!.on('error', () => {})
+    const errors = this.#lines(line => {
       if (line.trim() !== '' && this.lastErrors.push(line) > lastLinesKept) this.lastErrors.shift()
     })
+    child.stderr!.on('data', errors.take).on('end', errors.flush)
   }
 
   write(line: string): void {
-    if (this.#child.stdin.writable) this.#child.stdin.write(`${line}\n`)
+    if (this.#child.stdin!.writable) this.#child.stdin!.write(`${line}\n`)
+  }
+
+  /** From now on, each write of the program to its standard output waits. End it with `crash`. */
+  blockOutput(): void {
+    this.#pipe.block()
+  }
+
+  /** Ends it with SIGKILL. A line that it has written in part is dropped. */
+  async crash(): Promise<void> {
+    this.#ended ??= this.#release().then(() => true)
+    await this.#ended
   }
 
   /** Closes its input, and sends SIGTERM after `graceMs`. False: it had not ended by then. */
-  async end(graceMs: number, signal?: AbortSignal): Promise<boolean> {
-    this.#child.stdin.end()
+  end(graceMs: number, signal?: AbortSignal): Promise<boolean> {
+    this.#ended ??= this.#end(graceMs, signal)
+    return this.#ended
+  }
+
+  async #end(graceMs: number, signal?: AbortSignal): Promise<boolean> {
+    this.#child.stdin!.end()
     await waitUntil(() => this.exit, { timeoutMs: graceMs, intervalMs: 20, signal })
     const hasEnded = this.exit !== undefined
     this.#signal('SIGTERM')
     await within(terminateMs, this.#closed)
+    await this.#release()
+    this.#output.flush()
+    return hasEnded
+  }
+
+  async #release(): Promise<void> {
     this.#kill()
     await this.#exited
     await within(outputEndMs, this.#closed)
     process.off('exit', this.#kill)
-    this.#child.stdout.destroy()
-    this.#child.stderr.destroy()
-    return hasEnded
+    this.#pipe.close()
+    this.#child.stdin!.destroy()
+    this.#child.stderr!.destroy()
   }
 
   readonly #kill = (): void => this.#signal('SIGKILL')
@@ -88,15 +128,17 @@ export class ProgramProcess {
     }
   }
 
-  #read(stream: NodeJS.ReadableStream, onLine: (line: string) => void): void {
+  #lines(onLine: (line: string) => void): LineReader {
+    const decoder = new StringDecoder()
     let rest = ''
-    stream.setEncoding('utf8').on('data', (text: string) => {
-      if (this.#loggedBytes < programLogBytes) appendFileSync(this.#logFile, text)
-      this.#loggedBytes += Buffer.byteLength(text)
-      const lines = (rest + text).split(/\r?\n/).map(line => line.slice(0, programLineLength))
+    const take = (data: Buffer): void => {
+      if (this.#loggedBytes < programLogBytes) appendFileSync(this.#logFile, data)
+      this.#loggedBytes += data.length
+      const text = rest + decoder.write(data)
+      const lines = text.split(/\r?\n/).map(line => line.slice(0, programLineLength))
       rest = lines.pop()!
       for (const line of lines) onLine(line)
-    })
-    stream.on('end', () => rest === '' || onLine(rest))
+    }
+    return { take, flush: () => rest === '' || onLine(rest) }
   }
 }

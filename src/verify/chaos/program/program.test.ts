@@ -1,12 +1,13 @@
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { Prng } from '../../../base/prng.ts'
 import { waitUntil } from '../../../base/wait.ts'
-import { LossyProxy } from './lossy-proxy.ts'
+import { FaultyNetwork } from './faulty-network.ts'
 import { exitCheck, historyChecks } from './program-checks.ts'
 import { ProgramProcess } from './program-process.ts'
 import { UserLines } from './user-lines.ts'
@@ -62,6 +63,44 @@ describe('the line protocol', () => {
     })
   })
 
+  /** m1 and m2 are from ann to bob, and m3 and m4 from bob to ann. `kill` restarts the program. */
+  function overlapping(answers: readonly string[], texts = ['m1', 'm2', 'm3', 'm4']) {
+    const lines = new UserLines(['ann', 'bob'], () => {}, 2)
+    lines.take('ready send receive')
+    lines.step(true)
+    for (const [i, text] of texts.entries()) {
+      lines.take(`sent ${text} ${i + 1}`)
+      if (text >= 'm3') lines.take(`received ${text} ${i + 1} ann`)
+    }
+    for (const answer of answers) answer === 'kill' ? lines.restart() : lines.take(answer)
+    const stored = texts.map((text, i) => ({ text, msgid: i + 1 }))
+    return lines.check(new Map([['p2p/ann/bob', stored]]), '')
+  }
+  const [first, second] = ['received m1 1 bob', 'received m2 2 bob'] as const
+
+  it('allows a repetition only after a kill', () => {
+    expect(overlapping([first, 'kill', first, second]).ok).toBe(true)
+    expect(overlapping([first, 'kill', first, first, second]).ok).toBe(false)
+  })
+
+  it('distinguishes a skipped message from a late one', () => {
+    expect(overlapping([first, 'kill'])).toMatchObject({ ok: false, timeLimit: true })
+    expect(overlapping(['kill', second])).toMatchObject({
+      timeLimit: false,
+      examples: [expect.stringContaining('Confirm a position only after processing')]
+    })
+  })
+
+  it('fails messages that are stored in another order than that of their lines', () => {
+    const swapped = overlapping(
+      ['received m2 1 bob', 'received m1 2 bob'],
+      ['m2', 'm1', 'm3', 'm4']
+    )
+    expect(swapped.examples).toEqual([
+      expect.stringMatching(/^m2 .* before m1.* Wait for the answer/)
+    ])
+  })
+
   it('shows a rare problem among many of another kind', () => {
     const many = Array.from({ length: 20 }, (_, i) => `received m${i + 3} 1 ann`)
     expect(judged([...right, ...many, 'sent m1 None']).examples[1]).toContain('is not `sent')
@@ -110,7 +149,8 @@ describe('the process of a program', () => {
     const lines: string[] = []
     const logFile = join(folder, 'log')
     const onLine = (line: string) => lines.push(line)
-    const child = new ProgramProcess({ command, env: process.env, logFile, onLine })
+    const pipeFile = join(folder, 'pipe')
+    const child = new ProgramProcess({ command, env: process.env, logFile, pipeFile, onLine })
     await waitUntil(() => lines.length > 0, { intervalMs: 5 })
     const hasEnded = await child.end(graceMs)
     const { exit, lastErrors } = child
@@ -130,31 +170,64 @@ describe('the process of a program', () => {
     expect(readFileSync(join(folder, 'log'), 'utf8')).toContain('broken')
   })
 
+  it('cannot finish a write once its output is blocked', async () => {
+    const lines: string[] = []
+    const marker = (name: string): string => join(folder, name)
+    const child = new ProgramProcess({
+      command: `echo a; read x; touch ${marker('before')}; echo b; touch ${marker('after')}; cat`,
+      env: process.env,
+      logFile: marker('blocked.log'),
+      pipeFile: marker('blocked'),
+      onLine: line => lines.push(line)
+    })
+    await expect.poll(() => lines).toEqual(['a'])
+    child.blockOutput()
+    child.write('go')
+    await expect.poll(() => existsSync(marker('before'))).toBe(true)
+    await child.crash()
+    expect([lines, existsSync(marker('after'))]).toEqual([['a'], false])
+    expect(readFileSync(marker('blocked.log'), 'utf8')).toBe('a\n')
+  })
+
   it('is terminated if it does not end', async () => {
     const { detail } = await ended('sleep 600 & echo a; wait', 0)
     expect(detail).toBe('the program did not exit at the end of its input, and ended with SIGTERM')
   })
 })
 
-it('the proxy loses every tenth response after the server has handled the request', async () => {
-  let handled = 0
-  const server = createServer((_request, response) => response.end(String(++handled)))
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const proxy = new LossyProxy(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
-  onTestFinished(() => {
-    proxy.close()
-    server.close()
-  })
-  const url = await proxy.listen()
-  proxy.isLosing = true
-  const answers: string[] = []
-  for (let i = 0; i < 11; i++) {
-    answers.push(
-      await fetch(url, { method: 'POST' }).then(
-        answer => answer.text(),
-        () => 'lost'
-      )
+describe('the network of a program', () => {
+  async function proxied(fault: 'cut' | 'reset', answerOf: () => string) {
+    const server = createServer((_request, response) => response.end(answerOf()))
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const network = new FaultyNetwork([fault], new Prng(1, 'test'))
+    onTestFinished(() => {
+      network.close()
+      server.close()
+    })
+    const url = await network.proxy(
+      `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      true
     )
+    const post = () =>
+      fetch(url, { method: 'POST' })
+        .then(answer => answer.text())
+        .catch(() => 'lost')
+    return { network, post }
   }
-  expect(answers.slice(8)).toEqual(['9', 'lost', '11'])
+
+  it.each(['cut', 'reset'] as const)('has a %s between a request and its answer', async fault => {
+    let handled = 0
+    const { network, post } = await proxied(fault, () => String(++handled))
+    network.isActive = true
+    const answers: string[] = []
+    for (let i = 0; i < 11; i++) answers.push(await post())
+    expect(answers.slice(8)).toEqual(['9', 'lost', '11'])
+  })
+
+  it('leads from the entry point to the proxies of the gateways', async () => {
+    const gateway = 'tcp://gateway.example.com:7121'
+    const { network, post } = await proxied('cut', () => JSON.stringify([gateway]))
+    const own = await network.proxy(gateway)
+    expect(JSON.parse(await post())).toEqual([own])
+  })
 })

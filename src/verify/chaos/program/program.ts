@@ -1,9 +1,11 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import pRetry from 'p-retry'
 import { counted } from '../../../base/counted.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { hostPort } from '../../../base/host-port.ts'
-import { waitUntil } from '../../../base/wait.ts'
+import { Prng } from '../../../base/prng.ts'
+import { Patience, pause, waitUntil } from '../../../base/wait.ts'
 import { compileTable } from '../../../protocol/table/compile-table.ts'
 import { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import { gatewayAddresses, routerAddresses } from '../../traffic/addresses.ts'
@@ -14,13 +16,18 @@ import { entryUrls } from '../cluster/reach.ts'
 import { failureText } from '../failure-text.ts'
 import type { ReportCheck } from '../report/report-checks.ts'
 import { programFiles } from '../report/report-folder.ts'
-import { LossyProxy } from './lossy-proxy.ts'
+import { FaultyNetwork } from './faulty-network.ts'
 import { exitCheck, historyChecks } from './program-checks.ts'
+import type { ProgramFault } from './program-faults.ts'
 import { ProgramProcess } from './program-process.ts'
 import { type StoredMessage, UserLines } from './user-lines.ts'
 
 interface ProgramOptions {
   readonly command: string
+  readonly faults: readonly ProgramFault[]
+  readonly seed: number
+  /** Gets each kill of the program, as text. */
+  readonly onEvent: (event: string) => void
   readonly arena: Arena
   /** The length of the load. */
   readonly seconds: number
@@ -30,11 +37,17 @@ interface ProgramOptions {
 
 const usersPerSet = 2
 const stepMs = 200
+/** With the fault `overlap`, a user gets this many `send` lines at once. */
+const overlappingSends = 3
+/** From `ready` until the output is blocked, and from then until the kill. */
+const lifeMs = 3_000
+const blockedMs = 1_000
 const programStartMs = 15_000
 const programEndMs = 20_000
 /** Of the shell: the command is not executable, or was not found. */
 const notExecutedCodes: readonly unknown[] = [126, 127]
 const pageMessages = 1_000
+const readRetries = 3
 
 /** The user's own program in a drill: see docs/operate/your-program.md. */
 export class Program {
@@ -43,14 +56,19 @@ export class Program {
   readonly #files: ReturnType<typeof programFiles>
   #process: ProgramProcess | undefined
   #lines: UserLines | undefined
-  readonly #proxies: LossyProxy[] = []
+  readonly #network: FaultyNetwork
+  #env: NodeJS.ProcessEnv = {}
   #timer: NodeJS.Timeout | undefined
-  #isLoading = true
+  /** Raised when the load ends. */
+  readonly #loaded = new AbortController()
+  #killing: Promise<void> | undefined
+  #kills = 0
   #hasPrinted = false
-  #ended: Promise<boolean> | undefined
+  #isEnding = false
 
   constructor(options: ProgramOptions) {
     this.#options = options
+    this.#network = new FaultyNetwork(options.faults, new Prng(options.seed, 'program'))
     const folder = resolve(options.reportDirectory ?? this.#folder)
     mkdirSync(folder, { recursive: true })
     this.#files = programFiles(folder)
@@ -60,21 +78,22 @@ export class Program {
 
   /** Resolves when the program has printed a line or has ended, or after `programStartMs`. */
   async start(): Promise<void> {
-    const { command, arena, signal } = this.#options
+    const { command, faults, arena, signal } = this.#options
     const table = compileTable(await arena.cluster.control.any(node => node.table()))
     const uids = usersOfEachSet(table, `${arena.prefix}program-`, usersPerSet).flat()
     arena.changes.begin(uids.map(id => ({ kind: 'user', id })))
-    const env = { ...process.env, ...(await this.#variables(uids)) }
-    const lines = new UserLines(uids, line => child.write(line))
-    const onLine = (line: string): void => {
-      this.#hasPrinted = true
-      lines.take(line)
-      for (const proxy of this.#proxies) proxy.isLosing = lines.mode !== undefined
-    }
-    const child = new ProgramProcess({ command, env, logFile: this.#files.log, onLine })
-    this.#process = child
+    this.#env = { ...process.env, ...(await this.#variables(uids)) }
+    const burst = faults.includes('overlap') ? overlappingSends : 1
+    const lines = new UserLines(uids, line => this.#process!.write(line), burst)
     this.#lines = lines
-    this.#timer = setInterval(() => child.exit ?? lines.step(this.#isLoading), stepMs)
+    const child = this.#spawn()
+    const step = (): void => {
+      const isLoading = !this.#loaded.signal.aborted
+      this.#network.isActive = isLoading && lines.mode !== undefined
+      if (this.#process!.exit === undefined) lines.step(isLoading)
+    }
+    this.#timer = setInterval(step, stepMs)
+    if (faults.includes('kill')) this.#killing = this.#killRepeatedly()
     const hasStarted = (): boolean => this.#hasPrinted || child.exit !== undefined
     await waitUntil(hasStarted, { timeoutMs: programStartMs, intervalMs: 50, signal })
     if (!notExecutedCodes.includes(child.exit?.status)) return
@@ -82,12 +101,77 @@ export class Program {
     throw new RingsetError('USAGE', `--with cannot be run: ${child.lastErrors.at(-1) ?? command}`)
   }
 
-  /** Lets the program finish its messages, and ends it. */
-  async finish(settleMs: number): Promise<void> {
+  #spawn(): ProgramProcess {
+    this.#process = new ProgramProcess({
+      command: this.#options.command,
+      env: this.#env,
+      logFile: this.#files.log,
+      pipeFile: join(this.#folder, 'output'),
+      onLine: line => {
+        this.#hasPrinted = true
+        this.#lines!.take(line)
+      }
+    })
+    return this.#process
+  }
+
+  /** A program that writes a history is not killed, because the history would lose lines. */
+  async #killRepeatedly(): Promise<void> {
+    const { signal } = this.#loaded
+    const hasExited = (): boolean => this.#process!.exit !== undefined
+    while (!this.#isEnding) {
+      const isOver = (): boolean => this.#lines!.isReady || hasExited() || this.#isEnding
+      await waitUntil(isOver, { intervalMs: stepMs })
+      if (this.#lines!.isReady) {
+        await pause(lifeMs, signal)
+        if (signal.aborted || hasExited() || existsSync(this.#files.history)) return
+        this.#process!.blockOutput()
+        await pause(blockedMs, signal)
+        this.#kills++
+        this.#options.onEvent('kill the program')
+        await this.#restart()
+      } else {
+        // A start during a fault may fail. Like a supervisor, the drill tries again.
+        const isDuringFaults = this.#kills > 0 && !signal.aborted
+        if (!isDuringFaults) return
+        await pause(lifeMs, signal)
+        await this.#restart()
+      }
+    }
+  }
+
+  async #restart(): Promise<void> {
+    await this.#process!.crash()
+    if (this.#isEnding) return
+    appendFileSync(this.#files.log, '\n(the drill starts the program again)\n')
+    this.#lines!.restart()
+    this.#spawn()
+  }
+
+  /** Lets the program finish its messages while it makes progress, and ends it. */
+  async finish(patienceMs: number): Promise<void> {
     const { signal } = this.#options
-    this.#isLoading = false
-    const isDone = (): boolean => this.#lines!.isSettled || this.#process!.exit !== undefined
-    await waitUntil(isDone, { timeoutMs: settleMs, intervalMs: stepMs, signal })
+    const lines = this.#lines!
+    const patience = new Patience(patienceMs)
+    const until = (holds: () => boolean) => {
+      const look = (): boolean => {
+        patience.note(0, lines.progress)
+        return holds() || patience.isOver
+      }
+      return waitUntil(look, { intervalMs: stepMs, signal })
+    }
+    const hasExited = (): boolean => this.#process!.exit !== undefined
+    this.#loaded.abort()
+    if (lines.mode !== undefined) {
+      let isRestarted = false
+      void Promise.resolve(this.#killing).then(() => {
+        isRestarted = true
+      })
+      await until(() => isRestarted)
+      await until(() => lines.isSent || lines.isSettled || hasExited())
+      lines.close()
+      await until(() => lines.isSettled || hasExited())
+    }
     if (!signal.aborted) await this.#end(programEndMs)
   }
 
@@ -108,14 +192,16 @@ export class Program {
 
   async close(): Promise<void> {
     await this.#end(0)
-    for (const proxy of this.#proxies) proxy.close()
+    this.#network.close()
     rmSync(this.#folder, { recursive: true, force: true })
   }
 
-  #end(graceMs: number): Promise<boolean> {
+  async #end(graceMs: number): Promise<boolean> {
     clearInterval(this.#timer)
-    this.#ended ??= this.#process?.end(graceMs, this.#options.signal)
-    return this.#ended ?? Promise.resolve(true)
+    this.#isEnding = true
+    this.#loaded.abort()
+    await this.#killing
+    return (await this.#process?.end(graceMs, this.#options.signal)) ?? true
   }
 
   /** Undefined values hide those that the drill has inherited, which name another cluster. */
@@ -130,26 +216,35 @@ export class Program {
     })
     const [entry] = await entryUrls(arena.cluster)
     const api = await arena.api?.()
+    const network = this.#network
+    const proxied = (web: boolean): Promise<string[]> =>
+      Promise.all([...gatewayAddresses(config, web).keys()].map(address => network.proxy(address)))
+    const gateways = await proxied(false)
+    await proxied(true)
+    const stateFolder = join(this.#folder, 'state')
+    mkdirSync(stateFolder)
     return {
-      RINGSET_URL: entry && (await this.#lossy(entry)),
+      RINGSET_URL: entry && (await network.proxy(entry, true)),
       RINGSET_USERS: (await Promise.all(users)).join(','),
-      RINGSET_GATEWAYS: [...gatewayAddresses(config).keys()].join(','),
+      RINGSET_GATEWAYS: gateways.join(','),
       RINGSET_ROUTERS: routerAddresses(config).join(','),
       RINGSET_CONNECT: config.nodes.map(node => hostPort(node.host, node.controlPort)).join(','),
       RINGSET_CREDENTIAL: credentialFile,
       RINGSET_PREFIX: `${arena.prefix}program-`,
       RINGSET_SECONDS: String(seconds),
       RINGSET_HISTORY: this.#files.history,
+      RINGSET_STATE: stateFolder,
       RINGSET_DATA: undefined,
-      ...(api && { RINGSET_API: await this.#lossy(api.url), RINGSET_API_KEY: api.key })
+      ...(api && { RINGSET_API: await network.proxy(api.url), RINGSET_API_KEY: api.key })
     }
   }
 
-  async #lossy(url: string): Promise<string> {
-    if (!url.startsWith('http:')) return url
-    const proxy = new LossyProxy(url)
-    this.#proxies.push(proxy)
-    return await proxy.listen()
+  /** What the drill has done to the program, for the end of a sentence. */
+  #faultsText(): string {
+    const { delay, cut, reset } = this.#network.counts
+    const counts = Object.entries({ kill: this.#kills, delay, cut, reset })
+    const texts = counts.flatMap(([name, count]) => (count > 0 ? [counted(count, name)] : []))
+    return texts.length === 0 ? '' : `; the program had ${texts.join(', ')}`
   }
 
   async #usersCheck(lines: UserLines): Promise<ReportCheck> {
@@ -161,9 +256,7 @@ export class Program {
       for (const [session, uid] of lines.sessions) {
         stored.set(session, await messagesOf(backend, uid, session))
       }
-      const lost = this.#proxies.reduce((sum, proxy) => sum + proxy.lost, 0)
-      const note = lost > 0 ? `; the drill dropped ${counted(lost, 'HTTP response')}` : ''
-      return lines.check(stored, note)
+      return lines.check(stored, this.#faultsText())
     } catch (error) {
       const detail = `the messages could not be read: ${failureText(error)}`
       return { name: 'program-users', ok: 'unknown', detail, examples: [] }
@@ -181,7 +274,8 @@ async function messagesOf(
   const all: StoredMessage[] = []
   for (;;) {
     const from = (all.at(-1)?.msgid ?? 0) + 1
-    const { messages } = await backend.history(uid, { session }, from, pageMessages)
+    const read = () => backend.history(uid, { session }, from, pageMessages)
+    const { messages } = await pRetry(read, { retries: readRetries })
     if (messages.length === 0) return all
     all.push(...messages)
   }

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { counted } from '../../../base/counted.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import { examplesMax, type ReportCheck } from '../report/report-checks.ts'
@@ -9,15 +10,26 @@ export interface StoredMessage {
 }
 
 interface Order {
+  readonly id: string
   readonly from: string
   readonly to: string
+  /** The run of the program that got the first `send` line. */
+  readonly run: number
+  /** `due`: a `send` line is to be written. `awaited`: it has no answer yet. */
+  state: 'due' | 'awaited' | 'done'
   /** Number of `send` lines. */
   requests: number
   /** From `sent` lines. */
   readonly msgids: number[]
   /** From `received` lines of the recipient. */
-  readonly receipts: number[]
+  readonly receipts: { readonly msgid: number; readonly run: number }[]
   failure?: string
+}
+
+/** What is wrong with an order. `isLate`: it might still be corrected, with more time. */
+interface Problem {
+  readonly text: string
+  readonly isLate?: true
 }
 
 /** The drill repeats every tenth acknowledged `send`, as an application does after its crash. */
@@ -25,28 +37,37 @@ const ordersPerRepeat = 10
 const mistakesKept = 1_000
 
 /**
- * The drill's end of the line protocol of docs/operate/your-program.md. Each user has one `send` in
- * progress, so a program that does not read its input fills no buffer.
+ * The drill's end of the line protocol of docs/operate/your-program.md. A user gets new `send`
+ * lines when all earlier ones are answered, so a program that does not read fills no buffer.
  */
 export class UserLines {
-  /** Undefined before `ready`. */
+  /** Undefined before the first `ready`. */
   mode: 'send' | 'send receive' | undefined
+  /** Whether the current run of the program has printed `ready`. */
+  isReady = false
+  /** Rises with each order that is answered or received for the first time. */
+  progress = 0
   readonly #uids: readonly string[]
   readonly #write: (line: string) => void
-  /** By id. */
+  readonly #burst: number
+  /** By id, in the order of their first `send` lines. */
   readonly #orders = new Map<string, Order>()
-  /** User → the id that is not finished. */
-  readonly #current = new Map<string, string>()
-  readonly #awaited = new Set<string>()
-  /** Recipient and sender → the highest msgid received. */
+  /** User → the newest orders. */
+  readonly #current = new Map<string, Order[]>()
+  /** See `pairOf` → the highest msgid received. */
   readonly #cursors = new Map<string, number>()
   readonly #mistakes: string[] = []
   #mistakeCount = 0
   #hasWrongReady = false
+  #hasRepeatedReceipt = false
+  #bursts = 0
+  #run = 1
 
-  constructor(uids: readonly string[], write: (line: string) => void) {
+  /** @param burst number of `send` lines that a user gets at once. */
+  constructor(uids: readonly string[], write: (line: string) => void, burst = 1) {
     this.#uids = uids
     this.#write = write
+    this.#burst = burst
   }
 
   /** Whether the program has used the protocol, or has tried to. */
@@ -59,34 +80,63 @@ export class UserLines {
     return new Map([...this.#orders.values()].map(({ from, to }) => [p2pSession(from, to), from]))
   }
 
-  /** Whether every `send` was acknowledged, and received if the program receives. */
+  /** Whether a longer wait cannot change the verdict. */
   get isSettled(): boolean {
-    if (this.#current.size > 0) return false
-    const orders = [...this.#orders.values()]
-    return this.mode !== 'send receive' || orders.every(({ receipts }) => receipts.length > 0)
+    const isOver = (order: Order): boolean => order.state === 'done' && !this.#isUnderWay(order)
+    return this.#hasRepeatedReceipt || [...this.#orders.values()].every(isOver)
   }
 
-  /** Writes a `send` for each user who waits for no answer. */
+  /** The program has been killed. Its next run gets the unanswered `send` lines again. */
+  restart(): void {
+    this.#run++
+    this.isReady = false
+    for (const order of this.#orders.values()) if (order.state === 'awaited') order.state = 'due'
+  }
+
+  /** Writes the `send` lines that are due. */
   step(mayBegin: boolean): void {
-    if (this.mode === undefined) return
+    if (!this.isReady) return
     for (const from of this.#uids) {
-      const id = this.#current.get(from) ?? (mayBegin ? this.#begin(from) : undefined)
-      if (id === undefined || this.#awaited.has(id)) continue
-      const order = this.#orders.get(id)!
-      order.requests++
-      this.#awaited.add(id)
-      this.#write(`send ${id} ${from} ${order.to}`)
+      const open = (this.#current.get(from) ?? []).filter(({ state }) => state !== 'done')
+      this.#current.set(from, open)
+      if (open.length === 0 && mayBegin) {
+        const others = this.#uids.filter(uid => uid !== from)
+        const to = others[Math.floor(this.#bursts++ / this.#uids.length) % others.length]!
+        for (let i = 0; i < this.#burst; i++) this.#begin(from, to)
+      }
+      for (const order of open.filter(({ state }) => state === 'due')) {
+        order.requests++
+        order.state = 'awaited'
+        this.#write(`send ${order.id} ${from} ${order.to}`)
+      }
     }
+  }
+
+  /**
+   * Adds a last message behind those that were not received yet. When it arrives without them, they
+   * were skipped, and are not only late.
+   */
+  close(): void {
+    const behind = [...this.#orders.values()].filter(order => this.#isUnderWay(order))
+    const pairs = new Map(behind.map(order => [pairOf(order), order]))
+    for (const { from, to } of pairs.values()) this.#begin(from, to)
+  }
+
+  /** Whether every `send` line was answered with `sent`. */
+  get isSent(): boolean {
+    return [...this.#current.values()].flat().every(({ state }) => state === 'done')
   }
 
   /** Ignores lines that begin with another word than those of the protocol. */
   take(line: string): void {
     const [word, ...rest] = line.trim().split(/\s+/)
-    if (word === 'ready' && this.mode === undefined) {
+    if (word === 'ready' && !this.isReady) {
       const mode = rest.join(' ')
-      if (mode === 'send' || mode === 'send receive') this.mode = mode
-      // Other programs may print the word too.
-      else if (/^(send|rec)/.test(mode)) {
+      if (mode === 'send' || mode === 'send receive') {
+        this.mode ??= mode
+        this.isReady = true
+      } else if (/^(send|rec)/.test(mode)) {
+        // Other programs may print the word `ready` too.
         this.#hasWrongReady = true
         this.#mistake(line, 'is neither `ready send` nor `ready send receive`')
       }
@@ -98,23 +148,15 @@ export class UserLines {
 
   /** @param stored session → all its messages. */
   check(stored: ReadonlyMap<string, readonly StoredMessage[]>, note: string): ReportCheck {
-    const msgidsOf = new Map<string, number[]>()
-    for (const [session, messages] of stored) {
-      for (const { msgid, text } of messages) {
-        const key = `${session} ${text}`
-        msgidsOf.set(key, [...(msgidsOf.get(key) ?? []), msgid])
-      }
-    }
-    const problems = [...this.#orders].flatMap(([id, order]) => {
-      const msgids = msgidsOf.get(`${p2pSession(order.from, order.to)} ${id}`) ?? []
-      const problem = this.#problemOf(id, order, msgids)
-      return problem === undefined ? [] : [`${id} from ${order.from} to ${order.to} ${problem}`]
-    })
+    const problems = [...this.#problems(stored)]
     if (this.#orders.size === 0 && this.mode !== undefined) {
-      problems.push(
+      const text =
         '`ready` arrived after the load, or the program ended at once. Is the output flushed?'
-      )
+      problems.push({ text, isLate: true })
     }
+    const texts = (late: true | undefined): string[] =>
+      problems.filter(({ isLate }) => isLate === late).map(({ text }) => text)
+    const wrong = [...texts(undefined), ...this.#mistakes]
     const count = problems.length + this.#mistakeCount
     const messages = counted(this.#orders.size, 'message')
     const done = this.mode === 'send' ? 'stored once' : 'stored once, and received once in order'
@@ -124,47 +166,113 @@ export class UserLines {
       name: 'program-users',
       ok: count === 0,
       detail: result + note,
-      examples: differentFirst([...problems, ...this.#mistakes]).slice(0, examplesMax)
+      examples: differentFirst(wrong.length > 0 ? wrong : texts(true)).slice(0, examplesMax),
+      timeLimit: count > 0 && wrong.length === 0
     }
   }
 
-  #problemOf(id: string, order: Order, stored: readonly number[]): string | undefined {
-    const { msgids, receipts, failure, requests } = order
+  *#problems(stored: ReadonlyMap<string, readonly StoredMessage[]>): Generator<Problem> {
+    const msgidsOf = new Map<string, number[]>()
+    for (const [session, messages] of stored) {
+      for (const { msgid, text } of messages) {
+        getOrInsert(msgidsOf, `${session} ${text}`, () => []).push(msgid)
+      }
+    }
+    /** See `pairOf` → the previous message. */
+    const previous = new Map<string, { readonly id: string; readonly msgid: number }>()
+    for (const order of this.#orders.values()) {
+      const { id, from, to, failure } = order
+      const msgids = msgidsOf.get(`${p2pSession(from, to)} ${id}`) ?? []
+      const before = previous.get(pairOf(order))
+      const [msgid] = msgids
+      // A message that has failed is sent again later, so it has no place in the order.
+      if (msgid !== undefined && failure === undefined) previous.set(pairOf(order), { id, msgid })
+      const subject = `${id} from ${from} to ${to}`
+      if (before !== undefined && msgid !== undefined && msgid < before.msgid) {
+        yield {
+          text: `${subject} is stored before ${before.id}, whose \`send\` line came first. Wait for the answer to a message before sending the next one to the same conversation`
+        }
+      }
+      const problem = this.#sendingProblem(order, msgids) ?? this.#receivingProblem(order)
+      if (problem !== undefined) yield { ...problem, text: `${subject} ${problem.text}` }
+    }
+  }
+
+  #sendingProblem(order: Order, stored: readonly number[]): Problem | undefined {
+    const { id, msgids, receipts, failure, requests } = order
     if (stored.length > 1) {
       const cause = requests > 1 ? 'a repeated `send` line' : 'a retry'
-      return `is stored ${stored.length} times, as msgids ${stored.slice(0, examplesMax).join(', ')}: ${cause} used a new idempotency key. Use ${id} as the key of every attempt`
+      return {
+        text: `is stored ${stored.length} times, as msgids ${stored.slice(0, examplesMax).join(', ')}: ${cause} used a new idempotency key. Use ${id} as the key of every attempt`
+      }
     }
-    if (this.#awaited.has(id)) return 'got neither `sent` nor `failed`. Is the output flushed?'
-    if (msgids.length === 0) return `still failed after the faults were repaired: ${failure}`
+    if (msgids.length === 0) {
+      const text =
+        order.state === 'awaited' || failure === undefined
+          ? 'got neither `sent` nor `failed`. Is the output flushed?'
+          : `still failed after the faults were repaired: ${failure}`
+      return { text, isLate: true }
+    }
     if (stored.length === 0) {
-      return `was reported as sent, but no message of the conversation has the text ${id}`
+      return { text: `was reported as sent, but no message of the conversation has the text ${id}` }
     }
-    const wrong = [...msgids, ...receipts].find(msgid => msgid !== stored[0])
-    if (wrong !== undefined) return `was reported with msgid ${wrong}, but has msgid ${stored[0]}`
-    if (this.mode === 'send' || receipts.length === 1) return undefined
-    return receipts.length === 0
-      ? 'is stored, but was not received. Confirm a position only after processing its events'
-      : `was received ${receipts.length} times. Continue from the position of the last answer`
+    const wrong = [...msgids, ...receipts.map(({ msgid }) => msgid)].find(one => one !== stored[0])
+    if (wrong === undefined) return undefined
+    return { text: `was reported with msgid ${wrong}, but has msgid ${stored[0]}` }
   }
 
-  #begin(from: string): string {
-    const others = this.#uids.filter(uid => uid !== from)
+  /** A run may repeat what an earlier one has received, because a kill may undo a confirmation. */
+  #receivingProblem(order: Order): Problem | undefined {
+    const { receipts, run } = order
+    if (this.mode === 'send') return undefined
+    if (new Set(receipts.map(receipt => receipt.run)).size < receipts.length) {
+      return {
+        text: `was received ${receipts.length} times. Continue from the position of the last answer`
+      }
+    }
+    if (receipts.length > 0) return undefined
+    if (this.#isUnderWay(order)) return { text: 'is stored, but was not received', isLate: true }
+    const cause = run < this.#run ? ', and the program was killed in between' : ''
+    return {
+      text: `is stored, but was not received, although later messages were${cause}. Confirm a position only after processing its events, and continue there after a restart`
+    }
+  }
+
+  /** Whether the program has received neither this message nor a later one of its sender. */
+  #isUnderWay(order: Order): boolean {
+    if (this.mode !== 'send receive' || order.receipts.length > 0) return false
+    return (this.#cursors.get(pairOf(order)) ?? 0) < (order.msgids[0] ?? Number.POSITIVE_INFINITY)
+  }
+
+  #begin(from: string, to: string): void {
     const id = `m${this.#orders.size + 1}`
-    const to = others[this.#orders.size % others.length]!
-    this.#orders.set(id, { from, to, requests: 0, msgids: [], receipts: [] })
-    this.#current.set(from, id)
-    return id
+    const order: Order = {
+      id,
+      from,
+      to,
+      run: this.#run,
+      state: 'due',
+      requests: 0,
+      msgids: [],
+      receipts: []
+    }
+    this.#orders.set(id, order)
+    getOrInsert(this.#current, from, () => []).push(order)
   }
 
   #answer(word: 'sent' | 'failed', [id = '', ...rest]: string[], line: string): void {
     const msgid = msgidOf(rest[0])
+    const order = this.#orders.get(id)
     if (word === 'sent' && msgid === undefined) this.#mistake(line, 'is not `sent ID MSGID`')
-    else if (!this.#awaited.delete(id)) this.#mistake(line, 'answers no `send` line')
-    else if (word === 'failed') this.#orders.get(id)!.failure = rest.join(' ') || 'no reason'
-    else {
-      const { from, msgids } = this.#orders.get(id)!
-      const isRepeated = msgids.push(msgid!) === 1 && Number(id.slice(1)) % ordersPerRepeat === 0
-      if (!isRepeated) this.#current.delete(from)
+    else if (order?.state !== 'awaited') this.#mistake(line, 'answers no `send` line')
+    else if (word === 'failed') {
+      order.state = 'due'
+      // The message is in its place already if only its repetition has failed.
+      if (order.msgids.length === 0) order.failure = rest.join(' ') || 'no reason'
+    } else {
+      const isFirst = order.msgids.push(msgid!) === 1
+      order.state = isFirst && Number(id.slice(1)) % ordersPerRepeat === 0 ? 'due' : 'done'
+      this.progress++
     }
   }
 
@@ -175,12 +283,14 @@ export class UserLines {
       this.#mistake(line, 'is not `received ID MSGID UID`')
     } else if (order === undefined) this.#mistake(line, 'names a message that was not sent')
     else if (uid === order.to) {
-      const pair = `${uid} ${order.from}`
-      const cursor = this.#cursors.get(pair) ?? 0
-      if (order.receipts.push(msgid) === 1 && msgid < cursor) {
-        this.#mistake(line, `follows msgid ${cursor} of the same sender`)
+      const cursor = this.#cursors.get(pairOf(order)) ?? 0
+      this.#hasRepeatedReceipt ||= order.receipts.at(-1)?.run === this.#run
+      if (order.receipts.length === 0) {
+        this.progress++
+        if (msgid < cursor) this.#mistake(line, `follows msgid ${cursor} of the same sender`)
       }
-      this.#cursors.set(pair, Math.max(cursor, msgid))
+      if (order.receipts.length < mistakesKept) order.receipts.push({ msgid, run: this.#run })
+      this.#cursors.set(pairOf(order), Math.max(cursor, msgid))
     } else if (uid !== order.from) this.#mistake(line, `names a message to ${order.to}`)
   }
 
@@ -188,6 +298,11 @@ export class UserLines {
     if (this.#mistakeCount++ < mistakesKept)
       this.#mistakes.push(`"${line.slice(0, 200)}" ${problem}`)
   }
+}
+
+/** The sender and the recipient. */
+function pairOf({ from, to }: Order): string {
+  return `${from} ${to}`
 }
 
 /** One frequent problem must not hide the others. Ids, users and numbers do not make a kind. */
