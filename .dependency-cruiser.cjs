@@ -266,6 +266,7 @@ const layers = {
   'web/chat': ['sdk/client', 'sdk/calls'],
   'web/console': ['console/api', 'web/chat'],
   'verify/check': ['base'],
+  'verify/follow': ['base', 'protocol', 'verify/check'],
   'verify/traffic': [
     'operations/roll',
     'base',
@@ -299,6 +300,7 @@ const layers = {
     'roles/logic',
     'roles/transfer',
     'storage',
+    'verify/follow',
     'verify/check',
     'sdk/client'
   ],
@@ -311,6 +313,7 @@ const layers = {
     'operations/operators',
     'sdk/backend',
     'operations/launch',
+    'verify/follow',
     'verify/check',
     'verify/traffic'
   ]
@@ -380,6 +383,7 @@ const pure = [
   'roles/arbiter',
   'roles/logic',
   'roles/transfer',
+  'verify/follow',
   'verify/sim'
 ]
 

@@ -62,6 +62,7 @@ export function printFailure(
   for (const line of story.slice(-storyLinesMax)) print(`          ${paint(clean(line), 'dim')}`)
   printBroken(smallest.check ?? '', smallest.text ?? '')
   print(`        replay: ${replay}`)
+  print('        to see what happened to a message, replace --trace by --follow MESSAGE')
 }
 
 function printBroken(check: string, text: string): void {
@@ -106,6 +107,6 @@ function eraseProgress(): void {
 }
 
 function totalsText({ seeds, virtualSeconds, realSeconds }: SimSummary): string {
-  const times = Math.round(virtualSeconds / Math.max(realSeconds, 0.001))
+  const times = Number((virtualSeconds / Math.max(realSeconds, 0.001)).toPrecision(2))
   return `${grouped(seeds)} seeds, ${grouped(virtualSeconds)} virtual seconds in ${grouped(realSeconds)} (${times} times as fast)`
 }

@@ -29,6 +29,7 @@ import { watchConfig } from './config-watch.ts'
 import { auditCalls } from './control/audited-calls.ts'
 import { nodeControlSource } from './control/node-control-source.ts'
 import { RouteHandler } from './control/route-handler.ts'
+import { HopLog } from './faults/hop-log.ts'
 import { createNodeFaults } from './faults/node-faults.ts'
 import { crash } from './faults/process-faults.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
@@ -158,6 +159,7 @@ export class Node implements RunningNode {
     settings.watch(() => log.setLevel(config.log.level))
     const bootId = randomBytes(6).readUIntBE(0, 6) || 1
     const faults = config.cluster.faultControl ? createNodeFaults(bootId) : undefined
+    const hops = faults && HopLog.open(nodeId)
     const clock = faults?.disturbed(processClock) ?? processClock
     this.#lagGuard = new LagGuard(lagGuardOptions(config.raft.electionMinMs))
     this.#runner = this.#createRunner(config, clock)
@@ -183,6 +185,7 @@ export class Node implements RunningNode {
       onDial: (address, failure) => this.#onDial(address, failure),
       onPacket: (to, from, packet) => {
         if (faults?.isolates(to, from)) return
+        hops?.received(to, from, packet)
         const { traces } = this.#network
         if (traces !== undefined) for (const trace of traces) trace.received(to, from, packet)
         this.#runner.packet(to, from, packet)

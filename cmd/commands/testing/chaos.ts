@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import type { Command } from 'commander'
 import { InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
@@ -16,6 +17,7 @@ import {
 import { decisiveVerdict } from '../../../src/verify/chaos/report/checks/verdicts.ts'
 import { compareReports } from '../../../src/verify/chaos/report/compare.ts'
 import { readReports } from '../../../src/verify/chaos/report/read-reports.ts'
+import { recordingOf } from '../../../src/verify/chaos/report/report-recording.ts'
 import { runChaos } from '../../../src/verify/chaos/run.ts'
 import { roundTripMaxMs, type Scenario, topics } from '../../../src/verify/chaos/scenario.ts'
 import { findScenario, shippedScenarios } from '../../../src/verify/chaos/scenario-files.ts'
@@ -46,6 +48,7 @@ import {
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 import { PendingJunit } from './chaos-junit.ts'
+import { messageHelp, printJourney } from './print-journey.ts'
 
 interface SeedOptions extends JsonOptions {
   readonly seed?: number
@@ -98,6 +101,7 @@ export function configureChaos(command: Command): void {
   })
   configureRun(command.command('run'))
   configureSuite(command.command('suite'))
+  configureFollow(command.command('follow'))
   configureUndo(command.command('undo'))
   const compare = command
     .command('compare')
@@ -113,6 +117,24 @@ export function configureChaos(command: Command): void {
     if (worse || comparison.broken.length > 0) process.exitCode = exitCodes.refused
     if (json) printJson(comparison)
     else printComparison(comparison)
+  })
+}
+
+function configureFollow(command: Command): void {
+  command
+    .description(
+      'Shows what happened to one message of a drill: its attempts, hops, commit and deliveries, between the faults and the log lines of that time.'
+    )
+    .argument('<report>', 'report folder of a drill')
+    .argument('<message>', messageHelp)
+  withExample(
+    withJson(command),
+    'ringset chaos follow ./report 412',
+    "ringset chaos follow ./report 'p2p/user-5/user-8#17'"
+  )
+  command.action((folder: string, message: string, { json }: JsonOptions) => {
+    const [report] = readReports(join(folder, 'report.json'))
+    printJourney(recordingOf(folder, report!), message, json === true)
   })
 }
 
@@ -334,6 +356,9 @@ async function runScenario(
     if (json) printJson({ ...contractOf(done), kept })
     else printReport(done, options.verbose === true)
     if (report !== undefined) note(`report: ${report}/report.html`)
+    if (report !== undefined && done.verdict === 'fail') {
+      note(`to see what happened to a message: ringset chaos follow ${report} MESSAGE`)
+    }
   } finally {
     if (kept !== undefined) {
       note(`the cluster is kept: ringset status --data ${kept}`)

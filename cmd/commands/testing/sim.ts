@@ -5,9 +5,15 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { parseJson } from '../../../src/base/parse-json.ts'
 import type { HistoryLine } from '../../../src/verify/check/history.ts'
+import { traceHeader } from '../../../src/verify/sim/explain.ts'
 import { Marks } from '../../../src/verify/sim/marks.ts'
 import { shrink } from '../../../src/verify/sim/shrink.ts'
-import { type SimOptions, type SimVerdict, simulate } from '../../../src/verify/sim/simulate.ts'
+import {
+  recordRun,
+  type SimOptions,
+  type SimVerdict,
+  simulate
+} from '../../../src/verify/sim/simulate.ts'
 import { drawSwarm, type Swarm } from '../../../src/verify/sim/swarm.ts'
 import { exitCodes } from '../../failure.ts'
 import {
@@ -28,6 +34,7 @@ import {
   storyOf
 } from '../../output/sim-output.ts'
 import { print, printJson } from '../../output/terminal.ts'
+import { messageHelp, printJourney } from './print-journey.ts'
 
 export interface SimCommandOptions extends JsonOptions {
   readonly seed?: number
@@ -38,6 +45,7 @@ export interface SimCommandOptions extends JsonOptions {
   readonly world?: Partial<Swarm>
   readonly trace?: true
   readonly history?: string
+  readonly follow?: string
   readonly keep?: string
   readonly shrink: boolean
 }
@@ -63,7 +71,13 @@ export function configureSim(command: Command): void {
         .conflicts(['seed', 'seeds'])
     )
     .option('--seconds <s>', 'virtual time with faults, per seed', seconds, 15)
-    .option('--trace', 'print the events of the run')
+    .option('--trace', 'print the world of the seed, and the events of the run')
+    .addOption(
+      new Option(
+        '--follow <message>',
+        `show what happens to one message: ${messageHelp}; needs --seed`
+      ).conflicts(['trace', 'history', 'keep'])
+    )
     .option(
       '--history <file>',
       'write the history of the run to a file, for ringset check; needs --seed'
@@ -84,7 +98,8 @@ export function configureSim(command: Command): void {
     withJson(command),
     'ringset sim --seeds 1..100',
     'ringset sim --minutes 60 --keep failures',
-    'ringset sim --seed 42 --trace'
+    'ringset sim --seed 42 --trace',
+    'ringset sim --seed 42 --follow 100'
   )
   command.action((options: SimCommandOptions) => sim(options))
 }
@@ -93,6 +108,7 @@ async function sim(options: SimCommandOptions): Promise<void> {
   if (options.history !== undefined && options.seed === undefined) {
     throw new RingsetError('USAGE', '--history needs --seed: a history describes one run')
   }
+  if (options.follow !== undefined) return followMessage(options.follow, options)
   let stopped = false
   process.once('SIGINT', () => {
     stopped = true
@@ -126,8 +142,24 @@ async function sim(options: SimCommandOptions): Promise<void> {
   else printSummary(summary)
 }
 
+function followMessage(message: string, options: SimCommandOptions): void {
+  if (options.seed === undefined) {
+    throw new RingsetError('USAGE', '--follow needs --seed: a message belongs to one run')
+  }
+  const { verdict, recording } = recordRun(simOptions(options.seed, options))
+  if (!verdict.ok) process.exitCode = exitCodes.refused
+  printJourney(recording, message, options.json === true)
+  if (options.json !== true) printVerdict(verdict)
+}
+
+function headerOf({ seed, swarm, faultMs }: SimOptions): string[] {
+  return traceHeader(seed, { ...drawSwarm(seed), ...swarm }, faultMs)
+}
+
 function run(seed: number, options: SimCommandOptions): SimVerdict {
   const { history } = options
+  if (options.trace && !options.json)
+    for (const line of headerOf(simOptions(seed, options))) print(line)
   return simulate({
     ...simOptions(seed, options),
     story: options.trace && !options.json ? line => print(line) : undefined,
@@ -150,7 +182,7 @@ function report(verdict: SimVerdict, options: SimCommandOptions): SimFailureRepo
   const failure = failureOf(smallest, last)
   if (options.json && options.keep === undefined) return failure
   const story = storyOf(smallest)
-  keepFailure(options, failure, story)
+  keepFailure(options, failure, [...headerOf(smallest), ...story])
   if (options.json !== true) printFailure(failure, last, story)
   return failure
 }

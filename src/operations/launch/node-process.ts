@@ -40,14 +40,15 @@ export function spawnNode(
   folder: DataFolder,
   program: readonly string[],
   onEnd: (ending: Ending) => void,
-  enter: readonly string[] = []
+  enter: readonly string[] = [],
+  variables: Readonly<Record<string, string>> = {}
 ): NodeProcess {
   mkdirSync(folder.nodeFolder(id), { recursive: true, mode: 0o700 })
   const output = openSync(folder.nodeLogFile(id), 'a')
   try {
     const run = ['node', 'run', id, '-c', folder.configFile, '--data', folder.root]
     const [command, ...words] = [...enter, process.execPath, ...program, ...run]
-    const env = { ...process.env, [launchedVariable]: '1' }
+    const env = { ...process.env, ...variables, [launchedVariable]: '1' }
     const child = spawn(command!, words, { detached: true, env, stdio: ['ignore', output, output] })
     child.once('error', () => onEnd({ code: null, signal: null }))
     child.once('exit', (code, signal) => onEnd({ code, signal }))

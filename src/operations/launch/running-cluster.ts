@@ -72,6 +72,8 @@ export interface SpawnOptions {
   readonly enter?: (id: string) => readonly string[]
   /** Lowers the priority of the nodes, see `lowerPriority`. Default: unchanged. */
   readonly niceness?: number
+  /** Further variables for the environment of the nodes. */
+  readonly variables?: Readonly<Record<string, string>>
   /** For the control ports. Default: the credential of the data folder. */
   readonly credentialFile?: string
 }
@@ -346,8 +348,8 @@ export class RunningCluster {
     const ending = new Promise<Ending>(resolve => {
       ended = resolve
     })
-    const { program = programArguments(), enter, niceness } = this.#spawning
-    const spawned = spawnNode(id, this.#folder, program, ended, enter?.(id))
+    const { program = programArguments(), enter, niceness, variables } = this.#spawning
+    const spawned = spawnNode(id, this.#folder, program, ended, enter?.(id), variables)
     if (niceness !== undefined) void lowerPriority(spawned.pid, niceness)
     this.#endings.set(spawned.pid, ending)
     const record = this.#record()

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
 import { pause, waitUntil } from '../../base/wait.ts'
+import { dataFolder } from '../../config/data-folder.ts'
 import { homeNodesOf } from '../../config/rules/zone-rules.ts'
 import { compileTable } from '../../protocol/table/compile-table.ts'
 import { routerAddresses } from '../traffic/addresses.ts'
@@ -40,6 +41,7 @@ import { programFaults } from './program/program-faults.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
 import { lateCodes, type ReportCheck, type RunFacts } from './report/report-checks.ts'
 import { clearReport, historyFile, writeReport } from './report/report-folder.ts'
+import { journeysOf, recordingOf } from './report/report-recording.ts'
 import { unfinished } from './unfinished.ts'
 
 /** Load without faults at the beginning, for comparison. */
@@ -363,6 +365,7 @@ class ChaosRun {
       faults: this.#options.programFaults ?? programFaults,
       seed,
       onEvent: event => this.#reportEvent(event),
+      history: this.#history,
       arena: this.#arena,
       seconds,
       reportDirectory,
@@ -529,8 +532,19 @@ class ChaosRun {
     const { reportDirectory, isSafetyOnly } = this.#options
     const facts = await this.#facts(startMs, endMs, missing)
     const report = buildReport({ ...facts, notRemoved: await this.#removeUsers() })
-    if (reportDirectory !== undefined) writeReport(reportDirectory, report, isSafetyOnly)
-    return report
+    if (reportDirectory === undefined) return report
+    const recording = recordingOf(reportDirectory, report, this.#logFiles())
+    const whole = { ...report, journeys: journeysOf(report, recording) }
+    writeReport(reportDirectory, whole, isSafetyOnly)
+    return whole
+  }
+
+  /** Node → its log. The logs are copied into the report only after the nodes have ended. */
+  #logFiles(): Map<string, string> {
+    const { processes } = this.#arena
+    if (processes === undefined) return new Map()
+    const folder = dataFolder(processes.dataDirectory)
+    return new Map(this.#watch.nodes.map(({ id }) => [id, folder.nodeLogFile(id)]))
   }
 
   /** Omits the traffic of the calibration, and copies what the end of the clients would change. */
@@ -585,6 +599,7 @@ class ChaosRun {
       scenario,
       interrupted: signal.aborted,
       seed,
+      historyStartMs: this.#history.startMs,
       startMs,
       endMs,
       healedMs: this.#healedMs,

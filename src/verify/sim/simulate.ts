@@ -8,6 +8,7 @@ import { Sessions } from '../../roles/router/state/sessions/sessions.ts'
 import { getMessage } from '../../roles/router/state/sessions/timelines.ts'
 import { type JudgeName, judge } from '../check/check.ts'
 import type { HistoryLine } from '../check/history.ts'
+import type { Recording } from '../follow/journey.ts'
 import { type DueFault, Nemesis } from './faults/nemesis.ts'
 import { slotsOnTheirWay } from './faults/slot-operations.ts'
 import { unbanUsers } from './faults/user-operations.ts'
@@ -23,7 +24,7 @@ import { bodyOf } from './message-body.ts'
 import type { Swarm } from './swarm.ts'
 import type { Variant } from './tampering.ts'
 import { arbiterGroup } from './topology.ts'
-import { Trace } from './trace.ts'
+import { Trace, type TraceRecord } from './trace.ts'
 import { World } from './world.ts'
 
 export interface SimOptions {
@@ -48,6 +49,8 @@ export interface SimOptions {
   readonly history?: ((lines: readonly HistoryLine[]) => void) | undefined
   /** Gets a log of the run, line by line. */
   readonly story?: ((line: string) => void) | undefined
+  /** Gets the hops of all messages, and the lines of the log. */
+  readonly record?: TraceRecord | undefined
 }
 
 export interface SimVerdict {
@@ -97,7 +100,7 @@ const latePacketMs = 500
 
 /** Runs one seed to its end, or to the first violation. */
 export function simulate(options: SimOptions): SimVerdict {
-  const trace = new Trace(options.story)
+  const trace = new Trace(options.story, options.record)
   const run = new Run(options, trace)
   try {
     run.toTheEnd()
@@ -105,6 +108,18 @@ export function simulate(options: SimOptions): SimVerdict {
   } catch (error) {
     return run.verdict(error)
   }
+}
+
+/** Runs one seed, and records all that is needed to follow its messages. */
+export function recordRun(options: SimOptions): { verdict: SimVerdict; recording: Recording } {
+  const record: TraceRecord = { hops: [], notes: [] }
+  let lines: readonly HistoryLine[] = []
+  const history = (all: readonly HistoryLine[]): void => {
+    lines = all
+  }
+  const verdict = simulate({ ...options, record, history })
+  const sources = { history: () => lines, hops: () => record.hops, notes: () => record.notes }
+  return { verdict, recording: { historyStartMs: 0, startMs: 0, ...sources } }
 }
 
 /**

@@ -3,28 +3,8 @@ import { Prng } from '../../base/prng.ts'
 import type { StepKill } from './faults/move-steps.ts'
 import type { ClusterShape } from './topology.ts'
 
-/**
- * - `crash`: a process dies, and its peers are notified
- * - `powerLoss`: its machine stops without a notification
- * - `setLoss`, `arbiterLoss`: all processes of a group die at once during a write
- * - `storm`: the processes of a group repeatedly die and restart at once
- * - `pause`: SIGSTOP
- * - `restart`: shutdown with a leadership hand-over
- * - `cut`, `cutOneWay`: between two processes
- * - `isolate`: one process from all others
- * - `split`: between two random camps
- * - `reset`: a connection and its packets in transit
- * - `slowDisk`, `slowNode`: for some time
- * - `stuckDisk`: no write completes for some time
- * - `fullDisk`: a write kills the process, for some time
- * - `syncError`: the next write fails, with an undefined result on the disk
- * - `logDamage`: the log of a router loses its end
- * - `wipe`: the database of a router is deleted
- * - `newDisk`: all data is deleted, without a trace on the machine
- * - `clientReset`, `clientMute`, `clientRestart`: the connection, network or application of a
- *   device
- * - `wallJump`: a clock is changed
- */
+/* explain.ts describes each kind of fault. */
+
 export const faultKinds = [
   'crash',
   'powerLoss',
@@ -52,12 +32,6 @@ export const faultKinds = [
   'wallJump'
 ] as const
 
-/**
- * - `changeMembers`: an operator promotes, demotes, replaces or removes replicas of a group
- * - `handOver`: an operator changes the leader
- * - `crashInstall`: the database of a router is deleted, and the process dies again while it
- *   receives a snapshot
- */
 const operationKinds = [
   'changeMembers',
   'handOver',
@@ -66,33 +40,12 @@ const operationKinds = [
   'abortMove'
 ] as const
 
-/**
- * - `herd`: all devices lose their connection at once
- * - `burst`: a device sends dozens of messages to one session at once
- * - `drain`: a gateway redirects its users for some time
- * - `oldDisk`: a process restarts with an earlier copy of its data
- */
 const pressureKinds = ['herd', 'burst', 'drain', 'oldDisk'] as const
-/**
- * - `slowLink`: packets between two processes take much longer
- * - `slowReader`: a device reads packets slowly
- */
 const slowKinds = ['slowLink', 'slowReader'] as const
-/**
- * - `narrowLink`: all links of a process have little bandwidth
- * - `starve`: one process, or all of them, get a tenth of a core
- */
 const scarceKinds = ['narrowLink', 'starve'] as const
-/**
- * - `lateRepeat`: a device repeats messages that were acknowledged long ago
- * - `takeTurns`: successive leaders of a group are disconnected with a minority
- */
 const lateKinds = ['lateRepeat', 'takeTurns'] as const
-/** Adds the spare set, moves slots to it and back, and removes it. */
 const setsKind = 'changeSets'
-/** Adds new router replicas, promotes them to voters, and removes others for them. */
 const newcomersKind = 'addReplica'
-/** Kicks, bans and unbans users. */
 const usersKind = 'changeUsers'
 export type FaultKind =
   | (typeof faultKinds)[number]

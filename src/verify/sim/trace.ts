@@ -1,14 +1,25 @@
 import { getOrInsert } from '../../base/collections/lookup.ts'
 import { crc32OfString } from '../../base/crc32.ts'
+import { type MessageHop, messageHops } from '../../protocol/content/message-hop.ts'
+import type { Packet } from '../../protocol/packets/packet.ts'
+import type { Note } from '../follow/journey.ts'
+
+/** Collects what is needed to follow a message. */
+export interface TraceRecord {
+  readonly hops: MessageHop[]
+  readonly notes: Note[]
+}
 
 /** The result of a seed: a hash of all events and, on request, a readable log. */
 export class Trace {
   readonly #story: ((line: string) => void) | undefined
+  readonly #record: TraceRecord | undefined
   readonly #numbers = new Map<string, number>()
   #hash = 0x811c9dc5
 
   /** @param story gets the lines of the log. Without it, none are created. */
-  constructor(story?: (line: string) => void) {
+  constructor(story?: (line: string) => void, record?: TraceRecord) {
+    this.#record = record
     this.#story = story
   }
 
@@ -28,6 +39,11 @@ export class Trace {
 
   tell(atMs: number, who: string, line: () => string): void {
     this.#story?.(`${(atMs / 1_000).toFixed(4).padStart(9)} ${who.padEnd(8)} ${line()}`)
+    this.#record?.notes.push({ atMs, who, text: line() })
+  }
+
+  arrived(atMs: number, node: string, from: string, to: string, packet: Packet): void {
+    this.#record?.hops.push(...messageHops({ atMs, node, from, to }, packet))
   }
 
   #mix(value: number): void {

@@ -8,6 +8,7 @@ import { SimNetwork } from './cluster/sim-network.ts'
 import { operatorEndpoint } from './cluster/sim-operator.ts'
 import { type HostedReplica, SimProcess } from './cluster/sim-process.ts'
 import { buildRoles } from './cluster/sim-roles.ts'
+import { noteText } from './explain.ts'
 import { StepKiller } from './faults/step-killer.ts'
 import { SimGroups } from './groups/sim-groups.ts'
 import { SimHistory } from './history.ts'
@@ -244,6 +245,6 @@ export class World {
     const nowMs = this.kernel.nowMs()
     this.replicaWatch.noted(what, process, detail)
     this.trace.event(nowMs, what, process.index, detail)
-    this.trace.tell(nowMs, process.nodeId, () => `** ${what} ${detail}`)
+    this.trace.tell(nowMs, process.nodeId, () => `** ${noteText(what, detail)}`)
   }
 }

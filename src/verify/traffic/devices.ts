@@ -155,7 +155,7 @@ export class Devices {
     }
   }
 
-  /** Waits until no messages are missing, or no device has advanced for `withinMs`. Returns the rest. */
+  /** Waits until nothing is missing, or no device advances for `withinMs`. Returns the rest. */
   async settle(
     withinMs: number,
     signal?: AbortSignal,

@@ -26,14 +26,15 @@ export class HistoryRecorder {
   readonly #pieces: Buffer[] = []
   readonly #linesToPiece: number
   #newest: HistoryLine[] = []
-  readonly #startMs = performance.now()
+  /** The time 0 of the history, by `performance.now`. */
+  readonly startMs = performance.now()
 
   constructor(linesToPiece = 1_000) {
     this.#linesToPiece = linesToPiece
   }
 
   add(process: string, type: LineType, f: string, key: string | null, value: unknown): void {
-    const time = Math.floor((performance.now() - this.#startMs) * 1e6)
+    const time = Math.floor((performance.now() - this.startMs) * 1e6)
     this.#newest.push({ time, process, type, f, key, value })
     if (this.#newest.length >= this.#linesToPiece) this.#cut()
   }

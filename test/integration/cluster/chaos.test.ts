@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { getPriority } from 'node:os'
 import { join } from 'node:path'
@@ -8,6 +9,7 @@ import { parseHistory } from '../../../src/verify/check/history.ts'
 import type { Receive } from '../../../src/verify/check/values.ts'
 import { Drill, taken } from '../../support/drill.ts'
 import { sample } from '../../support/sample.ts'
+import { builtProgram } from '../../support/test-cluster.ts'
 
 const scenario = `name: short
 proves: The drill itself works from its first process to its last.
@@ -86,6 +88,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     expect(verdict.operations).toMatchObject([{ action: 'moveSlots', ok: true }])
     expect(readdirSync(drill.report).sort()).toEqual([
       'history.jsonl',
+      'hops',
       'junit.xml',
       'logs',
       'program.log',
@@ -99,6 +102,13 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     const receives = [...parseHistory([history])].filter(({ f }) => f === 'receive')
     const devices = new Set(receives.map(({ value }) => (value as Receive).device))
     expect([...devices]).toEqual(expect.arrayContaining(['d1', 'd3', 'r1', 'r2', 'r3']))
+    for (const message of ['20', 'm1']) {
+      const words = [builtProgram, 'chaos', 'follow', drill.report, message]
+      expect(execFileSync(process.execPath, words, { encoding: 'utf8' })).toMatch(
+        /sends message.*APPEND: .*APPEND_OK: committed.*term \d.*receives message/s
+      )
+    }
+    expect(readFileSync(join(drill.report, 'report.html'), 'utf8')).toContain('id="message-1"')
     expect(readdirSync(join(drill.report, 'logs'))).toHaveLength(9)
     expect(readdirSync(drill.temporary)).toEqual([])
     expect(drill.processes()).toEqual(new Map())

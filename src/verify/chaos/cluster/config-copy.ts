@@ -53,7 +53,17 @@ export async function copyOf(
     roles: node.roles.map(role => onLoopback(role, ports))
   }))
   return {
-    ...{ sets, nodes, raft, limits, devices, presence, arbiter, storage, watermarks, api, log },
+    sets,
+    nodes,
+    raft,
+    limits,
+    devices,
+    presence,
+    arbiter,
+    storage,
+    watermarks,
+    api,
+    log,
     cluster: {
       name: 'chaos',
       faultControl: true,

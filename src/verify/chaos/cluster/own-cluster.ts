@@ -8,11 +8,13 @@ import { startCluster } from '../../../operations/launch/launch.ts'
 import { OpenChanges } from '../../../operations/launch/open-changes.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import { KeyOperator } from '../../../operations/operators/key-operator.ts'
+import { hopFolderVariable } from '../../../protocol/content/message-hop.ts'
 import { usualScopes } from '../../../protocol/table/api-keys.ts'
 import { createToken } from '../../../sdk/backend/create-token.ts'
 import { busyShareOver } from '../../traffic/calibration.ts'
 import { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { ChaosOptions } from '../chaos-options.ts'
+import { newHopFolder } from '../report/report-folder.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena } from './arena.ts'
 import { clusterPlan } from './cluster-plan.ts'
@@ -70,6 +72,7 @@ export async function withOwnCluster<T>(
       dataDirectory: directory,
       signal,
       ...(busyShare <= othersBusyShare && { niceness: nodeNiceness }),
+      ...(reportDirectory && { variables: { [hopFolderVariable]: newHopFolder(reportDirectory) } }),
       onStarted: started => {
         cluster = started
       }

@@ -1,12 +1,8 @@
-import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { dataFolder } from '../../../config/data-folder.ts'
 import type { NodeConfig } from '../../../config/schema/schema.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import type { Arena } from '../cluster/arena.ts'
-
-const blockBytes = 1024 * 1024
-/** Longer lines cannot be about a slot and are skipped. */
-const lineMaxBytes = 64 * 1024
+import { linesOf } from './file-lines.ts'
 
 /** The logs to read. */
 export interface LogsOfRun {
@@ -35,10 +31,10 @@ export function sealedTimes({ cluster, nodes, sinceMs }: LogsOfRun): number[] {
   const folder = dataFolder(cluster.dataDirectory)
   return nodes.flatMap(({ id }) => {
     const found: number[] = []
-    eachLine(folder.nodeLogFile(id), line => {
+    for (const line of linesOf(folder.nodeLogFile(id))) {
       const sealedMs = sealedIn(line, sinceMs)
       if (sealedMs !== undefined) found.push(sealedMs)
-    })
+    }
     return found
   })
 }
@@ -58,12 +54,12 @@ export function takings({ cluster, nodes, sinceMs }: LogsOfRun): Taking[] {
   for (const { id: node, roles } of nodes) {
     const set = roles.flatMap(role => (role.role === 'router' ? [role.set] : []))[0]
     if (set === undefined) continue
-    eachLine(folder.nodeLogFile(node), line => {
+    for (const line of linesOf(folder.nodeLogFile(node))) {
       const fields = fieldsOf(line, 'slot_step', sinceMs)
-      if (fields?.step !== 'take') return
+      if (fields?.step !== 'take') continue
       const { atMs, slot, epoch } = fields
       found.push({ atMs, node, set, slot: Number(slot), epoch: Number(epoch) })
-    })
+    }
   }
   return found
     .sort((a, b) => a.atMs - b.atMs || a.epoch - b.epoch)
@@ -91,27 +87,5 @@ function fieldsOf(
   } catch {
     // An incomplete last line of a killed process.
     return undefined
-  }
-}
-
-function eachLine(file: string, take: (line: string) => void): void {
-  const sizeBytes = statSync(file, { throwIfNoEntry: false })?.size ?? 0
-  if (sizeBytes === 0) return
-  const descriptor = openSync(file, 'r')
-  try {
-    const block = Buffer.alloc(blockBytes)
-    let rest = ''
-    for (let at = 0; at < sizeBytes; ) {
-      const read = readSync(descriptor, block, 0, blockBytes, at)
-      if (read === 0) break
-      at += read
-      const lines = (rest + block.toString('latin1', 0, read)).split('\n')
-      rest = lines.pop()!
-      if (rest.length > lineMaxBytes) rest = ''
-      for (const line of lines) take(line)
-    }
-    take(rest)
-  } finally {
-    closeSync(descriptor)
   }
 }

@@ -9,6 +9,7 @@ import { Patience, pause, waitUntil } from '../../../base/wait.ts'
 import { compileTable } from '../../../protocol/table/compile-table.ts'
 import { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import { gatewayAddresses, routerAddresses } from '../../traffic/addresses.ts'
+import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import { usersOfEachSet } from '../../traffic/user-names.ts'
 import type { Arena } from '../cluster/arena.ts'
 import { drillFolder } from '../cluster/dead-drills.ts'
@@ -28,6 +29,8 @@ interface ProgramOptions {
   readonly seed: number
   /** Gets each kill of the program, as text. */
   readonly onEvent: (event: string) => void
+  /** Gets the lines of the protocol, so that their messages can be followed. */
+  readonly history: HistoryRecorder
   readonly arena: Arena
   /** The length of the load. */
   readonly seconds: number
@@ -84,7 +87,12 @@ export class Program {
     arena.changes.begin(uids.map(id => ({ kind: 'user', id })))
     this.#env = { ...process.env, ...(await this.#variables(uids)) }
     const burst = faults.includes('overlap') ? overlappingSends : 1
-    const lines = new UserLines(uids, line => this.#process!.write(line), burst)
+    const lines = new UserLines(
+      uids,
+      line => this.#process!.write(line),
+      burst,
+      this.#options.history
+    )
     this.#lines = lines
     const child = this.#spawn()
     const step = (): void => {

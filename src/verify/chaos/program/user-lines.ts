@@ -1,6 +1,8 @@
 import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { counted } from '../../../base/counted.ts'
 import { p2pSession } from '../../../protocol/session.ts'
+import type { LineType } from '../../check/history.ts'
+import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import { examplesMax, type ReportCheck } from '../report/report-checks.ts'
 
 /** A message as the cluster has stored it. */
@@ -35,6 +37,7 @@ interface Problem {
 /** The drill repeats every tenth acknowledged `send`, as an application does after its crash. */
 const ordersPerRepeat = 10
 const mistakesKept = 1_000
+const receiptsKept = 100
 
 /**
  * The drill's end of the line protocol of docs/operate/your-program.md. A user gets new `send`
@@ -50,6 +53,7 @@ export class UserLines {
   readonly #uids: readonly string[]
   readonly #write: (line: string) => void
   readonly #burst: number
+  readonly #history: HistoryRecorder | undefined
   /** By id, in the order of their first `send` lines. */
   readonly #orders = new Map<string, Order>()
   /** User → the newest orders. */
@@ -64,7 +68,13 @@ export class UserLines {
   #run = 1
 
   /** @param burst number of `send` lines that a user gets at once. */
-  constructor(uids: readonly string[], write: (line: string) => void, burst = 1) {
+  constructor(
+    uids: readonly string[],
+    write: (line: string) => void,
+    burst = 1,
+    history?: HistoryRecorder
+  ) {
+    this.#history = history
     this.#uids = uids
     this.#write = write
     this.#burst = burst
@@ -107,6 +117,7 @@ export class UserLines {
       for (const order of open.filter(({ state }) => state === 'due')) {
         order.requests++
         order.state = 'awaited'
+        this.#record(order, 'invoke', 'send')
         this.#write(`send ${order.id} ${from} ${order.to}`)
       }
     }
@@ -266,10 +277,12 @@ export class UserLines {
     if (word === 'sent' && msgid === undefined) this.#mistake(line, 'is not `sent ID MSGID`')
     else if (order?.state !== 'awaited') this.#mistake(line, 'answers no `send` line')
     else if (word === 'failed') {
+      this.#record(order, 'info', 'send')
       order.state = 'due'
       // The message is in its place already if only its repetition has failed.
       if (order.msgids.length === 0) order.failure = rest.join(' ') || 'no reason'
     } else {
+      this.#record(order, 'ok', 'send', msgid)
       const isFirst = order.msgids.push(msgid!) === 1
       order.state = isFirst && Number(id.slice(1)) % ordersPerRepeat === 0 ? 'due' : 'done'
       this.progress++
@@ -289,9 +302,18 @@ export class UserLines {
         this.progress++
         if (msgid < cursor) this.#mistake(line, `follows msgid ${cursor} of the same sender`)
       }
-      if (order.receipts.length < mistakesKept) order.receipts.push({ msgid, run: this.#run })
+      if (order.receipts.length < receiptsKept) {
+        order.receipts.push({ msgid, run: this.#run })
+        this.#record(order, 'ok', 'receive', msgid)
+      }
       this.#cursors.set(pairOf(order), Math.max(cursor, msgid))
     } else if (uid !== order.from) this.#mistake(line, `names a message to ${order.to}`)
+  }
+
+  /** The checks of the history ignore these lines. */
+  #record({ id, from, to }: Order, type: LineType, f: 'send' | 'receive', msgid?: number): void {
+    const uid = f === 'send' ? from : to
+    this.#history?.add(uid, type, `program.${f}`, p2pSession(from, to), { label: id, msgid })
   }
 
   #mistake(line: string, problem: string): void {

@@ -27,6 +27,8 @@ export interface RunFacts {
   readonly interrupted?: boolean
   /** Messages of the drill may have expired by the policy of the cluster. */
   readonly hasReachedRetention?: boolean
+  /** The time 0 of the history. Default: `startMs`. */
+  readonly historyStartMs?: number
   readonly startMs: number
   readonly endMs: number
   /** When all faults were repaired. The load continued for a while. */

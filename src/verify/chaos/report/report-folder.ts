@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { junitFile, junitOfDrill, junitOfError } from './junit.ts'
 import { reportPage } from './page/report-page.ts'
 import type { ChaosReport } from './report.ts'
@@ -11,6 +11,19 @@ const history = 'history.jsonl'
 /** Folder of the node logs. */
 export function logFolder(directory: string): string {
   return join(directory, 'logs')
+}
+
+/** Folder in which the nodes record the hops of messages. */
+export function hopFolder(directory: string): string {
+  return join(directory, 'hops')
+}
+
+/** Empties the folder of the hops before the nodes start, and returns its absolute path. */
+export function newHopFolder(directory: string): string {
+  const folder = resolve(hopFolder(directory))
+  mkdirSync(folder, { recursive: true })
+  for (const name of readdirSync(folder)) if (name.endsWith('.jsonl')) rmSync(join(folder, name))
+  return folder
 }
 
 /** Path of the history. Creates its folder. */

@@ -52,6 +52,32 @@ export function faultText({ action, nodes, sets }: ChaosReport['faults'][number]
   return nodes.length === 0 ? action : `${action} ${nodes.join(', ')}`
 }
 
+/** The result in one sentence. */
+export function headline(report: ChaosReport): string {
+  const { verdict, safety, time, checks, messages, faults, conditions } = report
+  const failed = byImportance(checks.filter(check => isFailure(check, report)))
+  const effect = consequences(failed.slice(0, 1))[0] ?? `the check ${failed[0]?.name} failed`
+  const under = `Under ${counted(faults.length, 'fault')}`
+  if (safety === 'fail') return `${under}, ${effect}.`
+  if (verdict === 'interrupted') return 'The drill was interrupted before it had a verdict.'
+  if (checks.some(({ name }) => name === 'baseline')) {
+    return 'The cluster did not serve the users even before the first fault, so nothing was tested.'
+  }
+  const safe =
+    safety === 'pass'
+      ? `none of ${counted(messages.acked, 'acknowledged message')} was lost, duplicated or reordered`
+      : 'no wrong result was seen, although safety could not be checked completely'
+  const undecided = conditions.saturated
+    ? 'the machine was too busy to judge the times'
+    : 'some times could not be judged'
+  const ends = {
+    pass: 'and all time limits were kept',
+    fail: `but ${effect}`,
+    inconclusive: `but ${undecided}`
+  }
+  return `${under}, ${safe}, ${ends[time]}.`
+}
+
 /** What happened to users, the result of the checks, and what may explain it. */
 export function verdictText(report: ChaosReport): string {
   const { verdict, checks, messages, faults } = report
@@ -143,10 +169,11 @@ export function adviceText(report: ChaosReport): string {
     return `${scope} Run all drills before a release: ringset chaos suite.${slow}`
   }
   if (verdict === 'inconclusive') {
-    if (report.safety === 'pass' && report.conditions.saturated) {
+    const isSlow = report.checks.some(({ ok }) => ok === false)
+    if (report.safety === 'pass' && isSlow) {
       return 'The verdict on time needs a less busy machine. With --safety-only, this result has the exit code 0.'
     }
-    return report.conditions.saturated
+    return report.conditions.saturated && (isSlow || report.safety !== 'pass')
       ? 'Run the drill again on a less busy machine.'
       : 'The undecided checks say what they lacked. Change the scenario or the machine, and run the drill again.'
   }

@@ -1,5 +1,6 @@
 import { version } from '../../../base/version.ts'
 import { violationsOf } from '../../check/check.ts'
+import type { Journey } from '../../follow/journey.ts'
 import { needsEveryMsgid } from '../../traffic/history-recorder.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import type { WrongOnline } from '../observe/presence-log.ts'
@@ -57,8 +58,15 @@ export interface ChaosReport extends Verdicts {
   readonly proves: string
   readonly seed: number
   readonly conditions: RunConditions
-  /** Versions of ringset and Node, and the time at which the load began (ISO 8601). */
-  readonly program: { readonly ringset: string; readonly node: string; readonly startedAt: string }
+  readonly program: {
+    /** The versions of ringset and Node. */
+    readonly ringset: string
+    readonly node: string
+    /** When the load began (ISO 8601). */
+    readonly startedAt: string
+    /** The time 0 of the history, in milliseconds since 1970. */
+    readonly historyStartMs: number
+  }
   readonly checks: readonly ReportCheck[]
   readonly messages: {
     readonly sent: number
@@ -125,6 +133,8 @@ export interface ChaosReport extends Verdicts {
   readonly seconds: readonly SecondRow[]
   /** Slowest first. */
   readonly worst: readonly WorstMessage[]
+  /** `of` is the example of a check, or the number of one of the slowest messages. */
+  readonly journeys: readonly (Journey & { readonly of: string })[]
   /** Shows how reliable the measured times are; null if the system does not report it. */
   readonly processors: ProcessorUse | null
   readonly durationSeconds: number
@@ -153,7 +163,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
     program: {
       ringset: version,
       node: process.version,
-      startedAt: new Date(performance.timeOrigin + startMs).toISOString()
+      startedAt: new Date(performance.timeOrigin + startMs).toISOString(),
+      historyStartMs: performance.timeOrigin + (facts.historyStartMs ?? startMs)
     },
     checks,
     messages: {
@@ -195,6 +206,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     epochs: facts.epochChanges.map(({ atMs, epoch }) => ({ at: second(atMs), epoch })),
     seconds: secondRows(samples, startMs, endMs),
     worst: worstMessages(facts),
+    journeys: [],
     processors: facts.processors,
     durationSeconds: second(endMs),
     historyLines: judgement.lines

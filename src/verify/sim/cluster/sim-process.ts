@@ -269,6 +269,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     const role = this.roles.get(to)
     if (role === undefined) return
     this.world.trace.event(this.world.kernel.nowMs(), received.kind, this.index, received.sequence)
+    this.world.trace.arrived(this.world.kernel.nowMs(), this.nodeId, from, to, received)
     role.onPacket(from, received)
     this.#ticks.received(received.kind)
     this.#touch(role)

@@ -54,6 +54,26 @@ describe('the page of a report', () => {
     expect(adviceText(saturated)).toMatch(/^The undecided checks/)
   })
 
+  it('has one sentence and the timeline first, and links a violation to its diagram', () => {
+    const lossy = buildReport(facts({ judgement: oneAcknowledged().judge() }))
+    const [of] = lossy.checks.find(({ name }) => name === 'loss')!.examples
+    const steps = [
+      { at: 1, kind: 'hop', from: 'logic', to: 'router', text: 'APPEND' },
+      { at: 2, kind: 'log', from: 's1-a', text: '<img>' }
+    ] as const
+    const page = reportPage({
+      ...lossy,
+      journeys: [{ of: of!, summary: 'Lost.', steps, omitted: 0 }]
+    })
+    expect(page).toMatch(
+      /<\/h2><p>Under 1 fault, acknowledged messages did not arrive\.<\/p><\/section>\n<div class="wide"><svg/
+    )
+    expect(page).toMatch(
+      /never received <a href="#message-1">.*id="message-1">Lost\..*<svg.*APPEND/s
+    )
+    expect(page).not.toContain('<img>')
+  })
+
   it('prefers an unexpected death to a fault that was over as the cause of the longest wait', () => {
     const causeOf = (change: Partial<RunFacts>): string | undefined =>
       /\((.*)\)/.exec(longestWaitText(buildReport(facts(change)))!)?.[1]

@@ -4,11 +4,12 @@ import { isFailure } from '../checks/verdicts.ts'
 import { impactCells, impactColumns } from '../impact.ts'
 import type { Percentiles } from '../recovery.ts'
 import type { ChaosReport } from '../report.ts'
-import { adviceText, faultText, longestWaitText, verdictText } from '../report-words.ts'
+import { adviceText, faultText, headline, longestWaitText, verdictText } from '../report-words.ts'
 import { pathCells, pathColumns } from '../sites.ts'
 import { timeline } from './report-chart.ts'
 import { type Content, duration, html, type Markup, table } from './report-html.ts'
 import { pageStyle } from './report-style.ts'
+import { sequenceDiagram } from './sequence-diagram.ts'
 
 const known = (ms: number | null): string => (ms === null ? 'never' : duration(ms))
 
@@ -18,17 +19,19 @@ export function reportPage(report: ChaosReport): string {
   return html`<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
 <title>${scenario}: ${verdict}</title><style>${pageStyle}</style></head><body>
-<h1>${scenario}</h1><p>Tested claim: ${proves}</p>
-<section class="${verdict}"><h2>${verdict}</h2><p>${verdictText(report)}</p><p>${longestWaitText(report) ?? ''}</p><p>${adviceText(report)}</p></section>
+<h1>${scenario}</h1>
+<section class="${verdict}"><h2>${verdict}</h2><p>${headline(report)}</p></section>
+<div class="wide">${timeline(report)}</div>
+<p>Shaded periods are planned faults.${report.deaths.length > 0 ? ' A red line marks when a process was found dead.' : ''} The bars show the leader of each group; amber means that it was electing one, and red that it had no majority, so it could not store anything.</p>
+<h2>Result</h2>
+<p>Tested claim: ${proves}</p><p>${verdictText(report)}</p><p>${longestWaitText(report) ?? ''}</p><p>${adviceText(report)}</p>
+<h2>Checks</h2>
+${checksTable(report)}
+<h2>Figures</h2>
 ${factList(report)}
 <p>These figures and the timeline describe the users of the load. The check <code>service</code> tries the functions of the messenger afterwards, with other users and messages.</p>
 ${impactTable(report)}
 ${pathTable(report)}
-<h2>Timeline</h2>
-<p>Shaded periods are planned faults.${report.deaths.length > 0 ? ' A red line marks when a process was found dead.' : ''} The bars show the leader of each group; amber means that it was electing one, and red that it had no majority, so it could not store anything.</p>
-<div class="wide">${timeline(report)}</div>
-<h2>Checks</h2>
-${checksTable(report)}
 <h2>Slowest messages</h2>
 <p>The path of each message from sender to receiver, with the leaders of the sets on it. One message represents all that waited for the same sets at the same time. Both times count from the moment of sending; the longest wait above counts a delivery from the acknowledgement.</p>
 ${worstTable(report)}
@@ -39,6 +42,7 @@ ${recoveryTable(report)}
 <p>A fault lasts until its nodes run and its links work again.</p>
 ${faultTable(report)}
 ${operationTable(report)}
+${journeyList(report)}
 <footer>Created by ringset ${program.ringset} with Node ${program.node}. The load began at ${program.startedAt}. report.json contains all data of this page. <code>ringset check history.jsonl</code> checks the history again.</footer>
 </body></html>
 `.text
@@ -89,18 +93,37 @@ function checksTable(report: ChaosReport): Markup {
     return [
       html`<b class="${mark}">${mark}</b>`,
       name,
-      [detail, examples.map(text => html`<p>${text}</p>`)]
+      [detail, examples.map(text => html`<p>${text}${linkTo(text, report)}</p>`)]
     ]
   })
   return table(['result', 'check', 'observed'], rows)
 }
 
-function worstTable({ worst, faults }: ChaosReport): Markup {
+/** Empty if the text names no message that was followed. */
+function linkTo(text: string, { journeys }: ChaosReport): Markup | string {
+  const i = journeys.findIndex(journey => journey.of === text)
+  return i < 0 ? '' : html` <a href="#message-${i + 1}">Follow this message</a>`
+}
+
+function journeyList({ journeys }: ChaosReport): Markup | string {
+  if (journeys.length === 0) return ''
+  const diagrams = journeys.map((journey, i) => {
+    const { summary, omitted } = journey
+    const rest = omitted === 0 ? '' : html`<p>Not shown: ${counted(omitted, 'further step')}.</p>`
+    return html`<h3 id="message-${i + 1}">${summary}</h3><div class="wide">${sequenceDiagram(journey)}</div>${rest}\n`
+  })
+  return html`<h2>Single messages</h2>
+<p>An arrow is a packet at the time of its arrival, and a green one reports a commit. Dots are events at clients. Amber rows are faults, and grey rows are lines of logs. <code>ringset chaos follow FOLDER MESSAGE</code> shows any other message.</p>
+${diagrams}`
+}
+
+function worstTable(report: ChaosReport): Markup {
+  const { worst, faults } = report
   const rows = worst.map(({ number, session, due, ackMs, deliveryMs, path, faults: during }) => [
     `${due.toFixed(1)} s`,
     known(ackMs),
     known(deliveryMs),
-    html`${path.join(' → ')}<p>message ${number} of ${session}</p>`,
+    html`${path.join(' → ')}<p>message ${number} of ${session}${linkTo(`${number}`, report)}</p>`,
     during.map(i => html`<p>${i + 1}: ${faultText(faults[i]!)}</p>`)
   ])
   return table(

@@ -28,6 +28,12 @@ svg .inside { fill: #fff }
 .leader { fill: #2f5d9e }
 .leaderless { fill: #b07a12 }
 .minority { fill: #b3261e }
+.log { fill: #8a93a120 }
+.client { fill: #2563ab }
+.hop, .commit { fill: none; stroke: #8a93a1; stroke-width: 1.4 }
+.commit { stroke: #1f8a55; stroke-width: 2.2 }
+svg .step { fill: CanvasText }
+h3 { margin: 1.5rem 0 .3rem; font-size: 1rem }
 .fault { fill: #e0a53840 }
 polyline { fill: none; stroke-width: 1.8 }
 polyline.due { stroke: #8a93a1 }

@@ -1,0 +1,33 @@
+import { counted } from '../../../src/base/counted.ts'
+import { RingsetError } from '../../../src/base/errors.ts'
+import { follow } from '../../../src/verify/follow/follow.ts'
+import type { Recording, Step } from '../../../src/verify/follow/journey.ts'
+import { type Colour, clean, paint, print, printJson } from '../../output/terminal.ts'
+
+export const messageHelp = 'its number, SESSION#MSGID, or the text of a violation that names it'
+
+const colours: Partial<Record<Step['kind'], Colour>> = {
+  commit: 'green',
+  fault: 'yellow',
+  log: 'dim'
+}
+
+/** Prints what happened to a message. Throws USAGE if the recording does not have it. */
+export function printJourney(recording: Recording, message: string, isJson: boolean): void {
+  const [journey] = follow(recording, [message])
+  if (journey === undefined) {
+    throw new RingsetError('USAGE', `the run has no message ${message}: give ${messageHelp}`)
+  }
+  if (isJson) {
+    printJson(journey)
+    return
+  }
+  print(clean(journey.summary))
+  for (const { at, kind, from, to, text } of journey.steps) {
+    const source = kind === 'fault' ? '' : to === undefined ? `${from} ` : `${from} → ${to}  `
+    const line = clean(`${at.toFixed(4).padStart(9)}  ${kind.padEnd(6)}  ${source}${text}`)
+    const colour = colours[kind]
+    print(colour === undefined ? line : paint(line, colour))
+  }
+  if (journey.omitted > 0) print(`Not shown: ${counted(journey.omitted, 'further step')}.`)
+}

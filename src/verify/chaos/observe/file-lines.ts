@@ -1,0 +1,37 @@
+import { closeSync, openSync, readSync, statSync } from 'node:fs'
+import { StringDecoder } from 'node:string_decoder'
+
+const blockBytes = 1024 * 1024
+/** Longer lines of logs and hops are skipped. */
+const lineLengthMax = 64 * 1024
+
+/** The content that a file has now, in blocks. A missing file is empty. */
+export function* blocksOf(file: string): Generator<Buffer> {
+  const sizeBytes = statSync(file, { throwIfNoEntry: false })?.size ?? 0
+  if (sizeBytes === 0) return
+  const descriptor = openSync(file, 'r')
+  try {
+    for (let at = 0; at < sizeBytes; ) {
+      const block = Buffer.allocUnsafe(blockBytes)
+      const read = readSync(descriptor, block, 0, blockBytes, at)
+      if (read === 0) break
+      at += read
+      yield block.subarray(0, read)
+    }
+  } finally {
+    closeSync(descriptor)
+  }
+}
+
+/** The lines of a file that may be larger than memory. */
+export function* linesOf(file: string): Generator<string> {
+  const decoder = new StringDecoder()
+  let rest = ''
+  for (const block of blocksOf(file)) {
+    const lines = (rest + decoder.write(block)).split('\n')
+    rest = lines.pop()!
+    if (rest.length > lineLengthMax) rest = ''
+    yield* lines
+  }
+  yield rest
+}

@@ -1,0 +1,78 @@
+import { existsSync, readdirSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { parseJson } from '../../../base/parse-json.ts'
+import type { MessageHop } from '../../../protocol/content/message-hop.ts'
+import { parseHistory } from '../../check/history.ts'
+import { follow } from '../../follow/follow.ts'
+import type { Note, Recording } from '../../follow/journey.ts'
+import { blocksOf, linesOf } from '../observe/file-lines.ts'
+import type { ChaosReport } from './report.ts'
+import { historyFile, hopFolder, logFolder } from './report-folder.ts'
+
+/** Of each check, and of the slowest messages. */
+const journeysPerList = 5
+/** These events are frequent, and say nothing that the faults and hops do not. */
+const routineEvents = ['link_open', 'link_closed']
+
+/**
+ * What the folder of a report has recorded.
+ * @param logs node → its log file. Default: those in the folder.
+ */
+export function recordingOf(
+  directory: string,
+  { program }: Pick<ChaosReport, 'program'>,
+  logs: ReadonlyMap<string, string> = filesIn(logFolder(directory), '.log')
+): Recording {
+  return {
+    historyStartMs: program.historyStartMs,
+    startMs: Date.parse(program.startedAt),
+    history: () => parseHistory(blocksOf(historyFile(directory))),
+    *hops() {
+      for (const file of filesIn(hopFolder(directory), '.jsonl').values()) {
+        yield* objectsIn<MessageHop>(file)
+      }
+    },
+    *notes() {
+      for (const [who, file] of logs) yield* notesIn(who, file)
+    }
+  }
+}
+
+/** The journeys of the messages that violations name, and of the slowest messages. */
+export function journeysOf(report: ChaosReport, recording: Recording): ChaosReport['journeys'] {
+  const open = report.checks.filter(({ ok }) => ok !== true)
+  // A history that cannot be checked cannot be read either.
+  if (open.some(({ name }) => name === 'history')) return []
+  const lists = [
+    ...open.map(({ examples }) => examples),
+    report.worst.map(({ number }) => `${number}`)
+  ]
+  const texts = [...new Set(lists.flatMap(list => list.slice(0, journeysPerList)))]
+  return follow(recording, texts).flatMap((journey, i) =>
+    journey === undefined ? [] : [{ of: texts[i]!, ...journey }]
+  )
+}
+
+/** Name without the extension → path. */
+function filesIn(folder: string, extension: string): Map<string, string> {
+  const names = existsSync(folder)
+    ? readdirSync(folder).filter(name => name.endsWith(extension))
+    : []
+  return new Map(names.map(name => [basename(name, extension), join(folder, name)]))
+}
+
+/** Skips other lines, such as one that a killed process has written in part. */
+function* objectsIn<T>(file: string): Generator<T> {
+  for (const line of linesOf(file)) {
+    const value = line.startsWith('{') ? parseJson<T>(line) : undefined
+    if (value !== undefined) yield value
+  }
+}
+
+function* notesIn(who: string, file: string): Generator<Note> {
+  for (const line of objectsIn<{ [field: string]: unknown; time: string; event: string }>(file)) {
+    const { time, event, level: _level, node: _node, ...facts } = line
+    if (routineEvents.includes(event)) continue
+    yield { atMs: Date.parse(time), who, text: `${event} ${JSON.stringify(facts)}` }
+  }
+}

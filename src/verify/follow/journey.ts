@@ -1,0 +1,44 @@
+import type { MessageHop } from '../../protocol/content/message-hop.ts'
+import type { HistoryLine } from '../check/history.ts'
+
+/** What was recorded of a drill or of a simulation. Each method may be called several times. */
+export interface Recording {
+  /** The time of the history's 0 on the clock of the hops and notes. */
+  readonly historyStartMs: number
+  /** Steps count their time from this one. */
+  readonly startMs: number
+  history(): Iterable<HistoryLine>
+  hops(): Iterable<MessageHop>
+  /** In any order. */
+  notes(): Iterable<Note>
+}
+
+/** A line of a node's log, or a fault if `who` is `nemesis`. */
+export interface Note {
+  readonly atMs: number
+  readonly who: string
+  readonly text: string
+}
+
+export interface Step {
+  /** Seconds, as on the timeline of the report or in the trace of the simulation. */
+  readonly at: number
+  /** `client`: seen by a user or a back end. `commit`: a hop that reports a commit. */
+  readonly kind: 'client' | 'hop' | 'commit' | 'fault' | 'log'
+  readonly from: string
+  /** Only hops and commits have a receiver. */
+  readonly to?: string
+  readonly text: string
+}
+
+/** A step with the time of the recording. */
+export type TimedStep = Omit<Step, 'at'> & { readonly atMs: number }
+
+/** What happened to one message, in the order of time. */
+export interface Journey {
+  /** One sentence. */
+  readonly summary: string
+  readonly steps: readonly Step[]
+  /** Number of further steps that were left out. */
+  readonly omitted: number
+}
