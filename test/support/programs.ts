@@ -50,6 +50,25 @@ const programs = {
     aptPackage: 'libgoogle-gson-java',
     isForLongTests: true
   },
+  Spin: {
+    executables: ['spin'],
+    variable: 'RINGSET_SPIN',
+    aptPackage: 'spin',
+    macInstall: 'brew install spin'
+  },
+  gcc: {
+    executables: ['gcc'],
+    variable: 'RINGSET_GCC',
+    aptPackage: 'gcc',
+    macInstall: 'xcode-select --install'
+  },
+  // Spin compiles its verifier, which needs the headers of the C library.
+  'the C library': {
+    executables: ['gencat'],
+    variable: 'RINGSET_GENCAT',
+    aptPackage: 'libc6-dev',
+    macInstall: 'xcode-select --install'
+  },
   fish: {
     executables: ['fish'],
     variable: 'RINGSET_FISH',

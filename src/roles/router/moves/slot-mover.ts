@@ -8,6 +8,7 @@ import type { SlotStep } from '../state/ownership.ts'
 import { ArbiterReports } from './arbiter-reports.ts'
 import { BackgroundWork } from './background-work.ts'
 import { EmptySetDetector } from './empty-set-detector.ts'
+import { firstStep, lastStep } from './next-step.ts'
 import { OutboxScanner } from './outbox-scanner.ts'
 import { type ArrivalPorts, SlotArrival } from './slot-arrival.ts'
 import { SlotCleaner } from './slot-cleaner.ts'
@@ -145,24 +146,19 @@ export class SlotMover {
     const move = ownership.move(rows, slot)
     const own = ownership.slotEpoch(rows, slot)
     const listed = view.move(slot)?.epoch === move
-    // A table from before the move cannot tell how it ended.
-    const over = !listed && view.epoch > move
+    const state = ownership.state(rows, slot)
+    const last = lastStep(view, setId, { slot, state, slotEpoch: own, move })
+    if (last !== undefined) this.#step(last.step, slot, move, last.epoch)
     const owner = view.owner(slot)
-    const ours = owner?.setId === setId
-    switch (ownership.state(rows, slot)) {
+    switch (state) {
       case 'sealed':
         if (listed) this.#watch(view, slot, move)
-        else if (over && ours && owner.slotEpoch === own) this.#step('unseal', slot, move, 0)
-        else if (over && owner !== undefined) this.#step('leave', slot, move, owner.slotEpoch)
         break
       case 'importing':
-        if (over) this.#step('drop', slot, move, 0)
-        else if (listed && owner !== undefined) this.#arrive(view, slot, move, owner.setId)
+        if (listed && owner !== undefined) this.#arrive(view, slot, move, owner.setId)
         break
       case 'imported':
         if (listed) this.#reports.report(slot, move, 'imported')
-        else if (over && ours) this.#step('take', slot, move, owner.slotEpoch)
-        else if (over) this.#step('drop', slot, move, 0)
         break
       case 'owned':
         if (!this.#settlers.has(slot)) {
@@ -186,11 +182,10 @@ export class SlotMover {
     for (const { slot, to, epoch } of view.table?.moves ?? []) {
       if (arriving >= arrivalsMax) return
       if (to !== setId) continue
-      const state = ownership.state(rows, slot)
-      const lost = view.set(view.owner(slot)?.setId ?? '')?.state === 'lost'
-      if (lost ? state !== 'none' && state !== 'gone' : state !== 'none' || !clean) continue
+      const step = firstStep(view, slot, ownership.state(rows, slot))
+      if (step === undefined || (step === 'import' && !clean)) continue
       arriving++
-      this.#step(lost ? 'rescue' : 'import', slot, epoch, 0)
+      this.#step(step, slot, epoch, 0)
     }
   }
 

@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest'
+import { slotSteps } from '../../src/roles/router/state/ownership.ts'
+import { SlotMoveReplay } from '../models/slot-move-replay.ts'
+import { randomPath, search } from '../models/spin.ts'
+import { replayVouching } from '../models/vouching-replay.ts'
+import { isLongRun, sample } from '../support/sample.ts'
+
+/** A model that stops early has few states, and would pass. */
+const leastStates = 100_000
+
+describe('the model of slot moves', () => {
+  it('holds in all states, and the code makes each of its transitions', async () => {
+    const replay = new SlotMoveReplay()
+    const { isViolated, states } = await search('slot-move', 'EPOCHS=6', replay.take)
+    expect(isViolated).toBe(false)
+    expect(states).toBeGreaterThan(leastStates)
+    expect(replay.seen).toEqual(new Set([...slotSteps, 'begin', 'abort', 'done', 'lose']))
+  })
+
+  if (isLongRun) {
+    it.each(['EPOCHS=8', 'EPOCHS=5 SETS=3'])('holds with %s', async macros => {
+      const { take } = new SlotMoveReplay()
+      expect(await search('slot-move', macros, take)).toMatchObject({ isViolated: false })
+    })
+  }
+
+  const errors = [
+    'OLD_TABLE_ENDS_MOVE',
+    'OLD_REPORT_ENDS_MOVE',
+    'MOVE_INTO_LOST_SET',
+    'COPY_WITHOUT_SEAL',
+    'TAKE_AFTER_ABORT'
+  ]
+  it.each(sample(errors, 2))('fails with the error %s', async error => {
+    expect(await search('slot-move', `EPOCHS=6 ${error}`)).toMatchObject({ isViolated: true })
+  })
+})
+
+describe('the model of vouching', () => {
+  const bounds = ['FAULTS=2', 'FAULTS=1 COPIED=1']
+  const wider = ['FAULTS=1 COPIED=0', 'FAULTS=3 RESTARTS=2']
+  it.each(isLongRun ? [...bounds, ...wider] : bounds)('holds with %s', async macros => {
+    const { isViolated, states } = await search('vouching', macros)
+    expect(isViolated).toBe(false)
+    expect(states).toBeGreaterThan(leastStates)
+  })
+
+  const errors = [
+    'FAULTS=2 ANY_INCARNATION',
+    'FAULTS=2 FOUNDING_BY_MAJORITY',
+    'FAULTS=2 FOUNDING_IN_ONE_ROUND',
+    'FAULTS=1 COPIED=1 ANY_POSITION',
+    'FAULTS=1 COPIED=1 PEERS_KNOW_NOTHING'
+  ]
+  it.each(sample(errors, 2))('fails with %s', async macros => {
+    expect(await search('vouching', macros)).toMatchObject({ isViolated: true })
+  })
+
+  it('has the verdicts and standings of the code on random paths', async () => {
+    const seen = new Set<string>()
+    for (let seed = 1; seed <= (isLongRun ? 2_000 : 60); seed++) {
+      const macros = `REPLAY PEERS_KNOW_NOTHING COPIED=${seed % 3} ENTRIES=9 FAULTS=4 RESTARTS=9`
+      replayVouching(await randomPath('vouching', macros, seed), seen)
+    }
+    expect([...seen]).toEqual(
+      expect.arrayContaining([
+        'unknown',
+        'sound',
+        'lost',
+        'claim: new to member',
+        'claim: returning to member',
+        'claim: returning to waiting',
+        'heal: new to member',
+        'heal: waiting to member'
+      ])
+    )
+  })
+})

@@ -1,0 +1,69 @@
+import { execFile, spawn } from 'node:child_process'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { programPath } from '../support/programs.ts'
+
+const run = promisify(execFile)
+
+/** The arguments of Spin for a model. @param macros such as `EPOCHS=5`, separated by spaces. */
+function modelWords(model: string, macros: string): string[] {
+  const file = fileURLToPath(new URL(`${model}.pml`, import.meta.url))
+  return [...macros.split(' ').map(macro => `-D${macro}`), file]
+}
+
+export interface Search {
+  /** Whether an assertion of the model has failed. Otherwise all states were visited. */
+  readonly isViolated: boolean
+  readonly states: number
+}
+
+/**
+ * Searches all states of a model. Rejects if the search has reached a limit, or has found anything
+ * other than a failed assertion.
+ * @param onLine gets what the model prints, for each transition of the depth-first search.
+ */
+export async function search(
+  model: string,
+  macros: string,
+  onLine?: (line: string) => void
+): Promise<Search> {
+  const cwd = await mkdtemp(join(tmpdir(), 'ringset-spin-'))
+  try {
+    await run(programPath('Spin'), ['-a', ...modelWords(model, macros)], { cwd })
+    const flags = ['-w', '-DSAFETY', '-DNOREDUCE', '-DMEMLIM=2000', ...(onLine ? ['-DPRINTF'] : [])]
+    await run(programPath('gcc'), [...flags, '-o', 'pan', 'pan.c'], { cwd })
+    const verifier = spawn(join(cwd, 'pan'), ['-m100000', '-w22', '-n'], { cwd })
+    let summary = ''
+    try {
+      for await (const line of createInterface({ input: verifier.stdout })) {
+        if (/^pan|^error|errors:|states, stored|Warning/.test(line)) summary += `${line}\n`
+        else onLine?.(line)
+      }
+    } finally {
+      verifier.kill()
+    }
+    const isViolated = /^pan:1: assertion violated(?! - invalid array index)/m.test(summary)
+    const isComplete = /errors: 0/.test(summary) && !/too small|not completed|MEMLIM/.test(summary)
+    if (!isViolated && !isComplete) throw new Error(summary)
+    return { isViolated, states: Number(/(\S+) states, stored/.exec(summary)![1]) }
+  } finally {
+    await rm(cwd, { recursive: true })
+  }
+}
+
+/** What a model prints on one random path. */
+export async function randomPath(model: string, macros: string, seed: number): Promise<string[]> {
+  const cwd = await mkdtemp(join(tmpdir(), 'ringset-spin-'))
+  try {
+    const words = ['-T', `-n${seed}`, '-u4000', ...modelWords(model, macros)]
+    // Spin exits with 1 after a failed assertion. The path until then is still valid.
+    const { stdout } = await run(programPath('Spin'), words, { cwd }).catch(error => error)
+    return stdout.split('\n')
+  } finally {
+    await rm(cwd, { recursive: true })
+  }
+}
