@@ -39,6 +39,7 @@ const hops = [
   hop(1_100, 'logic', 'r2', 'APPEND', { session, label: '7' }),
   hop(1_101, 'r2', 'logic', 'ERROR', { error: 'NO_LEADER' }),
   hop(1_102, 'r2', 'logic', 'ERROR', { id: '5/9', error: 'OVERLOADED' }),
+  hop(1_103, 'r2', 'other', 'ERROR', { error: 'NOT_LEADER' }),
   hop(1_312, 'r2', 'far', 'CHANNEL', copy),
   ...[11, 12, 13].map(position => hop(1_302 + position, 'far', 'r2', 'CHANNEL_OK', { position })),
   hop(1_402, 'logic', 'r2', 'APPEND', { id: '5/2', session, label: '8' })
@@ -56,7 +57,7 @@ it.each(['7', `${session}#1`])(
   name => {
     const [journey] = follow(recording, [name])
     expect(journey!.summary).toBe(
-      `Message 7 of ${session} was acknowledged as msgid 1 after 310 ms, and was received 1 time.`
+      `Message 7 of ${session} was acknowledged as msgid 1 after 310 ms, and was received by 1 device.`
     )
     expect(journey!.steps.map(({ at, kind, text }) => `${at} ${kind} ${text}`)).toEqual([
       '0 client sends message 7',

@@ -128,13 +128,15 @@ function storyOf(
   const lastHopMs = steps.findLast(({ kind }) => kind !== 'client')?.atMs ?? 0
   const firstMs = steps[0]!.atMs
   const doneMs = [acks, receipts].map(([first]) => first?.atMs ?? firstMs + unfinishedMs)
+  const devices = new Set(receipts.map(({ from }) => from)).size
+  const repeated = receipts.length > devices ? `, ${receipts.length} times in all` : ''
   const subject = label === undefined ? `Msgid ${msgid}` : `Message ${label}`
   const result =
     acks[0] === undefined
       ? 'was not acknowledged'
       : `was acknowledged as msgid ${msgid} after ${Math.round(acks[0].atMs - firstMs)} ms`
   return {
-    summary: `${subject} of ${name.session} ${result}, and was received ${counted(receipts.length, 'time')}.`,
+    summary: `${subject} of ${name.session} ${result}, and was received by ${counted(devices, 'device')}${repeated}.`,
     steps,
     fromMs: firstMs - marginMs,
     toMs: Math.max(...doneMs, lastHopMs) + marginMs

@@ -14,7 +14,8 @@ export function isOfMessage(seen: Partial<MessageName>, name: MessageName): bool
  * @param hops by time.
  */
 export function hopSteps(hops: readonly MessageHop[], name: MessageName): TimedStep[] {
-  const ids = requestIds(hops, name)
+  const answered = answeredWith(hops, name.msgid)
+  const requests = new Set<string>()
   /** Source and target of a channel → the position that the target has not confirmed yet. */
   const unconfirmed = new Map<string, number>()
   const nodes = new Map(hops.map(({ to, node }) => [to, node]))
@@ -29,7 +30,12 @@ export function hopSteps(hops: readonly MessageHop[], name: MessageName): TimedS
         unconfirmed.delete(channel)
       )
     }
-    if (!isOfMessage(hop, name)) return ids.has(hop.id) && (isRequest(hop) || !hop.session)
+    if (hop.session === undefined) return requests.has(exchangeOf(hop))
+    // A message without a label is found by the msgid in its answer.
+    const isAnswered =
+      kind === 'APPEND' && hop.session === name.session && answered.has(exchangeOf(hop))
+    if (!isAnswered && !isOfMessage(hop, name)) return false
+    if (kind === 'APPEND') requests.add(exchangeOf(hop))
     if (kind === 'CHANNEL') unconfirmed.set(`${from} ${to}`, position)
     return true
   })
@@ -42,19 +48,19 @@ export function hopSteps(hops: readonly MessageHop[], name: MessageName): TimedS
   }))
 }
 
-const isRequest = ({ kind }: MessageHop): boolean => kind === 'APPEND'
-
 /** A logic only passes the answer of the router on. */
 const isCommit = ({ kind, from }: MessageHop): boolean =>
   kind.endsWith('_OK') && !from.startsWith('logic/')
 
-/** A message without a label is found by the msgid in its answer. */
-function requestIds(hops: readonly MessageHop[], name: MessageName): Set<string> {
-  const answers = hops.filter(({ session, msgid }) => !session && msgid && msgid === name.msgid)
-  const answered = new Set(answers.map(({ id }) => id))
-  const requests = hops.filter(hop => isRequest(hop) && hop.session === name.session)
-  const own = requests.filter(hop => isOfMessage(hop, name) || answered.has(hop.id))
-  return new Set(own.map(({ id }) => id))
+/** Equal for a request and its answer. The id alone is not unique: each role counts for itself. */
+function exchangeOf({ id, from, to, session }: MessageHop): string {
+  return session === undefined ? `${id} ${to} ${from}` : `${id} ${from} ${to}`
+}
+
+function answeredWith(hops: readonly MessageHop[], msgid: number | undefined): Set<string> {
+  return new Set(
+    hops.filter(hop => hop.kind === 'APPEND_OK' && hop.msgid === msgid).map(exchangeOf)
+  )
 }
 
 function hopText(hop: MessageHop, name: MessageName): string {

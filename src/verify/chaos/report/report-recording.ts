@@ -12,7 +12,7 @@ import { historyFile, hopFolder, logFolder } from './report-folder.ts'
 /** Of each check, and of the slowest messages. */
 const journeysPerList = 5
 /** These events are frequent, and say nothing that the faults and hops do not. */
-const routineEvents = ['link_open', 'link_closed']
+const routineEvents = ['link_open', 'link_closed', 'signed_in']
 
 /**
  * What the folder of a report has recorded.

@@ -7,7 +7,7 @@ const leastWidth = 1_040
 const headHeight = 40
 const rowHeight = 26
 /** The average width of a character, to keep texts inside the diagram. */
-const characterWidth = 5.8
+const characterWidth = 6.4
 
 /** A lane for each client and role, and a row for each step. Faults and logs span all lanes. */
 export function sequenceDiagram({ summary, steps }: Journey): Markup {
