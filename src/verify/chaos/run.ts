@@ -39,7 +39,7 @@ import { Program } from './program/program.ts'
 import { unjudgedProgram } from './program/program-checks.ts'
 import { programFaults } from './program/program-faults.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
-import { lateCodes, type ReportCheck, type RunFacts } from './report/report-checks.ts'
+import { isTemporary, type ReportCheck, type RunFacts } from './report/report-checks.ts'
 import { clearReport, historyFile, writeReport } from './report/report-folder.ts'
 import { journeysOf, recordingOf } from './report/report-recording.ts'
 import { unfinished } from './unfinished.ts'
@@ -195,7 +195,7 @@ class ChaosRun {
       return workload
     } catch (error) {
       this.#throwIfStopped()
-      if (!(error instanceof RingsetError && lateCodes.includes(error.code))) throw error
+      if (!(error instanceof RingsetError && isTemporary(error.code))) throw error
       this.#failedBaseline = failureText(error)
       this.#processors = processors.use()
       this.#startMs = startMs

@@ -128,6 +128,7 @@ export class Program {
     const { signal } = this.#loaded
     const hasExited = (): boolean => this.#process!.exit !== undefined
     while (!this.#isEnding) {
+      const hasStartedInLoad = this.#kills > 0 && !signal.aborted
       const isOver = (): boolean => this.#lines!.isReady || hasExited() || this.#isEnding
       await waitUntil(isOver, { intervalMs: stepMs })
       if (this.#lines!.isReady) {
@@ -140,8 +141,7 @@ export class Program {
         await this.#restart()
       } else {
         // A start during a fault may fail. Like a supervisor, the drill tries again.
-        const isDuringFaults = this.#kills > 0 && !signal.aborted
-        if (!isDuringFaults) return
+        if (!hasStartedInLoad) return
         await pause(lifeMs, signal)
         await this.#restart()
       }

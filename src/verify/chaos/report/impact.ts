@@ -7,7 +7,7 @@ import {
 import { isDisturbed } from './checks/user-checks.ts'
 import { duration } from './page/report-html.ts'
 import { type FaultRecord, type Percentiles, percentiles } from './recovery.ts'
-import { examplesMax, lateCodes, type ReportCheck, type RunFacts } from './report-checks.ts'
+import { examplesMax, isTemporary, type ReportCheck, type RunFacts } from './report-checks.ts'
 
 /** The times are those of the operations that succeeded. */
 interface Outcomes extends Percentiles {
@@ -110,7 +110,7 @@ function worked(
     ok: problems.length === 0,
     detail: texts.join('; '),
     examples: problems.slice(0, examplesMax),
-    timeLimit: wrong.length === 0 && errors.every(({ error }) => lateCodes.includes(error))
+    timeLimit: wrong.length === 0 && errors.every(({ error }) => isTemporary(error))
   }
 }
 

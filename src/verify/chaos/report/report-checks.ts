@@ -1,4 +1,5 @@
 import { counted } from '../../../base/counted.ts'
+import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import type { Judgement } from '../../check/check.ts'
 import type { Check } from '../../check/findings.ts'
 import type { Outage } from '../../traffic/connection-log.ts'
@@ -130,19 +131,19 @@ export const examplesMax = 5
 /** Each problem of the service check may have its own cause. */
 const problemsShown = 20
 
-/** Errors of operations that did not finish in time. */
-export const lateCodes: readonly string[] = [
-  'TIMEOUT',
-  'NO_LEADER',
-  'SET_UNAVAILABLE',
-  'UNREACHABLE',
-  'OVERLOADED',
-  'SET_OVERLOADED',
-  'RATE_LIMITED',
-  'NO_ENTRY_POINT',
-  'NO_GATEWAY',
-  'CANCELLED'
-]
+/** Clients end with these at their timeout, although the codes do not ask for a retry. */
+const givenUpCodes: readonly string[] = ['CANCELLED', 'NO_ENTRY_POINT', 'NO_GATEWAY']
+
+/**
+ * Whether a slow cluster can cause the error. A final refusal of a valid request, or an internal
+ * error, is a wrong result.
+ * @param code of ringset, or the text of another error, such as that of a broken connection.
+ */
+export function isTemporary(code: string): boolean {
+  if (!Object.hasOwn(errorCodes, code) || givenUpCodes.includes(code)) return true
+  return errorCodes[code as ErrorCode].retry
+}
+
 /** No delivery may take more than this many times the limit, or the longest acknowledgement. */
 const outOfProportionTimes = 3
 
@@ -377,7 +378,7 @@ function erred({ errors }: RunFacts, most: number): ReportCheck {
     ok: seen <= most,
     detail: `${counted(seen, 'operation')} failed; limit: ${most}`,
     examples: [...errors].map(([code, times]) => `${code} ${times} times`),
-    timeLimit: [...errors.keys()].every(code => lateCodes.includes(code))
+    timeLimit: [...errors.keys()].every(isTemporary)
   }
 }
 

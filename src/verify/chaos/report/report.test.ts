@@ -190,6 +190,7 @@ describe('a report', () => {
     ['pass', 'inconclusive', { ...slow, hasRoom: false }],
     ['pass', 'pass', busy],
     ['pass', 'inconclusive', { ...busy, errors: new Map([['TIMEOUT', 9]]) }],
+    ['pass', 'inconclusive', { ...busy, errors: new Map([['SLOT_SEALED', 9]]) }],
     ['fail', 'pass', { ...busy, errors: new Map([['INTERNAL', 9]]) }],
     ['pass', 'fail', behind],
     ['pass', 'inconclusive', { ...behind, processorsAtEnd: busy.processors }],
