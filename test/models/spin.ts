@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { onTestFinished } from 'vitest'
 import { programPath } from '../support/programs.ts'
 
 const run = promisify(execFile)
@@ -37,14 +38,12 @@ export async function search(
     const flags = ['-w', '-DSAFETY', '-DNOREDUCE', '-DMEMLIM=2000', ...(onLine ? ['-DPRINTF'] : [])]
     await run(programPath('gcc'), [...flags, '-o', 'pan', 'pan.c'], { cwd })
     const verifier = spawn(join(cwd, 'pan'), ['-m100000', '-w22', '-n'], { cwd })
+    // A test that fails or runs into its timeout must not leave the search running.
+    onTestFinished(() => void verifier.kill())
     let summary = ''
-    try {
-      for await (const line of createInterface({ input: verifier.stdout })) {
-        if (/^pan|^error|errors:|states, stored|Warning/.test(line)) summary += `${line}\n`
-        else onLine?.(line)
-      }
-    } finally {
-      verifier.kill()
+    for await (const line of createInterface({ input: verifier.stdout })) {
+      if (/^pan|^error|errors:|states, stored|Warning/.test(line)) summary += `${line}\n`
+      else onLine?.(line)
     }
     const isViolated = /^pan:1: assertion violated(?! - invalid array index)/m.test(summary)
     const isComplete = /errors: 0/.test(summary) && !/too small|not completed|MEMLIM/.test(summary)

@@ -45,7 +45,7 @@ export async function measureRoom(
   const close = (): Promise<void> => workload.close()
   signal.addEventListener('abort', close)
   try {
-    await workload.connect()
+    await workload.connect(undefined, true)
     workload.start()
     const rate = firstRate(scenario, config.sets.length)
     return await chooseShare(share => {

@@ -296,7 +296,7 @@ class ChaosRun {
     const history = this.#history
     const workload = new Workload({ ...shared, secret, credential, entry, history, seed })
     this.#workload = workload
-    await this.#unlessStopped(workload.connect(() => this.#throwIfStopped()))
+    await this.#unlessStopped(workload.connect(() => this.#throwIfStopped(), true))
     this.#features = new Features({
       ...shared,
       entries,

@@ -116,10 +116,10 @@ export class Workload {
   }
 
   /**
-   * Connects all users and records which messages each device must receive. Rejects with TIMEOUT
-   * if some do not connect, and with the error of a user who is refused.
+   * Connects all users and records which messages each device must receive.
+   * @param needsAll waits while devices connect, and rejects with TIMEOUT if some do not.
    */
-  async connect(onProgress: (online: number) => void = () => {}): Promise<void> {
+  async connect(onProgress: (online: number) => void = () => {}, needsAll = false): Promise<void> {
     const { plan } = this.#options
     for (const uid of this.#uids) {
       this.#devices.add(uid, 'd1')
@@ -129,11 +129,13 @@ export class Workload {
     for (const { session } of this.#pairs.all()) this.#devices.declare(session)
     const devices = this.#devices.all
     await signInAll(devices, device => this.#login(device), onProgress)
-    const absent = await this.#devices.settle(firstConnectMs)
+    const absent = needsAll ? await this.#devices.settle(firstConnectMs) : []
     if (absent.length > 0) {
       const text = `${absent.length} of ${devices.length} devices did not connect: ${absent[0]}`
       throw new RingsetError('TIMEOUT', text)
     }
+    // Without any connection there is nothing to test. This rejects with the reason.
+    if (this.lateLogins.length === devices.length) await devices[0]!.client.connect()
     this.#policies = (await Promise.all(this.#groups.map(([uid]) => this.#policyOf(uid!)))).flat()
     await this.#groupTraffic.create(plan.groups ?? 0, this.#groups[0]!)
     if (this.#backends === undefined) return

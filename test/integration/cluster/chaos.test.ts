@@ -104,9 +104,9 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     expect([...devices]).toEqual(expect.arrayContaining(['d1', 'd3', 'r1', 'r2', 'r3']))
     for (const message of ['20', 'm1']) {
       const words = [builtProgram, 'chaos', 'follow', drill.report, message]
-      expect(execFileSync(process.execPath, words, { encoding: 'utf8' })).toMatch(
-        /sends message.*APPEND: .*APPEND_OK: committed.*term \d.*receives message/s
-      )
+      const steps = execFileSync(process.execPath, words, { encoding: 'utf8' })
+      expect(steps).toMatch(/sends message.*APPEND: .*APPEND_OK: committed.*term \d/s)
+      expect(steps).toContain(`receives message ${message} `)
     }
     expect(readFileSync(join(drill.report, 'report.html'), 'utf8')).toContain('id="message-1"')
     expect(readdirSync(join(drill.report, 'logs'))).toHaveLength(9)
