@@ -1,6 +1,8 @@
+import { join } from 'node:path'
 import type { Command } from 'commander'
 import { InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { loadConfig } from '../../../src/config/config.ts'
 import { changesText } from '../../../src/operations/launch/open-changes.ts'
 import { restartTimeoutMs } from '../../../src/operations/roll/restarts.ts'
 import { Roll } from '../../../src/operations/roll/roll.ts'
@@ -8,8 +10,14 @@ import { type AttachOptions, obstaclesOn } from '../../../src/verify/chaos/clust
 import { undoDrill } from '../../../src/verify/chaos/cluster/undo.ts'
 import type { RollWork } from '../../../src/verify/chaos/faults/operations.ts'
 import { setsOn } from '../../../src/verify/chaos/faults/targets.ts'
+import {
+  type ProgramFault,
+  programFaults
+} from '../../../src/verify/chaos/program/program-faults.ts'
+import { decisiveVerdict } from '../../../src/verify/chaos/report/checks/verdicts.ts'
 import { compareReports } from '../../../src/verify/chaos/report/compare.ts'
 import { readReports } from '../../../src/verify/chaos/report/read-reports.ts'
+import { recordingOf } from '../../../src/verify/chaos/report/report-recording.ts'
 import { runChaos } from '../../../src/verify/chaos/run.ts'
 import { roundTripMaxMs, type Scenario, topics } from '../../../src/verify/chaos/scenario.ts'
 import { findScenario, shippedScenarios } from '../../../src/verify/chaos/scenario-files.ts'
@@ -38,19 +46,23 @@ import {
   showProgress
 } from '../../output/chaos-output.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { makeReportFolder } from '../../report-folder.ts'
 import { StopSignals } from '../../stop-signals.ts'
+import { PendingJunit } from './chaos-junit.ts'
+import { messageHelp, printJourney } from './print-journey.ts'
 
 interface SeedOptions extends JsonOptions {
   readonly seed?: number
   readonly rate?: number
   readonly report?: string
+  readonly safetyOnly?: true
 }
 
 interface RunOptions extends SeedOptions, TargetOptions {
   readonly duration?: number
   readonly roundTrip?: number
   readonly with?: string
+  readonly programFaults?: readonly ProgramFault[]
+  readonly config?: string
   readonly keep?: true
   readonly verbose?: true
   readonly attach?: true
@@ -89,6 +101,7 @@ export function configureChaos(command: Command): void {
   })
   configureRun(command.command('run'))
   configureSuite(command.command('suite'))
+  configureFollow(command.command('follow'))
   configureUndo(command.command('undo'))
   const compare = command
     .command('compare')
@@ -104,6 +117,24 @@ export function configureChaos(command: Command): void {
     if (worse || comparison.broken.length > 0) process.exitCode = exitCodes.refused
     if (json) printJson(comparison)
     else printComparison(comparison)
+  })
+}
+
+function configureFollow(command: Command): void {
+  command
+    .description(
+      'Shows what happened to one message of a drill: its attempts, hops, commit and deliveries, between the faults and the log lines of that time.'
+    )
+    .argument('<report>', 'report folder of a drill')
+    .argument('<message>', messageHelp)
+  withExample(
+    withJson(command),
+    'ringset chaos follow ./report 412',
+    "ringset chaos follow ./report 'p2p/user-5/user-8#17'"
+  )
+  command.action((folder: string, message: string, { json }: JsonOptions) => {
+    const [report] = readReports(join(folder, 'report.json'))
+    printJourney(recordingOf(folder, report!), message, json === true)
   })
 }
 
@@ -127,6 +158,7 @@ function configureRun(command: Command): void {
     )
     .argument('<scenario>', 'name of a built-in scenario (see chaos list), or a YAML file')
     .addOption(seedOption())
+    .addOption(safetyOption())
     .option('--duration <s>', 'seconds of load; a shorter load has shorter faults', seconds)
     .addOption(
       new Option('--round-trip <ms>', 'distance between the sites of a scenario such as site-down')
@@ -141,6 +173,17 @@ function configureRun(command: Command): void {
       '--with <command>',
       'run your program in the drill, and check its results',
       shellCommand
+    )
+    .option(
+      '--program-faults <kinds>',
+      `with --with: none, or some of ${programFaults.join(', ')}, separated by commas (default: all)`,
+      faultKinds
+    )
+    .addOption(
+      new Option(
+        '--config <file>',
+        'give the temporary cluster the nodes, timeouts and limits of this configuration'
+      ).conflicts(['attach', 'roundTrip'])
     )
     .addOption(
       new Option('--keep', 'leave the temporary cluster running at the end').conflicts('attach')
@@ -157,10 +200,14 @@ function configureRun(command: Command): void {
     'ringset chaos run leader-kill',
     'ringset chaos run leader-kill --seed 7 --report ./report',
     'ringset chaos run set-down --with "python3 client.py" --keep',
+    'ringset chaos run zone-down --config deploy/cluster.yaml --safety-only',
     'ringset chaos run leader-kill --attach --data .ringset --accept-outages',
     'ringset chaos run observe --attach --connect m1:7011'
   )
-  command.action((scenario: string, options: RunOptions) => runScenario(scenario, options))
+  command.action((scenario: string, options: RunOptions) => {
+    const junit = new PendingJunit(options.report, scenario)
+    return junit.around(() => runScenario(scenario, options, junit))
+  })
 }
 
 function configureSuite(command: Command): void {
@@ -181,6 +228,7 @@ function configureSuite(command: Command): void {
       1
     )
     .addOption(seedOption())
+    .addOption(safetyOption())
     .option(
       '--report <dir>',
       'folder for suite.json, junit.xml and a report folder per scenario; with --runs, passed runs keep only report.json'
@@ -191,7 +239,10 @@ function configureSuite(command: Command): void {
     'ringset chaos suite --only leader-kill,zone-down',
     'ringset chaos suite --runs 20 --seed 1 --report ./soak'
   )
-  command.action(suite)
+  command.action((options: SuiteCommandOptions) => {
+    const junit = new PendingJunit(options.report, 'suite')
+    return junit.around(() => suite(options, junit))
+  })
 }
 
 function seedOption(): Option {
@@ -199,9 +250,22 @@ function seedOption(): Option {
   return new Option('--seed <n>', about).argParser(wholeNumber(0, seedMax))
 }
 
+function safetyOption(): Option {
+  const about = 'let only the verdict on safety decide the exit code, as on a shared CI machine'
+  return new Option('--safety-only', about)
+}
+
 function shellCommand(text: string): string {
   if (text.trim() === '') throw new InvalidArgumentError('It must be a shell command.')
   return text
+}
+
+function faultKinds(text: string): ProgramFault[] {
+  if (text === 'none') return []
+  const given = names(text)
+  const kinds = programFaults.filter(kind => given.includes(kind))
+  if (kinds.length === given.length) return kinds
+  throw new InvalidArgumentError(`It must be none, or some of ${programFaults.join(', ')}.`)
 }
 
 function names(text: string): string[] {
@@ -245,13 +309,20 @@ async function listForCluster(options: JsonOptions & TargetOptions): Promise<voi
   print('Run one: ringset chaos run NAME --attach')
 }
 
-async function runScenario(nameOrFile: string, options: RunOptions): Promise<void> {
+async function runScenario(
+  nameOrFile: string,
+  options: RunOptions,
+  junit: PendingJunit
+): Promise<void> {
   const { seed = drawnSeed(), duration, report, json } = options
-  const found = findScenario(nameOrFile, options.attach ? 'running' : 'temporary')
+  if (options.programFaults !== undefined && options.with === undefined) {
+    throw new RingsetError('USAGE', '--program-faults is only valid with --with')
+  }
+  const config = options.config === undefined ? undefined : loadConfig(options.config)
+  const found = findScenario(nameOrFile, options.attach || config ? 'running' : 'temporary')
   const named = withRoundTrip(found, options.roundTrip)
   const scenario = duration === undefined ? named : withDuration(named, duration)
   const attach = attachOptions(options)
-  if (report !== undefined) makeReportFolder(report)
   note(`${scenario.name}, seed ${seed}: ${scenario.proves}`)
   const { externalFaults } = scenario
   let kept: string | undefined
@@ -261,23 +332,33 @@ async function runScenario(nameOrFile: string, options: RunOptions): Promise<voi
   const run = (signal: AbortSignal) =>
     runChaos({
       rate: options.rate,
+      isSafetyOnly: options.safetyOnly,
       scenario,
       seed,
       reportDirectory: report,
-      onProgress: showProgress,
+      onProgress: progress => {
+        junit.reached(progress.phase)
+        showProgress(progress)
+      },
       roll: rollNodes,
       attach,
+      config,
       program: options.with,
+      programFaults: options.programFaults,
       onKept: options.keep && onKept,
       // Only the operator knows when external faults are over.
       ...(externalFaults ? { finish: signal, signal: new AbortController().signal } : { signal })
     })
   try {
     const done = await stoppable(run, externalFaults ? 'checking the results' : undefined)
-    process.exitCode = verdictCodes[done.verdict]
+    junit.keep()
+    process.exitCode = verdictCodes[decisiveVerdict(done, options.safetyOnly)]
     if (json) printJson({ ...contractOf(done), kept })
     else printReport(done, options.verbose === true)
     if (report !== undefined) note(`report: ${report}/report.html`)
+    if (report !== undefined && done.verdict === 'fail') {
+      note(`to see what happened to a message: ringset chaos follow ${report} MESSAGE`)
+    }
   } finally {
     if (kept !== undefined) {
       note(`the cluster is kept: ringset status --data ${kept}`)
@@ -304,7 +385,7 @@ function attachOptions(options: RunOptions): AttachOptions | undefined {
   return undefined
 }
 
-async function suite(options: SuiteCommandOptions): Promise<void> {
+async function suite(options: SuiteCommandOptions, junit: PendingJunit): Promise<void> {
   const { minutes: budget, runs, only, report, json, seed = drawnSeed() } = options
   const scenarios =
     only?.map(name => findScenario(name)) ??
@@ -315,21 +396,26 @@ async function suite(options: SuiteCommandOptions): Promise<void> {
   if (twice !== undefined) {
     throw new RingsetError('USAGE', `two scenarios have the name ${twice.name}`)
   }
-  if (report !== undefined) makeReportFolder(report)
   const count = scenarios.length * runs
   const done = await stoppable(signal =>
     runSuite({
       scenarios,
       runs,
       rate: options.rate,
+      isSafetyOnly: options.safetyOnly,
       seed,
       budgetSeconds: budget === undefined ? undefined : budget * 60,
       reportDirectory: report,
       onScenario: ({ name, proves }, own, i) =>
         note(`[${i + 1}/${count}] ${name}, seed ${own}: ${proves}`),
-      onRun: ({ scenario, verdict, failures }) =>
-        note(`  ${scenario}: ${[verdict, ...failures].join(', ')}`),
-      onProgress: showProgress,
+      onRun: ({ scenario, verdict, failures }) => {
+        junit.keep()
+        note(`  ${scenario}: ${[verdict, ...failures].join(', ')}`)
+      },
+      onProgress: progress => {
+        junit.reached(progress.phase)
+        showProgress(progress)
+      },
       roll: rollNodes,
       signal
     })

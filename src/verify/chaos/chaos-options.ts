@@ -1,5 +1,7 @@
+import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { AttachOptions } from './cluster/attach.ts'
 import type { RollWork } from './faults/operations.ts'
+import type { ProgramFault } from './program/program-faults.ts'
 import type { Scenario } from './scenario.ts'
 
 export interface ChaosOptions {
@@ -7,6 +9,8 @@ export interface ChaosOptions {
   readonly seed: number
   /** Messages per second. Default: that of the scenario, or less after a calibration. */
   readonly rate?: number | undefined
+  /** Only the verdict on safety counts in `junit.xml`, and in a suite. */
+  readonly isSafetyOnly?: boolean | undefined
   /** If raised, the load ends early, and the drill continues to its verdict. */
   readonly finish?: AbortSignal | undefined
   /**
@@ -15,6 +19,10 @@ export interface ChaosOptions {
   readonly reportDirectory?: string | undefined
   /** A shell command that runs during the drill, and whose results are part of the verdict. */
   readonly program?: string | undefined
+  /** Default: all. */
+  readonly programFaults?: readonly ProgramFault[] | undefined
+  /** The drill's own cluster gets the layout and the settings of this one. */
+  readonly config?: ClusterConfig | undefined
   /** If given, the drill's own cluster is not removed. Called with its data folder. */
   readonly onKept?: ((directory: string) => void) | undefined
   readonly onProgress: (progress: ChaosProgress) => void
@@ -38,6 +46,8 @@ export interface ChaosProgress {
     | 'load'
     | 'healing'
     | 'settling'
+    | 'trying all functions'
+    | 'reading back'
     | 'judging'
     | 'removing test users'
   readonly secondsLeft: number

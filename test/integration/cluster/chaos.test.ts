@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { getPriority } from 'node:os'
 import { join } from 'node:path'
@@ -8,6 +9,7 @@ import { parseHistory } from '../../../src/verify/check/history.ts'
 import type { Receive } from '../../../src/verify/check/values.ts'
 import { Drill, taken } from '../../support/drill.ts'
 import { sample } from '../../support/sample.ts'
+import { builtProgram } from '../../support/test-cluster.ts'
 
 const scenario = `name: short
 proves: The drill itself works from its first process to its last.
@@ -45,11 +47,18 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
   afterEach(() => rmSync(drill.folder, { recursive: true, force: true }))
 
   it('loads a cluster, injects faults, checks the result, and leaves only its report', async () => {
-    drill = new Drill(scenario, '--with', `${process.execPath} docs/examples/drill-users.mjs`)
+    drill = new Drill(
+      scenario,
+      '--rate',
+      '40',
+      '--with',
+      `${process.execPath} docs/examples/drill-users.mjs`
+    )
     await drill.said('  load\n')
-    // The nodes have a lower priority, so that they do not delay the simulated users.
+    // Unless the machine is busy, the nodes have a lower priority than the simulated users.
     const nodes = [...drill.processes().keys()].map(pid => getPriority(pid))
-    expect(nodes).toEqual(Array(9).fill(Math.min(getPriority() + 5, 19)))
+    expect([getPriority(), Math.min(getPriority() + 5, 19)]).toContain(nodes[0])
+    expect(nodes).toEqual(Array(9).fill(nodes[0]))
     const exit = await drill.ended
     const verdict = JSON.parse(drill.output)
     const notPassed = (verdict.checks as ReportCheck[]).filter(({ ok }) => ok !== true)
@@ -59,6 +68,8 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
       scenario: 'short',
       seed: 5,
       verdict: 'pass',
+      safety: 'pass',
+      time: 'pass',
       lost: 0,
       duplicated: 0,
       faults: 5
@@ -77,6 +88,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     expect(verdict.operations).toMatchObject([{ action: 'moveSlots', ok: true }])
     expect(readdirSync(drill.report).sort()).toEqual([
       'history.jsonl',
+      'hops',
       'junit.xml',
       'logs',
       'program.log',
@@ -90,6 +102,13 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     const receives = [...parseHistory([history])].filter(({ f }) => f === 'receive')
     const devices = new Set(receives.map(({ value }) => (value as Receive).device))
     expect([...devices]).toEqual(expect.arrayContaining(['d1', 'd3', 'r1', 'r2', 'r3']))
+    for (const message of ['20', 'm1']) {
+      const words = [builtProgram, 'chaos', 'follow', drill.report, message]
+      const steps = execFileSync(process.execPath, words, { encoding: 'utf8' })
+      expect(steps).toMatch(/sends message.*APPEND: .*APPEND_OK: committed.*term \d/s)
+      expect(steps).toContain(`receives message ${message} `)
+    }
+    expect(readFileSync(join(drill.report, 'report.html'), 'utf8')).toContain('id="message-1"')
     expect(readdirSync(join(drill.report, 'logs'))).toHaveLength(9)
     expect(readdirSync(drill.temporary)).toEqual([])
     expect(drill.processes()).toEqual(new Map())
@@ -108,6 +127,10 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
         expect(exit).toBe(3)
         const loaded = !text.includes('starting')
         if (!loaded) expect(drill.progress).toContain('CANCELLED')
+        const junit = readFileSync(join(drill.report, 'junit.xml'), 'utf8')
+        expect(junit).toContain(
+          loaded ? 'interrupted: ' : 'without a verdict (starting): CANCELLED'
+        )
         const file = join(drill.report, 'report.json')
         if (loaded) expect(JSON.parse(readFileSync(file, 'utf8')).verdict).toBe('interrupted')
         expect(ports.length).toBe(text.includes('starting') ? 0 : 27)

@@ -8,40 +8,52 @@ import { startCluster } from '../../../operations/launch/launch.ts'
 import { OpenChanges } from '../../../operations/launch/open-changes.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import { KeyOperator } from '../../../operations/operators/key-operator.ts'
+import { hopFolderVariable } from '../../../protocol/content/message-hop.ts'
 import { usualScopes } from '../../../protocol/table/api-keys.ts'
 import { createToken } from '../../../sdk/backend/create-token.ts'
+import { busyShareOver } from '../../traffic/calibration.ts'
 import { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { ChaosOptions } from '../chaos-options.ts'
+import { newHopFolder } from '../report/report-folder.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena } from './arena.ts'
 import { clusterPlan } from './cluster-plan.ts'
+import { copyOf, fittedTo } from './config-copy.ts'
 import { drillFolder, sweepFolders } from './dead-drills.ts'
 import { LogKeeper } from './log-keeper.ts'
 import { detachDisks, NodeDisks } from './node-disks.ts'
 
 type OwnClusterOptions = Pick<
   ChaosOptions,
-  'scenario' | 'reportDirectory' | 'signal' | 'program' | 'onKept'
+  'scenario' | 'reportDirectory' | 'signal' | 'program' | 'onKept' | 'config'
 >
 
 const dayMs = 86_400_000
 /**
  * Nodes have a lower priority than the drill, whose measurements would otherwise include its own
- * wait for a processor.
+ * wait for a processor. On a machine that is busy with other work, this would starve the nodes.
  */
 const nodeNiceness = 5
+const othersBusyShare = 0.5
+const lookMs = 200
 
 /**
  * Starts a throw-away cluster for a scenario. Its processes are ended and its folder is deleted
  * afterwards, unless it has started and `onKept` is given.
  */
 export async function withOwnCluster<T>(
-  { scenario, reportDirectory, signal, program, onKept }: OwnClusterOptions,
-  work: (arena: Arena) => Promise<T>
+  options: OwnClusterOptions,
+  work: (arena: Arena, scenario: Scenario) => Promise<T>
 ): Promise<T> {
+  const { config, reportDirectory, signal, program, onKept } = options
+  const scenario = config === undefined ? options.scenario : fittedTo(config, options.scenario)
   mustFit(scenario, onKept !== undefined)
-  await sweepFolders()
-  const plan = await clusterPlan(scenario, scenario.workload.tenants, program !== undefined)
+  const [busyShare] = await Promise.all([busyShareOver(lookMs), sweepFolders()])
+  const { tenants } = scenario.workload
+  const hasApi = program !== undefined
+  const plan = await (config
+    ? copyOf(config, tenants, hasApi)
+    : clusterPlan(scenario, tenants, hasApi))
   // The next drill would remove a folder that is named after this process.
   const directory = onKept ? mkdtempSync(join(tmpdir(), 'ringset-kept-')) : drillFolder()
   let isKept = false
@@ -56,16 +68,17 @@ export async function withOwnCluster<T>(
         )
       : undefined
     cluster = await startCluster({
-      config: { ...plan, events: { sinks } },
+      config: { ...plan, events: { ...plan.events, sinks } },
       dataDirectory: directory,
       signal,
-      niceness: nodeNiceness,
+      ...(busyShare <= othersBusyShare && { niceness: nodeNiceness }),
+      ...(reportDirectory && { variables: { [hopFolderVariable]: newHopFolder(reportDirectory) } }),
       onStarted: started => {
         cluster = started
       }
     })
     isKept = onKept !== undefined
-    return await work({ ...arenaOf(cluster, directory), disks, receiver })
+    return await work({ ...arenaOf(cluster, directory), disks, receiver }, scenario)
   } finally {
     if (cluster !== undefined) {
       // Without a timeout, because paused processes cannot react to SIGTERM.
