@@ -27,6 +27,13 @@ const unreachable: readonly ErrorCode[] = [
   'SET_UNAVAILABLE'
 ]
 
+/** For errors whose lines are not a list of problems. */
+const summaries: Partial<Record<ErrorCode, string>> = {
+  MACHINE_FAILED: 'see the output of the machine above.',
+  ACME_FAILED: 'see the output of the machine above.',
+  COPY_UNCONFIRMED: 'see the differences above.'
+}
+
 export function exitCodeOf(code: ErrorCode): number {
   if (code === 'USAGE') return exitCodes.usage
   return unreachable.includes(code) ? exitCodes.unreachable : exitCodes.refused
@@ -42,8 +49,7 @@ export function reportFailure(error: unknown, json: boolean): number {
     const lines = message.split('\n').map(clean)
     // Several problems are printed as a list, followed by a line with the code and the remedy.
     if (lines.length > 1) lines.forEach(note)
-    const isLog = code === 'MACHINE_FAILED' || code === 'ACME_FAILED'
-    const summary = isLog ? 'see the output of the machine above.' : `${lines.length} problems.`
+    const summary = summaries[code] ?? `${lines.length} problems.`
     const text = lines.length > 1 ? summary : sentence(lines[0]!)
     note(`${paint(`error ${code}`, 'red', coloured(process.stderr))}: ${text} ${remedy}`)
   }

@@ -133,7 +133,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   GatewayNearLimit: rule(
     'warning',
     5,
-    'Add a gateway, or raise `limits.connectionsPerTransfer` and the limit of open files.',
+    'Add a gateway, or raise the setting "Connections per gateway" and the limit of open files.',
     perNode('has over 80 % of its connections', ({ metrics }) => {
       const { transfer_connections = 0, transfer_connections_limit = 1 } = metrics
       return transfer_connections > connectionsWatermark * transfer_connections_limit
@@ -162,7 +162,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   MemoryAboveWatermark: rule(
     'warning',
     10,
-    'Add memory, or lower `storage.cacheBytes`.',
+    'Add memory, or make the caches smaller in the configuration file.',
     watermark('memory', 'memory')
   ),
   CpuAboveWatermark: rule(
@@ -189,7 +189,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   DeletionPostponed: rule(
     'warning',
     0,
-    'Check the clock before `retention.graceMs` has passed.',
+    'Check the clock before the grace period of deletions ends.',
     ({ sample }) => untrustedClocks(sample).map(([set, text]) => [set, `The leader of ${text}.`])
   ),
   DataDamaged: rule(

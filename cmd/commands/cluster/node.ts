@@ -1,4 +1,5 @@
 import { channel } from 'node:diagnostics_channel'
+import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { dataFolder } from '../../../src/config/data-folder.ts'
@@ -37,7 +38,7 @@ export function configureNode(command: Command): void {
     withSecrets(withData(run)),
     'ringset node run s1-a -c cluster-configs/local.yaml --data /var/lib/ringset'
   )
-  run.action((id: string, options: RunOptions) => runHere(id, options))
+  run.action((id: string, options: RunOptions) => runHere(id, leaveWorkingFolder(options)))
 
   add(
     command,
@@ -93,6 +94,17 @@ function add(
 function ended(report: StopReport): Outcome {
   if (report.how === 'stuck') process.exitCode = exitCodes.refused
   return { text: stopText(report), report: { state: report.how, ms: report.ms } }
+}
+
+/**
+ * Returns the options with absolute paths. A node may outlive the folder in which it was started,
+ * and Node.js starts no thread in a process whose working folder was deleted.
+ */
+function leaveWorkingFolder({ data, config, secrets }: RunOptions): RunOptions {
+  const paths = { data: resolve(data), config: resolve(config) }
+  const options = secrets === undefined ? paths : { ...paths, secrets: resolve(secrets) }
+  process.chdir('/')
+  return options
 }
 
 async function runHere(id: string, options: RunOptions): Promise<void> {

@@ -45,6 +45,7 @@ export function addLaterCommands(command: Command): void {
     .description('rebuild a lost or outdated folder from the machines')
     .argument('[dir]', 'the folder; one that exists is renamed', defaultDeployDirectory)
     .option('--from <host>', 'any of the machines (default: this one)', hostList)
+    .option('--accept <id>', 'take this copy, after the command has shown what differs')
   withExample(withSsh(withJson(pulling)), 'ringset deploy pull --from a.example.com').action(pull)
   const moving = command
     .command('domain')
@@ -76,10 +77,14 @@ export function addLaterCommands(command: Command): void {
   )
 }
 
-async function pull(directory: string, options: SiteOptions & { from?: string[] }): Promise<void> {
+async function pull(
+  directory: string,
+  options: SiteOptions & { from?: string[]; accept?: string }
+): Promise<void> {
   const pulled = await pullDeployment(
     accessTo(directory, options),
-    options.from?.[0] ?? 'localhost'
+    options.from?.[0] ?? 'localhost',
+    options.accept
   )
   if (options.json) return printJson(pulled)
   const hosts = pulled.machines.map(({ host }) => host).join(', ')

@@ -71,9 +71,11 @@ export function adviceFor(load: ClusterLoad, settings: ScaleSettings): Advice {
   return found ?? spareGateway(load, settings) ?? spareSet(load, settings) ?? idle
 }
 
-function limited(finding: string, name: string, isAllowed: boolean, advice: Advice): Advice {
+/** @param part what the step adds. */
+function limited(finding: string, part: string, isAllowed: boolean, advice: Advice): Advice {
   if (isAllowed) return { ...advice, text: `${finding} ${advice.text}` }
-  return { text: `${finding} \`autoscale.${name}\` is reached.`, isStuck: true }
+  const text = `${finding} Another ${part} would help, but the settings of automatic scaling allow no more.`
+  return { text, isStuck: true }
 }
 
 function forMessages(hot: SetLoad, { sets }: ClusterLoad, settings: ScaleSettings) {
@@ -93,7 +95,7 @@ function forMessages(hot: SetLoad, { sets }: ClusterLoad, settings: ScaleSetting
   const mayAdd = sets.length < settings.autoscale.maxSets
   if (left <= watermark || (isWorthIt(rate - left) && !(helpsToAdd && mayAdd))) return moving
   if (helpsToAdd) {
-    return limited(finding, 'maxSets', mayAdd, { text: 'Add a set.', step: { do: 'add-set' } })
+    return limited(finding, 'set', mayAdd, { text: 'Add a set.', step: { do: 'add-set' } })
   }
   const stuck: Advice = {
     text: `${finding} Its busy slots are pinned, or too busy for any set.`,
@@ -124,7 +126,7 @@ function forConnections(set: SetLoad, { autoscale }: ScaleSettings): Advice | un
   if (connections.sustained <= connectionsEach * gateways.length) return undefined
   const finding = `Set ${id} has ${connections.sustained} connections on ${counted(gateways.length, 'gateway')}.`
   const advice: Advice = { text: 'Add a gateway.', step: { do: 'add-gateway', set: id } }
-  return limited(finding, 'maxGateways', gateways.length < autoscale.maxGateways, advice)
+  return limited(finding, 'gateway', gateways.length < autoscale.maxGateways, advice)
 }
 
 const resourceNames = ['cpu', 'memory', 'disk'] as const
@@ -135,9 +137,9 @@ function forMachines({ machines, resources }: ClusterLoad, settings: ScaleSettin
     name => 100 * resources[name].sustained > watermarks[`${name}Percent`]
   )
   if (name === undefined) return undefined
-  const finding = `A machine is above \`watermarks.${name}Percent\`.`
+  const finding = `A machine uses ${Math.round(100 * resources[name].sustained)} % of its ${name === 'cpu' ? 'processors' : name}; its watermark is ${watermarks[`${name}Percent`]} %.`
   const advice: Advice = { text: 'Add a machine.', step: { do: 'add-machine' } }
-  return limited(finding, 'maxMachines', machines < autoscale.maxMachines, advice)
+  return limited(finding, 'machine', machines < autoscale.maxMachines, advice)
 }
 
 function spareGateway({ sets }: ClusterLoad, { autoscale }: ScaleSettings): Advice | undefined {

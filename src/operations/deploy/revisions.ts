@@ -55,7 +55,7 @@ export function recordRevision(directory: string): Record<string, string> {
   return { revisions, 'sources.json': sources }
 }
 
-/** The changed lines of the two configuration files, and only the names of other files. */
+/** The changed lines of the configuration and of a plan, and only the names of other files. */
 export function differences(before: Sources, after: Sources): string[] {
   const linesOf = (content: string) => `${Buffer.from(content, 'base64')}`.split('\n')
   return Object.keys({ ...before, ...after }).flatMap(name => {
@@ -64,7 +64,7 @@ export function differences(before: Sources, after: Sources): string[] {
     if (old === next) return []
     if (old === undefined || next === undefined)
       return `${name} is ${next === undefined ? 'removed' : 'new'}`
-    if (name !== 'cluster.yaml' && name !== 'setup.yaml') return `${name} is replaced`
+    if (!['cluster.yaml', 'setup.yaml', 'change.json'].includes(name)) return `${name} is replaced`
     const removed = linesOf(old)
     const added = linesOf(next).filter(line => {
       const at = removed.indexOf(line)

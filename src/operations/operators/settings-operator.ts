@@ -154,10 +154,10 @@ export class SettingsOperator {
         known.reduce((total, one) => total + one[`${noun}s`], 0),
         noun
       )
-    const about = known.every(({ exact }) => exact) ? '' : 'about '
+    const bound = known.every(({ exact }) => exact) ? '' : 'at least '
     const { graceMs } = known[0]
     return [
-      `${about}${sum('message')} in ${sum('conversation')} and ${sum('event')}`,
+      `${bound}${sum('message')} in ${sum('conversation')} and ${sum('event')}`,
       ...sets.filter((_, i) => !answers[i]).map(({ id }) => `an unknown amount in set ${id}`),
       graceMs === 0 ? 'at once' : `after a grace period of ${exactDuration(graceMs)}`
     ].join(', ')

@@ -61,7 +61,8 @@ refused 'stale is older than the deployment' admin ringset deploy uninstall --pu
 refused 'this folder is older' admin sudo stale/machines/*/install.sh
 admin 'rm -r deploy; ringset deploy init --hosts chat.example.com --acme you@example.com'
 refused 'belongs to another deployment' admin ringset deploy install
-admin ringset deploy pull
+refused 'would replace the authority' admin ringset deploy pull
+admin ringset deploy pull --accept "$(grep -oP '^copy \K\w+' refusal.txt)"
 admin ringset deploy install 2>&1 | tee again.txt
 grep -x ' *none' again.txt
 state | diff before.txt -

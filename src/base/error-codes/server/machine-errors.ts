@@ -46,6 +46,11 @@ export const machineErrors = {
     'The folder is older than the deployment on a machine, or belongs to another one.',
     'Use the folder that has made the last change, or rebuild it with `ringset deploy pull --from HOST`.'
   ),
+  COPY_UNCONFIRMED: refusal(
+    762,
+    'The machines have different copies of the deployment, or theirs has other keys or code than the folder.',
+    'Nothing was changed. If you have made these changes, repeat the command with `--accept` and the id of that copy. Otherwise accept the copy that you know, and replace the machines that have another one.'
+  ),
   MACHINE_UNFIT: refusal(
     399,
     'A machine lacks something that the installation needs.',

@@ -257,6 +257,7 @@ CODES: dict[str, tuple[int, bool, bool]] = {
     "TABLE_LOST": (395, False, True),
     "MACHINE_FAILED": (396, True, True),
     "DEPLOYMENT_DIFFERS": (398, False, False),
+    "COPY_UNCONFIRMED": (762, False, False),
     "MACHINE_UNFIT": (399, False, False),
     "ACME_FAILED": (397, False, True),
 }

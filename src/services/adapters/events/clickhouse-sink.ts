@@ -64,10 +64,20 @@ export class ClickHouseSink implements Sink {
     const { status, body } = await this.#http.request(addressOf(this.#config), request)
     const text = body.toString().trim()
     if (status === 200 && expected.test(text)) return text
-    // The rest of an error may quote a row.
-    const reason = /DB::Exception: ([\w .`-]{1,120})/.exec(text)?.[1] ?? 'no answer of ClickHouse'
-    throw new RingsetError('SINK_FAILED', `status ${status}: ${reason}`)
+    throw new RingsetError('SINK_FAILED', `status ${status}: ${reasonIn(text)}`)
   }
+}
+
+const reasonMax = 300
+
+/** The message of an error of ClickHouse, up to the place where it begins to quote a row. */
+export function reasonIn(answer: string): string {
+  const message = /DB::Exception: ([^\p{Cc}]+)/u.exec(answer)?.[1]
+  if (message === undefined) return 'no answer of ClickHouse'
+  // Errors of parsing quote the input, and those of constraints list its values.
+  const hasRow = /\b(parse|at row)\b/i.test(message)
+  const end = hasRow ? /:|(?<!\w)['"]|Column values/ : /, e\.what\(\)| \(version /
+  return message.split(end, 1)[0]!.trim().slice(0, reasonMax)
 }
 
 function rowOf({ id, type, timestamp, data }: PublicEvent): object {

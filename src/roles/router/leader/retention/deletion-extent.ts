@@ -15,7 +15,10 @@ export interface DeletionExtent {
   messages: number
   conversations: number
   events: number
-  /** False if messages and conversations are extrapolated from a part of the slots. */
+  /**
+   * False if the time has allowed only a part of the slots. The numbers are then lower bounds: a
+   * few conversations may have most messages, so a sample says nothing about the other slots.
+   */
   exact: boolean
 }
 
@@ -26,7 +29,9 @@ export interface DeletionLimits {
 }
 
 /** No further slot is examined after this time. */
-const budgetMs = 3_000
+const budgetMs = 5_000
+/** Slots that are read at the same time. Each read takes a turn, also that of an empty slot. */
+const slotsAtOnce = 8
 /** About 40 sessions, so that requests do not wait for long. */
 const pageBytes = 4 * 1024
 
@@ -50,18 +55,14 @@ export function measureDeletion(
   )
   let messages = 0
   let conversations = 0
-  const scan = (index: number, after?: string): void => {
-    const slot = slots[index]
-    if (slot === undefined || (index > 0 && after === undefined && env.nowMs() > endMs)) {
-      const scaled = (count: number): number => count && Math.round((count * slots.length) / index)
-      done({
-        messages: scaled(messages),
-        conversations: scaled(conversations),
-        events,
-        exact: slot === undefined
-      })
-      return
-    }
+  let begun = 0
+  let scanners = slotsAtOnce
+  const scanNext = (): void => {
+    if (begun < slots.length && env.nowMs() <= endMs) scan(slots[begun++]!)
+    else if (--scanners === 0)
+      done({ messages, conversations, events, exact: begun === slots.length })
+  }
+  const scan = (slot: number, after?: string): void => {
     const prefix = `${slotPrefix(slot)}/session`
     const policy = inheritedPolicy(parts, limits, slot)
     replica.readRows(
@@ -76,12 +77,12 @@ export function measureDeletion(
           messages += count
           conversations += Number(count > 0)
         }
-        if (page.more) scan(index, page.rows.at(-1)![0])
-        else scan(index + 1)
+        if (page.more) scan(slot, page.rows.at(-1)![0])
+        else scanNext()
       }
     )
   }
-  scan(0)
+  for (let i = 0; i < slotsAtOnce; i++) scanNext()
 }
 
 function expiredEvents(

@@ -5,6 +5,7 @@ import { isContent } from '../../../../protocol/packets/message-header.ts'
 import { parseSession } from '../../../../protocol/session.ts'
 import { defaultRouterLimits } from '../../limits.ts'
 import { beginEntry, finishEntry, writeCommand } from '../../state/commands.ts'
+import type { DeletionExtent } from './deletion-extent.ts'
 
 const dayMs = 86_400_000
 
@@ -71,6 +72,21 @@ describe('a stricter limit', () => {
     expect(found).toEqual([
       { messages, conversations: Math.sign(messages), events: 0, exact: true }
     ])
+  })
+
+  it('is never reported as larger than it is, also if the time ends after any slot', () => {
+    const { retention, events, leader } = worldWithData()
+    const { env, router } = leader()
+    const startMs = env.nowMs()
+    const found: DeletionExtent[] = []
+    for (const stepMs of [1, 20, 50, 100, 200, 400, 800, 1_600, 3_200]) {
+      let readings = 0
+      env.nowMs = () => startMs + stepMs * readings++
+      const limits = { retention: { ...retention, maxAgeMs: 90 }, events }
+      router.measureDeletion(limits, extent => found.push(extent))
+    }
+    expect(found.some(({ exact, messages }) => !exact && messages > 0)).toBe(true)
+    expect(Math.max(...found.map(({ messages }) => messages))).toBe(1)
   })
 })
 

@@ -4961,7 +4961,7 @@ export type MeasureDeletionResponse = Message<"ringset.control.v1.MeasureDeletio
   events: bigint;
 
   /**
-   * False if the numbers are extrapolated from a part of the slots.
+   * False if only a part of the slots was counted, so that the numbers are lower bounds.
    *
    * @generated from field: bool exact = 4;
    */
