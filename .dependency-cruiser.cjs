@@ -166,7 +166,7 @@ const layers = {
     ...foundation,
     ...features
   ],
-  'services/control': ['base', 'protocol/table', 'net'],
+  'services/control': ['base', 'protocol/table', 'net', 'config'],
   'services/pki': ['base', 'config', 'net', 'services/control'],
   'operations/operators': ['base', 'protocol/table', 'net', 'services/control'],
   'operations/deploy': ['base', 'config', 'net', 'services/pki'],
@@ -218,11 +218,13 @@ const layers = {
     'services/entry',
     'services/control',
     'services/pki',
+    'operations/deploy',
     'operations/launch',
     'sdk/client'
   ],
   'operations/machines': [
     'base',
+    'protocol/table',
     'protocol',
     'config',
     'net',

@@ -61,17 +61,17 @@ export const commandTable: readonly CommandEntry[] = [
   {
     name: 'backup',
     summary: 'create, verify, list or fetch backups',
-    load: async () => (await import('./commands/cluster/backup.ts')).configureBackup
+    load: async () => (await import('./commands/backups/backup.ts')).configureBackup
   },
   {
     name: 'restore',
     summary: 'make a new cluster from a backup',
-    load: async () => (await import('./commands/cluster/backup.ts')).configureRestore
+    load: async () => (await import('./commands/backups/backup.ts')).configureRestore
   },
   {
     name: 'takeover',
     summary: 'put a restored cluster into production',
-    load: async () => (await import('./commands/cluster/backup.ts')).configureTakeover
+    load: async () => (await import('./commands/backups/backup.ts')).configureTakeover
   },
   {
     name: 'archive',

@@ -73,7 +73,8 @@ function toRingsetError(error: unknown): RingsetError {
 function codeOfFileError(error: unknown): ErrorCode {
   const { code = '', path } = (error ?? {}) as Partial<NodeJS.ErrnoException>
   if (path === undefined) return 'INTERNAL'
-  if (['EACCES', 'EPERM', 'EROFS'].includes(code)) return 'DATA_INACCESSIBLE'
+  if (code === 'EROFS') return 'FOLDER_READ_ONLY'
+  if (['EACCES', 'EPERM'].includes(code)) return 'DATA_INACCESSIBLE'
   if (['ENOSPC', 'EDQUOT', 'EIO'].includes(code)) return 'DISK_FAILED'
   return ['EEXIST', 'ENOTDIR', 'EISDIR', 'ENOENT'].includes(code) ? 'USAGE' : 'INTERNAL'
 }

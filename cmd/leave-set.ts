@@ -4,6 +4,7 @@ import {
   retireSet,
   type SetTarget
 } from '../src/operations/launch/set-change.ts'
+import type { DeployedSets } from '../src/operations/machines/deployed-sets.ts'
 import type {
   CarriedSlots,
   SetOperator,
@@ -18,6 +19,8 @@ import { note, print, printJson } from './output/terminal.ts'
 /** Context of a command that changes sets. */
 export interface SetScene {
   readonly target: SetTarget
+  /** Defined if the data folder is that of a deployment. */
+  readonly deployed?: DeployedSets | undefined
   /** For reads before the first change. */
   readonly operator: SetOperator
   /** For changes in progress, with longer timeouts: a slow machine must not interrupt them. */
@@ -42,13 +45,15 @@ export interface Leaving {
   readonly facts?: object
   /** Advice on the folders of its nodes. */
   readonly folders: string
+  /** Removes its nodes from the machines of a deployment. */
+  readonly uninstall?: (() => Promise<void>) | undefined
 }
 
 /** Removes a set without slots from the cluster, and reports it. */
 export async function leaveCluster(
-  { target, slowOperator, work, endProgress }: SetScene,
+  { target, deployed, slowOperator, work, endProgress }: SetScene,
   id: string,
-  { startMs, again, carried, facts, folders }: Leaving,
+  { startMs, again, carried, facts, folders, uninstall }: Leaving,
   { json }: JsonOptions
 ): Promise<void> {
   const report = (): SetReport => {
@@ -71,8 +76,16 @@ export async function leaveCluster(
   const { local } = target
   const retired = local === undefined ? undefined : await retireSet(local, id)
   endProgress()
+  await uninstall?.()
+  const rest = deployed
+    ? `when all machines run, remove its nodes with \`ringset set remove ${id}\``
+    : 'stop its nodes, and remove the set and its nodes from the configuration'
   if (json) printJson({ ...report(), ...facts, removed: true })
-  else for (const text of removedLines(report(), retired, folders)) print(text)
+  else {
+    print(`set ${id} is removed, ${movedText(report())}`)
+    if (retired !== undefined) stoppedLines(retired, folders).forEach(print)
+    else if (uninstall === undefined) print(rest)
+  }
   if (retired !== undefined && retired.shared.length > 0) {
     note(`restart ${retired.shared.join(', ')}: they still have roles of the set`)
   }
@@ -84,24 +97,16 @@ export function nodesToStop({ target }: SetScene, id: string): string[] {
   return nodesOf(target.config(), id).map(node => node.id)
 }
 
-function removedLines(
-  report: SetReport,
-  retired: RetiredSet | undefined,
-  folders: string
-): string[] {
-  const lines = [`set ${report.set} is removed, ${movedText(report)}`]
-  if (retired === undefined) {
-    lines.push('stop its nodes, and remove the set and its nodes from the configuration')
-  } else if (retired.stopped.length > 0) {
-    const named = (stuck: boolean): string =>
-      retired.stopped
-        .filter(({ how }) => (how === 'stuck') === stuck)
-        .map(({ id }) => id)
-        .join(', ')
-    if (named(false) !== '') lines.push(`stopped: ${named(false)}; ${folders}`)
-    if (named(true) !== '') lines.push(`still running after SIGKILL: ${named(true)}`)
-  }
-  return lines
+function stoppedLines({ stopped }: RetiredSet, folders: string): string[] {
+  const named = (stuck: boolean): string =>
+    stopped
+      .filter(({ how }) => (how === 'stuck') === stuck)
+      .map(({ id }) => id)
+      .join(', ')
+  return [
+    ...(named(false) === '' ? [] : [`stopped: ${named(false)}; ${folders}`]),
+    ...(named(true) === '' ? [] : [`still running after SIGKILL: ${named(true)}`])
+  ]
 }
 
 export function movedText({ moved, total, seconds }: SetReport): string {

@@ -1,4 +1,6 @@
 import type { Command } from 'commander'
+import { RingsetError } from '../src/base/errors.ts'
+import { weakenedByRemoval } from '../src/operations/doctor/promise-checks.ts'
 import {
   arbiterGroup,
   type ChangeReport,
@@ -10,7 +12,7 @@ import { type ClusterOptions, wholeNumber, withCluster } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'
 import { withControl } from './target.ts'
 
-type ForcedOptions = ClusterOptions & { readonly force?: true }
+type ForcedOptions = ClusterOptions & { readonly force?: true; readonly acceptRisk?: true }
 
 export const replicaNumber = wholeNumber(1, 255)
 const forceText = 'proceed even if the group would then lose its majority with one zone'
@@ -48,8 +50,16 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
     )
   })
   const about = 'remove a replica permanently; a leader first hands leadership over'
-  const remove = subcommand('remove', about, '1').action(() => {
+  const remove = subcommand('remove', about, '1')
+  remove.option('--accept-risk', 'in a deployment: consent if this weakens a promise')
+  remove.action(async () => {
     const { set, replica, options } = given(remove)
+    if (!options.acceptRisk) {
+      const sample = await withControl(options, control => control.sample())
+      const [weakened] = weakenedByRemoval(sample, set, replica)
+      if (weakened)
+        throw new RingsetError('PROMISE_WEAKENED', `this weakens a promise: ${weakened}`)
+    }
     return changeReplicas(options, group => group.remove(set, replica), reportRemoved)
   })
 }

@@ -24,26 +24,32 @@ export async function withSetTarget<T>(
   onlyReads = false
 ): Promise<T> {
   const folder = dataFolder(options.data)
-  if (options.config !== undefined) {
-    const config = loadConfig(options.config)
-    const credential = readCredential(
-      options.credential ?? secretsFolder(options.data).credentialFile
-    )
-    const nodes = config.nodes.map(({ id, host, controlPort }) => {
-      return { id, controlAddress: hostPort(host, controlPort) }
-    })
-    const control = new ClusterControl({ nodes, credential })
-    try {
-      return await work({ control, config: () => loadConfig(options.config!), local: undefined })
-    } finally {
-      control.close()
-    }
-  }
+  if (options.config !== undefined) return await withFile(options, options.config, work)
   const local = openCluster(options.data)
   try {
     const run = () => work({ control: local.control, config: () => local.config, local })
     return await (onlyReads ? run() : withRollLock(folder, run))
   } finally {
     local.close()
+  }
+}
+
+/** For a cluster that `up` did not start. */
+export async function withFile<T>(
+  options: SetTargetOptions,
+  path: string,
+  work: (target: SetTarget) => Promise<T>
+): Promise<T> {
+  const credential = readCredential(
+    options.credential ?? secretsFolder(options.data).credentialFile
+  )
+  const nodes = loadConfig(path).nodes.map(({ id, host, controlPort }) => {
+    return { id, controlAddress: hostPort(host, controlPort) }
+  })
+  const control = new ClusterControl({ nodes, credential })
+  try {
+    return await work({ control, config: () => loadConfig(path), local: undefined })
+  } finally {
+    control.close()
   }
 }

@@ -7,6 +7,8 @@ x-node: &node
   network_mode: host
   restart: unless-stopped
   stop_grace_period: 20s
+  environment: { RINGSET_SUPERVISOR: compose }
+  env_file: [{{environmentFiles}}]
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

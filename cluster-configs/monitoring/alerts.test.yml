@@ -499,3 +499,25 @@ tests:
         exp_samples:
           - { value: 1, labels: '{cluster="old",severity="warning"}' }
           - { value: 1, labels: '{cluster="never",severity="warning"}' }
+
+  - name: PromiseBroken
+    interval: 1m
+    input_series:
+      - series: ringset_promise_broken{cluster="c",node="a",promise="file-copies"}
+        values: 1x20
+      - series: ringset_promise_broken{cluster="c",node="b",promise="file-copies"}
+        values: 0x20
+      - series: ringset_promise_broken{cluster="c",node="a",promise="backups"}
+        values: 1x20
+      - series: ringset_promise_broken{cluster="c",node="b",promise="backups"}
+        values: 0x20
+      - series: ringset_promise_broken{cluster="d",node="a",promise="backups"}
+        values: 1x20
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetPromiseBroken",alertstate="firing"}
+        eval_time: 14m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetPromiseBroken",alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",promise="file-copies",severity="critical"}' }
+          - { value: 1, labels: '{cluster="d",promise="backups",severity="critical"}' }

@@ -259,3 +259,14 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} has no backup from the last 26 hours."
           description: Create one, and check the job that should have done so.
+
+      # Each machine may have its own repository, and one good backup is enough.
+      - alert: RingsetPromiseBroken
+        expr: |
+          max by (cluster, promise) (ringset_promise_broken{promise!="backups"}) == 1 or
+          min by (cluster, promise) (ringset_promise_broken{promise="backups"}) == 1
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.cluster }} does not keep the promise {{ $labels.promise }}."
+          description: Run `ringset doctor`, which has the remedy.

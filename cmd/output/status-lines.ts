@@ -87,6 +87,7 @@ function setLines({ status, perSecond }: Picture, { rates, details }: ShownColum
     ['set', set => set.id],
     ['state', set => stateText(set.state)],
     ['slots', set => set.slots, details],
+    ['home', set => set.home ?? '', status.sets.some(({ home }) => home)],
     ['leader', leaderText],
     ['sent/s', rate('acks'), rates],
     ['pushed/s', rate('pushes'), rates],
@@ -212,7 +213,8 @@ function entryLine(status: ClusterStatus): string[] {
 }
 
 /** A lost set has no leader. */
-function leaderText({ state, router }: SetView): string {
+function leaderText({ state, router, isAway }: SetView): string {
+  if (isAway) return paint(`${router.leader} (away)`, 'yellow')
   return router.leader ?? (state === 'lost' ? '' : paint('none', 'red'))
 }
 

@@ -13,6 +13,10 @@ export const installed = {
   secrets: '/etc/ringset/secrets',
   proxy: '/etc/ringset/proxy',
   store: '/etc/ringset/store',
+  /** The S3 key of SeaweedFS. */
+  storeKey: '/etc/ringset/secrets/seaweedfs-key',
+  /** Tells the nodes the machines of SeaweedFS, and has their certificate for it. */
+  storeAccess: '/etc/ringset/secrets/seaweedfs.json',
   revisions: '/etc/ringset/revisions',
   /** A copy of the folder of the deployment, which only root can read. */
   sources: '/etc/ringset/sources.json',

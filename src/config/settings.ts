@@ -25,6 +25,14 @@ function collect(name: string, schema: z.ZodType, isInherited: boolean): void {
 }
 collect('', configSchema, false)
 
+/** The names of all fields outside lists. */
+export const fieldNames: readonly string[] = [...fields.keys()]
+
+/** Undefined for a field without a default. */
+export function defaultOf(name: string): unknown {
+  return fields.get(name)?.schema.safeParse(undefined).data
+}
+
 /** The fields that `ringset config set` can change, in the order of the schema. */
 export const settableFields: readonly string[] = [...fields]
   .filter(([, { isSettable }]) => isSettable)

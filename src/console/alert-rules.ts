@@ -2,6 +2,7 @@ import type { ClusterConfig } from '../config/schema/schema.ts'
 import { connectionsWatermark } from '../operations/autoscale/measured-load.ts'
 import { reportsRefillMs } from '../operations/doctor/archive-checks.ts'
 import { pendingDeletions, untrustedClocks } from '../operations/doctor/deletion-checks.ts'
+import { promiseChecks } from '../operations/doctor/promise-checks.ts'
 import { publicExpiryMs } from '../operations/doctor/security-checks.ts'
 import { impairedSets, unstableGroups } from '../operations/doctor/service-checks.ts'
 import {
@@ -14,6 +15,7 @@ import type { NodeStatus } from '../services/control/control-source.ts'
 import { ackQuantileMs } from '../services/control/history.ts'
 import { behindEntriesMax } from '../services/control/problems.ts'
 import type { Observation } from './observer.ts'
+import { withoutSecrets } from './without-secrets.ts'
 
 export interface AlertRule {
   readonly severity: Alert['severity']
@@ -246,5 +248,14 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
       return Date.now() - seconds * 1_000 < 26 * hourMs
     })
     return isRecent ? [] : [['cluster', 'There is no backup from the last 26 hours.']]
-  })
+  }),
+  PromiseBroken: rule(
+    'critical',
+    15,
+    'The findings of the doctor have the remedy.',
+    ({ sample }) => {
+      const faults = promiseChecks(sample).filter(({ level }) => level === 'fail')
+      return [...new Map(faults.map(({ check, text }) => [check, sentence(withoutSecrets(text))]))]
+    }
+  )
 }

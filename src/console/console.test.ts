@@ -11,7 +11,8 @@ import { ackQuantileMs, ClusterHistory } from '../services/control/history.ts'
 import { Records } from '../services/foundation/records/records.ts'
 import { alertRules } from './alert-rules.ts'
 import { Alerts } from './alerts.ts'
-import { historyColumns, verdictOf, withoutSecrets } from './overview.ts'
+import { historyColumns, verdictOf } from './overview.ts'
+import { withoutSecrets } from './without-secrets.ts'
 
 /** One set and the arbiters on n1, n2 and so on. Replica 1 leads while a majority runs. */
 function sampleOf(count: number, down: readonly number[] = []): ClusterSample {
@@ -79,7 +80,10 @@ describe('the verdict', () => {
     Object.assign(metrics, { backup_last_success_timestamp_seconds: Date.now() / 1_000 })
     expect(verdictOf(sample).warnings).toEqual([])
     Object.assign(metrics, { backup_last_success_timestamp_seconds: 1 })
-    expect(verdictOf(sample).warnings).toEqual([expect.stringContaining('no backup')])
+    expect(verdictOf(sample)).toMatchObject({
+      level: 'exposed',
+      problems: [expect.stringContaining('no backup')]
+    })
   })
 
   it('does not count a replica in quarantine', () => {

@@ -20,10 +20,11 @@ import {
 } from './lookups.ts'
 import { choices, listCalls, listGroups, listPeople, listTeamLinks } from './manage/lists.ts'
 import { Observer } from './observer.ts'
-import { clusterFacts, historyColumns, withoutSecrets } from './overview.ts'
+import { clusterFacts, historyColumns } from './overview.ts'
 import { Reports } from './reports.ts'
 import { addConsoleRoutes, type ConsoleCalls } from './routes.ts'
 import { Tasks } from './tasks.ts'
+import { withoutSecrets } from './without-secrets.ts'
 
 /** Without an open page, alerts and history are brought up to date at this interval. */
 const watchEveryMs = 30_000

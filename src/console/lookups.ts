@@ -16,8 +16,8 @@ import type {
 } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
 import type { Observer } from './observer.ts'
-import { withoutSecrets } from './overview.ts'
 import { titleOfSetting } from './setting-titles.ts'
+import { withoutSecrets } from './without-secrets.ts'
 
 // These functions copy named fields only. The answers of the cluster also have message bodies,
 // invitation codes and the hashes of keys.

@@ -2,6 +2,7 @@ import { counted } from '../base/counted.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
 import { advise, connectionsWatermark } from '../operations/autoscale/measured-load.ts'
 import { attentionOf } from '../operations/doctor/cluster-checks.ts'
+import { promiseChecks } from '../operations/doctor/promise-checks.ts'
 import { serviceOf } from '../operations/doctor/service-checks.ts'
 import type { RoutingTable } from '../protocol/table/table.ts'
 import type { ClusterSample } from '../services/control/cluster-control.ts'
@@ -25,6 +26,7 @@ import type {
   Verdict
 } from './api/console-api.ts'
 import type { Observation } from './observer.ts'
+import { withoutSecrets } from './without-secrets.ts'
 
 type ClusterFacts = Omit<Overview, 'atMs' | 'servedBy' | 'operator' | 'alerts' | 'tasks' | 'lab'>
 
@@ -85,7 +87,8 @@ export function verdictOf(sample: ClusterSample): Verdict {
 
 function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
   const status = clusterStatus(sample)
-  const { problems, warnings } = attentionOf(sample)
+  const promises = promiseChecks(sample)
+  const { problems, warnings } = attentionOf(sample, promises)
   const texts = { problems: problems.map(withoutSecrets), warnings: warnings.map(withoutSecrets) }
   const verdict = (level: Verdict['level'], title: string, detail: string) => {
     return { level, title, detail, ...texts }
@@ -121,6 +124,10 @@ function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
   if (spare === 0) {
     const detail = `${copies}. No acknowledged message is missing, but the set stops if another one fails.`
     return verdict('exposed', `No data is lost, but set ${id} has no spare replica`, detail)
+  }
+  const broken = promises.find(({ check, level }) => level === 'fail' && check !== 'configuration')
+  if (broken !== undefined) {
+    return verdict('exposed', 'Data is at risk: a promise is not kept', withoutSecrets(broken.text))
   }
   if (problems.length > 0) {
     const count = problems.length === 1 ? 'one problem needs' : `${problems.length} problems need`
@@ -264,14 +271,4 @@ export function historyColumns(points: readonly ClusterPoint[], afterMs: number)
       columns[name] = columnOf(values => values[name] ?? 0)
   }
   return { atMs: rows.map(({ atMs }) => atMs), columns }
-}
-
-/** Reduces URLs to their hosts: passwords, paths and queries of webhooks may be secrets. */
-export function withoutSecrets(text: string): string {
-  return text.replace(
-    /([a-z][a-z0-9+]{1,15}:\/\/)(?:[^\s/?#"]*@)?([^\s/?#"]*)([^\s"]*)/gi,
-    (_, scheme: string, host: string, rest: string) =>
-      // Before a later `@`, what looks like the host may be the start of a password.
-      rest.includes('@') ? `${scheme}…` : `${scheme}${host}${rest.length > 1 ? '/…' : rest}`
-  )
 }

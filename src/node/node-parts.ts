@@ -9,6 +9,7 @@ import type { ShortageGuard } from './guards/shortage-guard.ts'
 import type { LiveSettings } from './live-settings.ts'
 import type { NodeSecrets } from './node-secrets.ts'
 import type { MetricsRegistry } from './observe/metrics.ts'
+import type { PromiseWatch } from './promises/promise-watch.ts'
 import type { RoleRunner } from './role-runner.ts'
 
 /** Shared dependencies of the parts of a node. */
@@ -30,6 +31,7 @@ export interface NodeParts {
   readonly runner: RoleRunner
   readonly disk: DiskGuard
   readonly shortages: ShortageGuard
+  readonly promises: PromiseWatch
   /** The files of messages, unless the cluster keeps them in an S3 store. */
   readonly filesFolder: string
   /** Defined if the ports for clients are encrypted. */

@@ -25,7 +25,6 @@ import { type ControlServer, startControlServer } from '../services/control/cont
 import { type Database, openDatabase } from '../storage/database.ts'
 import { AddressBook } from './address-book.ts'
 import { BackupHandler } from './backup/backup-handler.ts'
-import { watchConfig } from './config-watch.ts'
 import { auditCalls } from './control/audited-calls.ts'
 import { nodeControlSource } from './control/node-control-source.ts'
 import { RouteHandler } from './control/route-handler.ts'
@@ -50,6 +49,8 @@ import { createMetrics } from './observe/metrics.ts'
 import { ProcessMeter } from './observe/process-meter.ts'
 import { ProcessorMeter } from './observe/processor-meter.ts'
 import { Placement } from './placement.ts'
+import { PromiseWatch } from './promises/promise-watch.ts'
+import type { CheckRepository } from './promises/repository-watch.ts'
 import { RoleRunner, type TurnLinks } from './role-runner.ts'
 import { buildRoles, type NodeRoles } from './roles.ts'
 import { Administration } from './services/administration.ts'
@@ -60,6 +61,8 @@ import { TableCache } from './table-cache.ts'
 
 export interface NodeOptions {
   readonly config: ClusterConfig
+  /** The origin of `config`, which the node watches for changes that need a restart. */
+  readonly configFile?: string
   readonly nodeId: string
   readonly dataDirectory: string
   /** The folder with `secret` and `pki/`. Default: the data folder. */
@@ -73,6 +76,8 @@ export interface NodeOptions {
   readonly onRestart?: (() => void) | undefined
   /** Without it, the entry points serve no console. */
   readonly startConsole?: StartConsole
+  /** Without it, the node assumes that the repository keeps its backups. */
+  readonly checkRepository?: CheckRepository
 }
 
 export interface RunningNode {
@@ -205,6 +210,7 @@ export class Node implements RunningNode {
       runner: this.#runner,
       disk: this.#diskGuard,
       shortages: this.#guardShortages(),
+      promises: this.#watchPromises(settings, node, clock),
       filesFolder: config.files.folder ?? dataFolder(options.dataDirectory).filesFolder,
       certificate,
       faults
@@ -266,6 +272,19 @@ export class Node implements RunningNode {
     })
   }
 
+  #watchPromises(settings: LiveSettings, node: NodeConfig, clock: Clock): PromiseWatch {
+    const { dataDirectory, secretsDirectory = dataDirectory } = this.#options
+    const shared = { keeper: this.#keeper, log: this.#log, metrics: this.#metrics }
+    return new PromiseWatch({
+      ...this.#options,
+      ...shared,
+      settings,
+      node,
+      clock,
+      secretsDirectory
+    })
+  }
+
   #guardShortages(): ShortageGuard {
     const processor = new ProcessorMeter()
     const read = () => {
@@ -320,7 +339,7 @@ export class Node implements RunningNode {
       metrics.gauge('disk_watermark_ratio', config.watermarks.diskPercent / 100)
     })
     settings.follow(keeper, log, metrics)
-    watchConfig(config.cluster, keeper, log)
+    this.#parts.promises.start()
     keeper.onAdopted(() => metrics.gauge('table_adopted_time_ms', this.#parts.clock.wallMs()))
   }
 
@@ -424,7 +443,13 @@ export class Node implements RunningNode {
     const { dataDirectory, onRestart } = this.#options
     const lastBackupFile = dataFolder(dataDirectory).lastBackupFile(node.id)
     this.#backups = new BackupHandler(this.#parts, this.#roles!, lastBackupFile)
-    const services = { routes, backups: this.#backups, exports: this.#exports!, history }
+    const services = {
+      routes,
+      backups: this.#backups,
+      exports: this.#exports!,
+      history,
+      database: this.#database!
+    }
     const administration = this.#administration!
     return startControlServer({
       host: listenHostOf(node),
@@ -494,6 +519,7 @@ export class Node implements RunningNode {
 
   async #close(): Promise<void> {
     this.#guards?.stop()
+    this.#parts.promises.stop()
     await this.#control?.close()
     this.#backups?.close()
     this.#parts.faults?.stop()

@@ -78,6 +78,11 @@ export interface Database {
    * @param groupId at most 200 bytes of UTF-8
    */
   group(groupId: string): Promise<GroupStore>
+  /**
+   * Deletes the log and the rows of a group, if it exists. No replica may use its store. Its term
+   * and its vote stay.
+   */
+  erase(groupId: string): Promise<void>
   writeTimes(): WriteTimes
   /** Damage found by the scrub. The database stays in use as long as possible. */
   damage(): RingsetError | undefined
@@ -272,6 +277,16 @@ class LevelDatabase implements Database {
     const vote = parts.meta.state.groups.get(groupId)
     const store = this.#store(freshGroup(this.#recoverOptions(), groupId, vote), true)
     return store
+  }
+
+  async erase(groupId: string): Promise<void> {
+    const store = this.#stores.get(groupId)
+    if (store === undefined) return
+    // An empty snapshot replaces everything in one atomic write.
+    const membership = { voters: [], outgoing: [], learners: [] }
+    store.beginInstall({ index: 0, term: 0, membership }, 1)
+    const hardState = { ...store.recovered.hardState, commit: 0 }
+    await new Promise<void>(done => store.finishInstall(hardState, done))
   }
 
   async close(): Promise<void> {

@@ -16,7 +16,8 @@ import { writeRelayFolder } from '../../src/operations/deploy/relay-folder.ts'
 import { clusterFile } from '../../src/operations/deploy/templates.ts'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
 import { programPath } from '../support/programs.ts'
-import { root } from '../tidy/files.ts'
+import { chartSchema, chartSchemaPath } from '../tidy/chart-schema.ts'
+import { readText, root } from '../tidy/files.ts'
 
 interface Manifest {
   readonly apiVersion: string
@@ -103,8 +104,19 @@ it('Compose accepts the file of a machine', () => {
   expect(JSON.parse(text).services).toMatchObject({
     m1: { command: ['node', 'run', 'm1', '--config', '/etc/ringset/cluster.yaml'] },
     'm1-s3': { command: expect.arrayContaining(['m1-s3']), pull_policy: 'never' },
+    backup: { command: expect.arrayContaining(['--every']), read_only: true },
     proxy: { network_mode: 'host' }
   })
+})
+
+it('the schema of the chart is that of the configuration', () => {
+  expect(readText(chartSchemaPath), 'run `npm run docs`').toBe(chartSchema())
+  expect(() => chart('config.entry.signin=oidc')).toThrow('signin')
+  expect(() => chart('config.entry.signIn=odic')).toThrow('signIn')
+  expect(() => chart('storage.sise=1Gi')).toThrow('sise')
+  expect(() =>
+    chart('config.retention.maxAgeMs=90d', 'config.limits.bodyBytes=16KiB')
+  ).not.toThrow()
 })
 
 it('ringset and nginx accept their configurations in the chart', () => {
@@ -193,7 +205,10 @@ it('the API server of Kubernetes accepts the chart for restricted pods; upgrades
   }
   const labels = { 'pod-security.kubernetes.io/warn': 'restricted' }
   await call('/api/v1/namespaces', { metadata: { name: 'chat', labels } })
-  const manifests = [...chart('mqtt=false'), ...chart(...variant, 'cores=8')]
+  const manifests = [
+    ...chart('mqtt=false'),
+    ...chart(...variant, 'cores=8', 'restore.backup=b', 'restore.label=l')
+  ]
   for (const manifest of manifests) {
     const { status, warning, body } = await create(manifest, manifest)
     expect({ status, warning }, body).toEqual({ status: 201 })
@@ -204,6 +219,7 @@ it('the API server of Kubernetes accepts the chart for restricted pods; upgrades
 
   expect(helm('install', 'one', 'cores=2')).toContain('`processes: machine`')
   expect(helm('upgrade', 'one', 'cores=8')).toContain('`processes: machine`')
+  expect(() => helm('upgrade', 'one', 'config.cluster.slotCount=512')).toThrow('first start')
   expect(helm('install', 'split', 'cores=4')).toContain('`processes: set`')
   expect(() => helm('upgrade', 'split', 'processes=machine')).toThrow('has `processes: set`')
 })

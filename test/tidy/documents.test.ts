@@ -72,7 +72,7 @@ describe('what is listed twice agrees', () => {
 /** Explained once, above the table. */
 const sharedOptions = ['--json', '--data', '--connect', '--credential']
 
-const siteOptions = ['--ssh', '--archive', '--downgrade', '--timeout']
+const siteOptions = ['--ssh', '--archive', '--downgrade', '--accept-risk', '--timeout']
 
 async function leaves(): Promise<Command[]> {
   const program = new Command('ringset')

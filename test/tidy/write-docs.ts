@@ -1,6 +1,7 @@
 // Brings the parts of docs/ that are made from code up to date: `npm run docs`.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { protocolVectors } from '../support/protocol-vectors.ts'
+import { chartSchema, chartSchemaPath } from './chart-schema.ts'
 import { limitsPage } from './limits-page.ts'
 import { pythonErrorCodes, withKinds, withLayers } from './pages.ts'
 
@@ -18,3 +19,4 @@ writeFileSync(
   new URL('../../src/sdk/python/ringset/error_codes.py', import.meta.url),
   pythonErrorCodes()
 )
+writeFileSync(new URL(`../../${chartSchemaPath}`, import.meta.url), chartSchema())

@@ -24,7 +24,19 @@ mqtt: true
 # `entry: { signIn: oidc, oidc: { ... } }`.
 # Users can send files only with a store that all pods share: `files: { s3: { ... } }`.
 # Each user may store 256 MiB of messages, unless it has `limits: { storedBytesPerUser: ... }`.
+# Each pod keeps daily backups on its volume, unless it has `backup: { to: ... }`.
 config: {}
+# Environment variables of ringset, such as HTTPS_PROXY or NODE_EXTRA_CA_CERTS, as in a container.
+extraEnv: []
+
+# Replaces the data of each pod by a backup when the pod starts: see docs/operate/containers.md.
+restore:
+  # A name from `ringset backup list`.
+  backup: ""
+  # A word that is new for each restore.
+  label: ""
+  # For an encrypted backup: the path of the private key in `extraVolumeMounts`.
+  identityFile: ""
 
 storage:
   size: 20Gi
@@ -38,6 +50,10 @@ resources:
 setResources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 2Gi }
+# Of the container that makes the backups.
+backupResources:
+  requests: { cpu: 50m, memory: 256Mi }
+  limits: { memory: 1Gi }
 # No two pods run in the same one of these. Empty turns this off, for a trial on one machine.
 topologyKey: kubernetes.io/hostname
 nodeSelector: {}

@@ -15,15 +15,19 @@ import {
   type ProcessOptions,
   processLayouts
 } from '../../../src/operations/deploy/processes.ts'
+import { generatedSources } from '../../../src/operations/deploy/revisions.ts'
 import { type DataCentre, interleaved } from '../../../src/operations/deploy/sites.ts'
 import { setsMax } from '../../../src/operations/deploy/templates.ts'
+import { mustKeepPromises } from '../../../src/operations/machines/consent.ts'
 import { isThisMachine } from '../../../src/operations/machines/shell.ts'
 import { withProgram } from '../../invocation.ts'
 import { type JsonOptions, matching, wholeNumber, withExample, withJson } from '../../options.ts'
-import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
+import { note, paint, print, printJson, printText, tableLines } from '../../output/terminal.ts'
 import { addInstallCommands } from '../machines/install.ts'
 import { addLaterCommands } from '../machines/later-steps.ts'
+import { promiseLines } from '../machines/promise-lines.ts'
 import {
+  accessTo,
   type CertificateOptions,
   certificateOf,
   hostList,
@@ -31,6 +35,7 @@ import {
   type StoreOptions,
   siteName,
   storeOf,
+  withRisk,
   withStore
 } from '../machines/site-options.ts'
 
@@ -100,12 +105,16 @@ export function configureDeploy(command: Command): void {
     .command('update')
     .description('write the folders of the machines again, after a change of file or secrets')
     .argument('[dir]', 'the folder of `deploy init`', defaultDeployDirectory)
-  withExample(withJson(update), 'ringset deploy update').action(
-    async (directory: string, options: JsonOptions) =>
-      report(await updateDeployment(directory), options, directory)
-  )
+  withExample(withJson(withRisk(update)), 'ringset deploy update').action(refresh)
   addInstallCommands(command)
   addLaterCommands(command)
+}
+
+async function refresh(directory: string, options: JsonOptions & { acceptRisk?: true }) {
+  const site = { ...accessTo(directory, options), acceptsRisk: options.acceptRisk }
+  const sources = generatedSources(directory)
+  await mustKeepPromises(site, sources && { sources, hasData: false })
+  report(await updateDeployment(directory), options, directory)
 }
 
 function list(text: string): string[] {
@@ -198,6 +207,7 @@ function report(deployment: Deployment, { json }: JsonOptions, installWords: str
   }
   const rows = deployment.machines.map(({ nodes, folder }) => [nodes.join(', '), folder])
   for (const line of tableLines(['nodes', 'folder'], rows)) print(line)
+  for (const line of ['', ...promiseLines(deployment.promises)]) printText(line)
   for (const warning of deployment.warnings) note(`${paint('warning', 'yellow')}: ${warning}`)
   print(withProgram(`\nNext: ringset deploy install ${installWords}`))
 }

@@ -4,8 +4,8 @@ import { exitCodes } from '../../failure.ts'
 import {
   type DataOptions,
   type JsonOptions,
-  withData,
   withExample,
+  withFoundData,
   withJson
 } from '../../options.ts'
 import { stopText } from '../../output/stop-text.ts'
@@ -13,7 +13,7 @@ import { print, printJson } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 
 export function configureDown(command: Command): void {
-  withExample(withJson(withData(command)), 'ringset down')
+  withExample(withJson(withFoundData(command)), 'ringset down')
   command.action((options: DataOptions & JsonOptions) => down(options))
 }
 

@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { dataFolder } from '../../../src/config/data-folder.ts'
 import { openCluster } from '../../../src/operations/launch/launch.ts'
+import { checkRepository } from '../../../src/operations/launch/repository-check.ts'
 import type { RunningCluster, StopReport } from '../../../src/operations/launch/running-cluster.ts'
 import {
   isSupervised,
@@ -16,6 +17,7 @@ import {
   type JsonOptions,
   withData,
   withExample,
+  withFoundData,
   withJson,
   withSecrets
 } from '../../options.ts'
@@ -77,7 +79,7 @@ function add(
   work: (cluster: RunningCluster, id: string) => Promise<Outcome>
 ): void {
   const command = parent.command(`${verb} <id>`).description(summary)
-  withExample(withJson(withData(command)), `ringset node ${verb} s1-a`)
+  withExample(withJson(withFoundData(command)), `ringset node ${verb} s1-a`)
   command.action(async (id: string, { data, json }: NodeOptions) => {
     const cluster = openCluster(data)
     try {
@@ -127,6 +129,8 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
   const onRestart = isSupervised() ? restart : undefined
   const node = await runNode({
     config,
+    configFile: options.config,
+    checkRepository: clusterId => checkRepository(options.config, clusterId),
     nodeId: id,
     dataDirectory: options.data,
     secretsDirectory: options.secrets,

@@ -39,6 +39,7 @@ import {
   withCluster,
   withData,
   withExample,
+  withFoundData,
   withJson
 } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
@@ -53,8 +54,11 @@ const reloadWaitMs = 6_000
 
 export function configurePki(command: Command): void {
   withExample(command, 'ringset pki show', 'ringset pki issue backend orders')
-  const add = (usage: string, summary: string, ...examples: string[]): Command =>
-    withExample(withJson(withData(command.command(usage).description(summary))), ...examples)
+  const add = (usage: string, summary: string, ...examples: string[]): Command => {
+    const added = command.command(usage).description(summary)
+    const withFolder = usage === 'init' ? withData : withFoundData
+    return withExample(withJson(withFolder(added)), ...examples)
+  }
   const days = wholeTime('d', 1, 3_650)
 
   add('init', 'create the authority and the cluster secret', 'ringset pki init -c cluster.yaml')

@@ -9,8 +9,8 @@ import { withProgram } from '../../invocation.ts'
 import {
   type DataOptions,
   type JsonOptions,
-  withData,
   withExample,
+  withFoundData,
   withJson
 } from '../../options.ts'
 import { note, paint, print, printJson } from '../../output/terminal.ts'
@@ -35,7 +35,7 @@ export function configureRelay(command: Command): void {
     .option('--out <dir>', 'the folder to write (default: relays/ID in the data folder)')
     .option('--certificate <file>', 'public certificate for the host of the relay')
     .option('--key <file>', 'private key of that certificate')
-  withExample(withJson(withData(init)), example).action(writeFolder)
+  withExample(withJson(withFoundData(init)), example).action(writeFolder)
   const run = command
     .command('run')
     .description('run a relay in the foreground; the log goes to stdout')

@@ -1,12 +1,14 @@
 import type { Command } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
+import { RingsetError } from '../../../src/base/errors.ts'
 import { loadConfig } from '../../../src/config/config.ts'
+import { openRequest } from '../../../src/operations/machines/machines.ts'
 import { FileMove } from '../../../src/operations/machines/move-files.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { print, printJson } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
 import { type ChangeOptions, change, withChange } from './machine.ts'
-import { withStore } from './site-options.ts'
+import { storeOf, withStore } from './site-options.ts'
 
 interface CopyOptions extends ClusterOptions {
   readonly config: string
@@ -19,9 +21,12 @@ export function configureFiles(command: Command): void {
   const move = command
     .command('move')
     .description('move the files of a deployment from their folder to another store')
-  withChange(withStore(move), example).action((options: ChangeOptions) =>
-    change('files move', { add: [], remove: [] }, options)
-  )
+  withChange(withStore(move), example).action((options: ChangeOptions) => {
+    if (storeOf(options) === undefined && openRequest(options.data)?.store === undefined) {
+      throw new RingsetError('USAGE', 'name the new store with --seaweedfs, --s3 or --files-folder')
+    }
+    return change('files move', { add: [], remove: [] }, options)
+  })
   const copy = command
     .command('copy')
     .description(

@@ -5,16 +5,18 @@ import { renewCertificate } from '../../../src/operations/deploy/acme.ts'
 import { readDeployment } from '../../../src/operations/deploy/deploy.ts'
 import { hostsOf } from '../../../src/operations/deploy/deploy-folder.ts'
 import { publicReach } from '../../../src/operations/doctor/public-checks.ts'
-import { awaitNodes, installAll, prepareInstall } from '../../../src/operations/machines/install.ts'
-import { type Site, withNodes } from '../../../src/operations/machines/site.ts'
 import {
-  archiveFor,
-  changeLines,
-  mustKeepData,
-  survey
-} from '../../../src/operations/machines/survey.ts'
+  awaitNodes,
+  installAll,
+  mustBeSafe,
+  prepareInstall
+} from '../../../src/operations/machines/install.ts'
+import { type Site, withNodes } from '../../../src/operations/machines/site.ts'
+import { replicate } from '../../../src/operations/machines/store.ts'
+import { archiveFor, changeLines, survey } from '../../../src/operations/machines/survey.ts'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'
-import { print, printJson } from '../../output/terminal.ts'
+import { print, printJson, printText } from '../../output/terminal.ts'
+import { promiseLines } from './promise-lines.ts'
 import { atSite, hostList, type SiteOptions, withSite } from './site-options.ts'
 
 interface InstallOptions extends SiteOptions {
@@ -58,7 +60,11 @@ async function run(
   if (hostsOf(readDeployment(site.directory).config).every(host => without.includes(host))) {
     throw new RingsetError('USAGE', '--without leaves no machine')
   }
-  const prepared = await prepareInstall(site, without, mustKeepData)
+  const prepared = await prepareInstall(
+    { ...site, acceptsRisk: site.acceptsRisk || dryRun },
+    without,
+    mustBeSafe
+  )
   if (dryRun) {
     return json
       ? printJson({ changes: changeLines(site, prepared.surveys) })
@@ -66,6 +72,8 @@ async function run(
   }
   const deployment = await installAll(site, prepared, true)
   await awaitNodes(site, without)
+  const { seaweedfs } = readDeployment(site.directory).setup
+  if (seaweedfs?.every(host => !without.includes(host))) await replicate(site, seaweedfs)
   const { findings } = await withNodes(site, without, async control =>
     publicReach(await control.sample())
   )
@@ -80,6 +88,7 @@ async function run(
     invitation && `${new URL(deployment.publicUrl).origin}/#invitation=${invitation.code}`
   if (json) return printJson({ ...deployment, link })
   deployment.warnings.forEach(site.onWarning)
+  promiseLines(deployment.promises).forEach(printText)
   print(`The cluster runs at ${deployment.publicUrl}.`)
   if (link) print(`Open this link to choose the password of ${admin}:\n${link}`)
   else print('Nodes that ran before use a changed configuration or program after `ringset roll`.')
@@ -96,7 +105,7 @@ export function bringArchive(directory: string, options: SiteOptions): Promise<v
       site.onWarning(`the machines keep their program: ${error.message}`)
     })
     if (!first?.config) return
-    const prepared = await prepareInstall({ ...site, onProgress: () => {} }, [], mustKeepData)
+    const prepared = await prepareInstall({ ...site, onProgress: () => {} }, [], mustBeSafe)
     if (!prepared.surveys.some(found => archiveFor(site, found))) return
     changeLines(site, prepared.surveys).forEach(site.onProgress)
     await installAll(site, prepared, false)

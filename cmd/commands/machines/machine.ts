@@ -4,11 +4,12 @@ import {
   type Change,
   mustBeCurrent,
   openChange,
+  removedReplicas,
   runChange
 } from '../../../src/operations/machines/machines.ts'
 import type { Request } from '../../../src/operations/machines/plan.ts'
 import { withExample } from '../../options.ts'
-import { note, print, printJson } from '../../output/terminal.ts'
+import { note, paint, print, printJson } from '../../output/terminal.ts'
 import {
   atSite,
   hostList,
@@ -56,6 +57,12 @@ export function configureMachine(command: Command): void {
     (remove: string[], options: ChangeOptions) =>
       change(`machine remove ${remove}`, { add: [], remove }, options)
   )
+  const spreading = command
+    .command('rebalance')
+    .description('spread the replicas and the store for files over the sites')
+  withChange(spreading, 'ringset machine rebalance').action((options: ChangeOptions) =>
+    change('machine rebalance', { add: [], remove: [] }, options)
+  )
 }
 
 export function withChange(command: Command, example: string): Command {
@@ -79,8 +86,17 @@ export function change(words: string, hosts: Request, options: ChangeOptions): P
   const place = data === defaultDeployDirectory ? '' : ` --data ${data}`
   return atSite(data, options, async site => {
     await mustBeCurrent(site, request)
-    const open = await openChange(data, request, `ringset ${words}${where}${place}`, abandon)
+    const absent = await removedReplicas(site, request.remove)
+    const open = await openChange(
+      data,
+      request,
+      `ringset ${words}${where}${place}`,
+      abandon,
+      absent
+    )
     const steps = open.steps.map(({ text }) => text)
+    const { weakened = [] } = open
+    if (steps.length === 0 && !json) return print('There is nothing to move.')
     if (!json) planLines(open).forEach(print)
     if (yes) {
       await runChange(site, open, i => {
@@ -92,7 +108,8 @@ export function change(words: string, hosts: Request, options: ChangeOptions): P
         hosts: open.hosts,
         steps,
         done: yes ? steps.length : open.done,
-        notes: open.notes
+        notes: open.notes,
+        weakened
       })
     else if (yes)
       [
@@ -101,11 +118,22 @@ export function change(words: string, hosts: Request, options: ChangeOptions): P
           : `Done. The machines are ${open.hosts.join(', ')}.`,
         ...open.notes.filter(text => !text.startsWith('First'))
       ].forEach(print)
-    else print('Nothing was changed. Add --yes to do it.')
+    else
+      print(
+        `Nothing was changed. Add --yes${weakened.length > 0 ? ' --accept-risk' : ''} to do it.`
+      )
   })
 }
 
-function planLines({ steps, done, notes }: Change): string[] {
+function planLines({ steps, done, notes, weakened = [] }: Change): string[] {
   const lines = steps.map(({ text }, i) => `${i + 1}. ${text}${i < done ? ' (done)' : ''}`)
-  return [...lines, '', ...notes, 'After an interruption or an error, repeat the command.', '']
+  const risks = weakened.map(text => paint(`This weakens a promise: ${text}.`, 'yellow'))
+  return [
+    ...lines,
+    '',
+    ...risks,
+    ...notes,
+    'After an interruption or an error, repeat the command.',
+    ''
+  ]
 }

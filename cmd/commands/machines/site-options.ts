@@ -17,6 +17,7 @@ export interface SiteOptions extends JsonOptions {
   readonly ssh?: string
   readonly archive?: string
   readonly downgrade?: true
+  readonly acceptRisk?: true
   readonly timeout: number
 }
 
@@ -97,8 +98,12 @@ export function withSsh(command: Command): Command {
   return command.addOption(ssh.env('RINGSET_SSH'))
 }
 
+export function withRisk(command: Command): Command {
+  return command.option('--accept-risk', 'consent to a change that weakens a promise')
+}
+
 export function withProgramChoice(command: Command): Command {
-  return withSsh(command)
+  return withRisk(withSsh(command))
     .option('--archive <file>', 'the program for the machines (default: the archive that runs)')
     .option('--downgrade', 'also replace a newer version')
 }
@@ -133,6 +138,7 @@ export function atSite<T>(
   const site = {
     ...accessTo(directory, options),
     mayDowngrade: options.downgrade ?? false,
+    acceptsRisk: options.acceptRisk,
     timeoutMs: options.timeout * 1_000
   }
   return withRollLock(dataFolder(directory), () =>

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { pause } from '../../../src/base/wait.ts'
+import { installed } from '../../../src/config/data-folder.ts'
 import { autoscale, watermarks } from '../../../src/config/schema/tuning-schema.ts'
 import type { Advice, ScaleSettings } from '../../../src/operations/autoscale/advice.ts'
 import { applyStep, needsCommand } from '../../../src/operations/autoscale/apply-step.ts'
@@ -12,7 +13,7 @@ import { SettingsOperator } from '../../../src/operations/operators/settings-ope
 import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
 import { ClusterHistory, historyStepMs } from '../../../src/services/control/history.ts'
 import { failureText } from '../../../src/services/foundation/audit/audit-log.ts'
-import { type JsonOptions, withData, withExample, withJson } from '../../options.ts'
+import { type JsonOptions, withExample, withFoundData, withJson } from '../../options.ts'
 import { clean, note, print } from '../../output/terminal.ts'
 import { type SetTargetOptions, withSetTarget } from '../../set-target.ts'
 import { StopSignals } from '../../stop-signals.ts'
@@ -31,9 +32,10 @@ export function configureAutoscale(command: Command): void {
     .option('--command <command>', 'shell command that provides and removes nodes and machines')
     .option('-c, --config <file>', 'configuration file, for a cluster that `up` did not start')
     .option('--credential <file>', 'credential file for --config (default: the one in --data)')
-  withExample(withJson(withData(command)), 'ringset autoscale', 'ringset autoscale --apply')
+  withExample(withJson(withFoundData(command)), 'ringset autoscale', 'ringset autoscale --apply')
   command.action((options: Options) => {
-    const deployed = join(options.data, 'cluster.yaml')
+    const deployed =
+      options.data === installed.data ? installed.config : join(options.data, 'cluster.yaml')
     return new Autoscaler(existsSync(deployed) ? { config: deployed, ...options } : options).run()
   })
 }

@@ -1,8 +1,20 @@
+import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { dataFolder } from '../../../src/config/data-folder.ts'
 import { clientPorts } from '../../../src/config/node-ports.ts'
-import { bringSet, newSetOf, planSet } from '../../../src/operations/launch/set-change.ts'
+import { pathsOf } from '../../../src/operations/deploy/deploy-folder.ts'
+import {
+  bringSet,
+  chooseSetId,
+  forgetSetId,
+  newSetOf,
+  planSet,
+  type SetTarget
+} from '../../../src/operations/launch/set-change.ts'
 import type { SetLayout } from '../../../src/operations/launch/set-layout.ts'
+import type { DeployedSets } from '../../../src/operations/machines/deployed-sets.ts'
+import type { Change as MachineChange } from '../../../src/operations/machines/machines.ts'
 import { SetOperator } from '../../../src/operations/operators/set-operator.ts'
 import type { MovePace, PlannedMove } from '../../../src/operations/operators/slot-operator.ts'
 import { secondsSince } from '../../../src/operations/operators/transfer-operator.ts'
@@ -17,18 +29,18 @@ import {
   type JsonOptions,
   matching,
   wholeNumber,
-  withData,
   withExample,
-  withJson,
+  withFoundData,
   withPace
 } from '../../options.ts'
 import { planLines, progressText } from '../../output/plan-lines.ts'
 import { withProgress } from '../../output/progress-line.ts'
 import { clean, print, printJson } from '../../output/terminal.ts'
 import { type RecoverOptions, recoverSet } from '../../recover-set.ts'
-import { type SetTargetOptions, withSetTarget } from '../../set-target.ts'
+import { type SetTargetOptions, withFile, withSetTarget } from '../../set-target.ts'
+import { atSite, type SiteOptions, withSite } from '../machines/site-options.ts'
 
-interface SetOptions extends SetTargetOptions, JsonOptions, MovePace {
+interface SetOptions extends SetTargetOptions, SiteOptions, MovePace {
   readonly dryRun?: true
 }
 interface AddOptions extends SetOptions {
@@ -54,9 +66,7 @@ export function configureSet(command: Command): void {
   withPace(add)
   withDryRun(add)
   finish(add, 'ringset set add', 'ringset set add s3 --weight 2 --dry-run')
-  add.action((id: string | undefined, options: AddOptions) =>
-    run(options, scene => addSet(scene, id, options))
-  )
+  add.action(runAdd)
   const remove = command
     .command('remove')
     .argument('<id>', 'name of the set', setId)
@@ -84,7 +94,7 @@ export function configureSet(command: Command): void {
     )
   withPace(recover)
   finish(recover, 'ringset set recover s2', 'ringset set recover s2 --from 3 --accept-loss')
-  recover.action((id: string, options: RecoverOptions & SetTargetOptions & MovePace) =>
+  recover.action((id: string, options: RecoverOptions & SetOptions) =>
     run(options, scene => recoverSet(scene, id, options))
   )
 }
@@ -97,15 +107,39 @@ function finish(command: Command, ...examples: readonly string[]): void {
   command
     .option('-c, --config <file>', 'configuration file, for a cluster that `up` did not start')
     .option('--credential <file>', 'credential file for -c (default: the one in --data)')
-  withExample(withJson(withData(command)), ...examples)
+  withExample(withSite(withFoundData(command)), ...examples)
 }
 
+type Change = (scene: SetScene) => Promise<void>
+type Reach = <T>(work: (target: SetTarget) => Promise<T>) => Promise<T>
+
+/** @param prepare runs before `change`, on a deployment only. False: the command is complete. */
 async function run(
-  options: SetTargetOptions & MovePace,
-  change: (scene: SetScene) => Promise<void>
+  options: SetOptions,
+  change: Change,
+  prepare?: (deployed: DeployedSets, reach: Reach) => Promise<boolean>
+): Promise<void> {
+  const { data, config } = options
+  if (config !== undefined || !existsSync(dataFolder(data).connectFile)) {
+    return await runScene(options, work => withSetTarget(options, work), undefined, change)
+  }
+  const { DeployedSets } = await import('../../../src/operations/machines/deployed-sets.ts')
+  await atSite(data, options, async site => {
+    const deployed = new DeployedSets(site)
+    // Each connection is to the nodes that the file has at that time.
+    const reach: Reach = work => withFile(options, pathsOf(data).config, work)
+    if ((await prepare?.(deployed, reach)) ?? true) await runScene(options, reach, deployed, change)
+  })
+}
+
+async function runScene(
+  options: MovePace,
+  reach: Reach,
+  deployed: DeployedSets | undefined,
+  change: Change
 ): Promise<void> {
   await withProgress('Ctrl-C stops; the same command continues later', (line, signal) =>
-    withSetTarget(options, async target => {
+    reach(async target => {
       const operator = new SetOperator(target.control)
       const slowOperator = new SetOperator(target.control, longTimeoutMs)
       const work = {
@@ -116,21 +150,48 @@ async function run(
           line.show(progressText(progress)),
         onWait: (text: string) => line.show(clean(text))
       }
-      await change({ target, operator, slowOperator, work, endProgress: () => line.end() })
+      const endProgress = () => line.end()
+      await change({ target, deployed, operator, slowOperator, work, endProgress })
     })
   )
 }
+
+/** On a deployment, it first installs the nodes of the set. */
+function runAdd(asked: string | undefined, options: AddOptions): Promise<void> {
+  if (options.rebalance === false && (options.atOnce ?? options.perSecond) !== undefined) {
+    const text = '--no-rebalance cannot be combined with --at-once or --per-second'
+    throw new RingsetError('USAGE', text)
+  }
+  let id = asked
+  const install = (deployed: DeployedSets, reach: Reach) =>
+    reach(async ({ control }) => {
+      const operator = new SetOperator(control)
+      id ??= await deployed.nextId(operator)
+      const change = await deployed.planAddition(id, options.weight)
+      if (change === undefined) return true
+      await operator.mustBeFree(id)
+      if (options.dryRun) {
+        const weight = options.weight ?? 1
+        const set = { id, zone: 'default', weight, routers: [] }
+        const moves = options.rebalance === false ? [] : await operator.planFill(id, set)
+        showAddPlan({ id, weight, layout: undefined, moves, steps: stepsOf(change) }, options)
+        return false
+      }
+      if (asked === undefined) chooseSetId(dataFolder(options.data), id)
+      await deployed.run(change)
+      return true
+    })
+  return run(options, scene => addSet(scene, id, options), install)
+}
+
+const stepsOf = (change: MachineChange | undefined): string[] | undefined =>
+  change?.steps.map(({ text }) => text)
 
 async function addSet(
   scene: SetScene,
   asked: string | undefined,
   options: AddOptions
 ): Promise<void> {
-  const paced = options.atOnce ?? options.perSecond
-  if (options.rebalance === false && paced !== undefined) {
-    const text = '--no-rebalance cannot be combined with --at-once or --per-second'
-    throw new RingsetError('USAGE', text)
-  }
   const { target, operator, slowOperator, work } = scene
   const startMs = performance.now()
   const plan = await planSet(target, operator, asked, options.weight)
@@ -151,6 +212,8 @@ async function addSet(
     return
   }
   const carried = await bringSet(target, slowOperator, plan, work, options.rebalance)
+  const isComplete = carried.moved === carried.total && !work.signal.aborted
+  if (isComplete && scene.deployed) forgetSetId(dataFolder(options.data), id)
   const report = { set: id, ...carried, seconds: secondsSince(startMs) }
   scene.endProgress()
   if (options.json) printJson(report)
@@ -170,19 +233,22 @@ function asNewSet({ set, nodes }: SetLayout) {
 }
 
 async function removeSet(scene: SetScene, id: string, options: SetOptions): Promise<void> {
-  const { target, operator, slowOperator, work } = scene
+  const { target, deployed, operator, slowOperator, work } = scene
   const startMs = performance.now()
   const known = (await operator.table()).sets.some(set => set.id === id)
-  const leftOver = target.local?.config.sets.some(set => set.id === id) ?? false
+  const leftOver = deployed?.has(id) ?? target.local?.config.sets.some(set => set.id === id)
   const moves = known || !leftOver ? await operator.planDrain(id) : []
+  const change = await deployed?.planRemoval(id)
   if (options.dryRun) {
-    showRemovePlan({ id, moves, nodes: nodesToStop(scene, id) }, options)
+    showRemovePlan({ id, moves, nodes: nodesToStop(scene, id), steps: stepsOf(change) }, options)
     return
   }
   const carried = known ? await slowOperator.drain(id, work) : undefined
   const again = `ringset set remove ${id}`
   const folders = 'their folders are no longer needed'
-  await leaveCluster(scene, id, { startMs, again, carried, folders }, options)
+  const uninstall = change && (() => deployed!.run(change))
+  await leaveCluster(scene, id, { startMs, again, carried, folders, uninstall }, options)
+  if (deployed) forgetSetId(dataFolder(options.data), id)
 }
 
 interface AddPlan {
@@ -190,14 +256,17 @@ interface AddPlan {
   readonly weight: number
   readonly layout: SetLayout | undefined
   readonly moves: readonly PlannedMove[]
+  /** On the machines of a deployment. */
+  readonly steps?: readonly string[] | undefined
 }
 
-function showAddPlan({ id, weight, layout, moves }: AddPlan, { json }: JsonOptions): void {
+function showAddPlan({ id, weight, layout, moves, steps }: AddPlan, { json }: JsonOptions): void {
   if (json) {
-    printJson({ set: id, weight, nodes: layout?.nodes ?? [], moves })
+    printJson({ set: id, weight, nodes: layout?.nodes ?? [], moves, steps })
     return
   }
   print(`set ${id}, weight ${weight}`)
+  steps?.forEach(print)
   for (const { id: node, zone, peerPort, controlPort, roles } of layout?.nodes ?? []) {
     const texts = roles.map(role => {
       if (role.role === 'router') return `router ${role.replica}`
@@ -216,14 +285,16 @@ interface RemovePlan {
   readonly id: string
   readonly moves: readonly PlannedMove[]
   readonly nodes: readonly string[]
+  readonly steps: readonly string[] | undefined
 }
 
-function showRemovePlan({ id, moves, nodes }: RemovePlan, { json }: JsonOptions): void {
+function showRemovePlan({ id, moves, nodes, steps }: RemovePlan, { json }: JsonOptions): void {
   if (json) {
-    printJson({ set: id, nodes, moves })
+    printJson({ set: id, nodes, moves, steps })
     return
   }
   for (const line of planLines(moves)) print(line)
+  for (const step of steps ?? []) print(`then ${step}`)
   if (nodes.length > 0)
     print(`then set ${id} is removed and these nodes are stopped: ${nodes.join(', ')}`)
 }

@@ -24,8 +24,8 @@ import {
   type TargetOptions,
   wholeNumber,
   withCluster,
-  withData,
   withExample,
+  withFoundData,
   withJson,
   withRate
 } from '../../options.ts'
@@ -111,7 +111,7 @@ function configureUndo(command: Command): void {
   command.description(
     'Undoes the changes that a killed drill with --attach has left in the cluster: starts nodes, ends drains of gateways, moves slots back, and erases its users.'
   )
-  withExample(withJson(withData(command)), 'ringset chaos undo')
+  withExample(withJson(withFoundData(command)), 'ringset chaos undo')
   command.action(async ({ data, json }: DataOptions & JsonOptions) => {
     const left = await undoDrill(data)
     if (json) printJson({ scenario: left?.scenario ?? null, undone: left?.changes ?? [] })

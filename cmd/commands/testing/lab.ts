@@ -1,10 +1,10 @@
 import type { Command } from 'commander'
 import { runLab } from '../../../src/console/lab/lab.ts'
-import { type DataOptions, withData, withExample } from '../../options.ts'
+import { type DataOptions, withExample, withFoundData } from '../../options.ts'
 import { StopSignals } from '../../stop-signals.ts'
 
 export function configureLab(command: Command): void {
-  withExample(withData(command), 'ringset lab')
+  withExample(withFoundData(command), 'ringset lab')
   command.action(async ({ data }: DataOptions) => {
     // Test users may still wait for a cluster that has stopped. The delay lets an error be printed.
     const exitSoon = () => setTimeout(() => process.exit(), 100).unref()

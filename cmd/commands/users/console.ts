@@ -2,38 +2,32 @@ import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { consoleSecret } from '../../../src/net/clients/token.ts'
-import { openCluster } from '../../../src/operations/launch/launch.ts'
+import { isLaunched, openCluster } from '../../../src/operations/launch/launch.ts'
 import type { RunningCluster } from '../../../src/operations/launch/running-cluster.ts'
 import { type ClusterStatus, clusterStatus } from '../../../src/services/control/cluster-status.ts'
-import {
-  type DataOptions,
-  type JsonOptions,
-  withData,
-  withExample,
-  withJson
-} from '../../options.ts'
+import { type ClusterOptions, withCluster } from '../../options.ts'
 import { webAddresses } from '../../output/status-lines.ts'
 import { print, printJson } from '../../output/terminal.ts'
+import { sampleOf, withControl } from '../../target.ts'
 
 export function configureConsole(command: Command): void {
-  withExample(withJson(withData(command)), 'ringset console')
-  command.action(async ({ data, json }: DataOptions & JsonOptions) => {
-    const cluster = openCluster(data)
-    const sample = await cluster.control.sample().finally(() => cluster.close())
-    const links = consoleLinks(cluster, clusterStatus(sample))
+  withCluster(command, 'ringset console')
+  command.action(async (options: ClusterOptions) => {
+    const { data, connect, json } = options
+    const status = clusterStatus(await withControl(options, sampleOf))
+    const local = connect === undefined && isLaunched(data) ? openCluster(data) : undefined
+    local?.close()
+    const links = consoleLinks(local, status)
     if (links.length === 0) throw new RingsetError('NO_ENTRY_POINT', 'no node serves the console')
     if (json) printJson({ links })
     else for (const link of links) print(link)
   })
 }
 
-/** In demo mode, they contain the secret of the console. */
-export function consoleLinks(
-  { config, dataDirectory }: RunningCluster,
-  status: ClusterStatus
-): string[] {
+/** In demo mode, those of a cluster of `up` contain the secret of the console. */
+export function consoleLinks(local: RunningCluster | undefined, status: ClusterStatus): string[] {
   if (!status.entries.some(entry => entry.console)) return []
-  const isDemo = config.entry.signIn === 'demo'
-  const fragment = isDemo ? `#secret=${consoleSecret(readSecrets(dataDirectory).secret)}` : ''
+  const isDemo = local?.config.entry.signIn === 'demo'
+  const fragment = isDemo ? `#secret=${consoleSecret(readSecrets(local.dataDirectory).secret)}` : ''
   return webAddresses(status).map(url => `${url.replace(/\/$/, '')}/console/${fragment}`)
 }

@@ -1,6 +1,6 @@
 import { bech32 } from '@scure/base'
 import { z } from 'zod'
-import { count, file, line, listOf, text } from './fields.ts'
+import { count, file, line, listOf, text, yesOrNo } from './fields.ts'
 
 const kept = (initial: number, period: string) =>
   count({
@@ -21,6 +21,11 @@ export const backup = z.strictObject({
     about:
       'The repository of [scheduled backups](../operate/backup.md#scheduled-backups): the absolute path of a folder, or the address of an S3 bucket, such as `https://s3.example.com/bucket/prefix`.',
     tradeOff: 'A repository on the machines of the cluster is lost with them.'
+  }),
+  isOffMachine: yesOrNo(false, {
+    about:
+      'States that the repository survives the loss of all machines, where ringset [cannot see that](../operate/promises.md#backups): on a separate volume, or because you copy it elsewhere.',
+    tradeOff: '`ringset doctor` no longer warns, and cannot check your statement.'
   }),
   region: text('us-east-1', 64, {
     about: 'Region of the bucket.',

@@ -14,8 +14,8 @@ import {
 } from '../../operations/operators/settings-operator.ts'
 import { operatorRecords, webhookOwner } from '../../protocol/records/operator-records.ts'
 import type { SettingsAction } from '../api/orders.ts'
-import { withoutSecrets } from '../overview.ts'
 import type { Of, Preparation, Scene } from '../scene.ts'
+import { withoutSecrets } from '../without-secrets.ts'
 
 export type Webhook = ClusterConfig['events']['webhooks'][number]
 

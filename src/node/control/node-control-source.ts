@@ -7,6 +7,7 @@ import {
   changeOf,
   memberChanges
 } from '../../services/control/control-source.ts'
+import type { Database } from '../../storage/database.ts'
 import { archiveCalls } from '../backup/archive-calls.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
 import { fileCalls } from '../backup/file-calls.ts'
@@ -18,6 +19,7 @@ import type { NodeRoles } from '../roles.ts'
 import type { EventExports } from '../services/event-exports.ts'
 import { measureSettings } from './deleting-settings.ts'
 import { DrainHandler } from './drain-handler.ts'
+import { eraseReplica } from './erase-replica.ts'
 import { eventCalls } from './event-calls.ts'
 import { explainGateways } from './explain-gateways.ts'
 import { GroupOperator } from './group-operator.ts'
@@ -35,13 +37,14 @@ interface NodeServices {
   readonly backups: BackupHandler
   readonly exports: EventExports
   readonly history: History
+  readonly database: Database
 }
 
 /** The implementation of the control interface of this node. */
 export function nodeControlSource(
   parts: NodeParts,
   roles: NodeRoles,
-  { routes, backups, exports, history }: NodeServices,
+  { routes, backups, exports, history, database }: NodeServices,
   meter: ProcessMeter,
   steering: Steering
 ): ControlSource {
@@ -54,6 +57,8 @@ export function nodeControlSource(
     ...backups.calls,
     ...fileCalls(parts, routes),
     status: async () => report.status(),
+    checkPromises: () => parts.promises.checkNow().then(() => ({})),
+    eraseReplica: ({ set }) => eraseReplica(parts, database, set).then(() => ({})),
     sight: () => report.sight(),
     readHistory: async ({ afterMs }) => ({
       points: history.after(afterMs),

@@ -1,6 +1,7 @@
 import { hostPort } from '../../base/host-port.ts'
 import { version } from '../../base/version.ts'
 import { clientPorts, entriesOf, relayAddresses } from '../../config/node-ports.ts'
+import { homeZoneOf } from '../../config/rules/zone-rules.ts'
 import { peekTable } from '../../protocol/table/table-codec.ts'
 import type { RaftStatus } from '../../raft/raft-api.ts'
 import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
@@ -71,7 +72,8 @@ export class NodeReport {
       tableHash: view.contentHash,
       secretIds: this.#parts.secrets.secretIds(),
       authorityIds: this.#parts.secrets.authorityIds(),
-      shortages: this.#parts.shortages.check()
+      shortages: this.#parts.shortages.check(),
+      ...this.#parts.promises.report()
     }
   }
 
@@ -81,6 +83,7 @@ export class NodeReport {
       const { slots, leaving, routeEpoch, users, sessions, messages, outboxes } = role.status()
       return {
         set: setId,
+        home: homeZoneOf(this.#parts.config, setId) ?? '',
         raft: replicaStatus(replica, role.listed()),
         slots,
         users,

@@ -1,5 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '../../base/errors.ts'
+import { changedFields, idleChanges } from '../../config/promises/configuration.ts'
+import { isDeployment } from '../../config/promises/promises.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
 import {
   checkSettable,
   settableFields,
@@ -73,11 +76,34 @@ export class SettingsHandler {
     // During an upgrade, a newer leader may have set fields that this one does not know.
     const known = values.filter(({ name }) => settableFields.includes(name))
     const next = withOverrides(this.#parts.settings.file, known)
+    mustTakeEffect(this.#parts, next)
     if (!request.confirmed) refuseDeletion(this.#parts.settings.config, next)
     const atMs = Math.max(0, Math.round(this.#parts.clock.wallMs()))
     await this.#store.write({ version, values, atMs, comment })
     return { version, changed: true }
   }
+}
+
+/** The nginx of a deployment has these limits from the file, and would still apply them. */
+const proxyLimits = ['limits.connectionsPerAddress', 'presence.heartbeatMaxMs']
+
+/** Throws SETTING_INVALID for a change that would have no effect. */
+function mustTakeEffect({ settings, keeper }: NodeParts, next: ClusterConfig): void {
+  const { config, file } = settings
+  const faults = idleChanges(config, next, keeper.view().table)
+  for (const name of isDeployment(file) ? changedFields(config, next) : []) {
+    if (name === 'entry.publicUrl' && next.entry.publicUrl !== file.entry.publicUrl) {
+      faults.push(
+        'the proxy and its certificate depend on `entry.publicUrl`: use `ringset deploy domain`'
+      )
+    } else if (
+      proxyLimits.includes(name) &&
+      Number(valueIn(next, name)) > Number(valueIn(file, name))
+    ) {
+      faults.push(`the proxy keeps the lower \`${name}\` of the configuration file: raise it there`)
+    }
+  }
+  if (faults.length > 0) throw new RingsetError('SETTING_INVALID', faults.join('; '))
 }
 
 function valuesOf(version: number, history: readonly SettingsRevision[]): readonly Setting[] {

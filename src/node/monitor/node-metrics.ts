@@ -32,6 +32,7 @@ export function nodeMetrics(
   addProcess(out)
   addHost(out, parts)
   addShortages(out, parts)
+  if (roles !== undefined) addPromises(out, parts)
   if (roles !== undefined) addRoles(out, roles, table)
   for (const [sink, { events, failures }] of exports?.records ?? []) {
     out.counter('sink_delivered_events_total', events, { sink })
@@ -69,6 +70,14 @@ function addShortages(out: Exposition, { shortages }: NodeParts): void {
     if (resource === 'link') out.gauge('slow_link_bytes_per_second', figure, { peer })
     else if (resource === 'processor') out.gauge('starved_process_lag_ms', figure)
     else out.gauge(isHung ? 'hung_disk_write_ms' : 'slow_disk_write_ms', figure)
+  }
+}
+
+function addPromises(out: Exposition, { promises }: NodeParts): void {
+  const verdicts = promises.report().promises
+  for (const promise of new Set(verdicts.map(verdict => verdict.promise))) {
+    const isBroken = verdicts.some(one => one.promise === promise && one.level === 'fail')
+    out.gauge('promise_broken', isBroken, { promise })
   }
 }
 

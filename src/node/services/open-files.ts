@@ -16,6 +16,7 @@ export function openFiles(parts: NodeParts, routes: RouteHandler): Files {
     ...parts,
     tokenKeys: parts.secrets.tokenKeys,
     records: routes.records,
+    mustAcceptUploads: () => parts.promises.store.mustAcceptUploads(),
     someFiles: () => someFiles(parts, routes),
     table: () => parts.keeper.view().table,
     onTakenOver: knownEpoch => reportTakeover(parts, knownEpoch),

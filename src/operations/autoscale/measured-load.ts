@@ -57,7 +57,7 @@ export function advise(sample: ClusterSample, history: Figures, settings: ScaleS
 }
 
 function obstacleOf(sample: ClusterSample, status: ClusterStatus): string | undefined {
-  const [problem] = attentionOf(sample).problems
+  const [problem] = attentionOf(sample, []).problems
   if (problem !== undefined || sample.table === undefined)
     return `the cluster is degraded: ${problem}`
   if (status.mode !== 'production') return 'the cluster is not in production'

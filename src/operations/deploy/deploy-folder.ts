@@ -50,8 +50,12 @@ export type Setup = z.infer<typeof setupSchema>
 /** Throws CONFIG_INVALID. */
 export function readSetup(directory: string): Setup {
   const path = pathsOf(directory).setup
-  const rules = { schema: setupSchema, violations: () => [] }
-  return accepted(path, checkYaml<Setup>(textOf(path) ?? '{}', rules))
+  return parseSetup(textOf(path) ?? '{}', path)
+}
+
+/** Throws CONFIG_INVALID. @param path for messages. */
+export function parseSetup(text: string, path = 'setup.yaml'): Setup {
+  return accepted(path, checkYaml<Setup>(text, { schema: setupSchema, violations: () => [] }))
 }
 
 export function changeSetup(directory: string, change: Setup): void {

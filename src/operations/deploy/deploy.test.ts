@@ -66,11 +66,10 @@ it('an update follows the configuration and keeps the secrets; a second init is 
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const read = (...names: string[]) => readFileSync(join(directory, ...names), 'utf8')
   const options = { ...layoutOf(3), directory }
-  const { warnings } = await initDeployment(options)
-  expect(warnings).toEqual([
-    expect.stringContaining('trial-ca.pem'),
-    expect.stringContaining('files.s3')
-  ])
+  const { warnings, promises } = await initDeployment(options)
+  expect(warnings).toEqual([expect.stringContaining('trial-ca.pem')])
+  expect(promises.map(({ level }) => level)).toEqual(['ok', 'warn', 'warn'])
+  expect(promises[1]!.text).toContain('files.s3')
   const secret = read('secret')
   await expect(initDeployment(options)).rejects.toMatchObject({ code: 'USAGE' })
 

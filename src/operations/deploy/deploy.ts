@@ -8,8 +8,8 @@ import { hostPort, isLoopback } from '../../base/host-port.ts'
 import { silentLog } from '../../base/ports.ts'
 import { describeProblem, readYaml } from '../../config/checked-yaml.ts'
 import { checkConfigText } from '../../config/config.ts'
-import { fileWarnings } from '../../config/rules/file-rules.ts'
-import { hasSites, twoSitesWarning, zoneWarnings } from '../../config/rules/zone-rules.ts'
+import { plannedVerdicts, type Verdict } from '../../config/promises/promises.ts'
+import { twoSitesWarning } from '../../config/rules/zone-rules.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import { readCredential } from '../../config/secrets.ts'
 import { Certificate, type CertificateFiles } from '../../net/certificate.ts'
@@ -57,6 +57,8 @@ export interface InitOptions extends Omit<Layout, 'proxies'> {
 export interface Deployment {
   readonly publicUrl: string
   readonly machines: readonly { host: string; nodes: string[]; folder: string }[]
+  /** What the configuration promises. */
+  readonly promises: readonly Verdict[]
   readonly warnings: readonly string[]
 }
 
@@ -130,10 +132,10 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
       ...proxy,
       ...serviceFiles(config, setup, host, proxy['proxy/nginx.conf']),
       ...(await nodeCredentials(pki, nodes)),
-      ...(setup.seaweedfs && (await storeFiles(directory, setup.seaweedfs, host))),
+      ...(setup.seaweedfs && (await storeFiles(directory, config, setup.seaweedfs, host))),
       ...(setup.coturn && turnFiles(directory, publicUrl, host)),
       // These need systemd.
-      ...(acme || setup.seaweedfs || setup.coturn ? {} : containerFiles(config, nodes))
+      ...(acme || setup.seaweedfs || setup.coturn ? {} : containerFiles(config, nodes, shared))
     })
     machines.push({ host, nodes: nodes.map(({ id }) => id), folder })
   }
@@ -150,18 +152,13 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
   write(pki.folder.connectFile, `${firsts.map(node => hostPort(node.host, node.controlPort))}\n`)
   const warnings = [
     ...(acme || setup.behind ? [] : certificateWarnings(directory, config)),
-    ...fileWarnings(config).map(({ text }) => text),
     ...foreignFiles(config).map(
       ({ field, path }) =>
         `${path} (\`${field}\`) must be on each machine: only the files in ${paths.otherSecrets} are copied`
     )
   ]
-  if (machines.length < 3) warnings.push('with fewer than three machines, none may fail')
-  if (hasSites(config)) {
-    const spread = zoneWarnings(config).map(({ text }) => `a zone ${text}`)
-    warnings.push(...[twoSitesWarning(config) ?? spread].flat())
-  }
-  return { publicUrl, machines, warnings }
+  warnings.push(...[twoSitesWarning(config) ?? []].flat())
+  return { publicUrl, machines, promises: plannedVerdicts(config, setup.seaweedfs), warnings }
 }
 
 /** The configuration as the machines get it. Throws CONFIG_INVALID. */
@@ -199,9 +196,9 @@ function sharedFiles(directory: string, config: ClusterConfig): Files {
   }
 }
 
-function containerFiles(config: ClusterConfig, nodes: readonly NodeConfig[]): Files {
+function containerFiles(config: ClusterConfig, nodes: readonly NodeConfig[], shared: Files): Files {
   return {
-    'compose.yaml': composeFile(nodes, config.files.folder),
+    'compose.yaml': composeFile(config, nodes, 'secrets/environment' in shared),
     Containerfile: render('Containerfile'),
     '.dockerignore': '*\n!ringset-*.tgz\n'
   }

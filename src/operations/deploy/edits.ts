@@ -13,8 +13,15 @@ export interface ConfigEdit {
   readonly turn?: object | undefined
   /** Moves the public address, and the addresses that `deploy init` has derived from it. */
   readonly domain?: { readonly url: string; readonly origins: readonly string[] }
-  /** A YAML list. */
+  /** A YAML list. A node that exists gets the roles that it lacks. */
   readonly addNodes?: string
+  readonly addSet?: NonNullable<ClusterConfigInput['sets']>[number]
+  /** Also removes the roles of the set. */
+  readonly removeSet?: string
+  /** `group`: a set, or empty for the arbiters. */
+  readonly removeReplicas?: readonly { readonly node: string; readonly group: string }[]
+  /** The new site of some sets, by their id. */
+  readonly homes?: Readonly<Record<string, string>>
   readonly removeHosts?: readonly string[]
   readonly addProxies?: readonly string[]
   readonly removeProxies?: readonly string[]
@@ -35,9 +42,14 @@ export function edited(text: string, edit: ConfigEdit): string {
       document.setIn(['files', key], document.createNode(value))
   }
   for (const node of mapsOf(parseDocument(addNodes ?? '').contents)) {
-    if (!nodes.items.some(known => known.get('id') === node.get('id'))) nodes.add(node)
+    const known = nodes.items.find(other => other.get('id') === node.get('id'))
+    if (known === undefined) nodes.add(node)
+    else addRoles(known, mapsOf(node.get('roles')))
   }
-  nodes.items = nodes.items.filter(node => !removeHosts.includes(String(node.get('host'))))
+  editSets(document, edit)
+  nodes.items = nodes.items.filter(
+    node => !removeHosts.includes(String(node.get('host'))) && roleList(node).items.length > 0
+  )
   if (edit.hasJoined) for (const role of rolesOf(document)) role.delete('join')
   // The second list is usually an alias of the first.
   for (const list of [
@@ -52,6 +64,34 @@ export function edited(text: string, edit: ConfigEdit): string {
   const [problem] = checkConfigText(withPublicAddresses(result)).problems
   if (problem) throw new RingsetError('CONFIG_INVALID', `${problem.field} ${problem.text}`)
   return result
+}
+
+const roleList = (node: YAMLMap) => node.get('roles') as YAMLSeq<YAMLMap>
+
+function addRoles(node: YAMLMap, roles: readonly YAMLMap[]): void {
+  const nameOf = (role: YAMLMap) => ['role', 'set', 'id'].map(key => role.get(key)).join()
+  const present = roleList(node).items.map(nameOf)
+  roleList(node).items.push(...roles.filter(role => !present.includes(nameOf(role))))
+}
+
+function editSets(document: Document, edit: ConfigEdit): void {
+  const { addSet, removeSet, removeReplicas = [], homes = {} } = edit
+  const sets = document.get('sets') as YAMLSeq<YAMLMap>
+  if (addSet && sets.items.every(set => set.get('id') !== addSet.id)) {
+    sets.add(document.createNode(addSet, { flow: true }) as YAMLMap)
+  }
+  sets.items = sets.items.filter(set => set.get('id') !== removeSet)
+  for (const [id, zone] of Object.entries(homes)) {
+    sets.items.find(set => set.get('id') === id)?.set('zone', zone)
+  }
+  for (const node of mapsOf(document.get('nodes'))) {
+    const groups = removeReplicas.flatMap(one => (one.node === node.get('id') ? one.group : []))
+    const leaves = (role: YAMLMap): boolean => {
+      const set = String(role.get('set') ?? '')
+      return set === removeSet || (role.has('replica') && groups.includes(set))
+    }
+    roleList(node).items = roleList(node).items.filter(role => !leaves(role))
+  }
 }
 
 function moveDomain(document: Document, { url, origins }: NonNullable<ConfigEdit['domain']>): void {

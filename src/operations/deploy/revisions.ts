@@ -42,6 +42,15 @@ export function parseSources(text: string): Sources | undefined {
   return sourcesSchema.safeParse(parseJson(text)).data
 }
 
+/** The sources from which the folders of the machines were last written. */
+export function generatedSources(directory: string): Sources | undefined {
+  const { machines } = pathsOf(directory)
+  const [host] = existsSync(machines) ? readdirSync(machines) : []
+  return host === undefined
+    ? undefined
+    : parseSources(textOf(join(machines, host, 'sources.json')) ?? '')
+}
+
 export const readRevisions = (directory: string): string =>
   textOf(pathsOf(directory).revisions) ?? ''
 

@@ -1,7 +1,10 @@
 import { isIP } from 'node:net'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { hostPort } from '../../base/host-port.ts'
 import { installed } from '../../config/data-folder.ts'
+import { machinesOf, storeDataCentres } from '../../config/promises/losses.ts'
+import type { StoreAccess } from '../../config/promises/store-access.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readKeyFile } from '../../config/secrets.ts'
 import { textOf } from '../../config/text-of.ts'
 import { pemBlocks } from '../../net/tls/credential.ts'
@@ -17,7 +20,7 @@ export const storePorts = { proxy: 7060, master: 7061, volume: 7062, filer: 7063
 export const storeParts = ['master', 'volume', 'filer']
 export const bucket = 'ringset-files'
 /** In `secrets`. */
-export const storeKeyName = 'seaweedfs-key'
+export const storeKeyName = basename(installed.storeKey)
 const certificateDays = 3_650
 
 /**
@@ -26,14 +29,27 @@ const certificateDays = 3_650
  */
 export async function storeFiles(
   directory: string,
+  config: ClusterConfig,
   hosts: readonly string[],
   host: string
 ): Promise<Record<string, string>> {
   const paths = pathsOf(directory)
   const { createAuthority, issueCertificate } = await import('../../services/pki/authority.ts')
   const authority = await kept(join(paths.store, 'authority.pem'), createAuthority)
-  const ofProxy = { 'proxy/store-ca.pem': authority.certificate }
-  if (!hosts.includes(host)) return ofProxy
+  const ofNodes = await kept(join(paths.store, 'nodes.pem'), () =>
+    issueCertificate(authority, { role: 'backend', name: 'nodes', hosts: [] }, certificateDays)
+  )
+  const access: StoreAccess = {
+    hosts: [...hosts],
+    ports: { master: storePorts.master, volume: storePorts.volume, filer: storePorts.s3 },
+    authority: authority.certificate,
+    credential: ofNodes.certificate + ofNodes.key
+  }
+  const ofClients = {
+    'proxy/store-ca.pem': authority.certificate,
+    [`secrets/${basename(installed.storeAccess)}`]: JSON.stringify(access)
+  }
+  if (!hosts.includes(host)) return ofClients
   const own = await kept(join(paths.store, `host-${host}.pem`), () =>
     issueCertificate(
       authority,
@@ -47,13 +63,13 @@ export async function storeFiles(
   const listenHost = isIP(host) === 6 ? '::' : '0.0.0.0'
   const values = {
     host,
-    place: host.replaceAll(':', '-'),
+    place: storeDataCentres(machinesOf(config), hosts)[hosts.indexOf(host)]!.replaceAll(':', '-'),
     listenHost,
     peers: hosts.map(host => hostPort(host, storePorts.master))
   }
   const names = ['filer.toml', 'master.toml', ...storeParts.map(part => `${part}.options`)]
   return {
-    ...ofProxy,
+    ...ofClients,
     'store/ca.pem': authority.certificate,
     'store/own.pem': own.certificate + own.key,
     'store/s3.json': JSON.stringify({ identities }),

@@ -2,10 +2,13 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { testDeployment } from '../../../test/support/deployment.ts'
 import { checkConfigText } from '../../config/config.ts'
+import { plannedVerdicts } from '../../config/promises/promises.ts'
 import { homeNodesOf } from '../../config/rules/zone-rules.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
-import { placeNodes, replicasOf } from '../machines/placement.ts'
-import { updateDeployment } from './deploy.ts'
+import { placeNodes, placeSet, replicasOf } from '../machines/placement.ts'
+import { planChange, type Request } from '../machines/plan.ts'
+import { readDeployment, updateDeployment } from './deploy.ts'
+import { changeSetup, pathsOf, write } from './deploy-folder.ts'
 import { edited } from './edits.ts'
 import { clusterFile } from './templates.ts'
 
@@ -46,6 +49,61 @@ it('the replicas of a machine that leaves stay in its site', () => {
     expectToSurviveAnySite(checkConfigText(after).config!)
   }
   expect(() => placeNodes(config, { add: ['10.0.0.9'], remove: [] }, 6)).toThrow('--site')
+})
+
+/** Applies the edits of the plan to the folder. */
+async function follow(directory: string, request: Partial<Request>) {
+  const { steps, weakened } = await planChange(directory, { add: [], remove: [], ...request })
+  for (const step of steps.filter(step => step.do === 'configure')) {
+    write(pathsOf(directory).config, edited(readDeployment(directory).text, step.edit))
+    changeSetup(directory, step.setup)
+  }
+  const { config, setup } = readDeployment(directory)
+  const verdicts = plannedVerdicts(config, setup.seaweedfs).slice(0, 2)
+  return {
+    config,
+    weakened,
+    steps,
+    store: setup.seaweedfs,
+    texts: verdicts.map(({ text }) => text)
+  }
+}
+
+const anySite = ['messages', 'files'].map(data => `${data} survive the loss of any one site`)
+const store = { kind: 'seaweedfs' } as const
+
+it('the store stays in three sites, and the loss of the third needs consent', async () => {
+  const { directory } = await testDeployment(5, { zones: ['a', 'b', 'c', 'a', 'b'], store })
+  expect(await follow(directory, { remove: ['10.0.0.2'] })).toMatchObject({
+    store: ['10.0.0.1', '10.0.0.3', '10.0.0.5'],
+    texts: anySite,
+    weakened: []
+  })
+  const { weakened, config } = await follow(directory, { remove: ['10.0.0.3'] })
+  expect(weakened).toHaveLength(2)
+  expect(config.sets.map(({ zone }) => zone)).not.toContain('c')
+})
+
+it('a third and a fourth site get replicas, and then the home of a new set', async () => {
+  const { directory } = await testDeployment(3, {
+    zones: ['a', 'b', 'a'],
+    store,
+    processes: 'gateway'
+  })
+  const third = await follow(directory, { add: ['10.0.0.4'], zone: 'c' })
+  expect(third).toMatchObject({ texts: anySite, weakened: [] })
+  expect(third.steps.map(step => step.do).slice(-2)).toEqual(['erase', 'erase-store'])
+  const { config, texts } = await follow(directory, { add: ['10.0.0.5'], zone: 'd' })
+  expect(texts).toEqual(anySite)
+  expectToSurviveAnySite(config)
+  expect(replicasOf(config.nodes).filter(({ host }) => host === '10.0.0.5')).toHaveLength(2)
+  expect((await follow(directory, {})).steps).toEqual([])
+  const edit = placeSet(config, 's4', undefined)
+  const once = edited(readDeployment(directory).text, edit)
+  expect(edited(once, edit)).toBe(once)
+  expect(edit.addSet!.zone).toBe('c')
+  expectToSurviveAnySite(checkConfigText(once).config!)
+  expect(checkConfigText(edited(once, { removeSet: 's4' })).config).toEqual(config)
 })
 
 it('two sites get a warning, and a proxy prefers the servers of its site', async () => {

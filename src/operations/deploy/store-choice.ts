@@ -44,12 +44,15 @@ export function storeFields(
   const s3 = {
     url: `http://127.0.0.1:${storePorts.proxy}/${bucket}`,
     publicUrl: `${new URL(publicUrl).origin}/${bucket}`,
-    credentialsFile: `${installed.secrets}/${storeKeyName}`
+    credentialsFile: installed.storeKey
   }
   return { s3 }
 }
 
-/** Puts the key of the store into the deployment. May be repeated. */
+/**
+ * Puts the key of the store into the deployment. May be repeated.
+ * @param hosts SeaweedFS gets the first three.
+ */
 export function addStore(directory: string, choice: StoreChoice, hosts: readonly string[]): void {
   const { otherSecrets } = pathsOf(directory)
   if (choice.kind === 's3') write(join(otherSecrets, s3KeyName), `${readKeyFile(choice.keyFile)}\n`)

@@ -30,7 +30,8 @@ export interface Machine extends Pick<Layout, 'publicUrl' | 'processes' | 'mqtt'
   readonly number: number
   readonly zone?: string | undefined
   readonly hasArbiter: boolean
-  readonly sets: readonly { readonly id: string; readonly hasRouter: boolean }[]
+  /** `offset` decides the ports of a set. Default: its index. */
+  readonly sets: readonly { readonly id: string; readonly hasRouter: boolean; offset?: number }[]
   /** Its replicas wait until they are added to their groups. */
   readonly joins?: boolean
   readonly listensEverywhere?: boolean | undefined
@@ -128,7 +129,7 @@ function planNodes(machine: Machine): PlannedNode[] {
     nodes.push(node)
     return node.roles
   }
-  for (const [i, { id: set, hasRouter }] of sets.entries()) {
+  for (const [index, { id: set, hasRouter, offset: i = index }] of sets.entries()) {
     const gateway = `${set}-t${number}`
     // Only sets with a replica here get processes, so more machines do not mean more on each.
     let target = roles

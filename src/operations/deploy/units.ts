@@ -66,7 +66,12 @@ export function serviceFiles(
   return { ...units, 'install.sh': script }
 }
 
-export function composeFile(nodes: readonly NodeConfig[], filesFolder?: string): string {
+/** @param hasEnvironment whether the deployment has `secrets/environment`. */
+export function composeFile(
+  config: ClusterConfig,
+  nodes: readonly NodeConfig[],
+  hasEnvironment: boolean
+): string {
   const services = nodes.flatMap(({ id, monitorPort }, i) => {
     const probe = `fetch('http://127.0.0.1:${monitorPort}/readyz').then(r => process.exit(+!r.ok))`
     return [
@@ -74,18 +79,27 @@ export function composeFile(nodes: readonly NodeConfig[], filesFolder?: string):
       '    <<: *node',
       // The nodes share one image, which is built once.
       i === 0 ? '    build: { context: ., dockerfile: Containerfile }' : '    pull_policy: never',
-      `    command: [node, run, "${id}", --config, /etc/ringset/cluster.yaml]`,
+      `    command: [node, run, "${id}", --config, ${installed.config}]`,
       ...(monitorPort === undefined
         ? []
         : [`    healthcheck: { test: [CMD, node, -e, "${probe}"] }`])
     ]
   })
-  const volumes = ['data:/var/lib/ringset']
+  if (config.backup.to !== undefined) {
+    const command = `    command: [backup, run, --every, 24h, --config, ${installed.config}]`
+    services.push('  backup:', '    <<: *node', '    pull_policy: never', command)
+  }
+  const volumes = new Set([
+    `data:${installed.data}`,
+    ...writtenFolders(config).map(({ path }) => `${path}:${path}`),
+    ...foreignFiles(config).map(({ path }) => `${path}:${path}:ro`)
+  ])
   // Compose replaces variables that begin with a dollar sign.
-  if (filesFolder) volumes.push(`${filesFolder}:${filesFolder}`.replaceAll('$', () => '$$'))
+  const lineOf = (volume: string) => `    - ${JSON.stringify(volume.replaceAll('$', () => '$$'))}`
   return render('compose.yaml', {
     version,
-    volumes: volumes.map(volume => `    - ${JSON.stringify(volume)}`).join('\n'),
+    environmentFiles: hasEnvironment ? 'secrets/environment' : '',
+    volumes: [...volumes].map(lineOf).join('\n'),
     services: services.join('\n')
   })
 }

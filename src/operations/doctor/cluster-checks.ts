@@ -13,10 +13,11 @@ import {
 import { foreignTables, type IssuedTable } from '../../services/control/issued-tables.ts'
 import { behindEntriesMax, problemsOf } from '../../services/control/problems.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
-import { backupChecks, modeChecks } from './copy-checks.ts'
+import { modeChecks } from './copy-checks.ts'
 import { deletionChecks } from './deletion-checks.ts'
 import { type Finding, fail, type Level, ok, orOk, warn } from './finding.ts'
 import { spaceFinding } from './machine-checks.ts'
+import { adviceFor, promiseChecks } from './promise-checks.ts'
 import { nodeKeys } from './security-checks.ts'
 import { serviceChecks } from './service-checks.ts'
 import { shortageChecks, shortagesIn } from './shortage-checks.ts'
@@ -78,7 +79,7 @@ export function clusterChecks(
     ...disks(sample, config),
     ...damage(sample),
     ...settings(sample),
-    ...backupChecks(sample),
+    ...promiseChecks(sample),
     ...deletionChecks(sample),
     ...sinkChecks(sample),
     clockSkew(clocks),
@@ -93,8 +94,9 @@ export function clusterChecks(
 /**
  * What `ringset status` shows first. `problems` make a cluster degraded, `warnings` do not. Both
  * are empty in a healthy cluster, also under load.
+ * @param promises empty for a caller that needs to know only how the cluster works now.
  */
-export function attentionOf(sample: ClusterSample): Attention {
+export function attentionOf(sample: ClusterSample, promises = promiseChecks(sample)): Attention {
   const found = [
     ...shortageChecks(sample),
     ...serviceChecks(sample),
@@ -104,7 +106,7 @@ export function attentionOf(sample: ClusterSample): Attention {
     ...clientPorts(sample).filter(({ level }) => level === 'fail'),
     ...nodeKeys(sample),
     ...settings(sample),
-    ...backupChecks(sample),
+    ...promises,
     ...deletionChecks(sample),
     ...sinkChecks(sample),
     ...relayChecks(sample),
@@ -115,8 +117,6 @@ export function attentionOf(sample: ClusterSample): Attention {
   const problems = [...problemsOf(clusterStatus(sample)), ...texts('fail')]
   return { problems, warnings: texts('warn') }
 }
-
-export const supervisorRemedy = 'start the node with its supervisor, for example with systemctl'
 
 /** @param living as in `Surroundings`. */
 export function nodeChecks({ nodes: all }: ClusterSample, living: ReadonlySet<string>): Finding[] {
@@ -142,7 +142,7 @@ export function nodeChecks({ nodes: all }: ClusterSample, living: ReadonlySet<st
       const remedy = lives
         ? `if it is paused: ringset node resume ${id}`
         : `if it does not run: ringset node start ${id}`
-      const onMachine = `${supervisorRemedy}; if its machine is lost, replace it (docs/operate/machines.md)`
+      const onMachine = `${adviceFor({ nodes: all }).startNode}; if its machine is lost, replace it (docs/operate/machines.md)`
       return [fail('nodes', text, `check its log; ${supervised ? onMachine : remedy}`)]
     }
     if (status.state === 'running') return []

@@ -3,7 +3,6 @@ import { readPlacement } from '../../config/placement-file.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { modeOf, modeTexts } from '../../protocol/table/lineage.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import type { NodeStatus } from '../../services/control/control-source.ts'
 import { type Finding, fail, ok, warn } from './finding.ts'
 
 /** Empty unless folders of nodes on this machine were copied or moved. */
@@ -49,27 +48,3 @@ export function modeChecks({ table }: ClusterSample): Finding[] {
   const remedy = 'send its users to the other cluster and stop it, or run `ringset takeover` here'
   return [fail('mode', text, remedy)]
 }
-
-/** Only for a cluster with `backup.to`. Before its first backup, the time counts from its start. */
-export function backupChecks({ nodes }: ClusterSample): Finding[] {
-  const all = nodes.flatMap(({ status }) => status ?? [])
-  const seconds = Math.max(...all.map(lastBackupSeconds))
-  const remedy = 'read `journalctl -u ringset-backup` on the machines, or run `ringset backup run`'
-  // A node that was down has missed the backup that followed a failure.
-  if (all.some(node => node.metrics.backup_failed && lastBackupSeconds(node) === seconds)) {
-    return [fail('backups', 'the last backup has failed', remedy)]
-  }
-  if (!all.some(({ metrics }) => metrics.backup_scheduled)) return []
-  const ageMs =
-    seconds > 0 ? Date.now() - 1_000 * seconds : Math.max(...all.map(one => one.uptimeMs))
-  if (Math.abs(ageMs) >= 26 * 3_600_000) {
-    return [warn('backups', 'there is no backup from the last 26 hours', remedy)]
-  }
-  if (seconds > 0)
-    return [ok('backups', `the last is from ${new Date(1_000 * seconds).toISOString()}`)]
-  const first = 'wait for the timer, or run `sudo systemctl start ringset-backup` on a machine'
-  return [warn('backups', 'there is no backup yet', first)]
-}
-
-const lastBackupSeconds = ({ metrics }: NodeStatus): number =>
-  metrics.backup_last_success_timestamp_seconds ?? 0

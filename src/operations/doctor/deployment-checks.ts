@@ -1,22 +1,38 @@
 import { existsSync } from 'node:fs'
 import { type DataFolder, installed } from '../../config/data-folder.ts'
+import { configurationId } from '../../config/promises/configuration.ts'
 import { textOf } from '../../config/text-of.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import { pathsOf } from '../deploy/deploy-folder.ts'
+import { withPublicAddresses } from '../deploy/edits.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { type Finding, fail, warn } from './finding.ts'
+import { adviceFor, nodeList } from './promise-checks.ts'
 
 /** Empty unless the folder is that of a deployment, or the data folder of one of its machines. */
-export function deploymentChecks(folder: DataFolder, { nodes }: ClusterSample): Finding[] {
-  if (folder.changeFile !== installed.change && !existsSync(folder.connectFile)) return []
-  const hasBackups = nodes.some(
-    ({ status }) =>
-      status?.metrics.backup_scheduled || status?.metrics.backup_last_success_timestamp_seconds
-  )
-  const remedy = 'set `backup.to`: see docs/operate/one-server.md#backups'
-  return [
-    ...unfinishedChange(folder),
-    ...(hasBackups ? [] : [warn('backups', 'there is no backup, and none is scheduled', remedy)])
-  ]
+export function deploymentChecks(folder: DataFolder, sample: ClusterSample): Finding[] {
+  if (folder.changeFile === installed.change) return unfinishedChange(folder)
+  if (!existsSync(folder.connectFile)) return []
+  const unfinished = unfinishedChange(folder)
+  return unfinished.length > 0 ? unfinished : uninstalledEdits(folder, sample)
+}
+
+/** Only this computer knows the file of the operator. */
+function uninstalledEdits({ root }: DataFolder, sample: ClusterSample): Finding[] {
+  const path = pathsOf(root).config
+  const text = textOf(path)
+  if (text === undefined) return []
+  let id = ''
+  try {
+    id = configurationId(withPublicAddresses(text))
+  } catch {
+    // A file that is not YAML differs from all installed ones.
+  }
+  const others = sample.nodes.filter(({ status }) => (status?.configurationId || id) !== id)
+  if (others.length === 0) return []
+  const finding = `${path} differs from the file of ${nodeList(others.map(node => node.id))}`
+  const remedy = `${adviceFor(sample).install}; if this folder is outdated, run \`ringset deploy pull\``
+  return [fail('configuration', finding, remedy)]
 }
 
 function unfinishedChange({ changeFile, rollLockFile }: DataFolder): Finding[] {
@@ -27,6 +43,11 @@ function unfinishedChange({ changeFile, rollLockFile }: DataFolder): Finding[] {
   if (holderLives(textOf(rollLockFile) ?? '')) {
     return [warn('change', `\`${command}\` is at ${place}`, 'wait until it ends')]
   }
-  const finding = `a change is unfinished at ${place}: continue it with \`${command} --yes\``
+  const finding = `a change is unfinished at ${place}: continue it with \`${continuationOf(command)}\``
   return [fail('change', finding, 'run that command where the folder of the deployment is')]
+}
+
+/** `ringset set` needs no confirmation. */
+export function continuationOf(command: string): string {
+  return command.startsWith('ringset set ') ? command : `${command} --yes`
 }

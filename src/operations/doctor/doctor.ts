@@ -23,8 +23,7 @@ import {
   clusterChecks,
   movedTo,
   nodeChecks,
-  type Surroundings,
-  supervisorRemedy
+  type Surroundings
 } from './cluster-checks.ts'
 import { copiedFolders, refusedCopies, restoredCluster } from './copy-checks.ts'
 import { deploymentChecks } from './deployment-checks.ts'
@@ -41,6 +40,7 @@ import {
   nodeVersion
 } from './machine-checks.ts'
 import { ports } from './port-checks.ts'
+import { adviceFor, refreshPromises } from './promise-checks.ts'
 import { publicReach } from './public-checks.ts'
 import { nodeKeys, secretFiles } from './security-checks.ts'
 import { storageChecks } from './storage-checks.ts'
@@ -76,11 +76,14 @@ export async function diagnose(options: DoctorOptions): Promise<Finding[]> {
     const control = await ClusterControl.discover(connect, readCredential(credential), answerMs)
     const config = configFile === undefined ? undefined : configuration(configFile).config
     const around = { config, living: new Set<string>(), supervised: true }
-    return withCluster(control, async sample => [
-      ...(await clusterFindings(control, sample, around)),
-      ...drills(folder),
-      ...deploymentChecks(folder, sample)
-    ])
+    return withCluster(control, async sample => {
+      const found = await clusterFindings(control, sample, around)
+      const own = deploymentChecks(folder, sample)
+      // The nodes do not know of edits in the folder of the deployment.
+      const stands = ({ check, level }: Finding) =>
+        level !== 'ok' || own.every(other => other.check !== check)
+      return [...found.filter(stands), ...drills(folder), ...own]
+    })
   }
   const findings = [nodeVersion()]
   const [own] = supervisedNodes(folder)
@@ -174,7 +177,7 @@ const noNodes = (supervised: boolean): Finding =>
   warn(
     'cluster',
     'no node responds',
-    supervised ? supervisorRemedy : 'to start the cluster: ringset up'
+    supervised ? adviceFor({ nodes: [] }).startNode : 'to start the cluster: ringset up'
   )
 
 async function clusterFindings(
@@ -201,7 +204,8 @@ async function clusterFindings(
       ...(await publicReach(sample)).findings
     ]
   }
-  let findings = await look(first)
+  await refreshPromises(control, first)
+  let findings = await look(await control.sample())
   const settles = ({ check, level }: Finding): boolean =>
     level !== 'ok' && ['tables', 'addresses', 'leaders', 'replicas'].includes(check)
   if (findings.some(settles)) {
@@ -211,7 +215,8 @@ async function clusterFindings(
   }
   // An upload to a cluster that fails would only wait for its timeout.
   const fails = findings.filter(({ level }) => level === 'fail')
-  if (fails.some(({ check }) => check !== 'archive' && check !== 'backups')) return findings
+  if (fails.some(({ check }) => !['archive', 'backups', 'configuration'].includes(check)))
+    return findings
   return [
     ...findings,
     ...(

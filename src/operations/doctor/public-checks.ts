@@ -9,12 +9,11 @@ import { proxyFor, TunnelAgent } from '../../net/http-proxy.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '../../services/control/cluster-status.ts'
 import { type Finding, fail, ok } from './finding.ts'
+import { adviceFor } from './promise-checks.ts'
 import type { Service } from './service-checks.ts'
 
 const check = 'public-address'
 const timeoutMs = 4_000
-const remedy =
-  'check the DNS, the firewall and the proxy; in a deployment: `systemctl status ringset-proxy` on the machines'
 const upgrade = {
   connection: 'Upgrade',
   upgrade: 'websocket',
@@ -56,6 +55,7 @@ export async function publicReach(sample: ClusterSample): Promise<PublicReach> {
     faults.length < judged.length
       ? { level: 'impaired', text: 'Some users cannot connect' }
       : { level: 'down', text: 'Users cannot connect' }
+  const remedy = `check the DNS, the firewall and the proxy; in a deployment: ${adviceFor(sample).proxyState}`
   return { service, findings: faults.map(fault => fail(check, fault, remedy)) }
 }
 

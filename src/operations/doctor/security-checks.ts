@@ -72,11 +72,15 @@ export function publicExpiryMs(metrics: NodeStatus['metrics']): number {
   return Math.min(ownMs ?? Infinity, proxyMs ?? Infinity)
 }
 
-function publicCertificate({ nodeId, metrics }: NodeStatus): Finding[] {
+function publicCertificate({ nodeId, metrics, supervisor }: NodeStatus): Finding[] {
   const expiresAtMs = publicExpiryMs(metrics)
   // ACME renews 15 to 30 days before the end.
   if (expiresAtMs - Date.now() > 14 * dayMs) return []
-  const remedy = 'renew it; with ACME, see `journalctl -u ringset-certificate` on that machine'
+  // Only a deployment with systemd can have ACME.
+  const acme = supervisor
+    ? ''
+    : '; with ACME, see `journalctl -u ringset-certificate` on that machine'
+  const remedy = `renew it${acme}`
   return expiry('keys', `the public certificate at node ${nodeId}`, expiresAtMs, remedy)
 }
 

@@ -3,7 +3,12 @@ import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '../../base/errors.ts'
 import { readYaml } from '../../config/checked-yaml.ts'
 import { checkConfigText, loadConfig, parseConfig } from '../../config/config.ts'
-import { type DataFolder, dataFolder, defaultDataDirectory } from '../../config/data-folder.ts'
+import {
+  type DataFolder,
+  dataFolder,
+  defaultDataDirectory,
+  installed
+} from '../../config/data-folder.ts'
 import type { ClusterConfig, ClusterConfigInput } from '../../config/schema/schema.ts'
 import { textOf } from '../../config/text-of.ts'
 import { replaceFile } from '../../config/whole-file.ts'
@@ -36,6 +41,7 @@ export interface StartOptions extends WaitOptions, SpawnOptions {
  */
 export async function startCluster(options: StartOptions): Promise<RunningCluster> {
   const folder = dataFolder(options.dataDirectory ?? defaultDataDirectory)
+  refuseDeployment(folder)
   const { edit = same => same } = options
   const text = edit(configText(options.config))
   mkdirSync(folder.root, { recursive: true, mode: 0o700 })
@@ -74,6 +80,7 @@ export async function startCluster(options: StartOptions): Promise<RunningCluste
 export function openCluster(dataDirectory = defaultDataDirectory): RunningCluster {
   const folder = dataFolder(dataDirectory)
   if (isLaunched(folder.root)) return new RunningCluster(folder.root)
+  refuseDeployment(folder)
   if (supervisedNodes(folder).length === 0) throw notRunning(folder)
   const text = `a supervisor runs the nodes of ${folder.root}`
   throw new RingsetError('SUPERVISED', text, { folder: folder.root })
@@ -104,6 +111,15 @@ function readableConfig(file: string): ClusterConfig | undefined {
   } catch (error) {
     if (error instanceof RingsetError) return undefined
     throw error
+  }
+}
+
+function refuseDeployment({ root, connectFile }: DataFolder): void {
+  if (
+    existsSync(connectFile) ||
+    (root === dataFolder(installed.data).root && existsSync(installed.revisions))
+  ) {
+    throw new RingsetError('DEPLOYED', `${root} belongs to a deployment`, { folder: root })
   }
 }
 

@@ -6,6 +6,7 @@ import { addressesOf, type Deployment, readDeployment, updateDeployment } from '
 import { hostOfUrl, hostsOf, pathsOf } from '../deploy/deploy-folder.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 import { installArchive } from './archive.ts'
+import { installedSources, mustKeepPromises } from './consent.ts'
 import { send } from './shell.ts'
 import { persist, type Site, withNodes } from './site.ts'
 import { awaitStore } from './store.ts'
@@ -13,7 +14,7 @@ import {
   archiveFor,
   changeLines,
   mustBeFit,
-  type mustKeepData,
+  mustKeepData,
   mustKeepDomain,
   type Survey,
   surveyOwn
@@ -33,7 +34,7 @@ const adopt = `cat ${installed.proxy}/certificate.pem ${installed.proxy}/key.pem
 export async function prepareInstall(
   site: Site,
   without: readonly string[],
-  check?: typeof mustKeepData
+  check?: typeof mustBeSafe
 ): Promise<Prepared> {
   const { config, setup } = readDeployment(site.directory)
   const surveys = await surveyOwn(
@@ -42,7 +43,7 @@ export async function prepareInstall(
   )
   mustKeepDomain(site, surveys)
   mustBeFit(site, surveys)
-  check?.(site, surveys)
+  await check?.(site, surveys)
   const name = hostOfUrl(config.entry.publicUrl!)
   if (
     setup.acme &&
@@ -54,6 +55,12 @@ export async function prepareInstall(
   const deployment = await updateDeployment(site.directory)
   for (const line of changeLines(site, surveys)) site.onProgress(line)
   return { surveys, deployment }
+}
+
+/** For an installation of the edits of the operator. */
+export async function mustBeSafe(site: Site, surveys: readonly Survey[]): Promise<void> {
+  mustKeepData(site, surveys)
+  await mustKeepPromises(site, installedSources(surveys))
 }
 
 export interface Prepared {

@@ -48,7 +48,7 @@ it('groups and the store keep three machines, and no number is used twice', asyn
   const { directory, paths } = await testDeployment(3, { store, sets: 1 })
   await expect(follow(directory, { remove: at(3) })).rejects.toThrow('three machines')
   expect(await follow(directory, { remove: at(1), add: at(4) })).toMatchObject({
-    steps: 'configure join leave stop replicate configure roll verify',
+    steps: 'configure join leave stop replicate configure roll replicate verify',
     routers: ['m2', 'm3', 'm4'],
     setup: { seaweedfs: at(2, 3, 4) },
     proxies: ['127.0.0.1', ...at(2, 3, 4)]

@@ -7,16 +7,21 @@ import { clusterStatus, listedSets } from '../../services/control/cluster-status
 import { readDeployment } from '../deploy/deploy.ts'
 import { changeSetup, hostsOf, pathsOf, readSetup, write } from '../deploy/deploy-folder.ts'
 import { edited } from '../deploy/edits.ts'
+import { storeParts } from '../deploy/seaweedfs.ts'
 import { addStore } from '../deploy/store-choice.ts'
 import { quoted } from '../deploy/templates.ts'
+import { continuationOf } from '../doctor/deployment-checks.ts'
 import { ReplicaOperator } from '../operators/replica-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
 import { Roll } from '../roll/roll.ts'
+import { installedSources, mustConsent, mustKeepPromises } from './consent.ts'
 import { applyCertificate, planDomain } from './domain.ts'
 import { awaitNodes, installAll, leftovers, prepareInstall, uninstall } from './install.ts'
 import { checkAllFiles } from './move-files.ts'
-import { replicasOf } from './placement.ts'
-import { type Plan, planChange, type Request, type Step } from './plan.ts'
+import { type Placement, replicasOf } from './placement.ts'
+import { type Plan, planChange, planSetNodes, type Request, type Step } from './plan.ts'
+import { runOnMachine } from './repositories.ts'
+import { asNodeUser } from './shell.ts'
 import { persist, type Site, withNodes } from './site.ts'
 import { replicate } from './store.ts'
 import { mustBeFit, mustKeepDomain, surveyOwn } from './survey.ts'
@@ -33,16 +38,18 @@ export interface Change extends Plan {
 /**
  * The unfinished change of the same request, or a new one. Changes nothing. Throws USAGE.
  * @param abandons plan from the present configuration, although a change is unfinished.
+ * @param absent from `removedReplicas`.
  */
 export async function openChange(
   directory: string,
   request: Request,
   command: string,
-  abandons: boolean
+  abandons: boolean,
+  absent?: Placement['moved']
 ): Promise<Change> {
   const text = abandons ? undefined : textOf(pathsOf(directory).change)
   if (text === undefined) {
-    const plan = await (request.domain ? planDomain : planChange)(directory, request)
+    const plan = await plannerOf(request)(directory, request, absent)
     return { ...plan, command, done: 0, hasBegun: false }
   }
   const open: Change = JSON.parse(text)
@@ -51,8 +58,30 @@ export async function openChange(
   if (JSON.stringify(repeated) === JSON.stringify(open.request)) return open
   throw new RingsetError(
     'USAGE',
-    `another change is unfinished: repeat \`${open.command} --yes\`, or add --abandon`
+    `another change is unfinished: repeat \`${continuationOf(open.command)}\`, or add --abandon`
   )
+}
+
+function plannerOf({ domain, addSet, removeSet }: Request) {
+  if (domain) return planDomain
+  return addSet || removeSet ? planSetNodes : planChange
+}
+
+/** The replicas in the configuration that were removed from their groups by hand. */
+export function removedReplicas(site: Site, lost: readonly string[]): Promise<Placement['moved']> {
+  return withNodes(site, lost, async (control, { nodes }) => {
+    const { arbiter, sets } = clusterStatus(await control.sample())
+    return replicasOf(nodes).filter(({ group, replica }) => {
+      const view = group === '' ? arbiter : sets.find(({ id }) => id === group)?.router
+      return view?.replicas.some(({ id, role }) => id === replica && role === 'removed')
+    })
+  })
+}
+
+/** The request of the unfinished change, if there is one. */
+export function openRequest(directory: string): Request | undefined {
+  const text = textOf(pathsOf(directory).change)
+  return text === undefined ? undefined : (JSON.parse(text) as Change).request
 }
 
 /** Does the remaining steps. After an error or a crash, `openChange` finds the progress. */
@@ -62,6 +91,7 @@ export async function runChange(
   onStep: (index: number) => void
 ): Promise<void> {
   const path = pathsOf(site.directory).change
+  if (!change.hasBegun) mustConsent(site, change.weakened ?? [])
   const lost = await lostMachines(site, change)
   if (!change.hasBegun) await checkMachines(site, change)
   // With these copies, `status` on a machine and `deploy pull` know of the change.
@@ -80,10 +110,13 @@ export async function runChange(
     await runStep({ ...site, ...change, lost }, change.steps[done]!)
   }
   await share(`rm -f ${installed.change}`)
-  rmSync(path)
+  rmSync(path, { force: true })
 }
 
-/** Throws DEPLOYMENT_DIFFERS unless the folder is as new as the machines that stay. */
+/**
+ * Throws DEPLOYMENT_DIFFERS unless the folder is as new as the machines that stay. A change also
+ * installs the edits of the operator, so this throws like `mustKeepPromises` too.
+ */
 export async function mustBeCurrent(site: Site, { remove, domain }: Request): Promise<void> {
   const { config, setup } = readDeployment(site.directory)
   const surveys = await surveyOwn(
@@ -91,6 +124,7 @@ export async function mustBeCurrent(site: Site, { remove, domain }: Request): Pr
     hostsOf(config, setup).filter(host => !remove.includes(host))
   )
   if (domain === undefined) mustKeepDomain(site, surveys)
+  await mustKeepPromises(site, installedSources(surveys))
 }
 
 async function checkMachines(site: Site, { hosts, storeHosts }: Change): Promise<void> {
@@ -147,7 +181,7 @@ async function runStep(run: Run, step: Step): Promise<void> {
   switch (step.do) {
     case 'configure': {
       const path = pathsOf(directory).config
-      if (step.edit.files) addStore(directory, request.store!, run.hosts)
+      if (step.edit.files) addStore(directory, request.store!, run.storeHosts)
       if (request.domain) await applyCertificate(directory, request.domain)
       changeSetup(directory, step.setup)
       write(path, edited(readYaml(path), step.edit))
@@ -157,19 +191,32 @@ async function runStep(run: Run, step: Step): Promise<void> {
     case 'copy':
     case 'finish': {
       const options = `--config ${installed.config} --data ${installed.data}${step.do === 'finish' ? ' --finish' : ''}`
-      const script = `setpriv --reuid ringset --regid ringset --init-groups ringset files copy ${quoted(step.folder)} ${options}`
+      const script = `${asNodeUser} files copy ${quoted(step.folder)} ${options}`
       return run.onProgress((await run.shell(step.host, script)).trim())
     }
     case 'join':
       return join(run)
     case 'leave':
-      return leave(run)
+      return leave(run, step.moved ?? [])
+    case 'erase':
+      return erase(run, step)
+    case 'stop-store':
+      // The machine may have the only copy of a file.
+      if (await hasWholeStore(run, step.host)) await replicate(run, readSetup(directory).seaweedfs!)
+      return void (await run.shell(step.host, `systemctl stop ${storeUnits}`))
+    case 'erase-store':
+      return void (await run.shell(
+        step.host,
+        `rm -rf ${installed.store}; find /var/lib/ringset-store -mindepth 1 -delete`
+      ))
+    case 'backup':
+      return backUp(run)
     case 'stop':
       return stop(run)
     case 'replicate':
       return replicate(
         run,
-        readSetup(directory).seaweedfs!.filter(host => !request.remove.includes(host))
+        readSetup(directory).seaweedfs!.filter(host => run.storeHosts.includes(host))
       )
     case 'roll':
       return roll(run)
@@ -197,11 +244,12 @@ function join(run: Run): Promise<void> {
   })
 }
 
-function leave(run: Run): Promise<void> {
+function leave(run: Run, moved: Placement['moved']): Promise<void> {
   return withNodes(run, run.lost, async (control, { nodes }) => {
     const operator = new ReplicaOperator(control)
-    for (const { group, replica, host } of replicasOf(nodes)) {
-      if (run.hosts.includes(host)) continue
+    for (const { group, replica, host, node } of replicasOf(nodes)) {
+      const moves = moved.some(one => one.node === node && one.group === group)
+      if (run.hosts.includes(host) && !moves) continue
       await persist(run, () =>
         operator.remove(group, replica).catch(error => {
           if (error.code !== 'REPLICA_UNKNOWN') throw error
@@ -209,6 +257,33 @@ function leave(run: Run): Promise<void> {
       )
     }
   })
+}
+
+function erase(run: Run, { replicas }: Extract<Step, { do: 'erase' }>): Promise<void> {
+  return withNodes(run, [], async (control, { nodes }) => {
+    for (const { node, host, group: set } of replicas) {
+      if (nodes.some(({ id }) => id === node))
+        await persist(run, () => control.node(node).calls.eraseReplica({ set }))
+      else await run.shell(host, `rm -rf ${quoted(`${installed.data}/nodes/${node}`)}`)
+    }
+  })
+}
+
+const storeUnits = storeParts.map(part => `ringset-store-${part}.service`).join(' ')
+
+/** False when the step that stops it is repeated. */
+async function hasWholeStore({ shell }: Run, host: string): Promise<boolean> {
+  return (
+    (await shell(
+      host,
+      `! systemctl is-active --quiet ringset-store-volume.service || echo yes`
+    )) !== ''
+  )
+}
+
+/** A failure must not leave the change unfinished. `doctor` reports it until the next backup. */
+async function backUp(run: Run): Promise<void> {
+  await runOnMachine(run, []).catch(({ message }: Error) => run.onWarning(message))
 }
 
 function stop(run: Run): Promise<void> {

@@ -1,12 +1,14 @@
-import { stringify } from 'yaml'
+import { Document, parse, stringify, visit } from 'yaml'
 import { RingsetError } from '../../base/errors.ts'
 import { portsOf } from '../../config/node-ports.ts'
-import { hasSites, zonesIn } from '../../config/rules/zone-rules.ts'
+import { type Machine, machinesOf } from '../../config/promises/losses.ts'
+import { hasSites, homeZoneOf, zonesIn } from '../../config/rules/zone-rules.ts'
 import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
-import { hostsOf } from '../deploy/deploy-folder.ts'
+import type { ConfigEdit } from '../deploy/edits.ts'
 import type { ProcessLayout } from '../deploy/processes.ts'
 import { nodeLines, processPorts, setsMax } from '../deploy/templates.ts'
 import { arbiterGroup } from '../operators/replica-operator.ts'
+import { Spread } from './spread.ts'
 
 /** `group` is a set, or `arbiterGroup`. */
 export function replicasOf(nodes: readonly NodeConfig[]) {
@@ -45,61 +47,169 @@ function siteOfNewMachines(config: ClusterConfig, { add, remove, zone }: HostCha
   throw new RingsetError('USAGE', text)
 }
 
+export interface Placement {
+  /** A YAML list. */
+  readonly addNodes: string
+  readonly lastNumber: number
+  /** The replicas that leave machines which stay. */
+  readonly moved: readonly { readonly node: string; readonly group: string }[]
+  /** By the id of each set whose site disappears: its new home. */
+  readonly homes: Readonly<Record<string, string>>
+  /** The machines afterwards, the new ones first. */
+  readonly machines: readonly Machine[]
+}
+
 /**
- * The new nodes, as a YAML list. Each group gets three replicas on different machines, or keeps
- * five. A site without a replica of the group has priority. Replicas on machines that stay are
- * never moved.
+ * Each group gets three replicas on different machines, or keeps five. Replicas leave a machine
+ * that stays only to spread them over sites (ADR 272). Throws USAGE.
+ * @param absent replicas of the configuration that their groups have removed.
  */
 export function placeNodes(
   config: ClusterConfig,
   request: HostChange,
-  usedNumber: number
-): { addNodes: string; lastNumber: number } {
+  usedNumber: number,
+  absent: Placement['moved'] = []
+): Placement {
   const { add, remove } = request
   const zone = siteOfNewMachines(config, request)
-  const zoneOf = (host: string): string =>
-    add.includes(host) ? (zone ?? host) : config.nodes.find(node => node.host === host)!.zone
+  const staying = machinesOf(config).filter(({ host }) => !remove.includes(host))
+  const machines = [...add.map(host => ({ host, site: zone })), ...staying]
   const replicas = replicasOf(config.nodes)
-  const hosts = [...add, ...hostsOf(config).filter(host => !remove.includes(host))]
-  const placed = replicas
-    .filter(({ host }) => hosts.includes(host))
-    .map(({ host, group }) => ({ host, group }))
-  const kept = placed.length
-  const loadOf = (host: string) =>
-    placed.filter(one => one.host === host).length - (add.includes(host) ? 1e6 : 0)
-  for (const group of [arbiterGroup, ...config.sets.map(({ id }) => id)]) {
-    const wanted =
-      replicas.filter(replica => replica.group === group && !replica.joins).length >= 5 ? 5 : 3
-    const holders = placed.filter(one => one.group === group).map(({ host }) => host)
-    const free = hosts.filter(host => !holders.includes(host)).sort((a, b) => loadOf(a) - loadOf(b))
-    const inSite = (host: string): number =>
-      hasSites(config) ? holders.filter(other => zoneOf(other) === zoneOf(host)).length : 0
-    while (holders.length < wanted && free.length > 0) {
-      const host = free.sort((a, b) => inSite(a) - inSite(b)).shift()!
-      holders.push(host)
-      placed.push({ host, group })
+  const present = replicas.filter(({ host }) => !remove.includes(host))
+  const kept = present.filter(
+    ({ node, group }) => !absent.some(one => one.node === node && one.group === group)
+  )
+  const spread = new Spread(machines, kept, add)
+  const groups = [arbiterGroup, ...config.sets.map(({ id }) => id)]
+  for (const group of groups) {
+    const voters = replicas.filter(replica => replica.group === group && !replica.joins)
+    spread.fill(group, voters.length >= 5 ? 5 : 3, homeZoneOf(config, group))
+  }
+  const homes: Record<string, string> = {}
+  if (hasSites(config)) {
+    for (const group of groups) spread.separate(group, homeZoneOf(config, group))
+    const current = homesIn(config)
+    for (const { id } of config.sets) spread.share(id, current.get(id))
+    for (const [id, home] of current) {
+      const sites = spread.sitesOf(id)
+      if (sites.includes(home)) continue
+      homes[id] = rarest(sites, [...current.values()])
+      current.set(id, homes[id])
     }
   }
 
   const named = config.nodes.map(({ id }) => Number(/^m(\d+)/.exec(id)?.[1] ?? 0))
   let number = Math.max(usedNumber, ...named, ...replicas.map(({ replica }) => replica))
-  const lines = hosts.flatMap(host => {
-    const groups = placed.slice(kept).flatMap(one => (one.host === host ? [one.group] : []))
+  const lines = machines.flatMap(({ host }) => {
+    const gained = groups.filter(
+      group =>
+        spread.has(host, group) && !kept.some(one => one.host === host && one.group === group)
+    )
     if (!add.includes(host))
-      return groups.length === 0 ? [] : furtherNode(config, host, groups, ++number)
+      return gained.length === 0 ? [] : furtherNode(config, host, gained, ++number)
     return nodeLines({
+      ...styleOf(config),
       host,
       number: ++number,
       zone,
-      publicUrl: config.entry.publicUrl!,
-      processes: layoutOf(config),
-      mqtt: config.nodes.some(({ roles }) => roles.some(role => 'mqttPort' in role)),
-      hasArbiter: groups.includes(arbiterGroup),
-      sets: config.sets.map(({ id }) => ({ id, hasRouter: groups.includes(id) })),
+      hasArbiter: gained.includes(arbiterGroup),
+      sets: config.sets.map(({ id }) => ({ id, hasRouter: gained.includes(id) })),
       joins: true
     })
   })
-  return { addNodes: lines.join('\n'), lastNumber: number }
+  const moved = present
+    .filter(one => !kept.includes(one) || !spread.has(one.host, one.group))
+    .map(({ node, group }) => ({ node, group }))
+  return { addNodes: lines.join('\n'), lastNumber: number, moved, homes, machines }
+}
+
+/**
+ * A new set, in the layout of the others: a gateway and a logic on each machine, and replicas on
+ * the three with the fewest. Its home is the site with the fewest homes. Throws USAGE.
+ */
+export function placeSet(
+  config: ClusterConfig,
+  id: string,
+  weight: number | undefined
+): ConfigEdit {
+  const machines = machinesOf(config)
+  const sites = machines.flatMap(({ site }) => site ?? [])
+  const zone = sites.length > 0 ? rarest(sites, [...homesIn(config).values()]) : undefined
+  const spread = new Spread(machines, replicasOf(config.nodes), [])
+  spread.fill(id, 3, zone)
+  const numbers = machines.map(({ host }) => {
+    const first = config.nodes.find(node => node.host === host)!
+    return Number(/^m(\d+)$/.exec(first.id)?.[1])
+  })
+  const nodesAt = (offset: number): NodeConfig[] =>
+    machines.flatMap(({ host }, i) => {
+      const first = config.nodes.find(node => node.host === host)!
+      const lines = nodeLines({
+        ...styleOf(config),
+        host,
+        number: numbers.every(Number.isInteger) ? numbers[i]! : i + 1,
+        zone: first.zone,
+        listensEverywhere: first.listenHost !== undefined,
+        hasArbiter: false,
+        sets: [{ id, hasRouter: spread.has(host, id), offset }]
+      })
+      const [main, ...further] = parse(lines.join('\n')) as NodeConfig[]
+      const roles = main!.roles.filter(role => 'set' in role)
+      return [
+        ...(roles.length > 0 ? [{ id: first.id, host, roles } as NodeConfig] : []),
+        ...further
+      ]
+    })
+  const placesOf = (nodes: readonly NodeConfig[]) =>
+    nodes.flatMap(node => portsOf(node).flatMap(({ port }) => (port ? `${node.host} ${port}` : [])))
+  const used = new Set(placesOf(config.nodes))
+  for (let offset = 0; offset < setsMax; offset++) {
+    const nodes = nodesAt(offset)
+    if (placesOf(nodes).some(place => used.has(place))) continue
+    const list = new Document(nodes)
+    visit(list, {
+      Map(_, map) {
+        map.flow = map.has('role')
+      }
+    })
+    return { addSet: { id, zone, weight }, addNodes: list.toString({ lineWidth: 0 }) }
+  }
+  throw new RingsetError('USAGE', 'the machines have no ports for another set')
+}
+
+/**
+ * The three machines of SeaweedFS, in as many sites as possible. Present members stay if they can.
+ * The newest one is last.
+ */
+export function placeStore(machines: readonly Machine[], present: readonly string[]): string[] {
+  const members = present.flatMap(name => machines.filter(({ host }) => host === name))
+  const candidates = [...new Set([...members, ...machines])]
+  const firsts = candidates.filter(
+    ({ site }, i) => candidates.findIndex(other => other.site === site) === i
+  )
+  const chosen = [...new Set([...firsts, ...candidates])].slice(0, 3)
+  return candidates.filter(machine => chosen.includes(machine)).map(({ host }) => host)
+}
+
+function homesIn(config: ClusterConfig): Map<string, string> {
+  return new Map(
+    config.sets.flatMap(({ id, zone }) => (homeZoneOf(config, id) ? [[id, zone]] : []))
+  )
+}
+
+/** The candidate that occurs least often among `taken`. */
+function rarest(candidates: readonly string[], taken: readonly string[]): string {
+  const count = (name: string) => taken.filter(other => other === name).length
+  return candidates.toSorted((a, b) => count(a) - count(b))[0]!
+}
+
+/** What new nodes copy from the present ones. */
+function styleOf(config: ClusterConfig) {
+  return {
+    publicUrl: config.entry.publicUrl!,
+    processes: layoutOf(config),
+    mqtt: config.nodes.some(({ roles }) => roles.some(role => 'mqttPort' in role))
+  }
 }
 
 function layoutOf({ nodes, sets }: ClusterConfig): ProcessLayout {

@@ -1,6 +1,8 @@
 import { RingsetError } from '../../base/errors.ts'
 import { checkConfigText } from '../../config/config.ts'
 import { installed } from '../../config/data-folder.ts'
+import { type Machine, machinesOf } from '../../config/promises/losses.ts'
+import { plannedVerdicts, weakenings } from '../../config/promises/promises.ts'
 import { missingFileStore } from '../../config/rules/file-rules.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import type { CertificateFiles } from '../../net/certificate.ts'
@@ -8,9 +10,12 @@ import { addressesOf, readDeployment } from '../deploy/deploy.ts'
 import { hostOfUrl, hostsOf, type Setup } from '../deploy/deploy-folder.ts'
 import { type ConfigEdit, edited } from '../deploy/edits.ts'
 import { type StoreChoice, storeFields } from '../deploy/store-choice.ts'
-import { placeNodes, replicasOf } from './placement.ts'
+import { type Placement, placeNodes, placeSet, placeStore, replicasOf } from './placement.ts'
 
-/** Machines that come and go, a new store for the files, or a new public address. */
+/**
+ * Machines that come and go, a new store for the files, a new public address, or the nodes of a
+ * set. A request without any of these only spreads the data over the sites.
+ */
 export interface Request {
   readonly add: readonly string[]
   readonly remove: readonly string[]
@@ -18,14 +23,27 @@ export interface Request {
   readonly zone?: string | undefined
   readonly store?: StoreChoice | undefined
   readonly domain?: { readonly url: string; readonly certificate?: CertificateFiles | undefined }
+  readonly addSet?: { readonly id: string; readonly weight?: number | undefined }
+  /** A set that has left the routing table. */
+  readonly removeSet?: string
 }
 
 /** Each step may be repeated. */
 export type Step = { readonly text: string } & (
   | { readonly do: 'configure'; readonly edit: ConfigEdit; readonly setup: Setup }
   | { readonly do: 'copy' | 'finish'; readonly host: string; readonly folder: string }
-  | { readonly do: 'join' | 'leave' | 'stop' | 'replicate' | 'roll' | 'verify' }
+  | { readonly do: 'leave'; readonly moved?: Placement['moved'] }
+  | { readonly do: 'erase'; readonly replicas: readonly StaleReplica[] }
+  | { readonly do: 'stop-store' | 'erase-store'; readonly host: string }
+  | { readonly do: 'join' | 'stop' | 'replicate' | 'roll' | 'verify' | 'backup' }
 )
+
+/** A replica that has left a machine which stays. */
+interface StaleReplica {
+  readonly node: string
+  readonly host: string
+  readonly group: string
+}
 
 export interface Plan {
   readonly request: Request
@@ -35,13 +53,22 @@ export interface Plan {
   readonly steps: readonly Step[]
   /** What the operator must know or do. */
   readonly notes: readonly string[]
+  /** The promises that are weaker afterwards. Such a change needs consent. */
+  readonly weakened?: readonly string[]
 }
 
 const refusal = (text: string) => new RingsetError('USAGE', text)
 const configOf = (text: string) => checkConfigText(text).config!
 
-/** Reads only the folder of the deployment and the DNS. Throws USAGE and CONFIG_INVALID. */
-export async function planChange(directory: string, request: Request): Promise<Plan> {
+/**
+ * Reads only the folder of the deployment and the DNS. Throws USAGE and CONFIG_INVALID.
+ * @param absent as for `placeNodes`.
+ */
+export async function planChange(
+  directory: string,
+  request: Request,
+  absent?: Placement['moved']
+): Promise<Plan> {
   const { config, text, setup } = readDeployment(directory)
   const { add, remove, store } = request
   const hosts = hostsAfter(config, setup, request)
@@ -54,43 +81,107 @@ export async function planChange(directory: string, request: Request): Promise<P
   ])
   const files = store && storeFields(store, config.entry.publicUrl!, hosts)
   const steps = files ? moveSteps(config, { files, addProxies }) : []
-  const { addNodes, lastNumber } = placeNodes(config, request, setup.lastNumber ?? 0)
+  const { addNodes, lastNumber, moved, homes, machines } = placeNodes(
+    config,
+    request,
+    setup.lastNumber ?? 0,
+    absent
+  )
   const removeProxies = former.filter(address => !used.includes(address))
-  const last = { removeHosts: remove, removeProxies, hasJoined: true }
-  const after = configOf(edited(text, { files, addNodes, addProxies }))
+  const last = { removeHosts: remove, removeReplicas: moved, homes, removeProxies, hasJoined: true }
+  const during = configOf(edited(text, { files, addNodes, addProxies }))
   const hadFiles = config.files.enabled && missingFileStore(config) === undefined
-  if (hadFiles && missingFileStore(after) !== undefined) {
+  if (hadFiles && missingFileStore(during) !== undefined) {
     throw refusal('several machines must share the files: add --seaweedfs, --s3 or --files-folder')
   }
-  edited(text, { addNodes, ...last })
+  const after = configOf(edited(text, { files, addNodes, ...last }))
+  const { seaweedfs, leaving } = storeChange(machines, setup, remove)
 
-  const staying = setup.seaweedfs?.filter(host => !remove.includes(host))
-  const seaweedfs = staying && [...new Set([...staying, ...add, ...hosts])].slice(0, 3)
-  const changesStore = staying !== undefined && staying.length < 3
-  if (changesStore && (staying.length < 2 || seaweedfs!.length < 3)) {
-    throw refusal('SeaweedFS needs three machines, and only one of them can be replaced at a time')
-  }
-  const joining = after.nodes.filter(({ host }) => !remove.includes(host))
+  const joining = during.nodes.filter(({ host }) => !remove.includes(host))
   const joiners = replicasOf(joining).filter(({ joins }) => joins)
   if (addNodes !== '') {
-    const text = `issue certificates, and start ${nodesText(after.nodes.slice(config.nodes.length))}`
+    const text = `issue certificates, and start ${nodesText(during.nodes.slice(config.nodes.length))}`
     steps.push({ do: 'configure', text, edit: { addNodes, addProxies }, setup: { lastNumber } })
   }
   if (joiners.length > 0)
     steps.push({ do: 'join', text: `add replicas, and give them votes: ${replicasText(joiners)}` })
-  if (remove.length > 0) steps.push(...leaveSteps(config, remove, changesStore))
-  if (add.length + remove.length > 0) {
-    const text = `install the final configuration${changesStore ? `, with SeaweedFS on ${seaweedfs!.join(', ')}` : ''}`
+  const stale = replicasOf(config.nodes).filter(replica =>
+    moved.some(({ node, group }) => replica.node === node && replica.group === group)
+  )
+  steps.push(...leaveSteps(config, remove, stale, leaving))
+  const hasHomes = Object.keys(homes).length > 0
+  if (add.length + remove.length + moved.length > 0 || leaving || hasHomes) {
+    const text = `install the final configuration${leaving ? `, with SeaweedFS on ${seaweedfs!.join(', ')}` : ''}`
     steps.push(
       { do: 'configure', text, edit: last, setup: { lastNumber, ...(seaweedfs && { seaweedfs }) } },
       rollStep(hosts)
     )
   }
-  if (changesStore || store)
+  if (leaving) steps.push({ do: 'replicate', text: 'check that each file has two copies' })
+  if (leaving || store)
     steps.push({ do: 'verify', text: 'check that each machine finds all files' })
+  steps.push(...eraseSteps(stale))
+  if (leaving && !remove.includes(leaving))
+    steps.push({ do: 'erase-store', host: leaving, text: `delete the files on ${leaving}` })
+
   const idle = add.filter(host => !joiners.some(joiner => joiner.host === host))
-  const storeHosts = store?.kind === 'seaweedfs' ? hosts.slice(0, 3) : (seaweedfs ?? [])
-  return { request, hosts, storeHosts, steps, notes: await notesOf(config, request, hosts, idle) }
+  const storeHosts = store?.kind === 'seaweedfs' ? placeStore(machinesOf(after), []) : seaweedfs
+  const notes = [
+    ...(await notesOf(config, request, idle)),
+    ...Object.entries(homes).map(([set, site]) => `Set ${set} gets its home in ${site}.`)
+  ]
+  const weakened = weakenings(
+    plannedVerdicts(config, setup.seaweedfs),
+    plannedVerdicts(after, storeHosts)
+  )
+  return { request, hosts, storeHosts: storeHosts ?? [], steps, notes, weakened }
+}
+
+/** `leaving`: the machine that SeaweedFS loses, if any. Throws USAGE. */
+function storeChange(machines: readonly Machine[], setup: Setup, remove: readonly string[]) {
+  const present = setup.seaweedfs
+  if (present === undefined) return { seaweedfs: undefined, leaving: undefined }
+  const best = placeStore(machines, present)
+  const gone = present.filter(host => remove.includes(host))
+  if (gone.length > 1 || best.length < 3) {
+    throw refusal('SeaweedFS needs three machines, and only one of them can be replaced at a time')
+  }
+  // Two members hold a copy of each file. A further `machine rebalance` replaces the next one.
+  const leaving = gone[0] ?? present.findLast(host => !best.includes(host))
+  const members = [...present.filter(host => host !== leaving), ...best]
+  return { seaweedfs: [...new Set(members)].slice(0, 3), leaving }
+}
+
+/** Plans the nodes of a set, or their removal. Throws USAGE and CONFIG_INVALID. */
+export function planSetNodes(directory: string, request: Request): Plan {
+  const { config, text, setup } = readDeployment(directory)
+  const { addSet, removeSet } = request
+  const hosts = hostsOf(config)
+  const edit: ConfigEdit = addSet
+    ? placeSet(config, addSet.id, addSet.weight)
+    : { removeSet: removeSet! }
+  const after = configOf(edited(text, edit))
+  const id = addSet?.id ?? removeSet!
+  const routers = replicasOf((addSet ? after : config).nodes).filter(({ group }) => group === id)
+  const home = edit.addSet?.zone === undefined ? '' : `, and its home in ${edit.addSet.zone}`
+  const what = addSet
+    ? `install set ${id}, with replicas on ${routers.map(({ host }) => host).join(', ')}${home}`
+    : `remove set ${id} and its roles from the machines`
+  const steps: Step[] = [{ do: 'configure', text: what, edit, setup: {} }]
+  const hasOtherRoles = ({ id, roles }: NodeConfig) =>
+    roles.length !== (config.nodes.find(node => node.id === id)?.roles ?? roles).length
+  if (after.nodes.some(hasOtherRoles)) steps.push(rollStep(hosts))
+  if (removeSet !== undefined) {
+    steps.push(...eraseSteps(routers))
+    if (config.backup.to)
+      steps.push({ do: 'backup', text: 'make a backup, because the earlier ones need that set' })
+  }
+  return { request, hosts, storeHosts: setup.seaweedfs ?? [], steps, notes: [] }
+}
+
+function eraseSteps(replicas: readonly StaleReplica[]): Step[] {
+  const text = `delete the data of ${replicasText(replicas)}`
+  return replicas.length > 0 ? [{ do: 'erase', replicas, text }] : []
 }
 
 function hostsAfter(
@@ -99,8 +190,6 @@ function hostsAfter(
   { add, remove, store }: Request
 ): string[] {
   const before = hostsOf(config)
-  if (add.length + remove.length === 0 && !store)
-    throw refusal('name the new store with --seaweedfs, --s3 or --files-folder')
   const known = add.find(host => before.includes(host))
   if (known !== undefined) {
     throw refusal(
@@ -147,21 +236,32 @@ function moveSteps(config: ClusterConfig, edit: ConfigEdit): Step[] {
   ]
 }
 
+/** @param leavesStore the machine that SeaweedFS loses. */
 function leaveSteps(
   config: ClusterConfig,
   remove: readonly string[],
-  changesStore: boolean
+  moved: readonly StaleReplica[],
+  leavesStore: string | undefined
 ): Step[] {
-  const nodes = config.nodes.filter(({ host }) => remove.includes(host))
-  const steps: Step[] = [
-    {
-      do: 'leave',
-      text: `remove replicas permanently: ${replicasText(replicasOf(nodes)) || 'none'}`
-    },
-    { do: 'stop', text: `if ${remove.join(', ')} responds: drain it, stop it, and delete its keys` }
+  const replicas = [
+    ...replicasOf(config.nodes).filter(({ host }) => remove.includes(host)),
+    ...moved
   ]
-  if (changesStore) steps.push({ do: 'replicate', text: 'make a second copy of its files' })
-  return steps
+  const steps: Step[] = []
+  if (replicas.length > 0)
+    steps.push({
+      do: 'leave',
+      moved,
+      text: `remove replicas permanently: ${replicasText(replicas)}`
+    })
+  if (remove.length > 0) {
+    const text = `if ${remove.join(', ')} responds: drain it, stop it, and delete its keys`
+    steps.push({ do: 'stop', text })
+  }
+  if (leavesStore === undefined) return steps
+  if (!remove.includes(leavesStore))
+    steps.push({ do: 'stop-store', host: leavesStore, text: `stop SeaweedFS on ${leavesStore}` })
+  return [...steps, { do: 'replicate', text: 'make a second copy of its files' }]
 }
 
 export function rollStep(hosts: readonly string[]): Step {
@@ -172,7 +272,6 @@ export function rollStep(hosts: readonly string[]): Step {
 async function notesOf(
   config: ClusterConfig,
   { add, remove }: Request,
-  hosts: readonly string[],
   idle: readonly string[]
 ): Promise<string[]> {
   const name = hostOfUrl(config.entry.publicUrl!)
@@ -193,12 +292,11 @@ async function notesOf(
     )
   if (config.cluster.relays.length > 0)
     notes.push('At the end, update each relay with `ringset relay init`.')
-  if (hosts.length < 3) notes.push('With fewer than three machines, none may fail.')
   return notes
 }
 
 const nodesText = (nodes: readonly NodeConfig[]): string =>
   nodes.map(({ id, host }) => `${id} on ${host}`).join(', ')
 
-const replicasText = (replicas: ReturnType<typeof replicasOf>): string =>
+const replicasText = (replicas: readonly StaleReplica[]): string =>
   replicas.map(({ group, node }) => `${group || 'arbiter'} on ${node}`).join(', ')

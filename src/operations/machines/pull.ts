@@ -8,10 +8,8 @@ import { installed } from '../../config/data-folder.ts'
 import { type Deployment, updateDeployment } from '../deploy/deploy.ts'
 import { hostsOf, isHost, pathsOf, write } from '../deploy/deploy-folder.ts'
 import { differences, parseSources, readSources, type Sources } from '../deploy/revisions.ts'
-import type { Site } from './site.ts'
+import type { Access } from './site.ts'
 import { type Survey, survey } from './survey.ts'
-
-type Access = Pick<Site, 'directory' | 'shell' | 'onProgress' | 'onWarning'>
 
 /** A state of the deployment, and the machines that have it. */
 interface Copy {

@@ -1,31 +1,22 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
 import { dataFolder, installed } from '../../config/data-folder.ts'
 import { readCredential } from '../../config/secrets.ts'
 import type { Manifest } from '../backup/backup-folder.ts'
-import { fetchBackup, findBackup } from '../backup/repository/fetch-backup.ts'
-import { openObjectStore } from '../backup/repository/object-store.ts'
-import { Repository } from '../backup/repository/repository.ts'
 import { restoreBackup } from '../backup/restore-backup.ts'
 import { planTakeover } from '../backup/takeover.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf, pathsOf, write } from '../deploy/deploy-folder.ts'
-import { quoted } from '../deploy/templates.ts'
 import { awaitNodes, installAll, prepareInstall } from './install.ts'
-import { send, withTar } from './shell.ts'
+import { type FetchRequest, fetchDeployedBackup } from './repositories.ts'
+import { send } from './shell.ts'
 import { persist, type Site, withNodes } from './site.ts'
 
-export interface RestoreRequest {
-  /** The folder of a backup, the name of one in the repository, or `latest`. */
-  readonly backup: string
-  /** A repository in a folder of this computer, instead of `backup.to`. */
-  readonly repository?: string | undefined
-  /** The content of a file with private keys. */
-  readonly identities?: string | undefined
+/** `backup` may also be the folder of a backup. */
+export interface RestoreRequest extends FetchRequest {
   /** The folder of the original deployment, if this is another one. */
   readonly secretsDirectory?: string | undefined
-  readonly acceptsLoss?: boolean | undefined
   /** Omits the takeover. */
   readonly isTrial?: boolean | undefined
 }
@@ -61,9 +52,9 @@ export async function restoreDeployment(
   // /tmp is often in memory.
   const work = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-restore-'))
   try {
-    const backupDirectory = existsSync(request.backup)
-      ? request.backup
-      : await fetch(site, request, work)
+    const isFolder = existsSync(request.backup)
+    const backupDirectory = isFolder ? request.backup : join(work, 'backup')
+    if (!isFolder) await fetchDeployedBackup(site, request, backupDirectory)
     const data = dataFolder(join(work, 'data'))
     const configFile = join(work, 'cluster.yaml')
     write(configFile, text)
@@ -130,50 +121,4 @@ export async function restoreDeployment(
   } finally {
     rmSync(work, { recursive: true, force: true })
   }
-}
-
-/** Returns the folder of the backup. */
-async function fetch(site: Site, request: RestoreRequest, work: string): Promise<string> {
-  const { config } = readDeployment(site.directory)
-  const { to, credentialsFile } = config.backup
-  const settings = { ...config.backup, to: request.repository ?? to }
-  if (credentialsFile?.startsWith(`${installed.secrets}/`)) {
-    settings.credentialsFile = join(
-      pathsOf(site.directory).otherSecrets,
-      relative(installed.secrets, credentialsFile)
-    )
-  }
-  if (request.repository === undefined && to?.startsWith('/')) {
-    settings.to = join(work, 'repository')
-    await copyRepository(site, to, settings.to, request.backup)
-  }
-  const folder = join(work, 'backup')
-  await fetchBackup(new Repository(openObjectStore(settings)), request.backup, folder, request)
-  return folder
-}
-
-/** Each machine may have its own repository. Copies all indexes, and the wanted backup. */
-async function copyRepository(
-  site: Site,
-  remote: string,
-  local: string,
-  wanted: string
-): Promise<void> {
-  const { config } = readDeployment(site.directory)
-  const copy = (host: string, patterns: string) =>
-    withTar(['-x', '-f', '-', '-C', local], ({ stdin }) => {
-      const script = `{ ! cd ${quoted(remote)} || ls -d ${patterns} || true; } 2>/dev/null |
-        { cd ${quoted(remote)} 2>/dev/null || true; tar -c -T -; }`
-      return site.shell(host, script, '', stdin)
-    })
-  mkdirSync(local)
-  const repository = new Repository(openObjectStore({ ...config.backup, to: local }))
-  const holders = new Map<string, string>()
-  for (const host of hostsOf(config)) {
-    await copy(host, 'backups/*/index backups/*/position')
-    for (const { name } of await repository.backups()) holders.set(name, holders.get(name) ?? host)
-  }
-  const { name, clusterId } = await findBackup(repository, wanted)
-  site.onProgress(`fetching ${name} from ${holders.get(name)}`)
-  await copy(holders.get(name)!, `backups/${name} files/${clusterId}`)
 }

@@ -16,12 +16,17 @@ export interface Site {
   /** Undefined: the machines must have this version of ringset. */
   readonly archive: Archive | undefined
   readonly mayDowngrade: boolean
+  /** The operator consents to a change that weakens a promise. */
+  readonly acceptsRisk?: boolean | undefined
   /** Limit of each wait. */
   readonly timeoutMs: number
   /** What is done or awaited now. */
   onProgress(text: string): void
   onWarning(text: string): void
 }
+
+/** Enough to read the machines. */
+export type Access = Pick<Site, 'directory' | 'shell' | 'onProgress' | 'onWarning'>
 
 const pollMs = 500
 
@@ -45,7 +50,7 @@ export async function persist<T>(site: Site, attempt: () => Promise<T>): Promise
  * @param lost machines that would only delay each request.
  */
 export async function withNodes<T>(
-  { directory }: Site,
+  { directory }: Pick<Site, 'directory'>,
   lost: readonly string[],
   work: (control: ClusterControl, config: ClusterConfig) => Promise<T>
 ): Promise<T> {

@@ -2,6 +2,8 @@ import { counted } from '../../base/counted.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { hostPort } from '../../base/host-port.ts'
 import { installed } from '../../config/data-folder.ts'
+import { machinesOf, storeDataCentres } from '../../config/promises/losses.ts'
+import { readDeployment } from '../deploy/deploy.ts'
 import { bucket, storePorts } from '../deploy/seaweedfs.ts'
 import { persist, type Site } from './site.ts'
 
@@ -42,11 +44,19 @@ export async function awaitStore(site: Site, hosts: readonly string[]): Promise<
   }
 }
 
-/** Returns when these machines have two copies of each volume. */
-export function replicate(site: Site, hosts: readonly string[]): Promise<void> {
+/**
+ * Returns when these machines have a copy of each volume in two data centres. Does nothing if they
+ * are all in one, because SeaweedFS would put no second copy there.
+ */
+export async function replicate(site: Site, hosts: readonly string[]): Promise<void> {
+  const { config, setup } = readDeployment(site.directory)
+  const members = setup.seaweedfs!
+  const all = storeDataCentres(machinesOf(config), members)
+  const centres = hosts.map(host => all[members.indexOf(host)]!)
+  if (new Set(centres).size < 2) return
   const ask = (commands: string[], seconds?: number) => weed(site, hosts[0]!, commands, seconds)
-  return persist(site, async () => {
-    const fault = copiesFault(await ask(['cluster.ps', 'volume.list']), hosts)
+  await persist(site, async () => {
+    const fault = copiesFault(await ask(['cluster.ps', 'volume.list']), hosts, centres)
     if (fault === undefined) return
     site.onProgress(fault)
     await ask(
@@ -57,18 +67,25 @@ export function replicate(site: Site, hosts: readonly string[]): Promise<void> {
   })
 }
 
-/** @param listing the output of `cluster.ps`, and of `volume.list`, which omits empty servers. */
-export function copiesFault(listing: string, hosts: readonly string[]): string | undefined {
+/**
+ * @param listing the output of `cluster.ps`, and of `volume.list`, which omits empty servers.
+ * @param centres the data centre of each host.
+ */
+export function copiesFault(
+  listing: string,
+  hosts: readonly string[],
+  centres = hosts
+): string | undefined {
   if (!listing.includes('total size')) return 'SeaweedFS has not listed its volumes'
   const servers = listing.split(/^ *DataNode /m).slice(1)
   const idsIn = (text: string): string[] => text.match(/(?<=volume id:)\d+/gi) ?? []
-  const copies = new Map(idsIn(listing).map(id => [id, 0]))
-  for (const host of hosts) {
+  const copies = new Map(idsIn(listing).map(id => [id, new Set<string>()]))
+  for (const [i, host] of hosts.entries()) {
     const address = hostPort(host, storePorts.volume)
     const own = servers.filter(text => text.startsWith(address))
     if (!listing.includes(` ${address}`)) return `SeaweedFS does not run on ${host}`
-    for (const id of new Set(own.flatMap(idsIn))) copies.set(id, copies.get(id)! + 1)
+    for (const id of own.flatMap(idsIn)) copies.get(id)!.add(centres[i]!)
   }
-  const lacking = [...copies.values()].filter(count => count < 2).length
+  const lacking = [...copies.values()].filter(({ size }) => size < 2).length
   return lacking === 0 ? undefined : `SeaweedFS lacks a copy of ${counted(lacking, 'volume')}`
 }

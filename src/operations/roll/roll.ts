@@ -124,7 +124,10 @@ export class Roll {
       this.#pauseMs =
         this.#options.mayPause && lacksRedundancy(sample) ? expectedPauseMs(sample, getsSignal) : 0
       const faults = this.#left.map(({ id }) => {
-        return this.#stopFault(config, sample, id) ?? this.#restarts.fault(statusOf(sample, id))
+        const status = statusOf(sample, id)
+        return (
+          fileFault(status) ?? this.#stopFault(config, sample, id) ?? this.#restarts.fault(status)
+        )
       })
       return faults.find(fault => fault !== undefined)
     })
@@ -228,6 +231,11 @@ export class Roll {
     const ms = Math.round(performance.now() - startMs)
     this.#options.onProgress({ node, step, done, total: this.#total, ms, ...more })
   }
+}
+
+function fileFault({ nodeId, restartFault }: NodeStatus): RingsetError | undefined {
+  if (!restartFault) return undefined
+  return new RingsetError('CHANGE_WITHOUT_EFFECT', `the file of node ${nodeId}: ${restartFault}`)
 }
 
 /** @param sample of a healthy cluster, in which every node responds. */

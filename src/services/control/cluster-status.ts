@@ -94,6 +94,10 @@ export interface SetView {
    * if nodes have its roles although it was removed or is not added yet.
    */
   readonly state: string
+  /** The site in which it keeps its leader, if it has one. */
+  readonly home?: string
+  /** Present if the leader is in another site. */
+  readonly isAway?: true
   readonly slots: number
   readonly users: number
   readonly sessions: number
@@ -203,7 +207,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
       answered.flatMap(status => status.arbiters.map(own => ({ status, own }))),
       table?.arbiters ?? []
     ),
-    sets: [...setIds].sort().map(id => setView(id, answered, listed)),
+    sets: [...setIds].sort().map(id => setView(id, answered, listed, zones)),
     moves: table === undefined ? [] : moveViews(table),
     archive: archiveView(answered),
     sinks: sinkViews(answered, mode),
@@ -321,7 +325,8 @@ interface Placed<T> {
 function setView(
   id: string,
   answered: readonly NodeStatus[],
-  table: RoutingTable | undefined
+  table: RoutingTable | undefined,
+  zones: ReadonlyMap<string, string>
 ): SetView {
   const entry = table?.sets.find(set => set.id === id)
   const ofSet = <T extends { set: string }>(
@@ -336,8 +341,11 @@ function setView(
   const router = groupView(replicas, entry?.routers ?? [])
   const leading = leaderOf(replicas)
   const runs = table?.runs.filter(run => run.setId === id) ?? []
+  const home = (leading ?? replicas[0])?.own.home
+  const isAway = router.leader !== null && zones.get(router.leader) !== home
   return {
     id,
+    ...(home && { home, ...(isAway && { isAway }) }),
     state: table !== undefined && entry === undefined ? 'unlisted' : stateOf(entry, router),
     slots: runs.reduce((sum, run) => sum + run.count, 0),
     users: leading?.own.users ?? 0,

@@ -66,6 +66,7 @@ const changes: ReadonlySet<CallName> = new Set([
   'takeArchive',
   'acceptArchiveLoss',
   'transferLeadership',
+  'eraseReplica',
   'measureDeletion'
 ])
 export const defaultTimeoutMs = 5_000
@@ -75,6 +76,7 @@ const storeCalls: ReadonlySet<CallName> = new Set([
   'readFile',
   'checkFiles',
   'sampleFiles',
+  'checkPromises',
   'writeFile',
   'getFileStore',
   'takeFileStore'

@@ -64,6 +64,8 @@ entry:
   signIn: accounts
 limits:
   storedBytesPerUser: 268435456
+backup:
+  to: /var/lib/ringset/repository
 events:
   keepMs: 86400000
 tls:
@@ -114,6 +116,42 @@ nodes:
         {{- end }}
       {{- end }}
       {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* What all containers with ringset have in common. */}}
+{{- define "ringset.container" -}}
+image: {{ .Values.image | quote }}
+env:
+  - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+  - { name: RINGSET_DATA, value: /var/lib/ringset }
+  - { name: RINGSET_SECRETS, value: /etc/ringset/secrets }
+  - { name: RINGSET_CREDENTIAL, value: /etc/ringset/secrets/credential }
+  - { name: RINGSET_SUPERVISOR, value: kubernetes }
+  {{- range .Values.extraEnv }}
+  - {{ toJson . }}
+  {{- end }}
+securityContext: {{- include "ringset.containerSecurity" . | nindent 2 }}
+volumeMounts:
+  - { name: data, mountPath: /var/lib/ringset }
+  - { name: config, mountPath: /etc/ringset/config, readOnly: true }
+  - { name: secrets, mountPath: /etc/ringset/secrets, readOnly: true }
+  {{- range .Values.extraVolumeMounts }}
+  - {{ toJson . }}
+  {{- end }}
+{{- end }}
+
+{{/* Refuses an upgrade that changes a field which was fixed at the first start. */}}
+{{- define "ringset.checkFixedFields" -}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace .Release.Name }}
+{{- if and $installed (not (.Values.restore).backup) }}
+{{- $before := (index $installed.data "cluster.yaml" | fromYaml).cluster }}
+{{- $after := (include "ringset.config" . | fromYaml).cluster }}
+{{- range $field, $default := dict "name" "" "slotCount" 1024 "tenants" list }}
+{{- if ne (dig $field $default $before | toJson) (dig $field $default $after | toJson) }}
+{{- fail (printf "`cluster.%s` was fixed at the first start, so a change would have no effect; to undo an earlier change, first correct the ConfigMap" $field) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -3,6 +3,8 @@
 {{- $processes := include "ringset.processes" . }}
 {{- $isSplit := ne $processes "machine" }}
 {{- $nodes := include "ringset.podNodes" . | fromYamlArray }}
+{{- $config := include "ringset.config" . | fromYaml }}
+{{- include "ringset.checkFixedFields" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -36,7 +38,8 @@ spec:
   replicas: {{ .Values.replicas }}
   # The first start of a group needs all its replicas.
   podManagementPolicy: Parallel
-  updateStrategy: { type: {{ .Values.updateStrategy }} }
+  {{- /* A restored pod is not ready without the others, so a rolling update would never end. */}}
+  updateStrategy: { type: {{ ternary .Values.updateStrategy "OnDelete" (not (.Values.restore).backup) }} }
   minReadySeconds: 20
   selector:
     matchLabels: {{- $labels | nindent 6 }}
@@ -45,6 +48,7 @@ spec:
       labels: {{- $labels | nindent 8 }}
       annotations:
         checksum/config: {{ include "ringset.config" . | sha256sum }}
+        kubectl.kubernetes.io/default-container: ringset
         prometheus.io/scrape: "true"
         {{- /* Without this annotation, Prometheus scrapes each port that a container declares. */}}
         {{- if not $isSplit }}
@@ -66,17 +70,30 @@ spec:
               labelSelector:
                 matchLabels: {{- $labels | nindent 18 }}
       {{- end }}
+      {{- with .Values.restore }}
+      {{- if .backup }}
+      initContainers:
+        - name: restore
+          {{- include "ringset.container" $ | nindent 10 }}
+          args:
+            - backup
+            - restore
+            - {{ .backup | quote }}
+            - --label={{ required "`restore.label` is needed" .label }}
+            - --node=$(POD_NAME)
+            - --config=/etc/ringset/config/cluster.yaml
+            {{- with .identityFile }}
+            - {{ printf "--identity=%s" . | quote }}
+            {{- end }}
+          resources: {{ toJson $.Values.resources }}
+      {{- end }}
+      {{- end }}
       containers:
         {{- range $nodes }}
         {{- $monitor := ternary "monitor" (printf "monitor-%v" .monitor) (not .suffix) }}
         - name: ringset{{ .suffix }}
-          image: {{ $.Values.image | quote }}
+          {{- include "ringset.container" $ | nindent 10 }}
           args: [node, run, $(POD_NAME){{ .suffix }}, --config, /etc/ringset/config/cluster.yaml]
-          env:
-            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: RINGSET_DATA, value: /var/lib/ringset }
-            - { name: RINGSET_SECRETS, value: /etc/ringset/secrets }
-            - { name: RINGSET_CREDENTIAL, value: /etc/ringset/secrets/credential }
           ports:
             {{- if not $isSplit }}
             - { name: peer, containerPort: 7001 }
@@ -96,14 +113,12 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
           resources: {{ ternary $.Values.resources $.Values.setResources (not .suffix) | toJson }}
-          securityContext: {{- include "ringset.containerSecurity" . | nindent 12 }}
-          volumeMounts:
-            - { name: data, mountPath: /var/lib/ringset }
-            - { name: config, mountPath: /etc/ringset/config, readOnly: true }
-            - { name: secrets, mountPath: /etc/ringset/secrets, readOnly: true }
-            {{- range $.Values.extraVolumeMounts }}
-            - {{ toJson . }}
-            {{- end }}
+        {{- end }}
+        {{- if (default dict $config.backup).to }}
+        - name: backup
+          {{- include "ringset.container" . | nindent 10 }}
+          args: [backup, run, --every, 24h, --config, /etc/ringset/config/cluster.yaml]
+          resources: {{ toJson .Values.backupResources }}
         {{- end }}
       volumes:
         - { name: config, configMap: { name: {{ $name }} } }

@@ -51,6 +51,26 @@ export const machineErrors = {
     'The machines have different copies of the deployment, or theirs has other keys or code than the folder.',
     'Nothing was changed. If you have made these changes, repeat the command with `--accept` and the id of that copy. Otherwise accept the copy that you know, and replace the machines that have another one.'
   ),
+  PROMISE_WEAKENED: refusal(
+    763,
+    'After this change, the deployment would survive fewer losses.',
+    'Nothing was changed. If you want that, repeat the command with `--accept-risk`. See docs/operate/promises.md.'
+  ),
+  CHANGE_WITHOUT_EFFECT: refusal(
+    766,
+    'A change of the configuration file would not take effect.',
+    'Nothing was changed. Undo that edit. docs/operate/promises.md lists such settings.'
+  ),
+  DEPLOYED: refusal(
+    764,
+    'The command controls the processes of `up`, and the nodes of a deployment are services.',
+    'On a machine, `systemctl stop ringset.target` stops its nodes, and `start` starts them. With the folder of the deployment, `ringset deploy install` starts all, `ringset roll` restarts them, `ringset set` changes the sets, `ringset chaos run --attach` injects faults, and `ringset deploy uninstall` stops all.'
+  ),
+  FOLDER_READ_ONLY: refusal(
+    765,
+    'The folder is on a file system that is mounted read-only.',
+    'Name another folder. In a container, only the data folder and the mounted volumes can be written. If the disk should be writable, read the log of the kernel: a failing disk is often remounted read-only.'
+  ),
   MACHINE_UNFIT: refusal(
     399,
     'A machine lacks something that the installation needs.',

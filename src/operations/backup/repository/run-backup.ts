@@ -7,6 +7,7 @@ import { clusterStatus } from '../../../services/control/cluster-status.ts'
 import { filesName, type NamedFile } from '../backup-files.ts'
 import { type BackupOptions, type CreatedBackup, createBackup } from '../create-backup.ts'
 import { verifyBackup } from '../verify-backup.ts'
+import { checkBackup } from './check-backup.ts'
 import { prune } from './prune.ts'
 import {
   type BackupIndex,
@@ -22,6 +23,8 @@ export interface RunOptions extends BackupOptions {
   readonly checkShare: number
   /** Does nothing if the cluster has a more recent backup in the repository. */
   readonly unlessWithinMs?: number | undefined
+  /** For the temporary copy of the messages, if the usual folder is read-only. */
+  readonly spareDirectory?: string | undefined
 }
 
 export interface BackupRun extends CreatedBackup {
@@ -47,13 +50,12 @@ export async function runBackup(
   if (mode !== 'production') throw new RingsetError('NOT_IN_PRODUCTION')
   const { settings, unlessWithinMs = 0 } = options
   const atMs = Date.now()
-  const newest = (await repository.backups()).find(
-    backup => backup.isComplete && backup.clusterId === clusterId
-  )
+  // A backup that has lost a part must not prevent the next one.
+  const newest =
+    unlessWithinMs > 0 && (await checkBackup(repository, { clusterId }).catch(() => undefined))
   if (newest && Math.abs(atMs - newest.atMs) < unlessWithinMs) return newest.name
   const upload = new Upload(repository, backupName(atMs, clusterId), clusterId, options)
-  // /tmp is often in memory.
-  const folder = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-backup-'))
+  const folder = scratchFolder(options.spareDirectory)
   try {
     await upload.start()
     const created = await createBackup(control, folder, {
@@ -70,6 +72,25 @@ export async function runBackup(
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
+}
+
+const scratchPrefix = 'ringset-backup-'
+/** A folder that has not changed for this time is that of a killed run. */
+const abandonedMs = 12 * 3_600_000
+
+function scratchFolder(spareDirectory: string | undefined): string {
+  try {
+    // /tmp is often in memory.
+    return mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', scratchPrefix))
+  } catch (error) {
+    if (spareDirectory === undefined || (error as NodeJS.ErrnoException).code !== 'EROFS')
+      throw error
+  }
+  for (const name of readdirSync(spareDirectory).filter(name => name.startsWith(scratchPrefix))) {
+    const path = join(spareDirectory, name)
+    if (Date.now() - statSync(path).mtimeMs > abandonedMs) rmSync(path, { recursive: true })
+  }
+  return mkdtempSync(join(spareDirectory, scratchPrefix))
 }
 
 class Upload {

@@ -258,6 +258,10 @@ CODES: dict[str, tuple[int, bool, bool]] = {
     "MACHINE_FAILED": (396, True, True),
     "DEPLOYMENT_DIFFERS": (398, False, False),
     "COPY_UNCONFIRMED": (762, False, False),
+    "PROMISE_WEAKENED": (763, False, False),
+    "CHANGE_WITHOUT_EFFECT": (766, False, False),
+    "DEPLOYED": (764, False, False),
+    "FOLDER_READ_ONLY": (765, False, False),
     "MACHINE_UNFIT": (399, False, False),
     "ACME_FAILED": (397, False, True),
 }

@@ -31,6 +31,8 @@ export interface FilesOptions extends OwnerOptions {
   readonly tokenKeys: Current<readonly Buffer[]>
   readonly clock: Pick<Clock, 'wallMs'>
   readonly metrics: Metrics
+  /** Rejects with FILE_STORE_FAILED if the store is known to be unable to write. */
+  mustAcceptUploads?(): Promise<void>
   /** Sends a request to the set that owns the slot of `key`. */
   call<K extends 'HISTORY_READ' | 'GROUP_INFO'>(
     key: string,
@@ -126,6 +128,7 @@ export class Files {
       throw new RingsetError('FILE_TOO_LARGE', `a file may have at most ${maxBytes} bytes`)
     }
     checkType(types, essenceOf(type))
+    await this.#options.mustAcceptUploads?.()
     await store.checkRoom(sizeBytes)
     const allowed = await examine?.({ field: 'file.name', uid, place: session, text: name })
     const about = {

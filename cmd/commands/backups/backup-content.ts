@@ -1,0 +1,48 @@
+import type { Command } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
+import type { BackupOptions } from '../../../src/operations/backup/create-backup.ts'
+import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
+import { type ClusterOptions, wholeNumber } from '../../options.ts'
+import { StopSignals } from '../../stop-signals.ts'
+import { withControl } from '../../target.ts'
+
+/* What `backup create` and `backup run` have in common. */
+
+export interface CreateOptions extends ClusterOptions {
+  readonly maxRate?: number
+  readonly files: boolean
+  readonly archive: boolean
+  readonly acceptLoss?: boolean
+}
+
+const mebibyte = 1024 * 1024
+
+export function withContent(command: Command): Command {
+  return command
+    .option('--max-rate <MiB/s>', 'limit for reading from each set', wholeNumber(1, 100_000))
+    .option('--no-archive', 'omit the messages that only the archive has')
+    .option('--no-files', 'omit the files of messages')
+    .option('--accept-loss', 'record missing files and messages as lost')
+}
+
+/** Runs `work` until Ctrl-C. */
+export function withBackup<T>(
+  options: CreateOptions,
+  work: (control: ClusterControl, content: BackupOptions) => Promise<T>
+): Promise<T> {
+  const signals = new StopSignals()
+  const cancelled = new AbortController()
+  signals.stop.addEventListener('abort', () => {
+    cancelled.abort(new RingsetError('CANCELLED', 'the backup was cancelled'))
+  })
+  const bytesPerSecond = options.maxRate && options.maxRate * mebibyte
+  return withControl(options, control =>
+    work(control, {
+      bytesPerSecond,
+      withoutArchive: !options.archive,
+      withoutFiles: !options.files,
+      acceptsLoss: options.acceptLoss,
+      signal: cancelled.signal
+    })
+  ).finally(() => signals.release())
+}

@@ -1,0 +1,350 @@
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { generateIdentity, identityToRecipient } from 'age-encryption'
+import type { Command } from 'commander'
+import { counted } from '../../../src/base/counted.ts'
+import { RingsetError } from '../../../src/base/errors.ts'
+import { pause } from '../../../src/base/wait.ts'
+import { loadConfig } from '../../../src/config/config.ts'
+import { dataFolder } from '../../../src/config/data-folder.ts'
+import { backup as backupSchema } from '../../../src/config/schema/backup-schema.ts'
+import { readKeyFile } from '../../../src/config/secrets.ts'
+import { checkBackup } from '../../../src/operations/backup/repository/check-backup.ts'
+import { fetchBackup } from '../../../src/operations/backup/repository/fetch-backup.ts'
+import { openObjectStore } from '../../../src/operations/backup/repository/object-store.ts'
+import { Repository } from '../../../src/operations/backup/repository/repository.ts'
+import { runBackup } from '../../../src/operations/backup/repository/run-backup.ts'
+import { restoreMachine } from '../../../src/operations/backup/restore-machine.ts'
+import { exclusionsOf } from '../../../src/operations/backup/verify-backup.ts'
+import { supervisedNodes } from '../../../src/operations/launch/supervised.ts'
+import {
+  checkOnMachines,
+  deployedSettings,
+  fetchDeployedBackup,
+  listOnMachines,
+  runOnMachine
+} from '../../../src/operations/machines/repositories.ts'
+import { exitCodeOf, exitCodes, reportFailure } from '../../failure.ts'
+import {
+  type DataOptions,
+  durationMs,
+  type JsonOptions,
+  matching,
+  wholeNumber,
+  withCluster,
+  withExample,
+  withFoundData,
+  withJson,
+  withSecrets
+} from '../../options.ts'
+import {
+  bytesText,
+  clean,
+  note,
+  print,
+  printJson,
+  printText,
+  tableLines
+} from '../../output/terminal.ts'
+import { StopSignals } from '../../stop-signals.ts'
+import { withControl } from '../../target.ts'
+import { accessTo, withSsh } from '../machines/site-options.ts'
+import { type CreateOptions, withBackup, withContent } from './backup-content.ts'
+import { printBackup, reportOf } from './backup-lines.ts'
+
+interface RepositoryOptions extends DataOptions, JsonOptions {
+  readonly config?: string
+  readonly to?: string
+  readonly s3Credentials?: string
+  readonly s3Region?: string
+  readonly ssh?: string
+}
+
+interface RunOptions extends CreateOptions, RepositoryOptions {
+  readonly check: number
+  readonly unlessWithin?: number
+  readonly every?: number
+}
+
+interface FetchOptions extends RepositoryOptions {
+  readonly identity?: string
+  readonly acceptLoss?: boolean
+}
+
+interface RestoreOptions extends FetchOptions {
+  readonly node: string
+  readonly label: string
+  readonly secrets?: string
+}
+
+const label = matching(/^[\w-]{1,64}$/, '1 to 64 letters, digits, - or _')
+
+/** The pauses of `--every`. A late backup must not reach the limit of `doctor`. */
+const pauseMs = { usual: 1_800_000, clusterDown: 10_000 }
+
+/** The subcommands of `ringset backup` for a repository. */
+export function addRepositoryCommands(command: Command): void {
+  const add = (name: string, about: string): Command =>
+    command
+      .command(name)
+      .description(about)
+      .option('-c, --config <file>', 'configuration (default: that of the data folder)')
+      .option('--to <place>', 'the repository, instead of `backup.to`')
+      .option('--s3-credentials <file>', 'instead of `backup.credentialsFile`')
+      .option('--s3-region <name>', 'instead of `backup.region`')
+  const finish = (added: Command, example: string) =>
+    withExample(withJson(withFoundData(added)), example)
+  const withKey = (added: Command): Command =>
+    added
+      .option('--identity <file>', 'private key, for an encrypted backup')
+      .option('--accept-loss', 'omit damaged files of messages')
+  const run = add('run', 'add a backup to the repository, verify it, and delete old ones')
+    .option('--check <percent>', 'of the files of earlier runs to read', wholeNumber(0, 100), 5)
+    .option('--unless-within <time>', 'do nothing if a backup is more recent', durationMs)
+    .option('--every <time>', 'keep running, and make one when the last is this old', durationMs)
+  withCluster(withSsh(withContent(run)), 'ringset backup run --to /mnt/backups').action(
+    (options: RunOptions) => (options.every ? repeat(options, options.every) : runOnce(options))
+  )
+  const list = add('list', 'list the backups of the repository')
+  finish(withSsh(list), 'ringset backup list --to /mnt/backups').action(runList)
+  const check = add('check', 'check that the newest backup of the repository can be restored')
+  check.option('--cluster-id <hex>', 'only backups of this cluster count')
+  finish(withSsh(check), 'ringset backup check').action(runCheck)
+  const fetch = add('fetch', 'copy a backup from the repository into a folder, for a restore')
+    .argument('<name>', 'from `backup list`, or `latest`')
+    .argument('<dir>', 'a new or empty folder')
+  finish(withSsh(withKey(fetch)), 'ringset backup fetch latest fetched').action(runFetch)
+  const restore = add('restore', 'in a container: replace the data of its machine by a backup')
+    .argument('<name>', 'from `backup list`; the same on each machine')
+    .requiredOption('--node <id>', 'any node of this machine; all of them must be stopped')
+    .requiredOption('--label <text>', 'the same on each machine, and new for each restore', label)
+  finish(
+    withSecrets(withKey(restore)),
+    'ringset backup restore NAME --node m1 --label monday -c /etc/ringset/cluster.yaml'
+  ).action(runRestore)
+  const keygen = command
+    .command('keygen')
+    .argument('<file>', 'a new file for the private key')
+    .description('make a pair of keys for encrypted backups, and print the public one')
+  withExample(withJson(keygen), 'ringset backup keygen backup-key.txt').action(makeKey)
+}
+
+const isDeployment = ({ data, config }: RepositoryOptions): boolean =>
+  config === undefined && existsSync(dataFolder(data).connectFile)
+
+/** Defined if the repository is a folder on the machines of a deployment. */
+function machinesOf(options: RepositoryOptions) {
+  const isThere =
+    options.to === undefined &&
+    isDeployment(options) &&
+    deployedSettings(options.data).to?.startsWith('/')
+  return isThere ? accessTo(options.data, options) : undefined
+}
+
+function configFileOf({ data, config }: RepositoryOptions): string | undefined {
+  const folder = dataFolder(data)
+  const supervised = supervisedNodes(folder).map(({ configFile }) => configFile)
+  const usual = [...supervised, join(data, 'cluster.yaml'), folder.configFile]
+  return config ?? usual.find(file => existsSync(file))
+}
+
+function openRepository(options: RepositoryOptions, mayCreate = false) {
+  const { data, to, s3Credentials, s3Region } = options
+  const path = configFileOf(options)
+  const config = path === undefined ? undefined : loadConfig(path)
+  const own = isDeployment(options) ? deployedSettings(data) : config?.backup
+  const settings = { ...(own ?? backupSchema.parse({})) }
+  settings.to = to ?? settings.to
+  settings.credentialsFile = s3Credentials ?? settings.credentialsFile
+  settings.region = s3Region ?? settings.region
+  if (settings.to === undefined) {
+    throw new RingsetError('USAGE', 'name a repository with --to, or with `backup.to` in --config')
+  }
+  // Any other folder may be missing because its disk is not mounted.
+  if (
+    mayCreate &&
+    settings.to === join(dataFolder(data).root, 'repository') &&
+    process.getuid?.() !== 0
+  )
+    mkdirSync(settings.to, { recursive: true, mode: 0o700 })
+  const freeBytes = 2 * (config?.storage.reserveBytes ?? 0)
+  const repository = new Repository(openObjectStore(settings, freeBytes))
+  return { repository, settings, freeBytes, config }
+}
+
+/** Takes the place of a timer in a container. Ends only after a signal. */
+async function repeat(options: RunOptions, everyMs: number): Promise<void> {
+  const { stop } = new StopSignals()
+  while (!stop.aborted) {
+    // With a random pause, machines that share a repository rarely begin together.
+    let waitMs = Math.min(pauseMs.usual, everyMs / 2) * (0.5 + Math.random() / 2)
+    try {
+      await runHere({ ...options, unlessWithin: everyMs })
+    } catch (error) {
+      if (stop.aborted) return
+      reportFailure(error, options.json ?? false)
+      // The nodes may be starting. If they stay down, the backup becomes late, which is reported.
+      const isDown =
+        error instanceof RingsetError && exitCodeOf(error.code) === exitCodes.unreachable
+      if (isDown) waitMs = pauseMs.clusterDown
+      else await recordFailure(options, error)
+    }
+    await pause(waitMs, stop)
+  }
+}
+
+async function runOnce(options: RunOptions): Promise<void> {
+  const machines = machinesOf(options)
+  if (machines === undefined) {
+    return await runHere(options).catch(async error => {
+      await recordFailure(options, error)
+      throw error
+    })
+  }
+  const { check, unlessWithin, maxRate, archive, files, acceptLoss, json } = options
+  const words = [
+    `--check=${check}`,
+    unlessWithin && `--unless-within=${unlessWithin}ms`,
+    maxRate && `--max-rate=${maxRate}`,
+    !archive && '--no-archive',
+    !files && '--no-files',
+    acceptLoss && '--accept-loss',
+    json && '--json'
+  ].filter(word => typeof word === 'string')
+  const output = await runOnMachine(machines, words)
+  for (const line of output.trimEnd().split('\n')) print(clean(line))
+}
+
+async function runHere(options: RunOptions): Promise<void> {
+  const { repository, config, ...limits } = openRepository(options, true)
+  if (config === undefined) {
+    throw new RingsetError('USAGE', '--config is needed: it says what to encrypt and to keep')
+  }
+  const own = {
+    checkShare: options.check / 100,
+    unlessWithinMs: options.unlessWithin,
+    spareDirectory: options.data
+  }
+  const run = await withBackup(options, (control, content) =>
+    runBackup(control, repository, { ...content, ...limits, ...own })
+  )
+  if (typeof run === 'string') {
+    return options.json ? printJson({ name: run, skipped: true }) : print(`${run} is recent enough`)
+  }
+  const { manifest, name, copied, repaired, pruned } = run
+  const { writtenBytes } = repository
+  const lacks = exclusionsOf(manifest)
+  if (options.json) return printJson({ name, copied, repaired, writtenBytes, pruned, lacks })
+  const title = `wrote and verified ${name}: ${bytesText(writtenBytes)}, ${counted(copied, 'new file')}`
+  printBackup(title, manifest, limits.settings.recipients.length > 0)
+  for (const old of pruned) print(`deleted ${old}`)
+  if (repaired > 0) note(`warning: the repository had ${counted(repaired, 'damaged file')}`)
+}
+
+/** Lets `status` report the failure, unless the run was meant for another repository. */
+async function recordFailure(options: RunOptions, error: unknown): Promise<void> {
+  const { to, connect, config } = options
+  const isOfCluster = to === undefined && (connect === undefined || config !== undefined)
+  const { code } = error as RingsetError
+  if (!isOfCluster || ['CANCELLED', 'NOT_IN_PRODUCTION', 'USAGE'].includes(code)) return
+  await withControl(options, async control => {
+    const { nodes } = await control.sample()
+    await Promise.allSettled(nodes.map(({ id }) => control.node(id).calls.recordBackupFailure({})))
+  }).catch(() => {})
+}
+
+async function listHere(options: RepositoryOptions) {
+  const found = await openRepository(options).repository.backups()
+  return found.map(({ objects, isComplete, ...one }) => ({ ...one, complete: isComplete }))
+}
+
+async function runList(options: RepositoryOptions): Promise<void> {
+  const machines = machinesOf(options)
+  const backups = await (machines ? listOnMachines(machines) : listHere(options))
+  if (options.json) return printJson({ backups })
+  if (backups.length === 0) return print('The repository has no backup.')
+  const rows = backups.map(backup =>
+    [
+      backup.name,
+      backup.clusterId,
+      backup.complete ? 'yes' : 'no',
+      ...('machines' in backup ? [backup.machines.join(', ')] : [])
+    ].map(clean)
+  )
+  const head = ['name', 'cluster', 'complete', ...(machines ? ['machines'] : [])]
+  for (const line of tableLines(head, rows)) print(line)
+  for (const { name, atMs } of backups) {
+    if (atMs > Date.now() + 60_000) note(`warning: a wrong clock has named ${clean(name)}`)
+  }
+}
+
+async function runCheck(options: RepositoryOptions & { clusterId?: string }): Promise<void> {
+  const machines = machinesOf(options)
+  const checkHere = () => {
+    const { repository, config } = openRepository(options)
+    return checkBackup(repository, { ...options, setIds: config?.sets.map(({ id }) => id) })
+  }
+  const words = options.clusterId === undefined ? [] : [`--cluster-id=${options.clusterId}`]
+  const { name, clusterId, atMs } = await (machines
+    ? checkOnMachines(machines, words)
+    : checkHere())
+  if (options.json) printJson({ name, clusterId, atMs })
+  else print(`${clean(name)} has all its parts, and fits the configuration`)
+}
+
+const keyOf = ({ identity, acceptLoss }: FetchOptions) => ({
+  identities: identity && readKeyFile(identity),
+  acceptsLoss: acceptLoss
+})
+
+async function runFetch(name: string, directory: string, options: FetchOptions): Promise<void> {
+  const machines = machinesOf(options)
+  const manifest = await (machines
+    ? fetchDeployedBackup(machines, { backup: name, ...keyOf(options) }, directory)
+    : fetchBackup(openRepository(options).repository, name, directory, keyOf(options)))
+  if (options.json) printJson(reportOf(directory, manifest))
+  else printBackup(`wrote and verified ${directory}`, manifest)
+}
+
+async function runRestore(name: string, options: RestoreOptions): Promise<void> {
+  const { data, node: nodeId, label, secrets: secretsDirectory = data } = options
+  if (existsSync(dataFolder(data).connectFile)) {
+    throw new RingsetError('USAGE', `${data} has a deployment: use \`ringset deploy restore\``)
+  }
+  if (name === 'latest') {
+    throw new RingsetError(
+      'USAGE',
+      'all machines need the same backup: name one of `ringset backup list`'
+    )
+  }
+  const configFile = configFileOf(options)
+  if (configFile === undefined)
+    throw new RingsetError('USAGE', 'name the configuration with --config')
+  const restored = await restoreMachine({
+    name,
+    label,
+    nodeId,
+    configFile,
+    secretsDirectory,
+    dataDirectory: data,
+    fetch: folder => fetchBackup(openRepository(options).repository, name, folder, keyOf(options))
+  })
+  if (options.json) return printJson(restored)
+  if (!restored.changed)
+    return print(`The restore "${clean(label)}" of ${name} is complete already.`)
+  for (const warning of restored.warnings) note(`warning: ${warning}`)
+  printText(`This machine has ${name}. Its former data is in ${restored.folder}.`)
+  print('When all machines are restored and run, end the trial with:')
+  print(`ringset takeover --from ${restored.folder}/backup --yes`)
+}
+
+async function makeKey(file: string, { json }: JsonOptions): Promise<void> {
+  if (existsSync(file)) throw new RingsetError('USAGE', `${file} exists, and is not replaced`)
+  const identity = await generateIdentity()
+  const recipient = await identityToRecipient(identity)
+  const text = `# public key: ${recipient}\n${identity}\n`
+  writeFileSync(file, text, { flag: 'wx', mode: 0o600, flush: true })
+  if (json) return printJson({ file, recipient })
+  note(`Keep ${file} away from the cluster. Add this key to \`backup.recipients\`:`)
+  print(recipient)
+}

@@ -1,0 +1,13 @@
+import type { Verdict } from '../../../src/config/promises/promises.ts'
+import { withProgram } from '../../invocation.ts'
+import { paint } from '../../output/terminal.ts'
+
+/** What a deployment promises, and how to get what it lacks. */
+export function promiseLines(verdicts: readonly Verdict[]): string[] {
+  const lines = verdicts.map(({ level, text, remedy }) =>
+    level === 'ok'
+      ? `  - ${text}`
+      : `  - ${paint('warning', 'yellow')}: ${text}; ${withProgram(remedy)}`
+  )
+  return ['With this configuration:', ...lines]
+}

@@ -1,0 +1,32 @@
+/** The state of a promise. */
+export interface Judgement {
+  /** `warn`: the deployment has never made the promise. `fail`: it has, and does not keep it. */
+  readonly level: 'ok' | 'warn' | 'fail'
+  /** A sentence without a capital letter and a full stop. */
+  readonly text: string
+  /** Empty when there is nothing to do. */
+  readonly remedy: string
+  /** Orders the states of one promise: more is safer. Undefined if ringset cannot know it. */
+  readonly strength?: number | undefined
+}
+
+export const kept = (text: string, strength?: number): Judgement => ({
+  level: 'ok',
+  text,
+  remedy: '',
+  strength
+})
+
+export const lacking = (text: string, remedy: string, strength?: number): Judgement => ({
+  level: 'warn',
+  text,
+  remedy,
+  strength
+})
+
+export const broken = (text: string, remedy: string, strength?: number): Judgement => ({
+  level: 'fail',
+  text,
+  remedy,
+  strength
+})

@@ -1,0 +1,17 @@
+import { z } from 'zod'
+
+/** The file `installed.storeAccess`, which `ringset deploy` writes for the nodes. */
+export const storeAccessSchema = z.object({
+  hosts: z.array(z.string()),
+  ports: z.object({ master: z.int(), volume: z.int(), filer: z.int() }),
+  /** PEM: the authority of the store, and a certificate from it with its key. */
+  authority: z.string(),
+  credential: z.string()
+})
+
+export type StoreAccess = z.infer<typeof storeAccessSchema>
+
+/** The part of `/status` of a volume server that the nodes read. */
+export const volumesSchema = z.object({
+  Volumes: z.array(z.object({ Id: z.number() })).nullish()
+})

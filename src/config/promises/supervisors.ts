@@ -1,0 +1,51 @@
+/** How an operator does the usual things. Each text completes a sentence of a remedy. */
+export interface Advice {
+  /** Runs a command where the nodes run. */
+  readonly ringset: string
+  readonly startNode: string
+  /** Restarts the nodes with a changed file. */
+  readonly restart: string
+  /** Brings the configuration to all machines. */
+  readonly install: string
+  readonly backupLog: string
+  readonly proxyState: string
+}
+
+const ofSystemd: Advice = {
+  ringset: 'ringset',
+  startNode: 'start the node with its supervisor, for example with systemctl',
+  restart: 'run `ringset roll`',
+  install: 'run `ringset deploy install`',
+  backupLog: '`journalctl -u ringset-backup` on the machines',
+  proxyState: '`systemctl status ringset-proxy` on the machines'
+}
+
+const ofContainers: Readonly<Record<string, Advice>> = {
+  compose: {
+    ringset: 'docker compose exec backup ringset',
+    startNode: 'start the node with `docker compose up --detach`',
+    restart: 'run `docker compose up --detach --force-recreate` on one machine at a time',
+    install:
+      'run `ringset deploy update`, copy the folders to the machines, and recreate the containers',
+    backupLog: '`docker compose logs backup` on the machines',
+    proxyState: '`docker compose logs proxy` on the machines'
+  },
+  kubernetes: {
+    ringset: 'kubectl exec POD -c backup -- ringset',
+    startNode: 'see why its pod does not run with `kubectl describe pod`',
+    restart: 'run `kubectl rollout restart statefulset`, or wait for the running upgrade',
+    install: 'wait until Kubernetes has updated the files of all pods',
+    backupLog: '`kubectl logs POD -c backup`',
+    proxyState: '`kubectl logs` of the pods of the proxy'
+  }
+}
+
+/** What runs this process. The Compose file and the Helm chart set the variable. */
+export function ownSupervisor(): string {
+  return process.env.RINGSET_SUPERVISOR ?? ''
+}
+
+/** @param supervisor `compose` or `kubernetes`. Any other counts as systemd. */
+export function advice(supervisor: string): Advice {
+  return Object.hasOwn(ofContainers, supervisor) ? ofContainers[supervisor]! : ofSystemd
+}

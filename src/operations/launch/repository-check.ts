@@ -1,0 +1,33 @@
+import { execFile } from 'node:child_process'
+import { parseJson } from '../../base/parse-json.ts'
+import { programArguments } from './entry.ts'
+
+const timeoutMs = 25_000
+
+/**
+ * Runs `ringset backup check` for a node, and resolves with the time of the backup. A repository in
+ * a network folder can block the process that reads it, so that must not be the node.
+ */
+export function checkRepository(configFile: string, clusterId: string): Promise<number> {
+  const words = ['backup', 'check', '--json', '--config', configFile, '--cluster-id', clusterId]
+  return new Promise((resolve, reject) => {
+    const child = execFile(
+      process.execPath,
+      [...programArguments(), ...words],
+      (_, out, errors) => {
+        clearTimeout(timer)
+        const { atMs } = (parseJson(out) ?? {}) as { atMs?: number }
+        const { error } = (parseJson(errors.trim().split('\n').at(-1)!) ?? {}) as {
+          error?: { text: string }
+        }
+        if (atMs === undefined)
+          reject(new Error(error?.text ?? '`ringset backup check` has failed'))
+        else resolve(atMs)
+      }
+    )
+    const timer = setTimeout(() => {
+      child.kill('SIGKILL')
+      reject(new Error('the repository does not respond'))
+    }, timeoutMs).unref()
+  })
+}

@@ -1,0 +1,72 @@
+import { RingsetError } from '../../base/errors.ts'
+import { dataFolder } from '../../config/data-folder.ts'
+import { readDeployment } from '../deploy/deploy.ts'
+import { chosenSetId } from '../launch/set-change.ts'
+import { freeSetId } from '../launch/set-layout.ts'
+import type { SetOperator } from '../operators/set-operator.ts'
+import { type Change, mustBeCurrent, openChange, openRequest, runChange } from './machines.ts'
+import type { Request } from './plan.ts'
+import type { Site } from './site.ts'
+
+/** Installs and removes the nodes of sets on the machines of a deployment. */
+export class DeployedSets {
+  readonly #site: Site
+
+  constructor(site: Site) {
+    this.#site = site
+  }
+
+  /** The name for a `set add` without one: that of an interrupted addition, or the next free one. */
+  async nextId(operator: SetOperator): Promise<string> {
+    const { directory } = this.#site
+    const { config } = readDeployment(directory)
+    const used = (await operator.table()).sets.map(({ id }) => id)
+    const begun =
+      openRequest(directory)?.addSet?.id ??
+      chosenSetId(dataFolder(directory)) ??
+      config.sets.find(({ id }) => !used.includes(id))?.id
+    if (begun !== undefined) return begun
+    for (;;) {
+      const id = freeSetId(config, used, undefined)
+      try {
+        await operator.mustBeFree(id)
+        return id
+      } catch (error) {
+        if (!(error instanceof RingsetError) || error.code !== 'SET_USED') throw error
+        used.push(id)
+      }
+    }
+  }
+
+  /** Whether the folder has the set, or has not finished its removal. */
+  has(id: string): boolean {
+    const { directory } = this.#site
+    const isConfigured = readDeployment(directory).config.sets.some(set => set.id === id)
+    return isConfigured || openRequest(directory)?.removeSet === id
+  }
+
+  /** Undefined if the machines have the set already. Changes nothing. */
+  async planAddition(id: string, weight: number | undefined): Promise<Change | undefined> {
+    const open = openRequest(this.#site.directory)?.addSet
+    if (open?.id !== id && this.has(id)) return undefined
+    return await this.#plan({ addSet: open?.id === id ? open : { id, weight } }, `set add ${id}`)
+  }
+
+  /** Undefined if the folder does not know the set. Changes nothing. */
+  async planRemoval(id: string): Promise<Change | undefined> {
+    return this.has(id) ? await this.#plan({ removeSet: id }, `set remove ${id}`) : undefined
+  }
+
+  run(change: Change): Promise<void> {
+    const { steps } = change
+    return runChange(this.#site, change, i =>
+      this.#site.onProgress(`step ${i + 1} of ${steps.length}: ${steps[i]!.text}`)
+    )
+  }
+
+  async #plan(part: Partial<Request>, words: string): Promise<Change> {
+    const request = { add: [], remove: [], ...part }
+    await mustBeCurrent(this.#site, request)
+    return await openChange(this.#site.directory, request, `ringset ${words}`, false)
+  }
+}

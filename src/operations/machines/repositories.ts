@@ -1,0 +1,156 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { z } from 'zod'
+import { RingsetError } from '../../base/errors.ts'
+import { parseJson } from '../../base/parse-json.ts'
+import { installed } from '../../config/data-folder.ts'
+import type { BackupSettings } from '../../config/schema/backup-schema.ts'
+import type { Manifest } from '../backup/backup-folder.ts'
+import { fetchBackup, findBackup } from '../backup/repository/fetch-backup.ts'
+import { openObjectStore } from '../backup/repository/object-store.ts'
+import { Repository } from '../backup/repository/repository.ts'
+import { readDeployment } from '../deploy/deploy.ts'
+import { hostsOf, pathsOf } from '../deploy/deploy-folder.ts'
+import { quoted } from '../deploy/templates.ts'
+import { asNodeUser, withTar } from './shell.ts'
+import type { Access } from './site.ts'
+
+/* The repository of a deployment, from the computer of the operator. */
+
+export interface FetchRequest {
+  /** The name of a backup in the repository, or `latest`. */
+  readonly backup: string
+  /** A repository in a folder of this computer, instead of `backup.to`. */
+  readonly repository?: string | undefined
+  /** The content of a file with private keys. */
+  readonly identities?: string | undefined
+  readonly acceptsLoss?: boolean | undefined
+}
+
+const backupSchema = z.object({ name: z.string(), clusterId: z.string(), atMs: z.number() })
+const errorSchema = z.object({ error: z.object({ text: z.string() }) })
+const listSchema = z.object({ backups: z.array(backupSchema.extend({ complete: z.boolean() })) })
+
+/** The section `backup`, with the path that its credentials have on this computer. */
+export function deployedSettings(directory: string): BackupSettings {
+  const { backup } = readDeployment(directory).config
+  if (!backup.credentialsFile?.startsWith(`${installed.secrets}/`)) return backup
+  const name = relative(installed.secrets, backup.credentialsFile)
+  return { ...backup, credentialsFile: join(pathsOf(directory).otherSecrets, name) }
+}
+
+/** Returns the output of `ringset backup` there. Throws MACHINE_FAILED and REPOSITORY_FAILED. */
+function backupOn({ shell }: Access, host: string, words: readonly string[]): Promise<string> {
+  const hint = 'it has no ringset: with Compose, use `docker compose exec backup ringset` there'
+  const script = `command -v ringset >/dev/null || { echo ${quoted(hint)} >&2; exit 1; }
+    ${asNodeUser} backup ${words.map(quoted).join(' ')} --config ${installed.config} --data ${installed.data}`
+  return shell(host, script).catch((failure: RingsetError) => {
+    // With `--json`, the error of the command is an object.
+    const { data } = errorSchema.safeParse(parseJson(failure.message.slice(`${host}: `.length)))
+    if (data === undefined) throw failure
+    throw new RingsetError('REPOSITORY_FAILED', `${host}: ${data.error.text}`, { host })
+  })
+}
+
+/** The results of the machines on which `work` succeeds. Throws the last error if there is none. */
+async function onMachines<T>(access: Access, work: (host: string) => Promise<T>, most = Infinity) {
+  const hosts = hostsOf(readDeployment(access.directory).config)
+  const results: { host: string; result: T }[] = []
+  for (const host of hosts) {
+    if (results.length >= most) break
+    try {
+      results.push({ host, result: await work(host) })
+    } catch (error) {
+      const isLastChance = results.length === 0 && host === hosts.at(-1)
+      if (isLastChance || !(error instanceof RingsetError)) throw error
+      access.onWarning(error.message)
+    }
+  }
+  return results
+}
+
+function parsed<T>(schema: z.ZodType<T>, host: string, output: string): T {
+  const { data } = schema.safeParse(parseJson(output))
+  if (data === undefined)
+    throw new RingsetError('MACHINE_FAILED', `${host}: its answer is malformed`)
+  return data
+}
+
+/** The backups in the folders of all machines, newest first. */
+export async function listOnMachines(access: Access) {
+  const lists = await onMachines(access, async host =>
+    parsed(listSchema, host, await backupOn(access, host, ['list', '--json']))
+  )
+  const all = lists.flatMap(({ host, result }) => result.backups.map(one => ({ ...one, host })))
+  return [...new Map(all.map(one => [one.name, one])).values()]
+    .sort((a, b) => b.atMs - a.atMs)
+    .map(({ host, ...backup }) => ({
+      ...backup,
+      machines: all.flatMap(other => (other.name === backup.name ? other.host : []))
+    }))
+}
+
+/** The newest backup that passes the check of its machine. */
+export async function checkOnMachines(access: Access, words: readonly string[]) {
+  const results = await onMachines(access, async host =>
+    parsed(backupSchema, host, await backupOn(access, host, ['check', '--json', ...words]))
+  )
+  return results.map(({ result }) => result).sort((a, b) => b.atMs - a.atMs)[0]!
+}
+
+/** Makes a backup on the first machine that responds, and returns the output of the command. */
+export async function runOnMachine(access: Access, words: readonly string[]): Promise<string> {
+  const [first] = await onMachines(access, host => access.shell(host, 'true'), 1)
+  return await backupOn(access, first!.host, ['run', ...words])
+}
+
+/** Like `fetchBackup`. Each machine may have its own repository. */
+export async function fetchDeployedBackup(
+  access: Access,
+  request: FetchRequest,
+  folder: string
+): Promise<Manifest> {
+  const settings = deployedSettings(access.directory)
+  const fetchFrom = (to: string | undefined) =>
+    fetchBackup(
+      new Repository(openObjectStore({ ...settings, to })),
+      request.backup,
+      folder,
+      request
+    )
+  if (request.repository !== undefined || !settings.to?.startsWith('/'))
+    return await fetchFrom(request.repository ?? settings.to)
+  // /tmp is often in memory.
+  const copy = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-repository-'))
+  try {
+    await copyRepository(access, settings, copy, request.backup)
+    return await fetchFrom(copy)
+  } finally {
+    rmSync(copy, { recursive: true, force: true })
+  }
+}
+
+/** Copies all indexes, and the wanted backup. */
+async function copyRepository(
+  access: Access,
+  settings: BackupSettings,
+  local: string,
+  wanted: string
+): Promise<void> {
+  const remote = quoted(settings.to!)
+  const copy = (host: string, patterns: string) =>
+    withTar(['-x', '-f', '-', '-C', local], ({ stdin }) => {
+      const script = `{ ! cd ${remote} || ls -d ${patterns} || true; } 2>/dev/null |
+        { cd ${remote} 2>/dev/null || true; tar -c -T -; }`
+      return access.shell(host, script, '', stdin)
+    })
+  const repository = new Repository(openObjectStore({ ...settings, to: local }))
+  const holders = new Map<string, string>()
+  await onMachines(access, async host => {
+    await copy(host, 'backups/*/index backups/*/position')
+    for (const { name } of await repository.backups()) holders.set(name, holders.get(name) ?? host)
+  })
+  const { name, clusterId } = await findBackup(repository, wanted)
+  access.onProgress(`fetching ${name} from ${holders.get(name)}`)
+  await copy(holders.get(name)!, `backups/${name} files/${clusterId}`)
+}
