@@ -2,6 +2,7 @@ import type { ClusterConfig } from '../config/schema/schema.ts'
 import { connectionsWatermark } from '../operations/autoscale/measured-load.ts'
 import { reportsRefillMs } from '../operations/doctor/archive-checks.ts'
 import { pendingDeletions, untrustedClocks } from '../operations/doctor/deletion-checks.ts'
+import { promiseChecks } from '../operations/doctor/promise-checks.ts'
 import { publicExpiryMs } from '../operations/doctor/security-checks.ts'
 import { impairedSets, unstableGroups } from '../operations/doctor/service-checks.ts'
 import {
@@ -14,6 +15,7 @@ import type { NodeStatus } from '../services/control/control-source.ts'
 import { ackQuantileMs } from '../services/control/history.ts'
 import { behindEntriesMax } from '../services/control/problems.ts'
 import type { Observation } from './observer.ts'
+import { withoutSecrets } from './without-secrets.ts'
 
 export interface AlertRule {
   readonly severity: Alert['severity']
@@ -138,7 +140,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   GatewayNearLimit: rule(
     'warning',
     5,
-    'Add a gateway, or raise `limits.connectionsPerTransfer` and the limit of open files.',
+    'Add a gateway, or raise the setting "Connections per gateway" and the limit of open files.',
     perNode('has over 80 % of its connections', ({ metrics }) => {
       const { transfer_connections = 0, transfer_connections_limit = 1 } = metrics
       return transfer_connections > connectionsWatermark * transfer_connections_limit
@@ -167,7 +169,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   MemoryAboveWatermark: rule(
     'warning',
     10,
-    'Add memory, or lower `storage.cacheBytes`.',
+    'Add memory, or make the caches smaller in the configuration file.',
     watermark('memory', 'memory')
   ),
   CpuAboveWatermark: rule(
@@ -194,7 +196,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   DeletionPostponed: rule(
     'warning',
     0,
-    'Check the clock before `retention.graceMs` has passed.',
+    'Check the clock before the grace period of deletions ends.',
     ({ sample }) => untrustedClocks(sample).map(([set, text]) => [set, `The leader of ${text}.`])
   ),
   DataDamaged: rule(
@@ -251,5 +253,14 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
       return Date.now() - seconds * 1_000 < 26 * hourMs
     })
     return isRecent ? [] : [['cluster', 'There is no backup from the last 26 hours.']]
-  })
+  }),
+  PromiseBroken: rule(
+    'critical',
+    15,
+    'The findings of the doctor have the remedy.',
+    ({ sample }) => {
+      const faults = promiseChecks(sample).filter(({ level }) => level === 'fail')
+      return [...new Map(faults.map(({ check, text }) => [check, sentence(withoutSecrets(text))]))]
+    }
+  )
 }

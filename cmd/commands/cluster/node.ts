@@ -1,8 +1,10 @@
 import { channel } from 'node:diagnostics_channel'
+import { resolve } from 'node:path'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { dataFolder } from '../../../src/config/data-folder.ts'
 import { openCluster } from '../../../src/operations/launch/launch.ts'
+import { checkRepository } from '../../../src/operations/launch/repository-check.ts'
 import type { RunningCluster, StopReport } from '../../../src/operations/launch/running-cluster.ts'
 import {
   isSupervised,
@@ -15,6 +17,7 @@ import {
   type JsonOptions,
   withData,
   withExample,
+  withFoundData,
   withJson,
   withSecrets
 } from '../../options.ts'
@@ -37,7 +40,7 @@ export function configureNode(command: Command): void {
     withSecrets(withData(run)),
     'ringset node run s1-a -c cluster-configs/local.yaml --data /var/lib/ringset'
   )
-  run.action((id: string, options: RunOptions) => runHere(id, options))
+  run.action((id: string, options: RunOptions) => runHere(id, leaveWorkingFolder(options)))
 
   add(
     command,
@@ -76,7 +79,7 @@ function add(
   work: (cluster: RunningCluster, id: string) => Promise<Outcome>
 ): void {
   const command = parent.command(`${verb} <id>`).description(summary)
-  withExample(withJson(withData(command)), `ringset node ${verb} s1-a`)
+  withExample(withJson(withFoundData(command)), `ringset node ${verb} s1-a`)
   command.action(async (id: string, { data, json }: NodeOptions) => {
     const cluster = openCluster(data)
     try {
@@ -93,6 +96,17 @@ function add(
 function ended(report: StopReport): Outcome {
   if (report.how === 'stuck') process.exitCode = exitCodes.refused
   return { text: stopText(report), report: { state: report.how, ms: report.ms } }
+}
+
+/**
+ * Returns the options with absolute paths. A node may outlive the folder in which it was started,
+ * and Node.js starts no thread in a process whose working folder was deleted.
+ */
+function leaveWorkingFolder({ data, config, secrets }: RunOptions): RunOptions {
+  const paths = { data: resolve(data), config: resolve(config) }
+  const options = secrets === undefined ? paths : { ...paths, secrets: resolve(secrets) }
+  process.chdir('/')
+  return options
 }
 
 async function runHere(id: string, options: RunOptions): Promise<void> {
@@ -115,6 +129,8 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
   const onRestart = isSupervised() ? restart : undefined
   const node = await runNode({
     config,
+    configFile: options.config,
+    checkRepository: clusterId => checkRepository(options.config, clusterId),
     nodeId: id,
     dataDirectory: options.data,
     secretsDirectory: options.secrets,

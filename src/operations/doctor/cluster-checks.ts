@@ -13,10 +13,11 @@ import {
 import { foreignTables, type IssuedTable } from '../../services/control/issued-tables.ts'
 import { behindEntriesMax, problemsOf } from '../../services/control/problems.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
-import { backupChecks, modeChecks } from './copy-checks.ts'
+import { modeChecks } from './copy-checks.ts'
 import { deletionChecks } from './deletion-checks.ts'
 import { type Finding, fail, type Level, ok, orOk, warn } from './finding.ts'
 import { spaceFinding } from './machine-checks.ts'
+import { adviceFor, promiseChecks } from './promise-checks.ts'
 import { nodeKeys } from './security-checks.ts'
 import { serviceChecks } from './service-checks.ts'
 import { shortageChecks, shortagesIn } from './shortage-checks.ts'
@@ -80,7 +81,7 @@ export function clusterChecks(
     ...disks(sample, config),
     ...damage(sample),
     ...settings(sample),
-    ...backupChecks(sample),
+    ...promiseChecks(sample),
     ...deletionChecks(sample),
     ...sinkChecks(sample),
     clockSkew(clocks),
@@ -95,8 +96,9 @@ export function clusterChecks(
 /**
  * What `ringset status` shows first. `problems` make a cluster degraded, `warnings` do not. Both
  * are empty in a healthy cluster, also under load.
+ * @param promises empty for a caller that needs to know only how the cluster works now.
  */
-export function attentionOf(sample: ClusterSample): Attention {
+export function attentionOf(sample: ClusterSample, promises = promiseChecks(sample)): Attention {
   const found = [
     ...shortageChecks(sample),
     ...serviceChecks(sample),
@@ -106,7 +108,7 @@ export function attentionOf(sample: ClusterSample): Attention {
     ...clientPorts(sample).filter(({ level }) => level === 'fail'),
     ...nodeKeys(sample),
     ...settings(sample),
-    ...backupChecks(sample),
+    ...promises,
     ...deletionChecks(sample),
     ...sinkChecks(sample),
     ...relayChecks(sample),
@@ -123,8 +125,6 @@ function resources(sample: ClusterSample): Finding[] {
   const nodes = isComplete ? 'a node' : 'the nodes that respond'
   return orOk(shortageChecks(sample), 'resources', `no disk, processor or link slows ${nodes} down`)
 }
-
-export const supervisorRemedy = 'start the node with its supervisor, for example with systemctl'
 
 /** @param living as in `Surroundings`. */
 export function nodeChecks({ nodes: all }: ClusterSample, living: ReadonlySet<string>): Finding[] {
@@ -150,7 +150,7 @@ export function nodeChecks({ nodes: all }: ClusterSample, living: ReadonlySet<st
       const remedy = lives
         ? `if it is paused: ringset node resume ${id}`
         : `if it does not run: ringset node start ${id}`
-      const onMachine = `${supervisorRemedy}; if its machine is lost, replace it (docs/operate/machines.md)`
+      const onMachine = `${adviceFor({ nodes: all }).startNode}; if its machine is lost, replace it (docs/operate/machines.md)`
       const log = lives ? 'check its log for `shortage_began`, and its CPU quota' : 'check its log'
       return [fail('nodes', text, `${log}; ${supervised ? onMachine : remedy}`)]
     }
