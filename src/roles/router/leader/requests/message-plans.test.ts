@@ -4,6 +4,11 @@ import { far, GroupWorld, near } from '../../../../../test/support/group-world.t
 import { route } from '../../../../../test/support/router-entries.ts'
 import { appendPayload } from '../../../../../test/support/router-world.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
+import {
+  type MessageHeader,
+  messageKinds,
+  plainHeader
+} from '../../../../protocol/packets/message-header.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 
 const [ann, bob, cat] = near
@@ -20,11 +25,17 @@ function onlineWorld(): GroupWorld {
   return world
 }
 
-function send(world: GroupWorld, from: string, to: string, id: number): void {
+function send(
+  world: GroupWorld,
+  from: string,
+  to: string,
+  id: number,
+  header?: MessageHeader
+): void {
   const { setId } = world.view.owner(world.sessionHeader(from, to).slot!)!
   const { endpoint } = world.leader(setId)
-  const header = world.sessionHeader(from, to)
-  expect(codeOf(world.ask(endpoint, 'APPEND', appendPayload(from, to, id), header))).toBe('OK')
+  const payload = { ...appendPayload(from, to, id), header }
+  expect(codeOf(world.ask(endpoint, 'APPEND', payload, world.sessionHeader(from, to)))).toBe('OK')
 }
 
 /**
@@ -88,6 +99,29 @@ describe('a message whose rows are not in the cache', () => {
     for (let id = 1; id <= 6; id++) send(world, ann, bob, firstKeyId + id)
     const work = (): void => send(world, ann, bob, firstKeyId + 7)
     expect(readsOf(world, work)).toEqual({ rounds: 1, blocking: [] })
+  })
+
+  it.each([
+    ['an edit', { kind: messageKinds.edit, target: 1 }],
+    ['a reaction', { kind: messageKinds.reaction, target: 1 }],
+    ['a reply', { thread: { root: 1, broadcast: false, author: '' } }]
+  ])('waits for no row of the earlier message of %s', (_, fields) => {
+    const world = onlineWorld()
+    const header = { ...plainHeader, ...fields }
+    expect(world.change(ann, 'create', { uids: [bob, dan] })).toBe('changed')
+    const msgid = world.send(ann) as number
+    const inGroup = header.thread
+      ? { ...header, thread: { ...header.thread, root: msgid } }
+      : { ...header, target: msgid }
+    for (const id of [1, 2]) send(world, ann, dan, id, id === 1 ? undefined : header)
+    world.send(ann, 'hi', inGroup)
+    const work = (): void => {
+      // The conversation is in use, but its first message is not in memory.
+      send(world, ann, dan, 3)
+      send(world, ann, dan, 4, header)
+      expect(world.send(ann, 'again', inGroup)).toBeGreaterThan(msgid)
+    }
+    expect(readsOf(world, work).blocking).toEqual([])
   })
 
   it('waits for no row of a small group or of its members', () => {

@@ -32,7 +32,7 @@ export class MessagePlans {
   /** Reads ahead for a message whose home is this set. */
   readFor(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): Readiness {
     const { env, machine, replica } = this.#ports.parts
-    if (machine.sessions.isWarm(payload.session)) return ready
+    if (payload.header === undefined && machine.sessions.isWarm(payload.session)) return ready
     const reads = replica.readAhead(this.#ofAppend(from, payload, route))
     if (!reads.isReady) env.metrics.count('router_uncached_messages_total')
     return reads
@@ -40,7 +40,7 @@ export class MessagePlans {
 
   #ofAppend(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): ReadPlan {
     const { admission, parts } = this.#ports
-    const { session, uid, deviceId, order } = payload
+    const { session, uid, deviceId, order, header } = payload
     const senders = (): string[] => {
       if (order === undefined) return [senderOf(payload)]
       const isOfBackEnd = order.connSeq === 0
@@ -49,7 +49,7 @@ export class MessagePlans {
     }
     const { slot, localMembers } = route
     const isKeyed = payload.clientMsgId >= firstKeyId
-    const message = { slot, session, localMembers, from: () => uid, senders, isKeyed }
+    const message = { slot, session, localMembers, from: () => uid, senders, isKeyed, header }
     const stored = this.ofMessage(message, route)
     return attempt => {
       stored(attempt)

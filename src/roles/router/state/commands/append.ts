@@ -69,11 +69,13 @@ export const append: Handler = {
   plan(planning, reader, data) {
     const sent = readAppend(reader, data)
     const { slot, session, localMembers } = sent
-    if (planning.state.sessions.isWarm(session)) return
+    const isPlain = sent.headerEnd === sent.kindStart
+    if (isPlain && planning.state.sessions.isWarm(session)) return
+    const header = isPlain ? undefined : messageIn(layTimelineRow(0, 0, 0, sent)).header
     const from = (): string => uidOf(sent)
     const senders = (): string[] => sendersOf(sent)
     const isKeyed = sent.clientMsgId >= firstKeyId
-    planMessage(planning, { slot, session, localMembers, from, senders, isKeyed })
+    planMessage(planning, { slot, session, localMembers, from, senders, isKeyed, header })
   }
 }
 

@@ -15,7 +15,7 @@ import {
   stateMessage,
   takeMembers
 } from '../sessions/session-state.ts'
-import { timelineRow } from '../sessions/timelines.ts'
+import { kindInHeader, timelineRow } from '../sessions/timelines.ts'
 import {
   acceptsIntroductions,
   applyMessage,
@@ -63,9 +63,12 @@ export function plannedItem(
   { sessions }: RouterState,
   item: ImportItem
 ): PlannedMessage | undefined {
-  if (sessions.isWarm(item.session) || introductionOf(item.session) !== undefined) return undefined
+  if (introductionOf(item.session) !== undefined) return undefined
+  const isPlain = isState(item.message) || kindInHeader(item.message) === undefined
+  if (isPlain && sessions.isWarm(item.session)) return undefined
   const { message, ...copy } = item
-  return { ...copy, from: () => (isState(message) ? '' : decodeMessage(message).from) }
+  const header = isPlain ? undefined : decodeMessage(message).header
+  return { ...copy, header, from: () => (isState(message) ? '' : decodeMessage(message).from) }
 }
 
 /** The commands that keep the copies of sessions in other sets up to date. */

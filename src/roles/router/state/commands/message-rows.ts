@@ -1,3 +1,8 @@
+import {
+  isAmendment,
+  type MessageHeader,
+  messageKinds
+} from '../../../../protocol/packets/message-header.ts'
 import { isGroup, parseSession } from '../../../../protocol/session.ts'
 import { type SlotSpace, slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import type { Attempt } from '../../../../raft/replica/state-machine.ts'
@@ -7,7 +12,7 @@ import type { RouterState } from '../router-state.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import { hasSenderRows } from '../sessions/recent-senders.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import type { SessionRef } from '../sessions/timelines.ts'
+import { readMessage, type SessionRef } from '../sessions/timelines.ts'
 
 /** What a `ReadPlan` of a router works with. */
 export interface Planning {
@@ -27,10 +32,12 @@ export interface PlannedMessage extends SessionRef {
   senders?(): readonly string[]
   /** It has an idempotency key instead of a counted id. */
   readonly isKeyed?: boolean
+  /** It may name an earlier message, whose rows can be missing also in a session that is in use. */
+  readonly header?: MessageHeader | undefined
 }
 
 /**
- * Attempts the reads that applying a content message needs (ADR 261). While the row of the session
+ * Attempts the reads that applying a message needs (ADR 261). While the row of the session
  * is not in memory, it assumes that the session exists, and attempts all other reads with it, so
  * that one round is enough.
  */
@@ -49,8 +56,30 @@ export function planMessage(planning: Planning, message: PlannedMessage): void {
     attempt(() => state.journal.settings.ofGroup(rows).enabled && state.journal.head(rows, slot))
   }
   planRetention(planning, message)
+  planTarget(planning, message, row)
   if (isGroup(session)) planGroup(planning, message)
   else planIndexes(planning, message, row)
+}
+
+/** The message that an amendment changes, or the thread of a reply. */
+function planTarget(
+  { state, rows, attempt }: Planning,
+  message: PlannedMessage,
+  row: SessionRow | undefined
+): void {
+  const { header } = message
+  const msgid = header?.thread?.root ?? header?.target
+  if (header === undefined || !msgid) return
+  const { amendments, groups } = state
+  const earlier = attempt(() => readMessage(rows, message, header.target || msgid))
+  if (isAmendment(header.kind)) {
+    attempt(() => amendments.ofMessage(rows, message, header.target))
+    attempt(() => amendments.ofSession(rows, message))
+  }
+  if (header.thread === undefined && header.kind !== messageKinds.recall) return
+  const from = message.from()
+  const uids = [from, earlier?.from ?? from, ...header.mentions]
+  groups.threads.plan(attempt, rows, message, { root: msgid, msgid: (row?.latest ?? 0) + 1, uids })
 }
 
 function planRetention({ state, rows, space, attempt }: Planning, message: PlannedMessage): void {

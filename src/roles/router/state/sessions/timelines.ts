@@ -72,6 +72,11 @@ export function replaceMessage(rows: Rows, { slot, session }: SessionRef, messag
 
 /** The kind of a message in its stored form. */
 export function kindOf(stored: Buffer): number {
+  return kindInHeader(stored) ?? messageKinds.content
+}
+
+/** Undefined for a message whose header has nothing but its ordinal. */
+export function kindInHeader(stored: Buffer): number | undefined {
   const reader = new ByteReader(stored)
   reader.varint()
   reader.skipSized()
@@ -81,7 +86,7 @@ export function kindOf(stored: Buffer): number {
   reader.varint()
   const headerEnd = reader.varint() + reader.position
   if (reader.position < headerEnd) reader.varint()
-  return reader.position < headerEnd ? reader.u8() : messageKinds.content
+  return reader.position < headerEnd ? reader.u8() : undefined
 }
 
 /**

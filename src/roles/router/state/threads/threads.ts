@@ -2,7 +2,8 @@ import { bool, struct, uint, type ValueOf } from '../../../../base/fields.ts'
 import { isRecalled } from '../../../../protocol/content/stored-message.ts'
 import { type Message, uid } from '../../../../protocol/packets/layouts.ts'
 import { isThreadOnly, isUncounted } from '../../../../protocol/packets/message-header.ts'
-import { isGroup } from '../../../../protocol/session.ts'
+import { isGroup, parseSession } from '../../../../protocol/session.ts'
+import type { Attempt } from '../../../../raft/replica/state-machine.ts'
 import { ListTable } from '../rows/list-table.ts'
 import type { RowCatalog } from '../rows/row-kind.ts'
 import type { RowReader } from '../rows/row-table.ts'
@@ -82,6 +83,22 @@ export class Threads {
   /** False spares a group without threads all other look-ups. */
   hasAny(rows: RowReader, group: SessionRef): boolean {
     return this.#blocks.get(rows, group, allMembers).length > 0
+  }
+
+  /** Attempts the reads for a reply, whose sender is the first of `uids`. See `planMessage`. */
+  plan(
+    attempt: Attempt,
+    rows: RowReader,
+    at: SessionRef,
+    reply: { readonly root: number; readonly msgid: number; readonly uids: readonly string[] }
+  ): void {
+    attempt(() => this.hasAny(rows, at))
+    attempt(() => this.#omitted.get(rows, at, blockOf(reply.msgid)))
+    attempt(() => this.repliesFor(rows, at, reply.root, reply.uids[0]!, 'get'))
+    const id = parseSession(at.session)
+    for (const uid of id.type === 'p2p' ? id.members : reply.uids) {
+      attempt(() => this.involvements.get(rows, at, uid))
+    }
   }
 
   /** The replies to a message, with the withheld ones of this user. Ascending. */
