@@ -25,8 +25,9 @@ import type { WorkloadOptions } from './workload-options.ts'
 
 /** Number of messages for each read of a random conversation. */
 const messagesPerRead = 25
-/** The users have this long for each further connection. */
-const firstConnectMs = 30_000
+const firstConnectMs = 60_000
+/** If all devices are needed, they have this long for each further connection. */
+const nextConnectMs = 30_000
 /** Clients send a lost request again after 8 s, so a connection that needs this fails the limit. */
 const promptLoginMs = 6_000
 const offlineMaxMs = 3_000
@@ -128,8 +129,9 @@ export class Workload {
     }
     for (const { session } of this.#pairs.all()) this.#devices.declare(session)
     const devices = this.#devices.all
-    await signInAll(devices, device => this.#login(device), onProgress)
-    const absent = needsAll ? await this.#devices.settle(firstConnectMs) : []
+    const timeoutMs = needsAll ? dayMs : firstConnectMs
+    await signInAll(devices, device => this.#login(device, timeoutMs), onProgress)
+    const absent = needsAll ? await this.#devices.settle(nextConnectMs) : []
     if (absent.length > 0) {
       const text = `${absent.length} of ${devices.length} devices did not connect: ${absent[0]}`
       throw new RingsetError('TIMEOUT', text)
@@ -153,8 +155,8 @@ export class Workload {
   }
 
   /** There is no fault yet, so a connection that takes long is a fault of the cluster. */
-  async #login({ client, uid, deviceId }: Device): Promise<void> {
-    const connected = client.connect({ timeoutMs: dayMs }).then(() => true)
+  async #login({ client, uid, deviceId }: Device, timeoutMs: number): Promise<void> {
+    const connected = client.connect({ timeoutMs }).then(() => true)
     if (await within(promptLoginMs, connected)) return
     this.lateLogins.push(`${uid}/${deviceId} was not connected within ${promptLoginMs / 1_000} s`)
   }
