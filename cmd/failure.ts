@@ -1,3 +1,6 @@
+import { randomUUID } from 'node:crypto'
+import { existsSync, rmdirSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { CommanderError } from 'commander'
 import type { ErrorCode } from '../src/base/error-codes/error-codes.ts'
 import { lacksDescriptors, RingsetError } from '../src/base/errors.ts'
@@ -66,17 +69,37 @@ function toRingsetError(error: unknown): RingsetError {
   }
   const text = error instanceof Error ? error.message : String(error)
   const code = lacksDescriptors(error) ? 'NO_DESCRIPTORS' : codeOfFileError(error)
+  if (code === 'FOLDER_READ_ONLY') {
+    return new RingsetError(
+      code,
+      `${(error as NodeJS.ErrnoException).path} is read-only`,
+      {},
+      error
+    )
+  }
   return new RingsetError(code, text.split('\n', 1)[0], {}, error)
 }
 
 /** Files and folders that the user names, such as `--data`, can be unusable for many reasons. */
 function codeOfFileError(error: unknown): ErrorCode {
-  const { code = '', path } = (error ?? {}) as Partial<NodeJS.ErrnoException>
+  const { code = '', path, syscall } = (error ?? {}) as Partial<NodeJS.ErrnoException>
   if (path === undefined) return 'INTERNAL'
-  if (code === 'EROFS') return 'FOLDER_READ_ONLY'
+  // A recursive `mkdir` of Node.js reports ENOENT on a read-only file system.
+  if (code === 'EROFS' || (syscall === 'mkdir' && isReadOnly(path))) return 'FOLDER_READ_ONLY'
   if (['EACCES', 'EPERM'].includes(code)) return 'DATA_INACCESSIBLE'
   if (['ENOSPC', 'EDQUOT', 'EIO'].includes(code)) return 'DISK_FAILED'
   return ['EEXIST', 'ENOTDIR', 'EISDIR', 'ENOENT'].includes(code) ? 'USAGE' : 'INTERNAL'
+}
+
+/** Judges by the nearest folder that exists. `access` would report a lack of permission first. */
+function isReadOnly(path: string): boolean {
+  if (!existsSync(path) && dirname(path) !== path) return isReadOnly(dirname(path))
+  try {
+    rmdirSync(join(path, randomUUID()))
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EROFS'
+  }
 }
 
 function sentence(text: string): string {

@@ -182,12 +182,14 @@ async function repeat(options: RunOptions, everyMs: number): Promise<void> {
       await runHere({ ...options, unlessWithin: everyMs })
     } catch (error) {
       if (stop.aborted) return
-      reportFailure(error, options.json ?? false)
       // The nodes may be starting. If they stay down, the backup becomes late, which is reported.
-      const isDown =
-        error instanceof RingsetError && exitCodeOf(error.code) === exitCodes.unreachable
-      if (isDown) waitMs = pauseMs.clusterDown
-      else await recordFailure(options, error)
+      if (error instanceof RingsetError && exitCodeOf(error.code) === exitCodes.unreachable) {
+        note(`waiting for the cluster: ${clean(error.message)}`)
+        waitMs = pauseMs.clusterDown
+      } else {
+        reportFailure(error, options.json ?? false)
+        await recordFailure(options, error)
+      }
     }
     await pause(waitMs, stop)
   }
