@@ -17,6 +17,8 @@ import type { DialFailure } from '../net/dial-failure.ts'
 import { defaultPeerLimits, type PeerLimits } from '../net/peers/peer-limits.ts'
 import { PeerNetwork } from '../net/peers/peer-network.ts'
 import { Periodic } from '../net/periodic.ts'
+import type { EndpointId } from '../protocol/endpoint.ts'
+import type { Packet } from '../protocol/packets/packet.ts'
 import { createTableKeeper } from '../protocol/table/create-table-keeper.ts'
 import { highestLevel, levelFault } from '../protocol/table/feature-level.ts'
 import type { TableKeeper } from '../protocol/table/table-keeper.ts'
@@ -191,9 +193,7 @@ export class Node implements RunningNode {
       onPacket: (to, from, packet) => {
         if (faults?.isolates(to, from)) return
         hops?.received(to, from, packet)
-        const { traces } = this.#network
-        if (traces !== undefined) for (const trace of traces) trace.received(to, from, packet)
-        this.#runner.packet(to, from, packet)
+        this.#onPacket(to, from, packet)
       },
       onPeer: (endpoint, up, refused) => this.#runner.peer(endpoint, up, refused)
     })
@@ -218,6 +218,12 @@ export class Node implements RunningNode {
       certificate,
       faults
     }
+  }
+
+  #onPacket(to: EndpointId, from: EndpointId, packet: Packet): void {
+    const { traces } = this.#network
+    if (traces !== undefined) for (const trace of traces) trace.received(to, from, packet)
+    this.#runner.packet(to, from, packet)
   }
 
   #createRunner(config: ClusterConfig, clock: Clock): RoleRunner {

@@ -16,7 +16,7 @@ export class DeployedSets {
     this.#site = site
   }
 
-  /** The name for a `set add` without one: that of an interrupted addition, or the next free one. */
+  /** The default name of `set add`: that of an interrupted addition, or the next free one. */
   async nextId(operator: SetOperator): Promise<string> {
     const { directory } = this.#site
     const { config } = readDeployment(directory)
