@@ -277,7 +277,7 @@ export class Node implements RunningNode {
       log: this.#log,
       metrics: this.#metrics,
       nowMs: clock.nowMs,
-      handOver: () => this.#roles?.handOver(true) ?? []
+      handOver: () => this.#roles?.handOver(({ willing }) => willing) ?? []
     })
   }
 
@@ -358,7 +358,7 @@ export class Node implements RunningNode {
       nowMs: this.#parts.clock.nowMs,
       damaged: () => this.#database?.damage() !== undefined,
       replicas: () => this.#roles?.replicas().map(replica => replica.status()) ?? [],
-      handOver: () => this.#roles?.handOver(true) ?? [],
+      handOver: () => this.#roles?.handOver(({ willing }) => willing) ?? [],
       repair: () => void this.#repair()
     })
   }
@@ -490,7 +490,10 @@ export class Node implements RunningNode {
       shedMessages += counts.value('transfer_shed_messages_total')
     }
     if (!this.#lagGuard.turn(nowMs, lateMs, shedMessages)) return
-    const handed = this.#roles?.handOver() ?? []
+    // An equally starved successor would only add an election. Both lags need a few seconds.
+    const ownLagMs = this.#lag.lagMs(nowMs)
+    const isFaster = (_: unknown, to: EndpointId) => 2 * this.#network.peerLagMs(to) < ownLagMs
+    const handed = this.#roles?.handOver(isFaster) ?? []
     if (handed.length === 0) return
     this.#lagGuard.handedOver(nowMs)
     this.#log.warn('leader_lags', { lateMs: Math.round(lateMs), groups: handed })

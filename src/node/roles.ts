@@ -37,7 +37,7 @@ import type { Hook } from '../protocol/hook.ts'
 import { Observer } from '../protocol/observer.ts'
 import type { LeaderHint } from '../protocol/packets/layouts.ts'
 import type { Role, RoleEnv } from '../protocol/role.ts'
-import { fittest } from '../raft/operator-rules.ts'
+import { fittest, type Successor } from '../raft/operator-rules.ts'
 import { createReplica } from '../raft/replica/replica.ts'
 import type { ReplicaApi } from '../raft/replica/replica-api.ts'
 import type { StateMachine } from '../raft/replica/state-machine.ts'
@@ -117,9 +117,9 @@ export interface NodeRoles {
    * Hands over the leadership of all groups that this node leads, if another voter is suitable.
    * Returns their names.
    *
-   * @param toWilling only to replicas that accept leadership
+   * @param accepts gets the fittest voter of a group, and its endpoint.
    */
-  handOver(toWilling?: boolean): string[]
+  handOver(accepts: (successor: Successor, endpoint: EndpointId) => boolean): string[]
   replicas(): ReplicaApi[]
   /** Checks the timeouts of the client connections. */
   tick(): void
@@ -185,7 +185,7 @@ class RoleBuilder implements NodeRoles {
     )
   }
 
-  handOver(toWilling = false): string[] {
+  handOver(accepts: (successor: Successor, endpoint: EndpointId) => boolean): string[] {
     const routers = this.routers.map(({ setId, ...group }) => ({
       name: routerGroup(setId),
       ...group
@@ -193,7 +193,7 @@ class RoleBuilder implements NodeRoles {
     const arbiters = this.arbiters.map(group => ({ name: arbiterGroup, ...group }))
     return [...routers, ...arbiters].flatMap(({ name, replica, role }) => {
       const best = replica.leading() ? fittest(replica.status()) : undefined
-      if (best === undefined || (toWilling && !best.willing)) return []
+      if (best === undefined || !accepts(best, `${name}/${best.id}`)) return []
       if (replica.handOverLeadership(best.id) !== undefined) return []
       this.#parts.runner.wake(role)
       return [name]

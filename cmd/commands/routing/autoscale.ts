@@ -57,8 +57,10 @@ class Autoscaler {
     const { stop: signal, hurry } = this.#signals
     hurry.addEventListener('abort', () => process.exit(1))
     if (!apply || once) return await this.#turn()
-    // A wrong option fails at once. Later failures of the cluster may pass.
-    await withSetTarget(this.#options, ({ control }) => sampleOf(control), true)
+    // A wrong option or credential fails at once. Failures of the cluster may pass.
+    await withSetTarget(this.#options, ({ control }) => sampleOf(control), true).catch(error => {
+      if (!['UNREACHABLE', 'TIMEOUT'].includes(error.code)) throw error
+    })
     while (!signal.aborted) {
       await this.#turn().catch(error => {
         if (!(error instanceof RingsetError)) throw error

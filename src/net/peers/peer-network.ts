@@ -281,7 +281,12 @@ export class PeerNetwork implements LinkHost {
 
   /** See `RoleEnv.lagMs`. */
   lagWithMs(id: EndpointId): number {
-    return Math.max(this.lagMs(), this.#endpoints.get(id)?.process?.lagMs ?? 0)
+    return Math.max(this.lagMs(), this.peerLagMs(id))
+  }
+
+  /** The `RecurringLag` that the process of an endpoint has stated last. */
+  peerLagMs(id: EndpointId): number {
+    return this.#endpoints.get(id)?.process?.lagMs ?? 0
   }
 
   /** The links to other nodes on which data has waited recently, by node id. */

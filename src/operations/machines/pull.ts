@@ -151,7 +151,7 @@ function hostsIn(sources: Sources): string[] {
   return config === undefined ? [] : hostsOf(config).filter(isHost)
 }
 
-/** The keys that decide who belongs to the cluster, and everything that can make a node run code. */
+/** The keys that decide who belongs to the cluster, and all that can make a node run code. */
 function trustedParts(sources: Sources) {
   const module = configIn(sources)?.hook.module
   const moduleName = module && `secrets/${posix.relative(installed.secrets, module)}`

@@ -49,7 +49,8 @@ const maxWaitMs = 10_000
 const maxSlots = 1_024
 const closeGraceMs = 1000
 const unauthenticatedMax = 256
-const handshakeMs = 2_000
+/** A starved command makes its handshakes with all nodes at once. */
+const handshakeMs = 10_000
 
 /** Starts the control interface of one node. Throws ALREADY_RUNNING when the port is in use. */
 export async function startControlServer(options: ControlServerOptions): Promise<ControlServer> {
