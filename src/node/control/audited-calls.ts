@@ -21,6 +21,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   transferLeadership: ({ set }) => `Change the leader of ${groupName(set)}`,
   changeReplica: ({ set, replica, change }) =>
     `${capital(change)} replica ${replica} of ${groupName(set)}`,
+  eraseReplica: ({ set }) => `Delete the data of a former replica of ${groupName(set)}`,
   recoverArbiters: () => 'Recover the arbiters',
   drainTransfer: ({ transfer }) => `Drain gateway ${transfer}`,
   undrainTransfer: ({ transfer }) => `End the drain of ${transfer}`,

@@ -317,7 +317,7 @@ function stop(run: Run): Promise<void> {
 function roll(run: Run): Promise<void> {
   return withNodes(run, [], async (control, config) => {
     // An interrupted restart leaves its gateways drained.
-    const gateways = clusterStatus(await control.sample()).sets.flatMap(
+    const gateways = listedSets(clusterStatus(await control.sample())).flatMap(
       ({ transfers }) => transfers
     )
     for (const { id, state } of gateways) {
