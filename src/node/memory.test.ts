@@ -30,3 +30,8 @@ it.each([128, 300, 2_048])('the shares of a cache of %i MiB add up to it', cache
   const sum = rowCacheBytes + writeBufferBytes + indexCacheBytes + tailLimitBytes
   expect(sum).toBe(cacheMib * mib)
 })
+
+it('the indexes of a large database may take a quarter of the memory', () => {
+  expect(sharesOf(['a'], 512).database.indexCacheBytes).toBe(128 * mib)
+  expect(sharesOf(['a', 'a'], 4_096, 32).database.indexCacheBytes).toBe(512 * mib)
+})

@@ -29,8 +29,11 @@ const defaultCacheBytesMax = 512 * 1024 * 1024
  * start after a crash reads up to two buffers from the write-ahead log.
  */
 const writeBufferBytes = 16 * 1024 * 1024
-/** Enough for a database of about 400 MB. */
-const indexCacheBytesMin = 8 * 1024 * 1024
+/**
+ * The indexes of all nodes on a machine may grow to this share of its memory. They take only what
+ * the tables need, and a missing one costs as much as ten reads.
+ */
+const indexShare = 0.25
 
 /** The memory that a process can get. */
 export interface MemoryLimits {
@@ -49,30 +52,34 @@ export function shareMemory(
   node: NodeConfig,
   limits = readLimits()
 ): MemoryShares {
-  const cacheBytes = config.storage.cacheBytes || defaultCacheBytes(config, node, limits)
+  const memoryBytes = limits.memoryBytes / nodesSharing(config, node)
+  const cacheBytes = config.storage.cacheBytes || defaultCacheBytes(memoryBytes, limits.heapBytes)
   const routers = Math.max(routersOf(node), 1)
   const sixteenthBytes = Math.floor(cacheBytes / 16)
   return {
     cacheBytes,
     database: {
       writeBufferBytes,
-      // With a small cache these two exceed their share, and do not reduce that of the rows.
-      indexCacheBytes: Math.max(5 * sixteenthBytes - writeBufferBytes, indexCacheBytesMin),
+      // These two may exceed their share, and do not reduce that of the rows.
+      indexCacheBytes: Math.max(
+        5 * sixteenthBytes - writeBufferBytes,
+        Math.floor(indexShare * memoryBytes)
+      ),
       tailLimitBytes: Math.floor(sixteenthBytes / routers)
     },
     rowCacheBytes: Math.floor((10 * sixteenthBytes) / routers)
   }
 }
 
-function defaultCacheBytes(
-  { nodes }: ClusterConfig,
-  node: NodeConfig,
-  { memoryBytes, heapBytes }: MemoryLimits
-): number {
+/** The number of nodes with routers on the machine of this one, at least 1. */
+function nodesSharing({ nodes }: ClusterConfig, node: NodeConfig): number {
   const isBeside = ({ host }: NodeConfig): boolean =>
     host === node.host || (isLoopback(host) && isLoopback(node.host))
-  const sharing = nodes.filter(other => isBeside(other) && routersOf(other) > 0).length
-  const ownBytes = Math.min((memoryShare * memoryBytes) / Math.max(sharing, 1), heapBytes / 4)
+  return Math.max(nodes.filter(other => isBeside(other) && routersOf(other) > 0).length, 1)
+}
+
+function defaultCacheBytes(memoryBytes: number, heapBytes: number): number {
+  const ownBytes = Math.min(memoryShare * memoryBytes, heapBytes / 4)
   return Math.floor(Math.min(Math.max(ownBytes, defaultCacheBytesMin), defaultCacheBytesMax))
 }
 

@@ -54,7 +54,7 @@ export const exemptSources: Readonly<Record<string, string>> = {
   'src/operations/launch/free-ports.ts': 'only tests whether a port is free',
   'src/operations/launch/used-ports.ts': 'only tests whether a port is free',
   'src/sdk/client/node/file-lock.ts': 'a Unix socket that reads nothing and closes at once',
-  'src/verify/chaos/program/lossy-proxy.ts': 'only during a drill, on loopback',
+  'src/verify/chaos/program/faulty-network.ts': 'only during a drill, on loopback',
   'src/verify/traffic/features/event-receiver.ts': 'only during a drill, on loopback'
 }
 

@@ -532,6 +532,7 @@ routerScript.push(
     quotas: [2]
   })
 )
+routerScript.push(slotStep('seal', 60, 0, home.slot))
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {

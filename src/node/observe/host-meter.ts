@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { availableParallelism, cpus, freemem, totalmem } from 'node:os'
 
 export interface HostReading {
@@ -19,7 +20,10 @@ export function readHost(): HostReading {
     busyMs += times.user + times.nice + times.sys + times.irq
     idleMs += times.idle
   }
-  const limitBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY
+  const limitBytes = Math.min(
+    process.constrainedMemory() || Number.POSITIVE_INFINITY,
+    inheritedLimitBytes()
+  )
   const isLimited = limitBytes < totalmem()
   return {
     processors: availableParallelism(),
@@ -31,4 +35,24 @@ export function readHost(): HostReading {
       ? Math.max(0, Math.min(freemem(), limitBytes - process.memoryUsage.rss()))
       : freemem()
   }
+}
+
+/**
+ * The lowest memory limit of the control groups above this process, such as a slice of systemd.
+ * Node reads only that of its own group.
+ */
+export function inheritedLimitBytes(read = (path: string) => readFileSync(path, 'utf8')): number {
+  const optional = (path: string): string => {
+    try {
+      return read(path)
+    } catch {
+      return ''
+    }
+  }
+  const names = /^0::(.*)$/m.exec(optional('/proc/self/cgroup'))?.[1]?.split('/') ?? []
+  const limits = names.map((_, i) => {
+    const text = optional(`/sys/fs/cgroup${names.slice(0, i + 1).join('/')}/memory.max`)
+    return Number(text) || Number.POSITIVE_INFINITY
+  })
+  return Math.min(...limits)
 }

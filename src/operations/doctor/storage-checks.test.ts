@@ -27,19 +27,23 @@ it('reports compactions and reads', () => {
   expect(findingsFor({})).toMatchObject([{ check: 'storage', level: 'ok', text }])
 })
 
-it('names the size of the cache that would hold the indexes', () => {
-  const remedy = expect.stringContaining('`storage.cacheBytes` from 32 MiB to 512 MiB')
-  const evicted = { storage_evicted_indexes_total: 50_000 }
-  expect(findingsFor(evicted)).toMatchObject([{ level: 'warn', remedy }])
-  expect(findingsFor({ ...evicted, storage_cache_bytes: 2_048 * mib })).toMatchObject([
-    { remedy: expect.stringContaining('add a set') }
+it('names the memory that would hold the indexes', () => {
+  const remedy = expect.stringContaining('at least 256 MiB of memory')
+  expect(findingsFor({ storage_evicted_indexes_total: 50_000 })).toMatchObject([
+    { level: 'warn', remedy }
   ])
+})
+
+it('does not take the first reads after a start for a cache that is too small', () => {
+  const warming = { router_uncached_messages_total: 19_000, storage_cache_bytes: 128 * mib }
+  const router = { appends: 20_000, sessions: 2_000_000 }
+  expect(findingsFor(warming, router)).toMatchObject([{ level: 'ok' }])
 })
 
 it('warns of messages outside the cache only if a larger one would help', () => {
   const uncached = { router_uncached_messages_total: 90_000 }
   expect(findingsFor(uncached)).toMatchObject([
-    { text: expect.stringContaining('90 %'), remedy: expect.stringContaining('to 256 MiB') }
+    { text: expect.stringContaining('90 %'), remedy: expect.stringContaining('to 128 MiB') }
   ])
   expect(findingsFor({ ...uncached, storage_cache_bytes: 256 * mib })).toMatchObject([
     { level: 'ok' }

@@ -11,8 +11,8 @@ const evictionsPerReadMax = 0.1
 const uncachedShareMax = 0.5
 /** Of `storage.cacheBytes`, for each active conversation with all its rows. */
 const conversationBytes = 3_500
-/** Indexes have 2 % of the size of their tables, and get at least 3/16 of `storage.cacheBytes`. */
-const cacheBytesPerTableByte = 0.02 * (16 / 3)
+/** Indexes have 2 % of the size of their tables, and get a quarter of the memory of a node. */
+const memoryPerTableByte = 0.02 * 4
 
 /** Whether the caches of the nodes suit their databases, and what their compactions cost. */
 export function storageChecks({ nodes }: ClusterSample): Finding[] {
@@ -35,24 +35,32 @@ function cacheChecks(id: string, { metrics, routers }: NodeStatus): Finding[] {
   if (metric('storage_evicted_indexes_total') > evictionsPerReadMax * Math.max(reads, eventsMin)) {
     const tableBytes = metric('storage_table_bytes')
     const text = `${id} reads the indexes of its ${mebibytes(tableBytes)} of tables again and again; ${compacted}`
-    return [warn('storage', text, remedyFor(cacheBytes, cacheBytesPerTableByte * tableBytes))]
+    const memory = mebibytes(powerOfTwo(memoryPerTableByte * tableBytes))
+    const remedy = `give each node with routers at least ${memory} of memory, or keep less data on it: set a retention, or add a set`
+    return [warn('storage', text, remedy)]
   }
   const messages = routers.reduce((sum, router) => sum + router.appends, 0)
-  const share = metric('router_uncached_messages_total') / Math.max(messages, eventsMin)
-  const neededBytes = conversationBytes * routers.reduce((sum, { sessions }) => sum + sessions, 0)
-  // After a start, also a cache that is large enough lacks most rows.
-  if (share <= uncachedShareMax || neededBytes <= cacheBytes) return []
+  const uncached = metric('router_uncached_messages_total')
+  const share = uncached / Math.max(messages, eventsMin)
+  const sessions = routers.reduce((sum, router) => sum + router.sessions, 0)
+  const held = cacheBytes / conversationBytes
+  // After a start, also a cache that is large enough lacks the rows of each conversation once.
+  if (share <= uncachedShareMax || sessions <= held || uncached <= 2 * held) return []
   const text = `${Math.round(100 * share)} % of the messages on ${id} waited for rows that were not in its cache; ${compacted}`
-  return [warn('storage', text, remedyFor(cacheBytes, neededBytes))]
+  // Most stored conversations may be idle, so the advice goes in steps.
+  const wantedBytes = Math.min(conversationBytes * sessions, 4 * cacheBytes)
+  return [warn('storage', text, remedyFor(cacheBytes, wantedBytes))]
 }
 
 function remedyFor(cacheBytes: number, neededBytes: number): string {
   if (cacheBytes >= cacheBytesMax) return 'add a set, or give each router a node of its own'
-  const wantedBytes = Math.min(
-    2 ** Math.ceil(Math.log2(Math.max(neededBytes, cacheBytes + 1))),
-    cacheBytesMax
-  )
+  const wantedBytes = Math.min(powerOfTwo(Math.max(neededBytes, cacheBytes + 1)), cacheBytesMax)
   return `if the machine has the memory, raise \`storage.cacheBytes\` from ${mebibytes(cacheBytes)} to ${mebibytes(wantedBytes)}, and restart the nodes with \`ringset roll\``
+}
+
+/** Rounds up. */
+function powerOfTwo(value: number): number {
+  return 2 ** Math.ceil(Math.log2(value))
 }
 
 function mebibytes(sizeBytes: number): string {
