@@ -261,15 +261,20 @@ describe('sync', () => {
   })
 
   it('gives an EventSource a temporary error as an event, and a final one as a status', async () => {
+    const end = new AbortController()
+    onTestFinished(() => end.abort())
     const open = (token: string) => {
       const headers = { authorization: `Bearer ${token}`, accept: 'text/event-stream' }
-      return fetch(`${near}/v1/events?device=d`, { headers })
+      return fetch(`${near}/v1/events?device=d`, { headers, signal: end.signal })
     }
     const token = cluster.token('hasty')
-    await new HttpUser('hasty', token).post('get-key', { padding: 'a'.repeat(1_000_000) })
-    const refused = await open(token)
-    expect(refused.status).toBe(200)
-    expect(await refused.text()).toMatch(/^retry: \d+\nevent: problem\n.*"retry":true/)
+    // More calls than a user may make at once. The limit refuses them before their first event.
+    const refusals = Array.from({ length: 150 }, async () => {
+      const answer = await open(token)
+      expect(await answer.text()).toMatch(/^retry: \d+\nevent: problem\n.*RATE_LIMITED/)
+      return answer.status
+    })
+    expect(await Promise.any(refusals)).toBe(200)
     expect((await open(cluster.token('hasty', -1))).status).toBe(401)
   })
 
