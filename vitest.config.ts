@@ -36,14 +36,18 @@ const timedDrills = ['test/integration/cluster/chaos.test.ts']
  */
 const slowIntegration = [
   'archive',
+  'chat-page-app',
   'chat-page-environments',
   'chat-page-installed',
   'cluster/copied-folders',
   'cluster/examples',
   'cluster/key-rotation',
   'cluster/pins',
+  'console',
   'data-life',
+  'files',
   'load-balancers',
+  'retention',
   'three-machines'
 ].map(name => `test/integration/${name}.test.ts`)
 
