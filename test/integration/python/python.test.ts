@@ -79,7 +79,9 @@ describe('the logic client for Python', () => {
     const nodes = ['m1', 'm2', 'm3'].map(node => test.peerAddress(node))
     const { credentialFile } = dataFolder(test.directory)
     const { stderr } = await python('-X', 'dev', script, credentialFile, ...nodes)
-    expect(stderr).toMatch(/^\.+\n-+\nRan 14 tests in .*\n\nOK\n$/)
+    // This mode also reports slow callbacks, which depend on the machine.
+    const output = stderr.replaceAll(/Executing <.*> took [\d.]+ seconds\n/g, '')
+    expect(output).toMatch(/^\.+\n-+\nRan 14 tests in .*\n\nOK\n$/)
   })
 
   it('has a counterpart for Node, whose copies store or refuse each message', async () => {
