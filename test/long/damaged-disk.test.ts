@@ -16,7 +16,9 @@ describe('flipped bits on the disk of a running node', () => {
     const { sets, nodes } = await wholeClusterConfig(['s1'])
     // The scrubber reads all files within seconds.
     const storage = { scrubMs: 2_000 }
-    cluster = await TestCluster.start({ sets, nodes, storage })
+    // At the default rate of a user, filling the write buffer would take minutes.
+    const limits = { sendBytesPerSecondPerUser: 0 }
+    cluster = await TestCluster.start({ sets, nodes, storage, limits })
   })
   afterAll(() => cluster?.close())
 

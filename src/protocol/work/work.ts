@@ -12,7 +12,7 @@ export const prices = {
   /** The same in a request that is not a packet. It is also checked and converted. */
   requestValue: 128,
   /** A row that is read from the store, and each of its bytes. */
-  storedRow: 80,
+  storedRow: 96,
   storedByte: 1 / 32,
   /** A row that is found in the cache. */
   cachedRow: 4,
