@@ -171,7 +171,7 @@ export class Scrub {
 
   async #check(file: ScrubbedFile): Promise<void> {
     try {
-      if (file.table === undefined) await this.#checkLog(file.path)
+      if (file.table === undefined) await this.#checkLog(file)
       else await this.#checkTable(file.table)
     } catch (error) {
       // A compaction deletes its input; a live file must exist.
@@ -199,11 +199,12 @@ export class Scrub {
     return value === undefined || isSound({ key, value })
   }
 
-  async #checkLog(path: string): Promise<void> {
+  /** The rate of a pass follows from the sizes at its start, so later writes wait for the next. */
+  async #checkLog({ path, sizeBytes }: ScrubbedFile): Promise<void> {
     const file = await open(path, 'r')
     try {
       const block = Buffer.allocUnsafe(logBlockBytes)
-      for (let offset = 0; !this.#stopped; offset += logBlockBytes) {
+      for (let offset = 0; offset < sizeBytes && !this.#stopped; offset += logBlockBytes) {
         const { bytesRead } = await file.read(block, 0, logBlockBytes, offset)
         if (readLogBlock(block.subarray(0, bytesRead)).damagedAt !== undefined) {
           const text = `${path} has a block that fails its checksum`
