@@ -43,3 +43,15 @@ export function schemeOf(address: string): ClientScheme {
 export function hasScheme(address: string, scheme: ClientScheme): boolean {
   return address.startsWith(`${scheme}://`)
 }
+
+/**
+ * An e-mail address with its domain as DNS spells it (IDNA, UTS 46): `info@müller.example` becomes
+ * `info@xn--mller-kva.example`. Any other text is returned as it is.
+ */
+export function withAsciiDomain(address: string): string {
+  const at = address.lastIndexOf('@') + 1
+  const domain = address.slice(at)
+  const isUnicode = at > 0 && /[^\0-\x7f]/.test(domain) && !/[\s/\\?#:%]/.test(domain)
+  const url = `http://${domain}`
+  return isUnicode && URL.canParse(url) ? address.slice(0, at) + new URL(url).hostname : address
+}

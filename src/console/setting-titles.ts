@@ -25,6 +25,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   directory: {
     teamName: 'Team name',
     search: 'Search for people and open groups',
+    presence: 'Who sees who is online',
     defaultGroups: 'Default groups',
     unknownUsers: 'Messages to unknown users'
   },

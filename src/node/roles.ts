@@ -289,6 +289,7 @@ class RoleBuilder implements NodeRoles {
         newGroupsPerHour: config.limits.newGroupsPerHour,
         joinsPerHour: config.limits.joinsPerHour,
         refusesUnknownUsers: refusesUnknownUsers(config),
+        hasTeamPresence: config.directory.presence === 'team',
         storedBytesPerUser: config.limits.storedBytesPerUser,
         retention: config.retention,
         devices: config.devices

@@ -19,7 +19,10 @@ export interface GroupSettings {
   readonly history: 'joined' | 'all'
   /** Who may send messages. Default: `members`. */
   readonly posting: 'members' | 'admins'
-  /** Who may add users and see the invitation. Default: `admins`. */
+  /**
+   * Who may add users and see the invitation. The default is `members` for a group that is created
+   * as `open`, and otherwise `admins`.
+   */
   readonly adding: 'members' | 'admins'
   /** Who may mention all members at once. Default: `admins`. */
   readonly alerting: 'members' | 'admins'

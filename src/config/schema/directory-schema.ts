@@ -11,6 +11,12 @@ export const directory = z.strictObject({
       'Whether users can find each other by the beginning of a name or handle, and browse the open groups.',
     tradeOff: 'Any user can list the people of the own tenant. An exact handle always works.'
   }),
+  presence: word(['auto', 'contacts', 'team'], 'auto', {
+    about:
+      'Whose presence a user sees: that of users who have written to this user, or of all users of the own tenant. `auto` acts as `contacts`, and becomes `team` when the team gets its first name on the chat page.',
+    tradeOff:
+      'With `team`, any user can observe when the others are online, unless they hide it or block that user. A change applies when a client next connects or changes its list.'
+  }),
   defaultGroups: listOf(z.string().min(1).max(64), 50, {
     about: 'A group to which the users of its tenant are added at their first sign-in.',
     tradeOff: 'They are added even if the group is closed. Existing users are not added.'

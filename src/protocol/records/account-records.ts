@@ -21,6 +21,8 @@ const factorSecrets = z.looseObject({
   totp: z.object({ secret: z.string(), usedStep: z.number() }).optional(),
   /** Hashes of the unused recovery codes. */
   recovery: z.array(z.string()),
+  /** Time steps whose codes are void, because a refusal has confirmed them (ADR 277). */
+  voidSteps: z.array(z.number()).optional(),
   wrongCodes: z.number(),
   pausedUntilMs: z.number()
 })
@@ -74,7 +76,9 @@ const ticket = ticketFacts.extend({
   epoch: z.string(),
   challenge: z.string(),
   /** For a new authenticator app. */
-  totpSecret: z.string()
+  totpSecret: z.string(),
+  /** The hash of the `attempt` that has signed in with it. Only that can use it again. */
+  finishedBy: z.string().optional()
 })
 
 export type StoredTicket = z.output<typeof ticket>

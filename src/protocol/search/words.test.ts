@@ -26,7 +26,14 @@ test.each([
   ['去上海', '去上班，上海', false],
   ['コーヒー', 'アイスコーヒーを', true],
   ['서울', '서울에서', true],
-  ['привет', 'ПРИВЕТ!', true]
+  ['привет', 'ПРИВЕТ!', true],
+  ['"red car" old', 'An old RED-car!', true],
+  ['"red car"', 'the car is red', false],
+  ['“red car”', 'a red carpet', false],
+  ['„rotes Auto“ «très bien»', 'tres bien, rotes Auto', true],
+  ['"red car', 'the carpet is red', true],
+  ['「上海 iphone」', '在上海iPhone很贵', true],
+  ['「上海 iphone」', '在上海买iPhone了', false]
 ])('%s in %s: %s', (words, text, isMatch) => {
   const query = new SearchQuery(words)
   expect(query.matches(text)).toBe(isMatch)

@@ -141,10 +141,30 @@ interface Filters {
  */
 const workOf = { scan: 1, unpack: 12, foldUnicode: 16, splitAscii: 8, splitUnicode: 40 } as const
 
-/** A search. A text matches if each word begins one of its words, and it has each run anywhere. */
+/** The pairs of quotation marks that keyboards and phones type. */
+const quotation = /["“”„«»「『]([^"“”„«»「」『』]*)["“”«»」』]/g
+
+/** The phrases in quotation marks, as `matches` looks for them among the terms of a text. */
+function phrasesOf(foldedWords: string): string[] {
+  return [...foldedWords.matchAll(quotation)].flatMap(([, quoted]) => {
+    const terms = termsOf(quoted!)
+    if (terms.length === 0) return []
+    // A run may begin and end within a longer one.
+    const [before, after] = [terms[0]!, terms.at(-1)!].map(term =>
+      runPattern.test(term) ? '' : ' '
+    )
+    return `${before}${terms.join(' ')}${after}`
+  })
+}
+
+/**
+ * A search. A text matches if each word begins one of its words, and it has each run anywhere. The
+ * words of a phrase in quotation marks must be whole, and follow each other.
+ */
 export class SearchQuery {
   readonly #terms: readonly string[]
   readonly #words: readonly string[]
+  readonly #phrases: readonly string[]
   readonly #from: string
   readonly #hasFiles: boolean
   #work = 0
@@ -157,6 +177,7 @@ export class SearchQuery {
     const hasOnlyFilters = words === '' && (from !== '' || hasFiles)
     if (this.#terms.length === 0 && !hasOnlyFilters) throw new RingsetError('BAD_SEARCH')
     this.#words = this.#terms.filter(term => !runPattern.test(term))
+    this.#phrases = phrasesOf(folded(words))
   }
 
   /** The `messageKeys` of each matching message include these. Others may have them too. */
@@ -192,9 +213,10 @@ export class SearchQuery {
     const length = Math.max(text.length, plain.length)
     if (!isAscii) this.#work += length * workOf.foldUnicode
     if (!this.#terms.every(term => this.#includes(plain, term))) return false
-    if (this.#words.length === 0) return true
+    if (this.#words.length + this.#phrases.length === 0) return true
     this.#work += length * (isAscii ? workOf.splitAscii : workOf.splitUnicode)
     const spaced = ` ${termsOf(plain).join(' ')} `
+    if (!this.#phrases.every(phrase => this.#includes(spaced, phrase))) return false
     return this.#words.every(word =>
       this.#includes(spaced, word.length < prefixLengths[0]! ? ` ${word} ` : ` ${word}`)
     )

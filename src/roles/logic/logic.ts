@@ -10,6 +10,7 @@ import { plainHeader } from '../../protocol/packets/message-header.ts'
 import { answer, errorPayload, type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
 import { isGroup, parseSession, positionOf, routingKeyOf } from '../../protocol/session.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
 import type { WorkMeter } from '../../protocol/work/work.ts'
 import { findReaders } from '../route/group-readers.ts'
 import { HistoryReads } from '../route/history-reads.ts'
@@ -26,6 +27,9 @@ import {
 } from './compound-requests.ts'
 import { HookedSends } from './hooked-sends.ts'
 import type { LogicOptions } from './logic-options.ts'
+
+/** From this feature level, the home of a group answers THREAD, PINS and REACTIONS of visitors. */
+const visitorsLevel = 5
 
 /** Requests that gateways send. */
 type ForwardedKind = RequestWith<'gateways'>
@@ -119,6 +123,12 @@ export class Logic implements Role {
       else if (request.kind === 'READ_BY') this.#findReaders(from, request)
       else if (request.kind === 'GROUP_INFO' || request.kind === 'GROUP_MEMBERS') {
         this.#readGroup(from, request)
+      } else if (
+        request.kind === 'THREAD' ||
+        request.kind === 'PINS' ||
+        request.kind === 'REACTIONS'
+      ) {
+        this.#readAsMemberOrVisitor(from, request)
       } else if (request.kind === 'SETTINGS') {
         changeSettings(this.#compound(this.#answering(from, request)), request.payload)
       } else if (request.kind === 'GROUP_CHANGE') {
@@ -235,6 +245,25 @@ export class Logic implements Role {
       ...options,
       onDone: result =>
         onDone(asksCopy && result instanceof RingsetError ? outageError(setId) : result)
+    })
+  }
+
+  /** The set of the user answers a member. Only the home can admit a visitor (ADR 275). */
+  #readAsMemberOrVisitor(from: EndpointId, request: Packet<'THREAD' | 'PINS' | 'REACTIONS'>): void {
+    const { kind, payload } = request
+    const view = this.#env.table()
+    const options = this.#answering<typeof kind>(from, request)
+    const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
+    this.#route.request({ slot: view.slotOf(payload.uid) }, kind, payload, {
+      ...options,
+      onDone: result => {
+        const isOutsider = result instanceof RingsetError && result.code === 'NOT_MEMBER'
+        const deadlineMs = deadlineAtMs - this.#env.nowMs()
+        if (!isOutsider || deadlineMs <= 0 || !hasLevel(view.table, visitorsLevel))
+          return options.onDone(result)
+        const slot = view.slotOf(parseSession(payload.session).routingKey)
+        this.#route.request({ slot }, kind, payload, { ...options, deadlineMs })
+      }
     })
   }
 

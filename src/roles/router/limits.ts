@@ -25,6 +25,8 @@ export interface RouterLimits {
   readonly joinsPerHour: number
   /** Whether a user without a profile is refused in a new conversation, and in a group. */
   readonly refusesUnknownUsers: boolean
+  /** Whether the users of a tenant see each other's presence without a first message. */
+  readonly hasTeamPresence: boolean
   /** Size of the stored messages of one user; 0 = no limit. */
   readonly storedBytesPerUser: number
   readonly retention: RetentionSettings
@@ -74,6 +76,7 @@ export const defaultRouterLimits: RouterLimits = {
   newGroupsPerHour: 0,
   joinsPerHour: 0,
   refusesUnknownUsers: false,
+  hasTeamPresence: false,
   storedBytesPerUser: 0,
   retention: {
     maxAgeMs: 0,

@@ -3,6 +3,7 @@ export { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.t
 export { RingsetError } from '../../base/errors.ts'
 export { streamAnnouncement } from '../../protocol/calls/call-types.ts'
 export {
+  levelInForce,
   type NotifyLevel,
   notifiedCount,
   notifiedReplies,

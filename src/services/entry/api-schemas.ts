@@ -80,11 +80,23 @@ const signedIn = z.object({
   ...choice
 })
 
+/** See ADR 277. */
+export const attemptKey = z
+  .string()
+  .min(22)
+  .max(128)
+  .optional()
+  .describe('A random secret. With the same one, the request can be repeated after a lost answer.')
+
 const failure = z.object({
   code: z.enum(httpCodes).describe('Stable name of the error; see docs/reference/errors.md.'),
   message: z.string(),
   remedy: z.string(),
   ticket: z.string().optional().describe('With SECOND_FACTOR_REQUIRED: continues the sign-in.'),
+  reason: z
+    .literal('clock')
+    .optional()
+    .describe('With SECOND_FACTOR_REFUSED: the code belongs to another time.'),
   retryAfterMs: z.int().optional().describe('The same request may succeed after this time.')
 })
 

@@ -107,12 +107,13 @@ export function codedError(thrown: unknown): { error: RingsetError; status: numb
 
 /** The body of an answer that refuses a request. */
 export function failureOf({ code, message, remedy, facts }: RingsetError): object {
-  const { retryAfterMs, ticket } = facts
+  const { retryAfterMs, ticket, reason } = facts
   return {
     code,
     message,
     remedy,
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
-    ...(ticket ? { ticket } : {})
+    ...(ticket ? { ticket } : {}),
+    ...(reason === 'clock' ? { reason } : {})
   }
 }

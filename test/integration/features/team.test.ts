@@ -152,6 +152,18 @@ describe('joining', () => {
     expect((await joinAs(code, 'New')).uid).toBe('new')
   })
 
+  it('repeats the last use of a team link only for the same attempt', async () => {
+    const { code } = await api.createTeamLink({ limit: 1 })
+    const join = (attempt: string) =>
+      call('team-link/join', { code, user: 'lost', name: 'Lo', password, attempt })
+    const first = await join('a'.repeat(22))
+    expect(first.uid).toBe('lost')
+    expect(await join('a'.repeat(22))).toEqual(first)
+    expect((await join('b'.repeat(22))).code).toBe('INVITATION_INVALID')
+    await call('invitation/accept', { code: first.code, password })
+    expect((await join('a'.repeat(22))).code).toBe('INVITATION_INVALID')
+  })
+
   it('admits exactly the limit of a team link, until it expires or is revoked', async () => {
     const { link, id } = await cli.json<{ link: string; id: string }>(
       'user',

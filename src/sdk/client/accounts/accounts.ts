@@ -1,3 +1,4 @@
+import type { RingsetError } from '../../../base/errors.ts'
 import type { CallOptions, EntryClient } from '../api.ts'
 import { EntryApi, passwordTimeoutMs } from '../connection/entry-api.ts'
 
@@ -27,9 +28,17 @@ export interface Factor {
 
 export type UserRole = 'none' | 'viewer' | 'administrator'
 
+/** 256 random bits, in hexadecimal digits. */
+export function randomSecret(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(32))
+  return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')
+}
+
 /** The devices, the role and the password of a signed-in user. Calls reject as `request`. */
 export class Account {
   readonly #client: Pick<EntryClient, 'request'>
+  /** A change of the password has had no answer. */
+  #mayHaveChanged = false
 
   constructor(client: Pick<EntryClient, 'request'>) {
     this.#client = client
@@ -56,11 +65,22 @@ export class Account {
 
   /**
    * For built-in accounts. Also signs the other devices out, and resolves with their number.
-   * Rejects with SIGN_IN_REFUSED if `current` is wrong, and with PASSWORD_WEAK.
+   * Rejects with SIGN_IN_REFUSED if `current` is wrong, and with PASSWORD_WEAK. After TIMEOUT, repeat
+   * the call on the same object.
    */
   async changePassword(current: string, password: string, options?: CallOptions): Promise<number> {
-    const request = { timeoutMs: passwordTimeoutMs, ...options, body: { current, password } }
-    return (await this.#client.request<{ devices: number }>('POST', 'password', request)).devices
+    const change = (current: string) => {
+      const request = { timeoutMs: passwordTimeoutMs, ...options, body: { current, password } }
+      return this.#client.request<{ devices: number }>('POST', 'password', request)
+    }
+    const { devices } = await change(current).catch((error: RingsetError) => {
+      // The lost answer also had the new renewal secret of this device.
+      if (this.#mayHaveChanged && error.code === 'SIGN_IN_REFUSED') return change(password)
+      this.#mayHaveChanged ||= error.outcome === 'unknown'
+      throw error
+    })
+    this.#mayHaveChanged = false
+    return devices
   }
 
   async factors(options?: CallOptions): Promise<Factor[]> {
@@ -110,7 +130,8 @@ export class Onboarding {
 
   /**
    * Sets the password. Rejects with INVITATION_INVALID and PASSWORD_WEAK. After
-   * SECOND_FACTOR_REQUIRED, the password is set, and `SecondFactor` continues.
+   * SECOND_FACTOR_REQUIRED, the password is set, and `SecondFactor` continues. After TIMEOUT it may
+   * be set: if the link is invalid then, sign in with the password.
    */
   accept(
     code: string,
@@ -132,9 +153,10 @@ export class Onboarding {
   /**
    * Creates an account with a team link. Pass the new `code` and the password to `accept` at once.
    * Rejects with INVITATION_INVALID, BAD_UID, ACCOUNT_EXISTS and PASSWORD_WEAK.
+   * @param body `attempt`, from `randomSecret`, lets you repeat the call after TIMEOUT.
    */
   joinTeam(
-    body: Record<'code' | 'user' | 'name' | 'password', string>,
+    body: Record<'code' | 'user' | 'name' | 'password', string> & { readonly attempt?: string },
     options?: CallOptions
   ): Promise<{ uid: string; code: string }> {
     return this.#entry.call('POST', 'team-link/join', { ...options, body })
@@ -145,8 +167,7 @@ export class Onboarding {
    * to the address of the chat page, with the response of the provider after `#oidc=`.
    */
   async startOidc(options?: CallOptions): Promise<{ url: string; secret: string }> {
-    const bytes = crypto.getRandomValues(new Uint8Array(32))
-    const secret = Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')
+    const secret = randomSecret()
     const request = { ...options, body: { secret }, idempotent: true }
     const { url } = await this.#entry.call<{ url: string }>('POST', 'oidc/start', request)
     return { url, secret }

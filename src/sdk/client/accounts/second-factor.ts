@@ -1,6 +1,7 @@
+import type { RingsetError } from '../../../base/errors.ts'
 import type { CallOptions } from '../api.ts'
 import { EntryApi } from '../connection/entry-api.ts'
-import type { BegunSignIn, Factor } from './accounts.ts'
+import { type BegunSignIn, type Factor, randomSecret } from './accounts.ts'
 
 /** The code of an app, a recovery code, or `toJSON()` of a `PublicKeyCredential`. */
 export type FactorProof = { readonly code: string } | { readonly passkey: object }
@@ -17,6 +18,8 @@ export interface FactorState {
   readonly recoveryCodes: readonly string[]
   /** For a new authenticator app. Show `uri` as a QR code. */
   readonly totp: { readonly secret: string; readonly uri: string }
+  /** The pages on which the passkeys of the user work. Servers before 2.1.0 omit it. */
+  readonly passkeyOrigins?: readonly string[]
   /** For `parseCreationOptionsFromJSON`. Absent unless the page has HTTPS and a host name. */
   readonly passkeyCreation?: object
   /** For `parseRequestOptionsFromJSON`. Absent unless the user has a passkey for this page. */
@@ -25,11 +28,17 @@ export interface FactorState {
 
 /**
  * Proves and changes the second factors of a built-in account, for 15 minutes after its password
- * was given. Calls reject with TICKET_EXPIRED and NO_ENTRY_POINT.
+ * was given. Calls reject with TICKET_EXPIRED and NO_ENTRY_POINT. After TIMEOUT, repeat the call on
+ * the same object: it finds out whether the first one has taken effect.
  */
 export class SecondFactor {
   readonly #entry: EntryApi
   readonly #ticket: string
+  #attempt = randomSecret()
+  /** The last answer. */
+  #known: FactorState | undefined
+  /** The call that may have used its code or passkey up without an answer. */
+  #unanswered: 'prove' | 'add' | undefined
 
   /** @param ticket `facts.ticket` of SECOND_FACTOR_REQUIRED, or from `Account.factorTicket`. */
   constructor(entry: string | readonly string[], ticket: string) {
@@ -38,12 +47,34 @@ export class SecondFactor {
   }
 
   state(options?: CallOptions): Promise<FactorState> {
-    return this.#call('state', {}, options)
+    return this.#step('state', {}, options)
   }
 
-  /** Rejects with SECOND_FACTOR_REFUSED and CODES_PAUSED. */
+  /**
+   * The result of a `prove` or an `add` whose answer was lost; undefined unless one has taken
+   * effect. Both call it themselves. Call it before you ask the user for a passkey again.
+   */
+  async recover(options?: CallOptions): Promise<FactorState | undefined> {
+    if (this.#unanswered === undefined) return undefined
+    const before = this.#known?.factors ?? []
+    let state = await this.#call<FactorState>('state', {}, options)
+    const isNew = ({ id, createdAtMs }: Factor): boolean =>
+      !before.some(other => other.id === id && other.createdAtMs === createdAtMs)
+    const isDone = this.#unanswered === 'prove' ? !state.needsProof : state.factors.some(isNew)
+    // The lost answer had the only copy of the first recovery codes.
+    if (isDone && this.#unanswered === 'add' && before.length === 0)
+      state = await this.replaceRecoveryCodes(options)
+    this.#unanswered = undefined
+    this.#known = state
+    return isDone ? state : undefined
+  }
+
+  /**
+   * Rejects with CODES_PAUSED and SECOND_FACTOR_REFUSED. For a code of another time, that has
+   * `facts.reason: 'clock'`.
+   */
   prove(proof: FactorProof, options?: CallOptions): Promise<FactorState> {
-    return this.#call('prove', proof, options)
+    return this.#spend('prove', proof, options)
   }
 
   /**
@@ -51,23 +82,46 @@ export class SecondFactor {
    * codes, and signs the other devices out. Rejects with SECOND_FACTOR_REFUSED.
    */
   add(proof: FactorProof, options?: CallOptions): Promise<FactorState> {
-    return this.#call('add', proof, options)
+    return this.#spend('add', proof, options)
   }
 
   /** Rejects with FORBIDDEN for the last factor, if one is required. */
   remove(id: string, options?: CallOptions): Promise<FactorState> {
-    return this.#call('remove', { id }, options)
+    return this.#step('remove', { id }, options)
   }
 
   replaceRecoveryCodes(options?: CallOptions): Promise<FactorState> {
-    return this.#call('recovery-codes', {}, options)
+    return this.#step('recovery-codes', {}, options)
   }
 
   /** Completes a sign-in after `prove`, or after the first `add`. */
   async finish(options?: CallOptions): Promise<BegunSignIn> {
     type Answer = { uid: string; renewal: string }
-    const { uid, renewal } = await this.#call<Answer>('finish', {}, options)
+    const { uid, renewal } = await this.#call<Answer>('finish', { attempt: this.#attempt }, options)
+    this.#attempt = randomSecret()
     return { user: uid, renewal }
+  }
+
+  async #spend(
+    name: 'prove' | 'add',
+    proof: FactorProof,
+    options?: CallOptions
+  ): Promise<FactorState> {
+    const isRepeated = this.#unanswered === name
+    const recovered = await this.recover(options)
+    if (recovered && isRepeated) return recovered
+    try {
+      return await this.#step(name, proof, options)
+    } catch (error) {
+      if ((error as RingsetError).outcome === 'unknown') this.#unanswered = name
+      throw error
+    }
+  }
+
+  async #step(name: string, fields: object, options?: CallOptions): Promise<FactorState> {
+    const state = await this.#call<FactorState>(name, fields, options)
+    if (this.#unanswered === undefined) this.#known = state
+    return state
   }
 
   #call<T>(name: string, fields: object, options?: CallOptions): Promise<T> {

@@ -194,12 +194,13 @@ function reasonOf(error: unknown): string {
 }
 
 function refusal(url: string, status: number, answer: unknown): RingsetError {
-  const { code, message, retryAfterMs, ticket } = (answer ?? {}) as Record<string, unknown>
+  const { code, message, retryAfterMs, ticket, reason } = (answer ?? {}) as Record<string, unknown>
   const facts = {
     url,
     status,
     retryAfterMs: Number(retryAfterMs ?? 0),
-    ...(typeof ticket === 'string' && { ticket })
+    ...(typeof ticket === 'string' && { ticket }),
+    ...(typeof reason === 'string' && { reason })
   }
   if ((status === 404 && (code ?? 'BAD_REQUEST') === 'BAD_REQUEST') || status < 300) {
     return new RingsetError('NO_ENTRY_POINT', `there is no entry point at ${url}`, facts)

@@ -25,6 +25,7 @@ interface People {
   readonly profiles: Profile[]
   readonly next?: string
   readonly isPartial?: boolean
+  readonly hasMore?: boolean
 }
 
 interface Batch {
@@ -81,13 +82,20 @@ export class Directory {
   /**
    * Up to 20 people of the user's tenant, the best match first. Each word of `text` must begin a
    * word of the name, or of the handle. Rejects with DIRECTORY_SEARCH_OFF.
-   * The array has `isPartial` if people of a set that is down may be missing.
+   * The array has `isPartial` if people of a set that is down may be missing, and `hasMore` if
+   * further people match.
+   * @param options `limit`: up to 100 instead of 20.
    */
-  async search(text: string, options?: CallOptions): Promise<Profile[] & { isPartial?: true }> {
-    const { profiles, isPartial } = await this.#post<People>('find-people', { text }, options)
+  async search(
+    text: string,
+    { limit, ...options }: CallOptions & { readonly limit?: number | undefined } = {}
+  ): Promise<Profile[] & { isPartial?: true; hasMore?: true }> {
+    const body = { text, limit }
+    const { profiles, isPartial, hasMore } = await this.#post<People>('find-people', body, options)
     return Object.assign(
       profiles.map(profile => this.#learn(profile)),
-      isPartial && { isPartial }
+      isPartial && { isPartial },
+      hasMore && { hasMore }
     )
   }
 

@@ -77,14 +77,17 @@ export class GroupHandle implements Group {
   async create(group: unknown = {}, options: CallOptions = {}): Promise<GroupResult> {
     const { members, ...settings } = newGroup(group, 'create.group')
     const uids = members.splice(0, groupLimits.changeUsers)
-    const create = (history: GroupSettings['history'] | undefined) =>
-      this.#change({ action: 'create', uids, settings: { ...settings, history } }, options)
-    const showsPast = settings.joining === 'open' && settings.history === undefined
-    const created = await create(showsPast ? 'all' : settings.history).catch(error => {
-      // The same call may have created the group when the default was `joined`.
-      if (showsPast && error.code === 'GROUP_EXISTS') return create(undefined)
-      throw error
-    })
+    const create = (chosen: typeof settings) =>
+      this.#change({ action: 'create', uids, settings: chosen }, options)
+    const { joining, history = 'all', adding = 'members' } = settings
+    const hasDefaults = joining === 'open' && !(settings.history && settings.adding)
+    const created = await create(hasDefaults ? { ...settings, history, adding } : settings).catch(
+      error => {
+        // The same call may have created the group in a version with other defaults.
+        if (hasDefaults && error.code === 'GROUP_EXISTS') return create(settings)
+        throw error
+      }
+    )
     if (members.length === 0) return created
     const added = await this.add(members, options)
     return { msgid: added.msgid, changed: created.changed || added.changed }

@@ -278,6 +278,7 @@ class Live implements LiveConversation {
     const to = this.opened?.timeline.to ?? 0
     const msgid = Math.min(optional(integer(0), to)(given, 'markRead.msgid'), to)
     const { session, root } = this
+    if (this.opened?.isVisitor) return
     if (!root) {
       if (msgid > 0) this.#env.conversations.markRead(session, msgid, to)
       return

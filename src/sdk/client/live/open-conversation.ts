@@ -53,6 +53,8 @@ const arrivalsMax = 10_000
 /** The delay between two polls doubles within these bounds. */
 const pollMinMs = 2_000
 const pollMaxMs = 60_000
+/** A visitor gets new messages only by polls. */
+const visitorPollMaxMs = 8_000
 
 /** What a `LiveConversation` reads and follows between `open` and `close`. */
 export class OpenConversation {
@@ -133,6 +135,11 @@ export class OpenConversation {
       onChange()
     })
     signal.addEventListener('abort', unfollow)
+  }
+
+  /** The user has not joined the group, and has no read cursor in it. */
+  get isVisitor(): boolean {
+    return this.group?.info?.state === 'none'
   }
 
   /** Reads everything. The range begins around the first unread message. */
@@ -230,8 +237,9 @@ export class OpenConversation {
   }
 
   /**
-   * Whether history can change without a message to this device: a former member gets none, a
-   * refill closes a gap, and a takeover undoes what a trial has read from production's archive.
+   * Whether history can change without a message to this device: a visitor and a former member get
+   * none, a refill closes a gap, and a takeover undoes what a trial has read from production's
+   * archive.
    */
   #needsPolls(): boolean {
     const isMember = (this.group?.info?.state ?? 'member') === 'member'
@@ -255,11 +263,12 @@ export class OpenConversation {
       await this.#polling
     }
     this.#polling = this.#pollTimer = undefined
-    this.#pollDelayMs = Math.min(2 * this.#pollDelayMs, pollMaxMs)
+    const maxMs = this.isVisitor ? visitorPollMaxMs : pollMaxMs
+    this.#pollDelayMs = Math.min(2 * this.#pollDelayMs, maxMs)
     this.#schedulePoll()
   }
 
-  /** Unlike `#renew`, it keeps the end of the range, and named messages stay visible. */
+  /** Unlike `#renew`, it keeps named messages visible, and extends only the range of a visitor. */
   async #reread(read: ReadPage): Promise<void> {
     const { timeline } = this
     const count = Math.max(timeline.entries.length, pageItems)
@@ -268,7 +277,9 @@ export class OpenConversation {
     const others = new Map<number, Message | undefined>()
     for (const msgid of timeline.others.keys())
       others.set(msgid, (await read(msgid, 1)).messages[0])
-    timeline.renew(page)
+    const isExtended = this.isVisitor && !timeline.hasNewer && page.latest > timeline.to
+    const newer = isExtended ? await this.#pageFrom(read, timeline.to + 1, pageItems) : undefined
+    timeline.renew(page, newer)
     for (const [msgid, message] of others) timeline.addOther(msgid, message)
   }
 

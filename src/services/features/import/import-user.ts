@@ -1,4 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { withAsciiDomain } from '../../../base/host-port.ts'
 import type { ApiRequest, ApiResponse } from '../../../net/rpc/api-calls.ts'
 import { importRecords } from '../../../protocol/records/import-records.ts'
 import { botSuffix, isBotUid } from '../../../protocol/session.ts'
@@ -46,7 +47,8 @@ export async function importUser(
 /** Only an administrator can create an account whose name has an `@`, so that name is verified. */
 async function chooseUser(context: ServiceContext, person: Person) {
   const { config, directory, records } = context
-  const { prefix, source, email, handle } = person
+  const { prefix, source, handle } = person
+  const email = person.email && withAsciiDomain(person.email)
   const isUsable = (uid: string | undefined): uid is string =>
     uid !== undefined && directory.prefixOf(uid) === prefix
   if (person.uid !== undefined)

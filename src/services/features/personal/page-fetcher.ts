@@ -9,7 +9,7 @@ export const previewLimits = {
   requestsPerMinute: 60,
   /** A preview changes a message without the mark of an edit. */
   messageAgeMs: 600_000,
-  pageBytes: 512 * 1024,
+  pageBytes: 1024 * 1024,
   timeoutMs: 5_000,
   fetches: 32,
   fetchesOfUser: 2
@@ -55,7 +55,9 @@ export class PageFetcher {
     })
     const type = headers['content-type'] ?? ''
     if (status !== 200 || !/html/i.test(type)) return undefined
-    const summary = await this.#parser.parse(uid, 'pageSummary', body, type)
+    // Some servers compress although the request does not offer it.
+    const coding = headers['content-encoding'] ?? ''
+    const summary = await this.#parser.parse(uid, 'answerSummary', body, type, coding)
     return summary && { url, ...summary }
   }
 }

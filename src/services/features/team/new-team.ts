@@ -1,4 +1,5 @@
 import { ignoring } from '../../../base/errors.ts'
+import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 
 /** Values by the names of their fields. */
@@ -9,15 +10,27 @@ export type ChangeSettings = (uid: string, title: string, values: SettingValues)
 
 const firstGroup = 'general'
 
+/** Older nodes do not know `directory.presence`. */
+const teamPresenceLevel = 5
+
+/** The settings that give the team a name. Its first name also shares presence (ADR 276). */
+export function namingOf({ config, table }: ServiceContext, name: string): SettingValues {
+  const { teamName, presence } = config.directory
+  const sharesPresence =
+    teamName === undefined && presence === 'auto' && hasLevel(table().table, teamPresenceLevel)
+  return { 'directory.teamName': name, ...(sharesPresence && { 'directory.presence': 'team' }) }
+}
+
 /**
  * If this administrator is the first user, creates `general`, and returns the settings of the new
  * team. Otherwise undefined. It can be repeated until the settings are stored.
  */
 export async function prepareNewTeam(
-  { accounts, asBackend, config, directory }: ServiceContext,
+  context: ServiceContext,
   uid: string,
   name: string
 ): Promise<SettingValues | undefined> {
+  const { accounts, asBackend, config, directory } = context
   const { teamName, defaultGroups } = config.directory
   if (teamName !== undefined || defaultGroups.length > 0) return undefined
   if (directory.prefixOf(uid) !== '') return undefined
@@ -30,7 +43,7 @@ export async function prepareNewTeam(
     .create({ members: [uid], joining: 'open', history: 'all', adding: 'members' })
     .catch(ignoring('GROUP_EXISTS', 'GROUP_DISSOLVED'))
   return {
-    'directory.teamName': name,
+    ...namingOf(context, name),
     ...(created && { 'directory.defaultGroups': [firstGroup] })
   }
 }

@@ -1,9 +1,9 @@
-import { randomBytes } from 'node:crypto'
+import { createHmac, randomBytes } from 'node:crypto'
 import { ignoring, RingsetError } from '../../../base/errors.ts'
 import { type StoredTeamLink, teamRecords } from '../../../protocol/records/team-records.ts'
 import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import { hashOf } from '../../entry/guesses/known-sources.ts'
-import { accountUid } from '../../foundation/accounts/accounts.ts'
+import { accountUid, linkCode } from '../../foundation/accounts/accounts.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import { placedId } from '../../foundation/records/placed-id.ts'
@@ -17,6 +17,13 @@ const tenantLinksLevel = 4
 
 /** The id of such a link ends with the first slot of its tenant, in four more digits. */
 const isId = (text: string): boolean => /^[0-9a-f]{12}([0-9a-f]{4})?$/.test(text)
+
+interface Joining {
+  readonly code: string
+  readonly user: string
+  readonly name: string
+  readonly attempt?: string | undefined
+}
 
 /** Links with which a limited number of people create their own accounts (ADR 191). */
 export class TeamLinks {
@@ -87,11 +94,15 @@ export class TeamLinks {
 
   /** Rejects with INVITATION_INVALID unless the link admits another person. */
   async open(code: string): Promise<{ id: string; link: StoredTeamLink }> {
+    const { id, link } = await this.#find(code)
+    return { id, link: usable(link, code) }
+  }
+
+  /** Also finds a link that has reached its limit. */
+  async #find(code: string): Promise<{ id: string; link: StoredTeamLink }> {
     const id = code.split('.')[0]!
-    const link = usable(
-      isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined,
-      code
-    )
+    const link = isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined
+    if (link?.hash !== hashOf(code)) throw new RingsetError('INVITATION_INVALID')
     const { apiKeys = [] } = this.#context.table().table ?? {}
     const isRevoked =
       (link.keyHash !== undefined &&
@@ -121,12 +132,21 @@ export class TeamLinks {
 
   /**
    * Creates an account, and resolves with the code of its personal link. The use is counted first,
-   * so a crash can waste one but not exceed the limit. Rejects with ACCOUNT_EXISTS.
+   * so a crash can waste one but not exceed the limit. A repetition with the same `attempt` gets
+   * the same personal link while that is unused. Rejects with ACCOUNT_EXISTS.
    * @param check may refuse the uid before anything changes.
    */
-  async join(code: string, userName: string, name: string, check: (uid: string) => Promise<void>) {
-    const { id, link } = await this.open(code)
-    const uid = this.#uidFor(link, userName)
+  async join({ code, user, name, attempt }: Joining, check: (uid: string) => Promise<void>) {
+    const { id, link } = await this.#find(code)
+    const uid = this.#uidFor(link, user)
+    const secret = attempt && createHmac('sha256', code).update(`${uid} ${attempt}`).digest()
+    const earlier = secret && linkCode(uid, secret)
+    if (
+      earlier &&
+      (await this.#context.accounts.open(earlier).catch(ignoring('INVITATION_INVALID')))
+    )
+      return { id, uid, code: earlier }
+    usable(link, code)
     await check(uid)
     if (reservedNames.includes(uid.slice(this.#context.directory.prefixOf(uid).length)))
       throw taken()
@@ -136,7 +156,7 @@ export class TeamLinks {
       used: now!.used + 1
     }))
     try {
-      const invitation = { name, isOfNarrowKey: link.isOfNarrowKey }
+      const invitation = { name, isOfNarrowKey: link.isOfNarrowKey, ...(secret && { secret }) }
       const personal = await this.#context.accounts.invite(
         uid,
         invitation,

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
 import { RateLimit } from '../../../base/rate-limit.ts'
 import { type ApiCalls, type ApiOperator, pagesOf } from '../../../net/rpc/api-calls.ts'
+import { attemptKey } from '../../entry/api-schemas.ts'
 import type { Caller } from '../../entry/service/callers.ts'
 import type { EntryContext, EntryService } from '../../entry/service/service.ts'
 import { accountUid } from '../../foundation/accounts/accounts.ts'
@@ -10,7 +11,7 @@ import { checkPassword } from '../../foundation/accounts/passwords.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { hasConversations, isTaken } from '../../foundation/users/known-users.ts'
-import { type ChangeSettings, prepareNewTeam } from './new-team.ts'
+import { type ChangeSettings, namingOf, prepareNewTeam } from './new-team.ts'
 import { findOpenGroups } from './open-groups.ts'
 import { TeamLinks } from './team-links.ts'
 
@@ -94,13 +95,14 @@ function addJoining({ routes }: EntryContext, options: TeamOptions): void {
         code,
         user: text,
         name: text,
-        password: z.string().max(1_024).describe('It is only checked.')
+        password: z.string().max(1_024).describe('It is only checked.'),
+        attempt: attemptKey
       }),
       answer: z.object({ uid: text, code: text })
     },
     async ({ body, request }) => {
       const { passwordMinLength } = options.config.entry.accounts
-      const { id, ...account } = await links.join(body.code, body.user, body.name, uid =>
+      const { id, ...account } = await links.join(body, uid =>
         checkPassword(body.password, uid, passwordMinLength)
       )
       options.log.info('team_link_used', { link: id, uid: account.uid, address: request.ip })
@@ -136,9 +138,7 @@ function addNaming({ routes }: EntryContext, options: TeamOptions): void {
     async ({ caller: { uid }, body: { name, ifNew } }) => {
       const { changeSettings, config } = options
       if (!config.console.enabled || !changeSettings) throw consoleIsOff()
-      const values = ifNew
-        ? await prepareNewTeam(options, uid, name)
-        : { 'directory.teamName': name }
+      const values = ifNew ? await prepareNewTeam(options, uid, name) : namingOf(options, name)
       if (values) await changeSettings(uid, ifNew ? 'Set up the team' : 'Rename the team', values)
       return { isChanged: values !== undefined }
     }

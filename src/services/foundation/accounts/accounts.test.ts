@@ -8,7 +8,7 @@ import { entry } from '../../../config/schema/entry-schema.ts'
 import { Onboarding } from '../../../sdk/client/accounts/accounts.ts'
 import type { Caller } from '../../entry/service/callers.ts'
 import type { SigningIn } from '../../entry/service/sign-in-hooks.ts'
-import { Accounts } from './accounts.ts'
+import { Accounts, accountUid } from './accounts.ts'
 import { providerUser } from './oidc-provider.ts'
 import { checkPassword } from './passwords.ts'
 
@@ -42,6 +42,13 @@ describe('built-in accounts', () => {
   beforeAll(async () => {
     base = await test.start({ signIn: 'accounts' })
     onboarding = new Onboarding(['http://127.0.0.1:1', base])
+  })
+
+  it('an address has one account for each spelling of its domain', () => {
+    const uids = ['Info@Müller.example', 'info@mu\u0308ller。example', 'info@xn--mller-kva.example']
+    expect(uids.map(accountUid)).toEqual(Array(3).fill(uids[2]))
+    for (const name of ['müller', 'jö@example.org', 'a@ü.example/b', 'a@ü example'])
+      expect(accountUid(name)).toBeUndefined()
   })
 
   it('an invitation works once, and gives its name and role', async () => {

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { RingsetError } from '../../../base/errors.ts'
+import { withAsciiDomain } from '../../../base/host-port.ts'
 import type { Clock, Log } from '../../../base/ports.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
@@ -42,6 +43,8 @@ export interface Invitation {
   readonly isOfNarrowKey?: boolean | undefined
   /** See `Account.isOfNewUser`. It counts only for a new account. */
   readonly isOfNewUser?: boolean | undefined
+  /** Replaces the random part of the link: see `linkCode`. */
+  readonly secret?: Buffer
 }
 
 /**
@@ -64,13 +67,19 @@ const pageAccounts = 100
 /**
  * The uid of a built-in account, or undefined for an invalid name. Names have no case and only
  * ASCII, so `Bob`, `bob` and `ｂob` are one account, and no letter of another script imitates one.
- * Phones type the apostrophe as `’`.
+ * Phones type the apostrophe as `’`. The domain of an address is stored as Punycode.
  */
 export function accountUid(userName: string): string | undefined {
-  const uid = userName.normalize('NFKC').trim().toLowerCase().replaceAll('’', "'")
+  const typed = userName.normalize('NFKC').trim().toLowerCase().replaceAll('’', "'")
+  const uid = withAsciiDomain(typed)
   return uid.length <= hardLimits.uidBytes && /^[a-z0-9][a-z0-9._@+'=-]*$/.test(uid)
     ? uid
     : undefined
+}
+
+/** What follows `#invitation=` in the link of an account. */
+export function linkCode(uid: string, secret: Buffer): string {
+  return [Buffer.from(uid), secret].map(part => part.toString('base64url')).join('.')
 }
 
 /** The accounts of users, in records. All methods also reject with the errors of the routers. */
@@ -95,11 +104,11 @@ export class Accounts {
   /** Creates an account, or replaces its unused link. Rejects with ACCOUNT_EXISTS. */
   async invite(
     uid: string,
-    { name, role, isOfNarrowKey, isOfNewUser }: Invitation,
+    { name, role, isOfNarrowKey, isOfNewUser, secret: given }: Invitation,
     lifetimeMs: number,
     guard?: AccountGuard
   ): Promise<Link> {
-    const { link, secret } = this.#newLink(uid, lifetimeMs)
+    const { link, secret } = this.#newLink(uid, lifetimeMs, given)
     await this.#listed.write(uid, { owner: listOwner, key: uid, value: {} })
     await this.#accounts.update(uid, '', before => {
       guard?.(before?.role, before?.link?.isReset)
@@ -227,10 +236,8 @@ export class Accounts {
   }
 
   /** Only the hash is stored, so a backup contains no usable link. */
-  #newLink(uid: string, lifetimeMs: number) {
-    const code = [Buffer.from(uid), randomBytes(24)]
-      .map(part => part.toString('base64url'))
-      .join('.')
+  #newLink(uid: string, lifetimeMs: number, secret: Buffer = randomBytes(24)) {
+    const code = linkCode(uid, secret)
     const expiresAtMs = this.#wallMs() + lifetimeMs
     return { link: { hash: hashOf(code), expiresAtMs }, secret: { code, expiresAtMs } }
   }

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
 import { type Account, accountRecords, factor } from '../../../protocol/records/account-records.ts'
-import { deviceKey } from '../../entry/api-schemas.ts'
+import { attemptKey, deviceKey } from '../../entry/api-schemas.ts'
 import type { DeviceRequest } from '../../entry/devices/devices.ts'
 import { reservedPath } from '../../entry/guesses/guess-limits.ts'
 import { hashOf } from '../../entry/guesses/known-sources.ts'
@@ -194,19 +194,20 @@ function addTicketRoutes(parts: Parts): void {
       path: '/second-factor/finish',
       access: 'public',
       summary: 'Sign in with a ticket that has proved a second factor, or added the first one',
-      body: withTicket,
+      body: withTicket.extend({ attempt: attemptKey }),
       answer: begunSignIn
     },
     async ({ body, request }) => {
       const finish = async () => {
-        const { uid, ticket, account } = await factors.open(body.ticket, request)
+        const { uid, ticket, account } = await factors.open(body.ticket, request, body.attempt)
         const { epoch, issuedAtMs, deviceName, deviceKey, signInId } = ticket.value
         if (signInId !== undefined)
           throw new RingsetError('FORBIDDEN', 'the ticket is not for a sign-in')
         if (epoch !== account.factorSecrets?.epoch) throw new RingsetError('SECOND_FACTOR_REQUIRED')
         const user = userOf(parts, uid, account, issuedAtMs)
         // The ticket ends after the device is listed, so a sign-out finds one of the two.
-        const isStillValid = async () => (await factors.tickets.end(ticket)) && user.isStillValid!()
+        const isStillValid = async () =>
+          (await factors.tickets.end(ticket, clock.wallMs(), body.attempt)) && user.isStillValid!()
         const signIn = await devices.signIn({ ...user, isStillValid }, request, deviceName)
         await factors.noteProof(signIn, epoch)
         await verifier.remember(uid, { address: request.ip, deviceKey })

@@ -1,5 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
-import { isLoopback } from '../../../base/host-port.ts'
+import { isLoopback, withAsciiDomain } from '../../../base/host-port.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { addressOf } from '../../../config/secrets.ts'
 
@@ -7,6 +7,8 @@ import { addressOf } from '../../../config/secrets.ts'
 const stepMs = 8_000
 /** Exactly one recipient, without a name, a comment or a route. */
 const addressPattern = /^[\w.+'=-]{1,64}@[a-z0-9.-]{1,189}$/i
+
+const isAddress = (text: string): boolean => addressPattern.test(withAsciiDomain(text))
 
 export interface MailedLink {
   readonly uid: string
@@ -18,7 +20,7 @@ export interface MailedLink {
 /** Throws BAD_REQUEST unless the cluster can send mail to this address. */
 export function checkRecipient({ mail }: Pick<ClusterConfig, 'mail'>, address: string): void {
   if (mail.from === undefined) throw new RingsetError('BAD_REQUEST', '`mail` is not configured')
-  if (!addressPattern.test(address)) throw new RingsetError('BAD_REQUEST', 'invalid e-mail address')
+  if (!isAddress(address)) throw new RingsetError('BAD_REQUEST', 'invalid e-mail address')
 }
 
 /** The user name, if the cluster can send mail to it. */
@@ -26,7 +28,7 @@ export function mailAddressOf(
   { mail }: Pick<ClusterConfig, 'mail'>,
   userName: string
 ): string | undefined {
-  return mail.from !== undefined && addressPattern.test(userName) ? userName : undefined
+  return mail.from !== undefined && isAddress(userName) ? userName : undefined
 }
 
 /** Resolves when the server has accepted the mail. Callers can put no free text into it. */
@@ -62,5 +64,7 @@ export async function mailLink(
     greetingTimeout: stepMs,
     socketTimeout: stepMs
   })
-  await transport.sendMail({ from: mail.from, to, subject, text }).finally(() => transport.close())
+  await transport
+    .sendMail({ from: mail.from, to: withAsciiDomain(to), subject, text })
+    .finally(() => transport.close())
 }

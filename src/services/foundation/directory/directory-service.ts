@@ -189,13 +189,25 @@ function addReads({ routes }: EntryContext, { directory, config }: DirectoryServ
     {
       ...read,
       path: '/find-people',
-      summary: 'Up to 20 people of the own tenant, by the beginning of their name or handle',
-      body: z.strictObject({ text: z.string().max(256) }),
-      answer: z.object({ profiles: z.array(profile), isPartial })
+      summary: 'People of the own tenant, by the beginning of their name or handle',
+      body: z.strictObject({
+        text: z.string().max(256),
+        limit: z
+          .int()
+          .min(1)
+          .max(directoryLimits.searchResultsMax)
+          .optional()
+          .describe('Default: 20.')
+      }),
+      answer: z.object({
+        profiles: z.array(profile),
+        isPartial,
+        hasMore: z.boolean().optional().describe('Further people match.')
+      })
     },
     async ({ caller, body }) => {
       if (!config.directory.search) throw new RingsetError('DIRECTORY_SEARCH_OFF')
-      return await directory.search(directory.prefixOf(caller.uid), body.text)
+      return await directory.search(directory.prefixOf(caller.uid), body.text, body.limit)
     }
   )
   routes.add(

@@ -28,7 +28,9 @@ import { isFindable, ProfileStore, storedPicture } from './profile-store.ts'
 export const directoryLimits = {
   /** Users in one request for profiles. */
   batchUsers: 100,
+  /** The default of a search, and the most that it may request. */
   searchResults: 20,
+  searchResultsMax: 100,
   listedPerPage: 50,
   /** Profiles in the memory of a server, and how long it uses them. */
   cachedProfiles: 10_000,
@@ -128,11 +130,14 @@ export class Directory {
   }
 
   /** The listed users of the tenant with this prefix who match `text`, the best match first. */
-  async search(prefix: string, text: string): Promise<People> {
-    const { searchResults } = directoryLimits
+  async search(
+    prefix: string,
+    text: string,
+    searchResults: number = directoryLimits.searchResults
+  ): Promise<People & { hasMore?: true }> {
     const query = nameWords(text)
     if (query.length === 0) return { profiles: [], isPartial: false }
-    let { uids, isPartial } = await this.#store.index.find(prefix, query, searchResults)
+    let { uids, isPartial } = await this.#store.index.find(prefix, query, searchResults + 1)
     const found: Profile[] = []
     do {
       const read = await readAvailable(uids.splice(0, searchResults), this.#listed)
@@ -143,7 +148,8 @@ export class Directory {
     const profiles = found
       .filter(profile => spellingsOf(profile).some(words => matches(query, words)))
       .sort((a, b) => isExact(b) - isExact(a))
-    return { profiles: profiles.slice(0, searchResults), isPartial }
+    const hasMore = uids.length > 0 || profiles.length > searchResults
+    return { profiles: profiles.slice(0, searchResults), isPartial, ...(hasMore && { hasMore }) }
   }
 
   /**

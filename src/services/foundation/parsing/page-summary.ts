@@ -1,15 +1,53 @@
 import { isUtf8 } from 'node:buffer'
+import type { Transform } from 'node:stream'
 import { MIMEType } from 'node:util'
+import { createBrotliDecompress, createUnzip } from 'node:zlib'
 import { getBOMEncoding, legacyHookDecode, normalizeEncoding } from '@exodus/bytes/encoding.js'
-import { Parser } from 'htmlparser2'
+import { Tokenizer } from 'htmlparser2'
 
-/** The time for a tag can grow with the number of earlier ones. */
-const tagsMax = 1_000
+/** Of a page after its decompression. */
+const pageBytesMax = 1_048_576
+
+const headTags = ['base', 'link', 'meta', 'noscript', 'script', 'style', 'title']
+const factNames = ['og:title', 'title', 'og:description', 'description']
+
+const decompressors: Readonly<Record<string, () => Transform>> = {
+  gzip: createUnzip,
+  'x-gzip': createUnzip,
+  deflate: createUnzip,
+  br: createBrotliDecompress
+}
 
 interface Head {
   /** The title, and the content of the `meta` elements by name. */
   readonly facts: ReadonlyMap<string, string>
   readonly encoding: string | undefined
+}
+
+/** `pageSummary` for the body of an answer, with its `Content-Type` and `Content-Encoding`. */
+export async function answerSummary(body: Buffer, contentType: string, contentEncoding: string) {
+  const coding = contentEncoding.trim().toLowerCase()
+  const isCompressed = Object.hasOwn(decompressors, coding)
+  const page = isCompressed ? await decompressed(body, decompressors[coding]!()) : body
+  return pageSummary(page, contentType)
+}
+
+/** The first `pageBytesMax` bytes. A body that is cut or damaged gives the part before that. */
+function decompressed(body: Buffer, stream: Transform): Promise<Buffer> {
+  return new Promise(resolve => {
+    const pieces: Buffer[] = []
+    let bytes = 0
+    const end = (): void => {
+      stream.destroy()
+      resolve(Buffer.concat(pieces))
+    }
+    stream.on('data', (piece: Buffer) => {
+      pieces.push(piece)
+      bytes += piece.length
+      if (bytes >= pageBytesMax) end()
+    })
+    stream.on('end', end).on('error', end).end(body)
+  })
 }
 
 /** The title and the description of an HTML page. Undefined if it has no title. */
@@ -53,32 +91,78 @@ function encodingOfMeta(attributes: Readonly<Record<string, string>>): string | 
   return encoding === 'x-user-defined' ? 'windows-1252' : encoding
 }
 
+/**
+ * Reads to the end unless the head has a title and a description: frameworks that stream a page put
+ * them into its body. The tokenizer keeps no open elements, so its time is linear for any nesting.
+ */
 function headOf(html: string): Head {
   const facts = new Map<string, string>()
   let encoding: string | undefined
   let title: string | undefined
-  let tags = 0
-  const parser = new Parser({
-    onopentag(tag, attributes) {
-      if (tag === 'title' && !facts.has(tag)) title = ''
-      if (tag === 'meta') {
-        const { name = '', property = name, content = '' } = attributes
-        facts.set(property.toLowerCase(), content)
-        encoding ??= encodingOfMeta(attributes)
-      }
-      if (tag === 'body' || ++tags > tagsMax) parser.pause()
-    },
-    ontext(part) {
-      if (title !== undefined) title += part
-    },
-    onclosetag(tag) {
-      if (tag === 'title' && title !== undefined) facts.set(tag, title)
-      title = undefined
+  let tag = ''
+  let attributes: Record<string, string> = {}
+  let name = ''
+  let value = ''
+  /** The title of a drawing is not that of the page. */
+  let openDrawings = 0
+  const endTag = (isSelfClosing: boolean): void => {
+    if (tag === 'svg' && !isSelfClosing) openDrawings++
+    if (tag === 'title' && openDrawings === 0 && !facts.has(tag)) title = ''
+    if (!headTags.includes(tag) && isComplete(facts)) tokenizer.pause()
+    if (tag !== 'meta') return
+    const { name = '', property = name, content = '' } = attributes
+    const fact = property.toLowerCase()
+    if (factNames.includes(fact) && !facts.get(fact)) facts.set(fact, content)
+    encoding ??= encodingOfMeta(attributes)
+  }
+  const addText = (part: string): void => {
+    if (title !== undefined) title += part
+  }
+  const ignore = (): void => {}
+  const tokenizer = new Tokenizer(
+    {},
+    {
+      onopentagname(start, end) {
+        tag = html.slice(start, end).toLowerCase()
+        attributes = {}
+      },
+      onattribname(start, end) {
+        name = html.slice(start, end).toLowerCase()
+        value = ''
+      },
+      onattribdata(start, end) {
+        value += html.slice(start, end)
+      },
+      onattribentity(codePoint) {
+        value += String.fromCodePoint(codePoint)
+      },
+      onattribend() {
+        if (tag === 'meta') attributes[name] ??= value
+      },
+      onopentagend: () => endTag(false),
+      onselfclosingtag: () => endTag(true),
+      ontext: (start, end) => addText(html.slice(start, end)),
+      ontextentity: codePoint => addText(String.fromCodePoint(codePoint)),
+      onclosetag(start, end) {
+        const closed = html.slice(start, end).toLowerCase()
+        if (closed === 'svg' && openDrawings > 0) openDrawings--
+        if (closed === 'title' && title !== undefined) facts.set(closed, title)
+        title = undefined
+      },
+      oncdata: ignore,
+      oncomment: ignore,
+      ondeclaration: ignore,
+      onprocessinginstruction: ignore,
+      onend: ignore
     }
-  })
-  parser.write(html)
+  )
+  tokenizer.write(html)
   return { facts, encoding }
 }
+
+const isComplete = (facts: Head['facts']): boolean =>
+  !!(facts.get('og:title') || facts.get('title')) &&
+  !!(facts.get('og:description') || facts.get('description'))
 
 function oneLine(text: string | undefined, length: number): string {
   const line = (text ?? '')

@@ -1,8 +1,9 @@
 import { join } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
+import { brotliCompressSync, constants, deflateSync, gzipSync } from 'node:zlib'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { faultyParsers } from '../../../../test/support/faulty-parsers.ts'
-import { pageSummary } from './page-summary.ts'
+import { answerSummary, pageSummary } from './page-summary.ts'
 import { ParserThread, parsingLimits } from './parser-thread.ts'
 import { slackPostText } from './slack-post.ts'
 
@@ -104,10 +105,32 @@ describe('a page', () => {
     expect(pageSummary(Buffer.from(page!, 'latin1'), `text/html${parameters}`)?.title).toBe(title)
   })
 
-  it('is read up to a number of tags, however they are nested', () => {
-    const page = `<title>a</title>${`<b>${'<mi>'.repeat(15)}</b>`.repeat(100)}<meta name=description content=b>`
-    expect(pageSummary(Buffer.from(page), 'text/html')).toEqual({ title: 'a', description: '' })
+  it('has its facts after any number of tags, and in its body', () => {
+    const late = '<title>a &amp; b</title><META name=description content="c &lt; d">'
+    const page = `<body><svg><title>no</title></svg>${'<b><mi>'.repeat(20_000)}${late}`
+    const summary = { title: 'a & b', description: 'c < d' }
+    expect(pageSummary(Buffer.from(page), 'text/html')).toEqual(summary)
   })
+
+  it.for([
+    ['gzip', gzipSync],
+    ['deflate', deflateSync],
+    [
+      'br',
+      (page: string) =>
+        brotliCompressSync(page, { params: { [constants.BROTLI_PARAM_QUALITY]: 1 } })
+    ]
+  ] as const)(
+    'is decompressed up to a limit, also if it is cut: %s',
+    async ([coding, compress]) => {
+      const body = compress(
+        `<title>a</title>${' '.repeat(2 ** 21)}<meta name=description content=b>`
+      )
+      for (const part of [body, body.subarray(0, -8)])
+        expect(await answerSummary(part, '', coding)).toEqual({ title: 'a', description: '' })
+      expect(await answerSummary(Buffer.from('<title>a</title>'), '', coding)).toBeUndefined()
+    }
+  )
 })
 
 describe('a post', () => {
@@ -121,6 +144,23 @@ describe('a post', () => {
     [{ text: '`<!channel>` ```<@U1234567> <!here>``` @channel <!date^1^x>' }, [], false]
   ] as const)('has the mentions outside code: %j', async ([payload, mentions, mentionsAll]) => {
     expect(await postOf(payload)).toMatchObject({ mentions, mentionsAll })
+  })
+
+  it('may be a field or a file of a multipart form', async () => {
+    const json = JSON.stringify({ text: 'grüß a+b&payload=%41' })
+    for (const payload of [json, new Blob([json])]) {
+      const form = new FormData()
+      form.set('channel', 'general')
+      form.set('payload', payload)
+      const sent = new Response(form)
+      const type = sent.headers.get('content-type')!
+      const body = Buffer.from(await sent.arrayBuffer())
+      expect((await slackPostText(body, 1_000, type)).text).toBe('grüß a+b&payload=%41')
+      for (const broken of [body.subarray(0, 100), Buffer.from(`${body}`, 'latin1')])
+        await expect(slackPostText(broken, 1_000, type)).rejects.toMatchObject({
+          code: 'BAD_REQUEST'
+        })
+    }
   })
 
   it('is cut before its conversion, and nested quotes do not multiply it', async () => {

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer'
 import { RingsetError } from '../../../base/errors.ts'
 import { hasLoneSurrogate } from '../../../base/parse-json.ts'
 import { textOfBody } from '../../../net/body-text.ts'
@@ -53,7 +54,8 @@ export async function slackPostText(
 }
 
 async function payloadOf(request: Buffer, contentType: string): Promise<unknown> {
-  const json = await textOfBody(formPayload(request) ?? request, contentType)
+  const field = (await multipartPayload(request, contentType)) ?? formPayload(request)
+  const json = await textOfBody(field ?? request, contentType)
   let payload: unknown
   try {
     payload = parseSlackJson(json)
@@ -62,6 +64,17 @@ async function payloadOf(request: Buffer, contentType: string): Promise<unknown>
   }
   if (!hasLoneSurrogate(payload)) return payload
   throw new RingsetError('BAD_REQUEST', 'a text has half of a surrogate pair')
+}
+
+/** The bytes of the field `payload` of a multipart form (RFC 7578), which may also be a file. */
+async function multipartPayload(request: Buffer, contentType: string): Promise<Buffer | undefined> {
+  if (!/^\s*multipart\/form-data/i.test(contentType)) return undefined
+  const body = new Response(Uint8Array.from(request), { headers: { 'content-type': contentType } })
+  const field = (await body.formData().catch(() => undefined))?.get('payload') ?? undefined
+  if (typeof field !== 'string') return field && Buffer.from(await field.arrayBuffer())
+  // The parser replaces bytes that are not UTF-8, and so would change the text.
+  if (!field.includes('\ufffd') || isUtf8(request)) return Buffer.from(field)
+  throw new RingsetError('BAD_REQUEST', 'the form field `payload` is not UTF-8')
 }
 
 /** The bytes of the field `payload` of a form. `URLSearchParams` would read them as UTF-8. */

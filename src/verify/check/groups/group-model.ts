@@ -27,6 +27,11 @@ export class GroupModel {
   readonly #members = new Map<string, Membership>()
   #owner = ''
   #history = 'joined'
+  #joining = 'closed'
+  /** The newest msgid at which the group was open to visitors. */
+  #visibleTo = 0
+  /** The same before the first join of each user. */
+  readonly #visitedTo = new Map<string, number>()
 
   constructor(seen: Iterable<GroupEntry>) {
     const sorted = [...seen].sort((a, b) => a.msgid - b.msgid)
@@ -47,6 +52,7 @@ export class GroupModel {
       previous = entry.msgid
       this.entries.push(entry)
       this.#apply(entry)
+      if (this.#joining === 'open' && this.#history === 'all') this.#visibleTo = entry.msgid
     }
   }
 
@@ -61,6 +67,11 @@ export class GroupModel {
 
   mayRead(uid: string, msgid: number): boolean {
     return msgid <= (this.#members.get(uid)?.historyTo ?? 0) || this.wasMember(uid, msgid)
+  }
+
+  /** Whether the user could read a message before the first join, because the group was open. */
+  mayVisit(uid: string, msgid: number): boolean {
+    return msgid <= (this.#visitedTo.get(uid) ?? this.#visibleTo)
   }
 
   intervalAt(uid: string, msgid: number): Interval | undefined {
@@ -78,7 +89,8 @@ export class GroupModel {
     return this.#members.get(uid)?.intervals.at(-1)?.to === open
   }
 
-  #apply({ msgid, kind, from, action = '', uids = [], owner = '', history }: GroupEntry): void {
+  #apply(entry: GroupEntry): void {
+    const { msgid, kind, from, action = '', uids = [], owner = '', history, joining } = entry
     const problem = (text: string): number => this.problems.push(`message ${msgid}: ${text}`)
     const isByOutsider = ['create', 'join', 'request', 'decline'].includes(action)
     if (from !== '' && !isByOutsider && !this.#isMember(from)) {
@@ -86,9 +98,11 @@ export class GroupModel {
     }
     if (kind !== 'event') return
     this.#history = history ?? this.#history
+    this.#joining = joining ?? this.#joining
     for (const uid of uids) {
       if (!joins.has(action) && !leaves.has(action)) break
       if (this.#isMember(uid) === joins.has(action)) problem(`${action} of ${quote(uid)} again`)
+      if (!this.#members.has(uid)) this.#visitedTo.set(uid, this.#visibleTo)
       const membership = this.#members.get(uid) ?? { intervals: [], historyTo: 0 }
       this.#members.set(uid, membership)
       if (joins.has(action)) {

@@ -37,6 +37,19 @@ describe('the check of groups', () => {
     expect(judge(at(...good)).verdict).toBe('pass')
   })
 
+  it('lets a visitor read an open group until it is closed', () => {
+    const update = { ...event, action: 'update', uids: [] }
+    const later: GroupEntry[] = [
+      { ...update, msgid: 7, joining: 'open', history: 'all' },
+      { ...update, msgid: 8, joining: 'closed' }
+    ]
+    const problemsOf = (uid: string, entry: GroupEntry | undefined) =>
+      problemsWith(...later.map(one => got('ann', one)), line('group.message', { uid, entry }))
+    expect(problemsOf('cid', timeline[5])).toEqual([])
+    expect(problemsOf('cid', later[1])).toHaveLength(1)
+    expect(problemsOf('bob', timeline[5])).toHaveLength(1)
+  })
+
   const next = { msgid: 7, kind: 'content', from: 'ann' } as const
   it.each([
     [got('bob', timeline[5]!), 'got 6, but was not a member'],

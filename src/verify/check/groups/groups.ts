@@ -194,7 +194,12 @@ function checkVisibility(group: Observed, model: GroupModel, bad: (text: string)
   for (const [uid, devices] of group.received) {
     for (const msgids of devices.values()) shown(uid, msgids)
   }
-  for (const [uid, msgids] of group.read) shown(uid, msgids)
+  for (const [uid, msgids] of group.read) {
+    shown(
+      uid,
+      [...msgids].filter(msgid => !model.mayVisit(uid, msgid))
+    )
+  }
 }
 
 function isRestatement(group: Observed, model: GroupModel, msgid: number): boolean {

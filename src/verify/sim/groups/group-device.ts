@@ -500,7 +500,8 @@ function entryOf(message: Message): GroupEntry {
       }
     case messageKinds.membership: {
       const { action, uids, owner, settings } = decodeGroupEvent(body)
-      return { ...known, kind: 'event', action, uids, owner, history: settings.history }
+      const { history, joining } = settings
+      return { ...known, kind: 'event', action, uids, owner, history, joining }
     }
     case messageKinds.recall:
       return { ...known, kind: 'other', recalls: header.target }

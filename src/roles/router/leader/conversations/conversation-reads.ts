@@ -10,16 +10,16 @@ import { rulesOf } from '../../state/participants/session-rules.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { isInArchive, readOneArchived } from '../retention/archived-messages.ts'
-import { messageViewOf, participantOf, sessionRowOf, userOf } from './user-views.ts'
+import { latestForReader, messageViewOf, sessionRowOf, userOf } from './user-views.ts'
 
-/* The answers to PINS, REACTIONS and MAY_ADD, from the set of their users. */
+/* The answers to PINS, REACTIONS and MAY_ADD. The set of the user gives them, or else the home. */
 
 export function readPins(
   parts: RouterParts,
   { uid, session }: PayloadOf<'PINS'>,
   limitBytes: number
 ): PayloadOf<'PINS_OK'> | ErrorCode {
-  const view = viewOfMember(parts, uid, session)
+  const view = viewOfReader(parts, uid, session)
   if (typeof view === 'string') return view
   const row = sessionRowOf(parts, session)
   const msgids = view.pins()
@@ -34,7 +34,7 @@ export function readPins(
     if (messages.length > 0 && Math.max(bytes, parts.work.bytes - startBytes) > limitBytes) break
     messages.push(message)
   }
-  return { asOf: participantOf(parts, row, uid)!.latest, msgids, messages }
+  return { asOf: latestForReader(parts, row, uid)!, msgids, messages }
 }
 
 /** @param done may be called at once. */
@@ -43,7 +43,7 @@ export function readReactions(
   { uid, session, msgid, emoji }: PayloadOf<'REACTIONS'>,
   done: (answer: PayloadOf<'REACTIONS_OK'> | ErrorCode) => void
 ): void {
-  const view = viewOfMember(parts, uid, session)
+  const view = viewOfReader(parts, uid, session)
   if (typeof view === 'string') done(view)
   else if (isInArchive(parts, sessionRowOf(parts, session), msgid)) {
     readOneArchived(parts, session, msgid, found => {
@@ -53,9 +53,9 @@ export function readReactions(
   } else done({ uids: view.reactions(msgid, emoji) })
 }
 
-function viewOfMember(parts: RouterParts, uid: string, session: string): MessageView | ErrorCode {
+function viewOfReader(parts: RouterParts, uid: string, session: string): MessageView | ErrorCode {
   const row = sessionRowOf(parts, session)
-  if (participantOf(parts, row, uid) === undefined) return rulesOf(session).strangerError
+  if (latestForReader(parts, row, uid) === undefined) return rulesOf(session).strangerError
   return messageViewOf(parts, row, uid)
 }
 

@@ -2,6 +2,7 @@ import { decodeMessage, isRecalled } from '../../../../protocol/content/stored-m
 import type { Privacy } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { ReadState } from '../../../../protocol/packets/layouts.ts'
 import {
+  isBotUid,
   isGroup,
   parseSession,
   peerOf,
@@ -12,7 +13,8 @@ import { viewerBit } from '../../state/conversations/amendments.ts'
 import { MessageView } from '../../state/conversations/message-view.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
 import { countErased, type ErasedRun } from '../../state/erasure/erased-runs.ts'
-import type { Member } from '../../state/groups/member.ts'
+import { visitorOf } from '../../state/groups/group-rules.ts'
+import { type Member, newcomer } from '../../state/groups/member.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import { readStateOf } from '../../state/participants/participant.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
@@ -56,6 +58,36 @@ export function participantOf(
   uid: string
 ): Participant | undefined {
   return rulesOf(row.session).participant(parts.machine, parts.rows, row, userOf(parts, uid))
+}
+
+/**
+ * A *visitor* reads an open group without ever having joined it (ADR 275). Only the home decides
+ * this, because a copy may lack the newest settings. A bot reads only its own groups.
+ */
+export function isVisitor(parts: RouterParts, row: SessionRow, uid: string): boolean {
+  const { env, machine, rows } = parts
+  const at = { groups: machine.groups, rows, group: row }
+  return (
+    isGroup(row.session) &&
+    !isBotUid(uid) &&
+    machine.ownership.state(rows, row.slot) === 'owned' &&
+    machine.groups.member(rows, row, uid) === undefined &&
+    visitorOf(at, uid, row.latest, env.wallMs()) !== undefined
+  )
+}
+
+/**
+ * The newest msgid for a participant of this set or a visitor; undefined for other users. The home
+ * cannot answer for a member of another set, because it lacks that member's own state.
+ */
+export function latestForReader(
+  parts: RouterParts,
+  row: SessionRow,
+  uid: string
+): number | undefined {
+  const isHere = parts.machine.ownership.state(parts.rows, userOf(parts, uid).slot) === 'owned'
+  const participant = isHere ? participantOf(parts, row, uid) : undefined
+  return participant?.latest ?? (isVisitor(parts, row, uid) ? row.latest : undefined)
 }
 
 /** A user of this set in one of the user's conversations. Keeps the row of the session uncached. */
@@ -189,7 +221,8 @@ function isUnanswered(
 }
 
 /**
- * Works in the set of the user, and in the home of the session.
+ * Works in the set of the user, and in the home of the session. It does not check that the user may
+ * read: a user outside a group gets the view of a visitor.
  * @param visitor replaces the user's entry in the roster.
  */
 export function messageViewOf(
@@ -206,7 +239,9 @@ export function messageViewOf(
       ? machine.settings.of(rows, user, session)
       : machine.settings.restriction(rows, row.slot, session, uid)
   const member =
-    visitor ?? rulesOf(session).member({ groups: machine.groups, rows, group: row }, uid)
+    visitor ??
+    rulesOf(session).member({ groups: machine.groups, rows, group: row }, uid) ??
+    (uid !== '' && isGroup(session) ? newcomer(uid, row.latest) : undefined)
   const reader = { uid, member, clearedTo: restriction?.clearedTo ?? 0 }
   const { threads } = machine.groups
   const hasThreads = (isGroup(session) || mayHaveReplies(row)) && threads.hasAny(rows, row)

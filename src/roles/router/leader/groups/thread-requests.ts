@@ -22,6 +22,7 @@ import { allMembers } from '../../state/threads/threads.ts'
 import type { RouterParts } from '../admission.ts'
 import {
   blocks,
+  latestForReader,
   listedParticipant,
   messageViewOf,
   participantOf,
@@ -74,7 +75,7 @@ export function readThread(
   const { uid, session, root } = request
   const row = sessionRowOf(parts, session)
   const view = messageViewOf(parts, row, uid)
-  if (participantOf(parts, row, uid) === undefined) done(rulesOf(session).strangerError)
+  if (latestForReader(parts, row, uid) === undefined) done(rulesOf(session).strangerError)
   else if (!isInArchive(parts, row, root)) readPage(parts, request, view, limitBytes, done)
   else {
     readOneArchived(parts, session, root, found => {
@@ -83,6 +84,19 @@ export function readThread(
       else readPage(parts, request, found.viewOf(reader), limitBytes, done)
     })
   }
+}
+
+/** A visitor follows no thread. */
+function threadStateOf(parts: RouterParts, { uid, session, root }: PageRequest): ThreadState {
+  const participant = participantOf(parts, sessionRowOf(parts, session), uid)
+  if (participant === undefined) {
+    const counts = { unread: 0, mentions: 0, broadcasts: 0, broadcastMentions: 0 }
+    return { session, root, latest: 0, atMs: 0, readTo: 0, following: false, version: 0, ...counts }
+  }
+  const { row, member = pairMember(uid) } = participant
+  const { slot } = userOf(parts, uid)
+  const threads = new FollowedThreads(parts.machine, parts.rows, row, member, slot)
+  return threads.stateOf(threads.of(root))
 }
 
 /** @param index knows all replies of the thread. */
@@ -94,15 +108,13 @@ function readPage(
   done: Done
 ): void {
   const { uid, session, root, msgid, backward } = request
-  const participant = participantOf(parts, sessionRowOf(parts, session), uid)
-  if (participant === undefined) {
+  const row = sessionRowOf(parts, session)
+  const latest = latestForReader(parts, row, uid)
+  if (latest === undefined) {
     done('NOT_MEMBER')
     return
   }
-  const { row, latest, member = pairMember(uid) } = participant
-  const { slot } = userOf(parts, uid)
-  const threads = new FollowedThreads(parts.machine, parts.rows, row, member, slot)
-  const state = threads.stateOf(threads.of(root))
+  const state = threadStateOf(parts, request)
   const all = [root, ...index.replies(root).map(reply => reply.msgid)].filter(
     id => index.mayRead(id) && (id >= row.first || isInArchive(parts, row, id))
   )

@@ -1,5 +1,7 @@
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
-import { p2pSession, positionOf } from '../../../../protocol/session.ts'
+import { isBotUid, p2pSession, positionOf } from '../../../../protocol/session.ts'
+import { tenantOf } from '../../../../protocol/table/slot-of.ts'
+import type { RouterLimits } from '../../limits.ts'
 import type { RouterParts } from '../admission.ts'
 import { isBlocked } from '../conversations/user-views.ts'
 import type { SessionRoutes } from '../session-routes.ts'
@@ -7,13 +9,16 @@ import type { SessionRoutes } from '../session-routes.ts'
 /**
  * A user can see the presence of users who have sent a message to this user and are visible. The
  * set of this user stores who has sent a message. The sets of the others store who is visible.
+ * In a team, all users of a tenant count as contacts of each other (ADR 276).
  */
 export class Contacts {
   readonly #parts: RouterParts
   readonly #routes: SessionRoutes
+  readonly #limits: RouterLimits
 
-  constructor(parts: RouterParts, routes: SessionRoutes) {
+  constructor(parts: RouterParts, routes: SessionRoutes, limits: RouterLimits) {
     this.#parts = parts
+    this.#limits = limits
     this.#routes = routes
   }
 
@@ -24,7 +29,8 @@ export class Contacts {
       isBlocked(this.#parts, uid, p2pSession(uid, other), other)
     )
     const contacts = others.filter(
-      other => !excluded.includes(other) && this.#hasWritten(other, uid)
+      other =>
+        !excluded.includes(other) && (this.#isColleague(other, uid) || this.#hasWritten(other, uid))
     )
     const visibility = machine.access.visibility(rows, env.table().slotOf(uid), uid)
     return { contacts, ...visibility, ...(excluded.length > 0 && { excluded }) }
@@ -38,6 +44,12 @@ export class Contacts {
       return isOnline && machine.access.visibility(rows, slot, one).visible
     })
     return { online }
+  }
+
+  #isColleague(other: string, uid: string): boolean {
+    if (!this.#limits.hasTeamPresence || isBotUid(uid)) return false
+    const tenants = this.#parts.env.table().table?.tenants ?? []
+    return tenantOf(other, tenants) === tenantOf(uid, tenants)
   }
 
   #hasWritten(from: string, to: string): boolean {

@@ -6,7 +6,7 @@ import { allMessages } from '../../state/participants/pair-participant.ts'
 import { isPiece } from '../../state/retention/bases.ts'
 import type { RouterParts } from '../admission.ts'
 import { readBase } from '../channels/base-pieces.ts'
-import { participantOf } from '../conversations/user-views.ts'
+import { isVisitor, participantOf } from '../conversations/user-views.ts'
 import { withArchive } from '../retention/archived-history.ts'
 import type { Wait } from '../search/searched-session.ts'
 import type { SessionRoutes } from '../session-routes.ts'
@@ -50,8 +50,8 @@ export class HistoryAnswers {
   }
 
   /**
-   * Other routers get the messages as they are stored. Back ends that act for no user read all
-   * messages of a group.
+   * Other routers get the messages as they are stored. Visitors, and back ends that act for no
+   * user, read all messages of a group.
    */
   *#stored(
     caller: EndpointId,
@@ -69,16 +69,16 @@ export class HistoryAnswers {
       const count = base !== undefined && isPiece(base) ? 1 : limit
       return { ...this.#pages.ofCopy(row, from, count, limitBytes), stale, ...(base && { base }) }
     }
-    const reader =
-      uid === ''
-        ? {
-            row,
-            latest: row.latest,
-            readable: allMessages,
-            received: allMessages,
-            member: undefined
-          }
-        : participantOf(this.#parts, row, uid)
+    const readsAll = uid === '' || (!request.received && isVisitor(this.#parts, row, uid))
+    const reader = readsAll
+      ? {
+          row,
+          latest: row.latest,
+          readable: allMessages,
+          received: allMessages,
+          member: undefined
+        }
+      : participantOf(this.#parts, row, uid)
     if (reader === undefined) {
       // The join may be on its way to the copy.
       if (stale) return { session, first: 0, latest: 0, messages: [], stale, readable: [] }

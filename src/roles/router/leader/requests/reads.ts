@@ -5,7 +5,7 @@ import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { isFrom } from '../../../../protocol/endpoint.ts'
 import { answerTo, type KindName, type PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
-import { checkUid, isGroup, parseSession } from '../../../../protocol/session.ts'
+import { checkUid, isGroup } from '../../../../protocol/session.ts'
 import { prices } from '../../../../protocol/work/work.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { writeCommand } from '../../state/commands.ts'
@@ -168,7 +168,7 @@ export class Reads {
       handlers.orders,
       handlers.orderBuilder
     )
-    this.#contacts = new Contacts(parts, routes)
+    this.#contacts = new Contacts(parts, routes, limits)
     this.#targets = new ArchivedTargets(parts)
     this.#groups = new GroupReads(parts, routes)
   }
@@ -425,6 +425,16 @@ export class Reads {
       case 'MAY_ADD':
         for (const uid of [request.payload.by, ...request.payload.uids]) checkUid(uid)
         return this.#checkAll(request, request.payload.uids, uid => this.#slotOf(uid))
+      case 'THREAD':
+      case 'PINS':
+      case 'REACTIONS': {
+        const { uid, session } = request.payload
+        checkUid(uid)
+        // A visitor asks the home.
+        const home = this.#routes.homeSlot(session)
+        const slot = isGroup(session) && request.slot === home ? home : this.#slotOf(uid)
+        return { code: this.#admission.refusal(request, slot), slot }
+      }
       case 'RETENTION': {
         checkRetention(request.payload)
         const slot = this.#routes.homeSlot(request.payload.session)
@@ -432,8 +442,6 @@ export class Reads {
       }
       default: {
         if (request.kind === 'SEARCH') checkSearch(request.payload)
-        else if (request.kind !== 'THREADS' && 'session' in request.payload)
-          parseSession(request.payload.session)
         if (request.kind === 'CONVERSATIONS') placeOf(request.payload.after)
         if (request.kind === 'CONTACTS') for (const uid of request.payload.uids) checkUid(uid)
         checkUid(request.payload.uid)

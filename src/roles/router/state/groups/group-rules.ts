@@ -15,7 +15,7 @@ import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { isBotUid } from '../../../../protocol/session.ts'
 import { type GroupRows, patched } from './group-events.ts'
 import { bucketOf, type InfoRow, type OutsiderRow, shardOf } from './groups.ts'
-import { endless, isPresent, lastInterval, type Member, stateOf } from './member.ts'
+import { endless, isPresent, lastInterval, type Member, newcomer, stateOf } from './member.ts'
 
 /** The event of a change, why it is refused, or undefined if it would change nothing. */
 type Decision = GroupEvent | ErrorCode | undefined
@@ -151,15 +151,7 @@ export function visitorOf(
   const { joining, history, status } = settings
   const isOpen = joining === 'open' && history === 'all' && status === 'active'
   if (!isOpen || version === 0 || dissolved || exclusionOf(at, uid, wallMs)) return undefined
-  return {
-    uid,
-    role: 'member',
-    mutedUntilMs: 0,
-    removed: false,
-    changedAtMs: wallMs,
-    historyTo: latest,
-    intervals: [{ from: latest, to: endless }]
-  }
+  return newcomer(uid, latest)
 }
 
 /** Updates the rows of users who are not members, before the event of a change is applied. */

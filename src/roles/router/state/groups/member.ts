@@ -39,6 +39,19 @@ export const memberFields = struct({
 })
 export const memberList = list(memberFields)
 
+/** A member who has joined at the message `latest`, and may read all earlier ones. */
+export function newcomer(uid: string, latest: number): Member {
+  return {
+    uid,
+    role: 'member',
+    mutedUntilMs: 0,
+    removed: false,
+    changedAtMs: 0,
+    historyTo: latest,
+    intervals: [{ from: latest, to: endless }]
+  }
+}
+
 export function lastInterval({ intervals }: Member): MsgidRange {
   return intervals[intervals.length - 1]!
 }

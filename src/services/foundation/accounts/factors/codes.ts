@@ -8,6 +8,9 @@ const stepMs = 30_000
 const wrongCodesMax = 5
 const pauseMaxMs = 86_400_000
 const recoveryCodeCount = 10
+/** A wrong clock is recognised up to 65 minutes, which includes a missed change of summer time. */
+const skewedSteps = 130
+const voidStepsMax = 32
 
 export const newTotpSecret = (): string => new Secret({ size: 20 }).base32
 
@@ -21,11 +24,22 @@ export const plainCode = (code: string): string =>
 
 export const isTotpCode = (code: string): boolean => /^\d{6}$/.test(code)
 
-/** The time step of a valid code (RFC 6238). The clocks may differ by one step. */
-export function totpStep(secret: string, code: string, wallMs: number): number | undefined {
+/** The time step of a valid code (RFC 6238). The clocks may differ by `window` steps. */
+export function totpStep(
+  secret: string,
+  code: string,
+  wallMs: number,
+  window = 1
+): number | undefined {
   if (!isTotpCode(code)) return undefined
-  const delta = new TOTP({ secret }).validate({ token: code, timestamp: wallMs, window: 1 })
+  const delta = new TOTP({ secret }).validate({ token: code, timestamp: wallMs, window })
   return delta === null ? undefined : Math.floor(wallMs / stepMs) + delta
+}
+
+/** The time step of a code that is right for the app, but not for the present time. */
+export function skewedStep(secret: string, code: string, wallMs: number): number | undefined {
+  if (totpStep(secret, code, wallMs) !== undefined) return undefined
+  return totpStep(secret, code, wallMs, skewedSteps)
 }
 
 /** A code has 80 random bits, so it needs neither a slow hash nor a limit of guesses. */
@@ -45,17 +59,23 @@ export function afterCode(
   const { totp } = secrets
   const accepted = { ...secrets, wrongCodes: 0, pausedUntilMs: 0 }
   const step = totp && totpStep(totp.secret, code, wallMs)
-  if (totp && step && step > totp.usedStep)
+  if (totp && step && step > totp.usedStep && !secrets.voidSteps?.includes(step))
     return { ...accepted, totp: { ...totp, usedStep: step } }
   const recovery = secrets.recovery.filter(hash => hash !== hashOf(code))
   return recovery.length < secrets.recovery.length ? { ...accepted, recovery } : undefined
 }
 
-export function afterWrongCode(secrets: FactorSecrets, wallMs: number): FactorSecrets {
+/** @param skewed the step of a code that is refused for its time. A guesser must not use it later. */
+export function afterWrongCode(
+  secrets: FactorSecrets,
+  wallMs: number,
+  skewed?: number
+): FactorSecrets {
   const wrongCodes = secrets.wrongCodes + 1
   const pauseMs = backoffMs(wrongCodes - wrongCodesMax, stepMs, pauseMaxMs)
   return {
     ...secrets,
+    ...(skewed && { voidSteps: [...(secrets.voidSteps ?? []), skewed].slice(-voidStepsMax) }),
     wrongCodes,
     pausedUntilMs: wrongCodes < wrongCodesMax ? 0 : wallMs + pauseMs
   }

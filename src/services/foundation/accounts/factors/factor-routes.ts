@@ -26,6 +26,9 @@ const state = z.object({
   recoveryCodesLeft: z.int(),
   recoveryCodes: z.array(z.string()).describe('Only those that this call has created.'),
   totp: z.object({ secret: z.string(), uri: z.string() }).describe('For a new authenticator app.'),
+  passkeyOrigins: z
+    .array(z.string())
+    .describe('A passkey works only on the page that has added it.'),
   passkeyCreation: z.looseObject({}).optional().describe('If the page can have passkeys.'),
   passkeyRequest: z.looseObject({}).optional().describe('If the user has a passkey for the page.')
 })

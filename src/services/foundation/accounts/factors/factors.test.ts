@@ -1,8 +1,9 @@
 import { TOTP } from 'otpauth'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { EntryHarness, get, post } from '../../../../../test/support/entry-harness.ts'
-import { Onboarding } from '../../../../sdk/client/accounts/accounts.ts'
+import { Account, Onboarding } from '../../../../sdk/client/accounts/accounts.ts'
 import { SecondFactor } from '../../../../sdk/client/accounts/second-factor.ts'
+import { EntryApi } from '../../../../sdk/client/connection/entry-api.ts'
 import { Accounts } from '../accounts.ts'
 
 const test = new EntryHarness()
@@ -144,4 +145,53 @@ it('a first factor ends other sign-ins and enrolments', async () => {
   expect((await renew(own)).uid).toBe('eve')
   await secondStep('login', { user: 'eve' })
   expect(await step.remove('totp')).toMatchObject({ factors: [], recoveryCodesLeft: 0 })
+})
+
+/** The request arrives, but its answer does not. */
+async function withLostAnswer(call: () => Promise<unknown>): Promise<void> {
+  const { fetch } = globalThis
+  const lossy = vi.spyOn(globalThis, 'fetch').mockImplementationOnce(async (...request) => {
+    await (await fetch(...request)).text()
+    throw new TypeError('fetch failed')
+  })
+  expect(await codeOf(call()).finally(() => lossy.mockRestore())).toBe('TIMEOUT')
+}
+
+it('each step can be repeated after a lost answer', async () => {
+  const invitation = await accounts.invite('hal', { role: 'administrator' }, linkMs)
+  const first = await secondStep('invitation/accept', invitation)
+  const code = appCode((await first.state()).totp.secret)
+  await withLostAnswer(() => first.add(code))
+  const { recoveryCodes } = await first.add(code)
+
+  const step = await secondStep('login', { user: 'hal' })
+  await withLostAnswer(() => step.prove({ code: recoveryCodes[0]! }))
+  const proved = await step.prove({ code: recoveryCodes[0]! })
+  expect(proved).toMatchObject({ needsProof: false, recoveryCodesLeft: 9 })
+  await withLostAnswer(() => step.finish())
+  expect(await codeOf(step.replaceRecoveryCodes())).toBe('TICKET_EXPIRED')
+  const { token } = await renew(await step.finish())
+  expect(await codeOf(step.finish())).toBe('TICKET_EXPIRED')
+
+  const entry = new EntryApi(base, [])
+  const own = new Account({
+    request: (method, path, options = {}) => entry.call(method, path, options, token)
+  })
+  await withLostAnswer(() => own.changePassword(password, 'another long phrase'))
+  expect(await codeOf(own.changePassword(password, 'another long phrase'))).toBe('OK')
+  expect(await codeOf(own.changePassword(password, 'another long phrase'))).toBe('SIGN_IN_REFUSED')
+})
+
+it('a code of a wrong clock is named as such, and does not work at its time', async () => {
+  const { secret } = await newAdministrator('ida')
+  const step = await secondStep('login', { user: 'ida' })
+  const early = { code: new TOTP({ secret }).generate({ timestamp: test.wallMs + 300_000 }) }
+  const refusal = { code: 'SECOND_FACTOR_REFUSED', facts: { reason: 'clock' } }
+  await expect(step.prove(early)).rejects.toMatchObject(refusal)
+  test.wallMs += 300_000
+  expect(await codeOf(step.prove(early))).toBe('SECOND_FACTOR_REFUSED')
+  test.wallMs += 30_000
+  const { totp } = await step.prove(appCode(secret))
+  const late = new TOTP({ secret: totp.secret }).generate({ timestamp: test.wallMs - 3_600_000 })
+  await expect(step.add({ code: late })).rejects.toMatchObject(refusal)
 })

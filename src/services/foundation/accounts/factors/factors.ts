@@ -17,6 +17,7 @@ import {
   afterWrongCode,
   isTotpCode,
   newRecoveryCodes,
+  skewedStep,
   totpStep,
   totpUri
 } from './codes.ts'
@@ -77,8 +78,8 @@ export class Factors {
   }
 
   /** Rejects with TICKET_EXPIRED, also after a new password, a sign-out or a ban. */
-  async open(secret: string, request: Step['request']): Promise<Step> {
-    const ticket = await this.tickets.open(secret)
+  async open(secret: string, request: Step['request'], attempt?: string): Promise<Step> {
+    const ticket = await this.tickets.open(secret, attempt)
     const { owner: uid, value } = ticket
     const signInId = value.signInId ?? value.issuedAtMs
     if (await this.#context.callers.hasEnded({ uid, signInId })) expired()
@@ -99,6 +100,7 @@ export class Factors {
       isRequired: this.#isRequired(uid, account),
       recoveryCodesLeft: factorSecrets?.recovery.length ?? 0,
       totp: { secret, uri: totpUri(secret, this.#options.cluster, uid) },
+      passkeyOrigins: [...new Set(known.map(({ origin }) => origin))],
       ...passkeyOptions(uid, request.headers.origin ?? '', challenge, known)
     }
   }
@@ -191,7 +193,10 @@ export class Factors {
     const { challenge, totpSecret: secret } = ticket.value
     const createdAtMs = this.#options.clock.wallMs()
     if ('code' in proof) {
-      const totp = { secret, usedStep: totpStep(secret, proof.code, createdAtMs) ?? refuse() }
+      const usedStep =
+        totpStep(secret, proof.code, createdAtMs) ??
+        refuse(skewedStep(secret, proof.code, createdAtMs))
+      const totp = { secret, usedStep }
       return { totp, factor: { id: totpId, kind: 'totp', name: '', createdAtMs } satisfies Factor }
     }
     const passkey = await verifyNewPasskey(proof.passkey, headers.origin ?? '', challenge)
@@ -203,6 +208,7 @@ export class Factors {
   /** One write uses the code or counts it, so parallel requests and entry points gain nothing. */
   async #useCode({ uid, ticket }: Step, code: string): Promise<void> {
     let accepted: FactorSecrets | undefined
+    let skewed: number | undefined
     await this.#accounts.change(uid, before => {
       const secrets = withPassword(before, ticket).factorSecrets ?? refuse()
       const wallMs = this.#options.clock.wallMs()
@@ -212,9 +218,12 @@ export class Factors {
       }
       accepted = afterCode(secrets, code, wallMs)
       if (accepted === undefined && !isTotpCode(code)) refuse()
-      return { ...before, factorSecrets: accepted ?? afterWrongCode(secrets, wallMs) }
+      const { totp } = secrets
+      const step = accepted || !totp ? undefined : skewedStep(totp.secret, code, wallMs)
+      skewed = step && step > totp!.usedStep ? step : undefined
+      return { ...before, factorSecrets: accepted ?? afterWrongCode(secrets, wallMs, skewed) }
     })
-    if (accepted === undefined) refuse()
+    if (accepted === undefined) refuse(skewed)
   }
 
   async #change(
@@ -267,6 +276,9 @@ function withFactor(account: Account, factor: Factor): Account {
   throw new RingsetError('BAD_REQUEST', `an account has at most ${factorsMax} second factors`)
 }
 
-function refuse(): never {
-  throw new RingsetError('SECOND_FACTOR_REFUSED')
+/** @param skewed see `skewedStep`. */
+function refuse(skewed?: number): never {
+  if (skewed === undefined) throw new RingsetError('SECOND_FACTOR_REFUSED')
+  const text = 'the code belongs to another time: check the clock of the device with the app'
+  throw new RingsetError('SECOND_FACTOR_REFUSED', text, { reason: 'clock' })
 }

@@ -12,6 +12,8 @@ import type { Records } from '../../records/records.ts'
 import { newTotpSecret } from './codes.ts'
 
 const ticketMs = 900_000
+/** The sign-in with a ticket can be repeated for this time. */
+const repeatMs = 120_000
 const endedAtOnce = 16
 
 export type Ticket = Item<StoredTicket>
@@ -39,9 +41,12 @@ export class Tickets {
     return secret
   }
 
-  async open(secret: string): Promise<Ticket> {
+  /** @param attempt opens a ticket that `end` has got with the same one. */
+  async open(secret: string, attempt = ''): Promise<Ticket> {
     const uid = readUid(secret.split('.')[0]!)
-    return (uid && (await this.#tickets.get(uid, hashOf(secret)))) || expired()
+    const ticket = (uid && (await this.#tickets.get(uid, hashOf(secret)))) || expired()
+    const { finishedBy = hashOf(attempt) } = ticket.value
+    return finishedBy === hashOf(attempt) ? ticket : expired()
   }
 
   /** Also replaces the challenge and the secret for an app, so that each one is used once. */
@@ -53,9 +58,16 @@ export class Tickets {
     if (!(await this.#tickets.put(owner, key, next, { version, dueAtMs }))) expired()
   }
 
-  /** False if the ticket has ended or changed. */
-  end({ owner, key, version }: Ticket): Promise<boolean> {
-    return this.#tickets.delete(owner, key, version)
+  /** False if the ticket has ended or changed. With `attempt`, it stays for a repetition. */
+  async end(
+    { owner, key, value, version, dueAtMs }: Ticket,
+    wallMs: number,
+    attempt?: string
+  ): Promise<boolean> {
+    if (attempt === undefined) return await this.#tickets.delete(owner, key, version)
+    const finished = { ...value, finishedBy: hashOf(attempt) }
+    const options = { version, dueAtMs: Math.min(dueAtMs, Math.ceil(wallMs) + repeatMs) }
+    return !!(await this.#tickets.put(owner, key, finished, options))
   }
 
   async endAll(uid: string, except?: Ticket): Promise<void> {

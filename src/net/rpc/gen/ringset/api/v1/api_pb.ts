@@ -4675,7 +4675,8 @@ export type GroupSettings = Message$1<"ringset.api.v1.GroupSettings"> & {
   posting?: string | undefined;
 
   /**
-   * Who may add users and see the invitation. Default: `admins`.
+   * Who may add users and see the invitation. Default: `members` for a group that is created as
+   * `open`, otherwise `admins`.
    *
    * @generated from field: optional string adding = 6;
    */
