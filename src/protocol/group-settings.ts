@@ -48,6 +48,17 @@ export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings
 
 const slowModeLevel = 4
 
+/** The pause of each value of `slowMode`. */
+export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>> = {
+  off: 0,
+  '10s': 10,
+  '30s': 30,
+  '1m': 60,
+  '5m': 300,
+  '15m': 900,
+  '1h': 3_600
+}
+
 /** What the SDK does not need: the line in `--help`, and the level of a choice that 1.1.0 lacks. */
 export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: string }> = {
   joining: { help: 'joins without invitation' },

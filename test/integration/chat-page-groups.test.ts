@@ -308,7 +308,9 @@ describe('four people on the chat page', () => {
     await ann.choose(`Actions for ${uid}`, 'Make an admin')
     await ann.dialog.getByRole('listitem').filter({ hasText: uid }).getByText('admin').waitFor()
     await ann.picture('large-group')
-    await ann.choose('Close')
+    await ann.choose('Close', 'Conversation menu', 'Notifications')
+    await ann.dialog.getByText('My default (Mentions and followed threads)').waitFor()
+    await ann.choose('Cancel')
   })
 
   it('do not join the group of demo mode again after leaving it', async () => {

@@ -108,6 +108,13 @@ async function useSecondFactors(cli: CommandLine): Promise<void> {
   const replay = await post((await sent).url(), { ...(await sent).postDataJSON(), ticket })
   expect(replay.body.code).toBe('SECOND_FACTOR_REFUSED')
 
+  await page.goto(url.replace('localhost', '127.0.0.1'))
+  await submit(page, 'Sign in', proof)
+  await shows(page, `Your passkey was added at ${url}`)
+  const early = new TOTP({ secret }).generate({ timestamp: Date.now() + 1_800_000 })
+  await submit(page, 'Confirm', { 'Code from your app, or recovery code': early })
+  await shows(page, 'This code belongs to another time')
+
   await page.goto(`${url}/console/`)
   await submit(page, 'Sign in', proof)
   await submit(page, 'Confirm', { 'Code from your app, or recovery code': recoveryCode! })

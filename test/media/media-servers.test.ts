@@ -63,6 +63,13 @@ async function confer(group: string): Promise<void> {
   await ann.choose('Video call')
   for (const person of [bob, cy]) await person.choose(/^Join \(/, 'Camera')
   await Promise.all([ann, bob, cy].map(person => expectMedia(person, 2)))
+  for (const person of [ann, bob]) {
+    for (const tile of await person.page.locator('.call-grid li').all()) {
+      const { width, height } = (await tile.boundingBox())!
+      expect(width).toBeGreaterThan(height)
+    }
+    expect(await person.layoutFaults()).toEqual([])
+  }
 }
 
 /** The removed page learns nothing, and closes nothing. */

@@ -5,21 +5,15 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
-import { Directory } from '../../src/sdk/client/directory/directory.ts'
 import { Files } from '../../src/sdk/client/files/files.ts'
 import { launchBrowser } from '../support/browser.ts'
+import { colleagues, fillTeam, teamDirectory } from '../support/lived-in-team.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const docs = join(import.meta.dirname, '../../docs')
-const names = {
-  ann: 'Ann Lee',
-  bob: 'Bob Okafor',
-  carla: 'Carla Fernández',
-  mei: 'Mei Chen',
-  noah: 'Noah Berg'
-}
-type Uid = keyof typeof names
+const uids = ['ann', 'bob', 'carla', 'mei', 'noah'] as const
+type Uid = (typeof uids)[number]
 
 const lakeSize = { width: 960, height: 480 }
 const lake = `<svg viewBox="0 0 960 480">
@@ -54,12 +48,8 @@ async function render(browser: Browser, html: string, size: typeof lakeSize): Pr
 }
 
 async function converse(cluster: TestCluster, entry: string, photo: Buffer): Promise<void> {
-  const uids = Object.keys(names) as Uid[]
   const clients = uids.map(uid => cluster.client(uid, { entry }))
-  for (const [at, client] of clients.entries()) {
-    await client.connect()
-    await new Directory(client).update({ name: names[uids[at]!], handle: uids[at] })
-  }
+  await Promise.all(clients.map(client => client.connect()))
   const as = (uid: Uid) => clients[uids.indexOf(uid)]!
   const createGroup = async (owner: Uid, name: string, title: string) => {
     const members = uids.filter(uid => uid !== owner)
@@ -84,6 +74,8 @@ async function converse(cluster: TestCluster, entry: string, photo: Buffer): Pro
   await as('noah').send(release, 'I start at **14:00** :rocket:\n```sh\ndeploy --canary "2.4"\n```')
 
   const trip = await createGroup('ann', 'trip', 'Team trip')
+  for (const starred of [trip, release, { to: 'mei' }, { to: 'noah' }])
+    await as('ann').updateSettings(starred, { pinned: true })
   const blob = new File([new Uint8Array(photo)], 'lake.webp', { type: 'image/webp' })
   const picture = await new Files(as('carla')).upload(trip, blob, lakeSize)
   const text = 'How about this lake for Friday?'
@@ -104,14 +96,14 @@ async function signIn(browser: Browser, url: string, uid: Uid, isPhone: boolean)
     colorScheme: isPhone ? 'dark' : 'light'
   })
   await person.signIn(uid)
-  await person.listed(/general/).waitFor()
+  await person.listed(/^general/).waitFor()
   return person
 }
 
 /** @returns a data URL */
 async function screenshot(person: Person, title: RegExp): Promise<string> {
   const { page } = person
-  await person.listed(title).click()
+  await person.listed(title).first().click()
   await page.locator('.frame :is(img, .file-card)').waitFor()
   // A second visit has no line above the unread messages.
   await page.waitForTimeout(1_500)
@@ -137,7 +129,7 @@ const guides: Record<string, (person: Person) => Promise<void>> = {
   async groups(person) {
     await person.go('group/trip')
     await person.choose('Members and settings')
-    await person.dialog.getByText(names.noah).waitFor()
+    await person.dialog.getByText(colleagues.noah!).waitFor()
   },
   async search(person) {
     await person.choose('Search messages')
@@ -159,7 +151,7 @@ async function pictureGuides(person: Person): Promise<void> {
     const size = name === 'threads' ? { width: 1_200, height: 760 } : { width: 900, height: 640 }
     await page.setViewportSize(size)
     await page.reload()
-    await person.listed(/general/).waitFor()
+    await person.listed(/^general/).waitFor()
     await prepare(person)
     await page.waitForTimeout(1_500)
     const source = `data:image/png;base64,${(await page.screenshot()).toString('base64')}`
@@ -169,14 +161,18 @@ async function pictureGuides(person: Person): Promise<void> {
   }
 }
 
-const [browser, cluster] = await Promise.all([launchBrowser(), TestCluster.start()])
+const [browser, cluster] = await Promise.all([
+  launchBrowser(),
+  TestCluster.startSmall({ directory: teamDirectory })
+])
 try {
   const { url } = (await cluster.status()).entries[0]!
+  await fillTeam(cluster)
   const ann = await signIn(browser, url, 'ann', false)
   const noah = await signIn(browser, url, 'noah', true)
   await converse(cluster, url, await render(browser, lake, lakeSize))
-  const desktop = await screenshot(ann, /Team trip/)
-  const phone = await screenshot(noah, /Release/)
+  const desktop = await screenshot(ann, /^Team trip/)
+  const phone = await screenshot(noah, /^Release/)
   const both = `<div style="display: flex; justify-content: space-between; align-items: center">
     <img src="${desktop}" height="1086" style="border: 2px solid #c5cad5; border-radius: 18px">
     <img src="${phone}" height="1070" style="border: 10px solid #3a4050; border-radius: 48px">

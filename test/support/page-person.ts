@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import axe from 'axe-core'
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
+import { layoutFaults } from './page-layout.ts'
 
 const timeout = 20_000
 /** With this variable, tests save pictures of the pages in that folder. */
@@ -66,14 +67,19 @@ export class Person {
     return this.page.locator('main, .thread').getByText(text).first().waitFor()
   }
 
-  /** What axe-core finds in the page as it is now, in both themes. */
+  /** See `layoutFaults`. */
+  async layoutFaults(): Promise<string[]> {
+    await this.page.evaluate(`for (const one of document.getAnimations()) {
+      if (one.effect.getTiming().iterations === 1) one.finish()
+    }`)
+    return await layoutFaults(this.page)
+  }
+
+  /** The faults of the layout, and what axe-core finds in the page as it is now, in both themes. */
   async violations(): Promise<string[]> {
     const { page } = this
     if (!(await page.evaluate(`'axe' in window`))) await page.evaluate(axe.source)
-    await page.evaluate(`for (const one of document.getAnimations()) {
-      if (one.effect.getTiming().iterations === 1) one.finish()
-    }`)
-    const found: string[] = []
+    const found = await this.layoutFaults()
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme })
       const only =

@@ -47,6 +47,21 @@ export const follow = ({ page }: Person, name: string) =>
 export const shows = ({ page }: Person, text: string | RegExp) =>
   page.getByText(text).first().waitFor()
 
+const ticked = ({ page }: Person, step: string) =>
+  page.locator('.first-steps li', { hasText: step }).getByRole('img', { name: 'done' }).waitFor()
+
+/** Clicks *Save and sign in*. The request to `path` takes effect, but its answer is lost. */
+async function loseAnswer(person: Person, path: string): Promise<void> {
+  await person.page.route(`**/v1/${path}`, route => route.fetch().then(() => route.abort()), {
+    times: 1
+  })
+  await submit(person, 'Save and sign in', {
+    'New password': teamPassword,
+    'Repeat the password': teamPassword
+  })
+  await shows(person, 'There was no answer in time.')
+}
+
 /** With RINGSET_PICTURES: saves both widths and themes, and checks the accessibility. */
 export async function inspect(person: Person, name: string): Promise<void> {
   if (!process.env.RINGSET_PICTURES) return
@@ -116,6 +131,7 @@ async function setUp(story: TeamStory): Promise<void> {
   await ann.choose('No, thanks')
   await ann.choose('Name your team')
   await submit(ann, 'Save', { Name: 'Acme' })
+  await ticked(ann, 'Name your team')
   await ann.listed(/general/).click()
   await ann.write('Welcome')
   await ann.message('Welcome').waitFor()
@@ -154,22 +170,35 @@ async function invite(story: TeamStory): Promise<void> {
   )
   await inspect(ann, 'invite')
   await ann.choose('Close')
+  await ticked(ann, 'Invite people')
   await follow(admin, 'People')
   await admin.choose('Invite people')
   await submit(admin, 'Invite', { [field]: 'Eve Ek <eve@example.com>' })
   links.push(await shownValue(admin, 'eve@example.com'))
   await admin.choose('Close')
-  for (const link of links) people.push(await story.choosePassword(await story.open(link)))
+  for (const link of links) {
+    const person = await story.open(link)
+    if (link === links[1]) {
+      await person.page.getByLabel('Full name').fill('Cid Cruz')
+      await inspect(person, 'invitation')
+      await loseAnswer(person, 'invitation/accept')
+    }
+    people.push(await story.choosePassword(person))
+  }
+  await shows(people[1]!, 'Cid Cruz')
   const mei = await story.open(teamLink)
   await mei.page.getByLabel('Full name').fill('陈美玲')
   await mei.page.getByLabel('User name').fill('mei')
   await inspect(mei, 'join')
+  await loseAnswer(mei, 'team-link/join')
   people.push(await story.choosePassword(mei))
   for (const person of people) await person.listed(/general/).waitFor()
   await mei.listed(/general/).click()
   await mei.message('Welcome').waitFor()
   await shows(mei, /^You, .* and 2 others joined$/)
   await inspect(mei, 'joins')
+  await mei.go('ann')
+  await mei.sees('online')
 }
 
 async function findGroup({ people: [bob, ...others] }: TeamStory): Promise<void> {

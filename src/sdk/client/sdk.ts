@@ -1,7 +1,9 @@
 /** The part of `ringset/client` that is the same in Node and browsers. */
 export { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 export { RingsetError } from '../../base/errors.ts'
+export { withAsciiDomain } from '../../base/host-port.ts'
 export { streamAnnouncement } from '../../protocol/calls/call-types.ts'
+export { slowModeSeconds } from '../../protocol/group-settings.ts'
 export {
   levelInForce,
   type NotifyLevel,

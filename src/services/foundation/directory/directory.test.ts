@@ -249,6 +249,19 @@ it.each([
   expect((await directory.list('')).profiles).toHaveLength(1)
 })
 
+it('a search says when more people match than it returns', async () => {
+  const { directory } = setUp()
+  for (let i = 0; i < 30; i++) await directory.ensure({ uid: `u${i}`, name: `Ann ${100 + i}` })
+  const found = await Promise.all(
+    [undefined, 29, 30].map(limit => directory.search('', 'ann', limit))
+  )
+  expect(found.map(({ profiles, hasMore }) => [profiles.length, hasMore])).toEqual([
+    [20, true],
+    [29, true],
+    [30, undefined]
+  ])
+})
+
 describe('while a set is down', () => {
   it('the people of the others are found', async () => {
     const { store, directory, runTasks } = setUp()

@@ -1,4 +1,5 @@
 /** All texts of the page in Simplified Chinese, in the order of english.ts. */
+import { chineseErrors } from './chinese-errors.ts'
 import type { Texts } from './english.ts'
 
 const list = new Intl.ListFormat('zh-Hans', { style: 'narrow' })
@@ -71,6 +72,7 @@ export const chinese: Texts = {
   accounts: {
     welcome: name => `欢迎，${name}。请为你的账号设置密码。`,
     reset: '请为你的账号设置新密码。',
+    fullName: '姓名',
     userName: '登录名',
     signsInAs: name => `你的登录名是 ${name}。`,
     newPassword: '新密码',
@@ -133,6 +135,11 @@ export const chinese: Texts = {
     failed: '未发送',
     threadIn: title => `话题 · ${title}`,
     markAllRead: '全部标为已读',
+    readAllQuestion: {
+      title: '全部标为已读？',
+      text: '包括你所有设备上的全部会话和话题。',
+      action: '标为已读'
+    },
     allRead: '已全部标为已读',
     dissolved: '已解散',
     formerStates: {
@@ -145,7 +152,9 @@ export const chinese: Texts = {
     notConnected: '连接后将显示你的会话。',
     searchWaits: '连接后将搜索更早的会话。',
     empty: '还没有会话。在上方输入名称，即可给对方发消息。',
-    ownName: '这是你自己的名称。',
+    notes: '给自己的备忘',
+    sections: { starred: '星标', groups: '群组', people: '联系人', others: '房间和草稿' },
+    nextUnread: '下一个未读会话',
     invalidName: '无法给这个名称发消息。',
     nothingOpen: '选择一个会话，或输入名称发起会话。'
   },
@@ -174,6 +183,7 @@ export const chinese: Texts = {
     people: '通讯录',
     partial: '部分服务器不可用，可能缺少一些人。',
     notLookedUp: handle => `现在无法查找 @${handle}。再次发送将把它作为普通文本。`,
+    moreMatch: '还有更多相符的人，请继续输入名称。',
     noPeople: '其他人首次登录后会显示在这里。',
     morePeople: '显示更多',
     noMatch: '没有找到相符的会话、公开群组或用户。',
@@ -189,6 +199,7 @@ export const chinese: Texts = {
     typing: '正在输入…',
     typists: names => `${names} 正在输入`,
     beginning: name => `你与 ${name} 的会话从这里开始。`,
+    notes: '这是你自己的空间，可以存放备忘、链接和文件，其他人看不到。',
     newMessages: '新消息',
     newCount: n => `${number(n)} 条新消息`,
     newest: '最新消息',
@@ -209,6 +220,8 @@ export const chinese: Texts = {
     open: '会话菜单',
     mute: '消息免打扰',
     unmute: '取消免打扰',
+    star: '添加星标',
+    unstar: '取消星标',
     pin: '置顶会话',
     unpin: '取消置顶',
     notifications: '通知设置',
@@ -246,7 +259,15 @@ export const chinese: Texts = {
     discardQuestion: { title: '放弃修改？', text: '消息将保持原样。', action: '放弃' },
     waitsForSet: '此会话的服务器暂时不可用。恢复后会自动发送你的消息。',
     replying: name => `回复 ${name}`,
-    insertEmoji: '插入表情'
+    insertEmoji: '插入表情',
+    formats: {
+      bold: '粗体',
+      italic: '斜体',
+      strike: '删除线',
+      code: '代码',
+      quote: '引用',
+      list: '列表'
+    }
   },
 
   message: {
@@ -585,64 +606,5 @@ export const chinese: Texts = {
     provider: '身份验证服务出现故障。请联系管理员。',
     proxy: status => `代理代替服务器作出了响应（状态 ${status}）。`
   },
-  errors: {
-    NO_GATEWAY: '目前没有服务器可以接受你的连接。',
-    OVERLOADED: '服务器繁忙，请稍后再试。',
-    TIMEOUT: '等待响应超时。',
-    ADD_REFUSED: '其中有人不允许你添加。请发送邀请链接。',
-    ARCHIVE_UNAVAILABLE: '更早的消息暂时不可用。',
-    BAD_PROFILE: '名称不能包含 @。用户名由同一种文字的字母和数字组成，中间可以有 . _ 或 -。',
-    BAD_SEARCH: '请输入文字或数字。',
-    BAD_SESSION: '名称为空、太长，或含有不允许的字符。',
-    BAD_UID: '名称为空、太长、已被保留，或含有不允许的字符。',
-    BANNED: '此账号已被管理员停用或封禁。',
-    BODY_TOO_LARGE: '消息太长。',
-    GROUP_DISSOLVED: '此群组已被删除。',
-    MESSAGE_NOT_FOUND: '此消息已不存在。',
-    NOT_ADMIN: '只有群管理员可以执行此操作。',
-    REQUEST_TOO_LARGE: '内容太大，服务器的代理不接受。请告知管理员。',
-    DEVICE_REPLACED: '你已在另一台设备上登录。',
-    EDIT_WINDOW_OVER: '已超过可修改此消息的时间。',
-    FILE_NOT_ATTACHABLE: '上传已过期，请重新添加文件。',
-    FILE_NOT_FOUND: '此文件已不可用。',
-    FILE_QUOTA_EXCEEDED: '你的文件已占满存储空间，请撤回一些文件。',
-    FILE_STORE_FAILED: '服务器暂时无法存取文件。',
-    FILE_STORE_NOT_OWNED: '服务器暂时无法保存文件。',
-    NOT_IN_PRODUCTION: '此服务器只是副本，无法执行此操作。',
-    FILE_TYPE_REFUSED: '此服务器不接受这种文件。',
-    GROUP_ARCHIVED: '此群组已归档。',
-    GROUP_CLOSED: '需要邀请才能加入此群组。',
-    GROUP_EXISTS: '此名称已被使用。',
-    GROUP_MUTED: '只有管理员可以在此群组发言。',
-    GROUP_NOT_FOUND: '没有这个名称的群组。',
-    HANDLE_TAKEN: '这个用户名或与它相似的用户名已被使用。',
-    INVITATION_INVALID: '此链接已被使用或已过期。',
-    KICKED: '你已在另一个窗口中连接，或管理员断开了你的连接。',
-    SLOW_MODE: '此群组已开启慢速模式，请稍后重新发送。',
-    MEMBER_MUTED: '你在此群组中已被管理员禁言。',
-    MEMBER_REMOVED: '你已被移出此群组，只有管理员可以再次添加你。',
-    NOT_ADMITTED: '你的账号无权访问，请联系管理员。',
-    NOT_MEMBER: '你不是此群组的成员。',
-    OUTSIDE_TENANT: '这属于另一个组织。',
-    PASSWORD_WEAK: '密码太短或太容易被猜到。',
-    RATE_LIMITED: '操作过于频繁，请一分钟后再试。',
-    REQUEST_TOO_SOON: '你刚刚申请过，请一分钟后再试。',
-    TOO_MANY_JOINS: '加入过于频繁，请稍后再试。',
-    ROOM_BANNED: '你已被禁止进入此聊天室。',
-    ROOM_BUSY: '聊天室繁忙，请稍后再试。',
-    SIGN_IN_REFUSED: '登录名或密码错误。',
-    SIGNED_OUT: '你已退出登录。',
-    STORAGE_QUOTA_EXCEEDED: '你的存储空间已用完，请删除一些消息。',
-    TOO_MANY_NEW_CONVERSATIONS: '你发起的会话过多，请稍后再试。',
-    TOO_MANY_NEW_GROUPS: '你创建的群组过多，请稍后再试。',
-    TOO_MANY_REACTIONS: '这条消息的表情回应种类过多。',
-    TOO_MANY_REPLIES: '此话题的回复过多。',
-    TRANSFER_TOO_SLOW: '网络太慢，无法传输此文件。',
-    SET_UNAVAILABLE: '部分服务器不可用，请稍后再试。',
-    UNREACHABLE: '服务器没有响应。',
-    USER_BLOCKED: '你已屏蔽此用户。',
-    USER_DEACTIVATED: '该用户已被停用。',
-    USER_UNKNOWN: '该用户不存在。',
-    WRONG_CLUSTER: '服务器已被更换或重置，请刷新页面。'
-  }
+  errors: chineseErrors
 }

@@ -24,6 +24,8 @@ const english = {
     themes: { system: 'As the system', light: 'Light', dark: 'Dark' },
     layout: 'Layout',
     layouts: { bubbles: 'Bubbles', compact: 'Compact' },
+    list: 'Conversations',
+    lists: { auto: 'Automatic', sections: 'In sections', recent: 'Newest first' },
     language: 'Language',
     browserLanguage: 'As the browser'
   },
@@ -45,6 +47,7 @@ const english = {
       search: 'Search messages',
       edit: 'Edit your last message',
       newLine: 'New line',
+      styles: 'Bold, italic, code',
       cancel: 'Cancel a reply or an edit',
       readAll: 'Mark all as read',
       settings: 'Settings',
@@ -98,6 +101,8 @@ const chinese: typeof english = {
     themes: { system: '跟随系统', light: '浅色', dark: '深色' },
     layout: '布局',
     layouts: { bubbles: '气泡', compact: '紧凑' },
+    list: '会话列表',
+    lists: { auto: '自动', sections: '分组显示', recent: '最新在前' },
     language: '语言',
     browserLanguage: '跟随浏览器'
   },
@@ -119,6 +124,7 @@ const chinese: typeof english = {
       search: '搜索消息',
       edit: '编辑你的上一条消息',
       newLine: '换行',
+      styles: '粗体、斜体、代码',
       cancel: '取消回复或编辑',
       readAll: '全部标为已读',
       settings: '设置',

@@ -2,7 +2,7 @@
  * All texts of the page in English. The type of this object requires the same of other languages.
  * A text with variable parts is a function, so that each language has its own order and plurals.
  */
-import type { ErrorCode } from 'ringset/client'
+import { englishErrors } from './english-errors.ts'
 
 const list = new Intl.ListFormat('en-GB')
 const number = new Intl.NumberFormat('en').format
@@ -85,6 +85,7 @@ export const english = {
   accounts: {
     welcome: (name: string) => `Welcome, ${name}. Choose a password for your account.`,
     reset: 'Choose a new password for your account.',
+    fullName: 'Full name',
     userName: 'User name',
     signsInAs: (name: string) => `You sign in as ${name}.`,
     newPassword: 'New password',
@@ -150,6 +151,11 @@ export const english = {
     failed: 'Not sent',
     threadIn: (title: string) => `Thread · ${title}`,
     markAllRead: 'Mark all as read',
+    readAllQuestion: {
+      title: 'Mark all as read?',
+      text: 'This includes all conversations and threads, on all your devices.',
+      action: 'Mark as read'
+    },
     allRead: 'Everything is marked as read',
     dissolved: 'Deleted',
     formerStates: {
@@ -162,7 +168,14 @@ export const english = {
     notConnected: 'Your conversations are shown once you are connected.',
     searchWaits: 'Older ones are searched once you are connected.',
     empty: 'No conversations yet. Enter a name above to write to someone.',
-    ownName: 'This is your own name.',
+    notes: 'Notes to yourself',
+    sections: {
+      starred: 'Starred',
+      groups: 'Groups',
+      people: 'People',
+      others: 'Rooms and drafts'
+    },
+    nextUnread: 'Next unread conversation',
     invalidName: 'You cannot write to this name.',
     nothingOpen: 'Select a conversation, or enter a name to start one.'
   },
@@ -192,6 +205,7 @@ export const english = {
     partial: 'Some servers are down, so people may be missing.',
     notLookedUp: (handle: string) =>
       `@${handle} cannot be looked up now. Send again to send it as plain text.`,
+    moreMatch: 'More people match. Type more of the name.',
     noPeople: 'Other people appear here after their first sign-in.',
     morePeople: 'Show more',
     noMatch: 'No conversation, open group or person has this name.',
@@ -207,6 +221,7 @@ export const english = {
     typing: 'typing…',
     typists: (names: string, n: number) => `${names} ${n === 1 ? 'is' : 'are'} typing`,
     beginning: (name: string) => `This is the beginning of your conversation with ${name}.`,
+    notes: 'This is your own space, for notes, links and files. Others do not see it.',
     newMessages: 'New messages',
     newCount: (n: number) => `${number(n)} new`,
     newest: 'Newest messages',
@@ -229,6 +244,8 @@ export const english = {
     unmute: 'Unmute',
     pin: 'Pin to the top',
     unpin: 'Unpin from the top',
+    star: 'Star',
+    unstar: 'Remove the star',
     notifications: 'Notifications',
     markRead: 'Mark as read',
     markUnread: 'Mark as unread',
@@ -269,7 +286,15 @@ export const english = {
     waitsForSet:
       'The servers of this conversation are down. Your messages will be sent when they are back.',
     replying: (name: string) => `Reply to ${name}`,
-    insertEmoji: 'Insert an emoji'
+    insertEmoji: 'Insert an emoji',
+    formats: {
+      bold: 'Bold',
+      italic: 'Italic',
+      strike: 'Strikethrough',
+      code: 'Code',
+      quote: 'Quotation',
+      list: 'Bulleted list'
+    }
   },
 
   message: {
@@ -613,71 +638,10 @@ export const english = {
   /** @param text of the error, in English */
   otherError: (text: string) => text,
 
-  /** In alphabetical order. For people who do not know the terms of the server. */
   causes: {
     offline: 'This device is offline.',
     provider: 'The service that confirms your identity has failed. Tell an administrator.',
     proxy: (status: string) => `A proxy has answered instead of the server (status ${status}).`
   },
-  errors: {
-    NO_GATEWAY: 'No server can take your connection now.',
-    OVERLOADED: 'The server is too busy. Try again in a moment.',
-    TIMEOUT: 'There was no answer in time.',
-    ADD_REFUSED: 'One of these people does not allow you to add them. Send an invitation link.',
-    ARCHIVE_UNAVAILABLE: 'Older messages are not available at the moment.',
-    BAD_PROFILE:
-      'A name cannot contain @. A handle has letters of one script and digits, with . _ or - between them.',
-    BAD_SEARCH: 'Enter a word or a number.',
-    BAD_SESSION: 'This name is empty, too long, or has characters that are not allowed.',
-    BAD_UID: 'This name is empty, too long, reserved, or has characters that are not allowed.',
-    BANNED: 'An administrator has deactivated or banned this account.',
-    BODY_TOO_LARGE: 'The message is too long.',
-    GROUP_DISSOLVED: 'This group was deleted.',
-    MESSAGE_NOT_FOUND: 'This message does not exist any more.',
-    NOT_ADMIN: 'Only admins of the group may do this.',
-    REQUEST_TOO_LARGE: 'This is too large for the proxy of the server. Tell an administrator.',
-    DEVICE_REPLACED: 'You are now connected on another device.',
-    EDIT_WINDOW_OVER: 'It is too late to change this message.',
-    FILE_NOT_ATTACHABLE: 'The upload has expired. Attach the file again.',
-    FILE_NOT_FOUND: 'This file is no longer available.',
-    FILE_QUOTA_EXCEEDED: 'Your files use all of your storage. Delete some of them.',
-    FILE_STORE_FAILED: 'The server cannot reach its files now.',
-    FILE_STORE_NOT_OWNED: 'The server cannot store files now.',
-    NOT_IN_PRODUCTION: 'This server is only a copy, and cannot do this.',
-    FILE_TYPE_REFUSED: 'This server does not accept this type of file.',
-    GROUP_ARCHIVED: 'This group is archived.',
-    GROUP_CLOSED: 'You need an invitation to join this group.',
-    GROUP_EXISTS: 'This name is taken.',
-    GROUP_MUTED: 'Only admins may write to this group.',
-    GROUP_NOT_FOUND: 'There is no group with this name.',
-    HANDLE_TAKEN: 'Another person has this handle, or one that looks like it.',
-    INVITATION_INVALID: 'This link was already used, or it has expired.',
-    KICKED: 'You are connected in another window, or an administrator has disconnected you.',
-    SLOW_MODE: 'This group is in slow mode. Wait a little, then send the message again.',
-    MEMBER_MUTED: 'An admin has muted you in this group.',
-    MEMBER_REMOVED: 'You were removed from this group. Only an admin can add you again.',
-    NOT_ADMITTED: 'Your account has no access here. Ask an administrator.',
-    NOT_MEMBER: 'You are not a member of this group.',
-    OUTSIDE_TENANT: 'This belongs to another organisation.',
-    PASSWORD_WEAK: 'This password is too short or too easy to guess.',
-    RATE_LIMITED: 'Too many attempts. Try again in a minute.',
-    REQUEST_TOO_SOON: 'You have just asked to join. Try again in a minute.',
-    TOO_MANY_JOINS: 'Joined too often. Try again later.',
-    ROOM_BANNED: 'You are banned from this room.',
-    ROOM_BUSY: 'The room is too busy. Try again in a moment.',
-    SIGN_IN_REFUSED: 'The user name or the password is wrong.',
-    SIGNED_OUT: 'You were signed out.',
-    STORAGE_QUOTA_EXCEEDED: 'Your messages use all of your storage. Delete some of them.',
-    TOO_MANY_NEW_CONVERSATIONS: 'You have begun too many conversations. Try again later.',
-    TOO_MANY_NEW_GROUPS: 'You have created too many groups. Try again later.',
-    TOO_MANY_REACTIONS: 'This message has too many different reactions.',
-    TOO_MANY_REPLIES: 'This thread has too many replies.',
-    TRANSFER_TOO_SLOW: 'The connection is too slow for this file.',
-    SET_UNAVAILABLE: 'Some servers are down. Try again later.',
-    UNREACHABLE: 'The server does not respond.',
-    USER_BLOCKED: 'You have blocked this user.',
-    USER_DEACTIVATED: 'This person is deactivated.',
-    USER_UNKNOWN: 'There is no such person.',
-    WRONG_CLUSTER: 'The server was replaced or reset. Reload the page.'
-  } satisfies Partial<Record<ErrorCode, string>>
+  errors: englishErrors
 }

@@ -29,6 +29,10 @@ export const englishFactorTexts = {
     'Keep these recovery codes in a safe place. Each one replaces your second factor once. They are not shown again.',
   saved: 'I have saved them',
   noPasskey: 'The passkey was not used. Try again, or choose another way.',
+  otherAddress: (origins: string) =>
+    `Your passkey was added at ${origins}, and works only there. Open that address, or enter a code.`,
+  wrongClock:
+    'This code belongs to another time. Let your phone set its clock automatically, and enter the code that it then shows.',
   errors: {
     SECOND_FACTOR_REFUSED: 'This code or passkey is wrong, or the code was already used.',
     CODES_PAUSED: 'Too many wrong codes. Try again later, or use a passkey or a recovery code.',
@@ -66,6 +70,9 @@ export const chineseFactorTexts: FactorTexts = {
   saveCodes: '请妥善保存这些恢复码。每个恢复码可代替第二步验证一次，之后不会再显示。',
   saved: '我已保存',
   noPasskey: '未能使用通行密钥。请重试或选择其他方式。',
+  otherAddress: origins =>
+    `你的通行密钥是在 ${origins} 添加的，只能在该地址使用。请打开该地址，或输入验证码。`,
+  wrongClock: '此验证码不属于当前时间。请将手机设为自动设置时间，再输入新的验证码。',
   errors: {
     SECOND_FACTOR_REFUSED: '验证码或通行密钥无效，或验证码已被使用。',
     CODES_PAUSED: '验证码错误次数过多。请稍后再试，或使用通行密钥或恢复码。',

@@ -8,6 +8,7 @@ const english = {
   members: (count: number) => `${count} ${count === 1 ? 'member' : 'members'}`,
   join: 'Join',
   open: 'Open',
+  view: 'View',
   people: 'E-mail addresses or user names',
   peopleHint: (max: number) => `Up to ${max}, on separate lines or with commas.`,
   invite: 'Invite',
@@ -26,7 +27,7 @@ const english = {
   revoke: 'Revoke',
   console: 'Manage people and groups in the console',
   welcome: 'Welcome! Create your account.',
-  fullName: 'Full name',
+  done: 'done',
   taken: 'This user name is taken.',
   hasAccount: 'This name already has an account or messages. The console can give it a new link.',
   teamOf: (name: string) => `${name}’s team`,
@@ -43,6 +44,7 @@ const chinese: typeof english = {
   members: count => `${count} 位成员`,
   join: '加入',
   open: '打开',
+  view: '查看',
   people: '电子邮件地址或用户名',
   peopleHint: max => `最多 ${max} 个，每行一个或用逗号分隔。`,
   invite: '邀请',
@@ -60,7 +62,7 @@ const chinese: typeof english = {
   revoke: '撤销',
   console: '在控制台中管理成员和群组',
   welcome: '欢迎！请创建你的账号。',
-  fullName: '姓名',
+  done: '已完成',
   taken: '此用户名已被使用。',
   hasAccount: '此用户名已有账号或消息。可以在控制台中为其生成新链接。',
   teamOf: name => `${name}的团队`,
@@ -71,3 +73,8 @@ const chinese: typeof english = {
 
 /** The texts of invitations and open groups. They are loaded with their screens. */
 export const teamTexts = () => ({ en: english, zh: chinese })[language.value]
+
+/** Whether a team still has the name that the page has given it, in any language. */
+export function isGivenName(teamName: string): boolean {
+  return [english, chinese].some(({ teamOf }) => teamName.endsWith(teamOf('')))
+}

@@ -48,5 +48,7 @@ export const tabValues = new BrowserStorage(() => sessionStorage)
 export const preferenceKeys = {
   theme: 'ringset theme',
   language: 'ringset language',
-  layout: 'ringset layout'
+  layout: 'ringset layout',
+  list: 'ringset list',
+  foldedSections: 'ringset folded sections'
 }

@@ -26,6 +26,8 @@ import { UnsentWork } from './unsent/unsent-work.ts'
 
 /** Users whose presence is watched: those of the newest conversations. */
 const maxWatched = 100
+/** The limit of the cluster, which also includes the people of open dialogs. */
+const maxWatchedInAll = 200
 
 /** Everything that the page shows for a signed-in user. */
 export class Chat {
@@ -48,6 +50,10 @@ export class Chat {
   readonly open = signal<OpenConversation | OpenRoom | undefined>(undefined)
   /** A thread of the open conversation. */
   readonly thread = signal<OpenConversation | undefined>(undefined)
+  /** The people of each open dialog that shows who is online. */
+  readonly shownPeople = signal<readonly (readonly string[])[]>([])
+  /** By session: when this page has learned of the user's last message, for slow mode. */
+  readonly wroteAtMs = signal<ReadonlyMap<string, number>>(new Map())
   /** Where the user has left conversations and threads, unless that was their end. */
   readonly positions = new Map<string, ScrollPosition>()
   /** The newest message of another user, for screen readers. */
@@ -84,7 +90,9 @@ export class Chat {
       if (Date.now() - message.atMs < 60_000) this.people.noteWriter(message.from)
     })
     client.on('outgoing', ({ sent, message }) => {
-      if (sent) requestPreview(client, sent, sent.rewritten ?? message.content)
+      if (!sent) return
+      requestPreview(client, sent, sent.rewritten ?? message.content)
+      this.wroteAtMs.value = new Map(this.wroteAtMs.peek()).set(sent.session, Date.now())
     })
     client.on('threads', threads => {
       this.threads.value = threads
@@ -245,7 +253,10 @@ export class Chat {
   #watchContacts(): void {
     const open = this.open.value
     const listed = this.conversations.items.value.slice(0, maxWatched).map(({ peer }) => peer)
-    const peers = [open?.kind === 'conversation' ? (open.peer ?? '') : '', ...listed]
-    this.contacts.watch([...new Set(peers)].filter(peer => peer !== ''))
+    const ofOpen = open?.kind === 'conversation' ? (open.peer ?? '') : ''
+    const peers = [...new Set([ofOpen, ...listed, ...this.shownPeople.value.flat()])]
+    this.contacts.watch(
+      peers.filter(peer => peer !== '' && peer !== this.uid).slice(0, maxWatchedInAll)
+    )
   }
 }

@@ -1,5 +1,6 @@
 import { effect } from '@preact/signals'
 import fc from 'fast-check'
+import type { OwnProfile } from 'ringset/client'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ModelCluster, stateOf } from '../../../../test/support/model-cluster.ts'
 import { isLongRun } from '../../../../test/support/sample.ts'
@@ -185,8 +186,10 @@ describe('what the page shows', () => {
   it('forgets the return key if nothing matches', async () => {
     const scene = new Scene(1, 2)
     onTestFinished(() => scene.close())
-    const { finder } = scene.chat
-    finder.text = 'ann'
+    const { finder, people } = scene.chat
+    await pass(1_000)
+    people.own.value = { refusesUnknownUsers: true } as OwnProfile
+    finder.text = 'anna'
     finder.submit()
     await pass(20_000)
     scene.cluster.write('anna')

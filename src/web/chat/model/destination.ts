@@ -56,7 +56,7 @@ export function parsePath(address: string): Destination | undefined {
   }
 }
 
-/** Undefined for an invalid name and the user's own one. A room gets a key of the same form. */
+/** Undefined for an invalid name. A room gets a key of the same form. */
 export function sessionOf(uid: string, { kind, name }: Destination): string | undefined {
   try {
     if (kind === 'user') return p2pSession(uid, name)

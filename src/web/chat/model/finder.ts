@@ -8,9 +8,12 @@ import type { People } from './people/people.ts'
 import { PeopleSearch } from './people/people-search.ts'
 import type { Groups, NamedGroup } from './search/groups.ts'
 import { hasOperators } from './search/query.ts'
+import { inSections, sectionOf } from './sections.ts'
 
 /** The list shows this number of conversations, and as many more on each request. */
 const shownStep = 50
+/** In sections, it also shows this number of starred conversations and groups. */
+const namedMax = 500
 
 export type Folder = 'chats' | 'requests' | 'archived'
 
@@ -31,6 +34,11 @@ export class Finder {
   readonly name = computed(() => this.text.trim().normalize())
   /** The folder that is shown while the field is empty. A search covers all of them. */
   readonly folder = signal<Folder>('chats')
+  /** The user's choice, or the default for this team and window. */
+  readonly wantsSections = signal(false)
+  readonly hasSections = computed(
+    () => this.wantsSections.value && this.name.value === '' && this.folder.value === 'chats'
+  )
   readonly folders = computed(() => {
     const folders: Record<Folder, Conversation[]> = { chats: [], requests: [], archived: [] }
     for (const conversation of this.#list.items.value) {
@@ -42,20 +50,21 @@ export class Finder {
   })
   readonly found = computed(() => {
     const name = this.name.value
-    const listed = name === '' ? this.folders.value[this.folder.value] : this.#list.items.value
+    const all = name === '' ? this.folders.value[this.folder.value] : this.#list.items.value
+    const listed = this.hasSections.value ? inSections(all) : all
     const inDirectory = this.#search.found.value.map(({ uid }) => uid)
     const groups = this.#groupName.value === '' ? [] : this.#groups.matching(this.#groupName.value)
     return findConversations(listed, name, this.#uid, inDirectory, this.#people, groups)
   })
-  readonly shown = computed(() => this.found.value.conversations.slice(0, this.#shownCount.value))
+  readonly shown = computed(() => this.found.value.conversations.slice(0, this.#shownTo.value))
   readonly hasOlder = computed(
     () =>
-      this.found.value.conversations.length > this.#shownCount.value ||
+      this.found.value.conversations.length > this.#shownTo.value ||
       (this.name.value === '' && this.#list.hasMore.value)
   )
   /** Unread messages of the conversations that follow the shown ones. */
   readonly olderUnread = computed(() =>
-    unreadOf(this.found.value.conversations.slice(this.#shownCount.value))
+    unreadOf(this.found.value.conversations.slice(this.#shownTo.value))
   )
   /** True while a better match may be in the directory, or in conversations that are not loaded. */
   readonly isSearching = computed(() => {
@@ -83,6 +92,11 @@ export class Finder {
   readonly #text = signal('')
   readonly #isSubmitted = signal(false)
   readonly #shownCount = signal(shownStep)
+  readonly #shownTo = computed(() => {
+    const listed = this.hasSections.value ? this.found.value.conversations : []
+    const named = listed.filter(conversation => sectionOf(conversation) !== 'people')
+    return Math.min(named.length, namedMax) + this.#shownCount.value
+  })
 
   constructor(list: ConversationList, people: People, groups: Groups, uid: string) {
     this.#groups = groups
@@ -99,6 +113,11 @@ export class Finder {
 
   get isPartial(): boolean {
     return this.#search.isPartial.value
+  }
+
+  /** The directory has more people who match. */
+  get hasMorePeople(): boolean {
+    return this.#search.hasMore.value
   }
 
   get text(): string {
@@ -125,7 +144,7 @@ export class Finder {
 
   showOlder(): void {
     this.#shownCount.value += shownStep
-    if (this.#list.items.peek().length < this.#shownCount.peek()) void this.#list.loadMore()
+    if (this.#list.items.peek().length < this.#shownTo.peek()) void this.#list.loadMore()
   }
 }
 
@@ -151,25 +170,27 @@ export function findConversations(
 ): Found {
   if (name === '') return { conversations: listed, openGroups: [], newPeers: [], chosen: undefined }
   loadNames(listed.map(({ peer }) => peer))
-  const peers = new Set([uid, ...listed.map(({ peer }) => peer)])
+  const peers = new Set(listed.map(({ peer }) => peer))
   const matching = bestMatches(listed, namesOf, name)
   const others = listed.filter(
     conversation => inDirectory.includes(conversation.peer) && !matching.includes(conversation)
   )
   const conversations = [...matching, ...others]
   const mayBeUid =
-    name !== uid &&
     !hasOperators(name) &&
     !(name[0] === '#' && groups.length > 0) &&
     !people.own.value?.refusesUnknownUsers &&
     sessionOf(uid, { kind: 'user', name })
-  const newPeers = [...new Set([...inDirectory, ...(mayBeUid ? [name] : [])])].filter(
-    peer => !peers.has(peer)
-  )
+  // The user's own name leads to the notes, but another person with such a name comes first.
+  const isOwnName = inDirectory.includes(uid) || [uid, ...searchedNames(uid)].includes(name)
+  const candidates = [
+    ...inDirectory.filter(peer => peer !== uid),
+    ...(isOwnName ? [uid] : []),
+    ...(mayBeUid && !isOwnName ? [name] : [])
+  ]
+  const newPeers = [...new Set(candidates)].filter(peer => !peers.has(peer))
   // A handle is unique, so it comes before a conversation whose title only contains it.
-  const exact = inDirectory.find(
-    one => one !== uid && people.known(one)?.handle === name.replace(/^@/, '')
-  )
+  const exact = inDirectory.find(one => people.known(one)?.handle === name.replace(/^@/, ''))
   const [best] = conversations
   const isBestExact = best !== undefined && namesOf(best).includes(name)
   const own = new Set(listed.map(({ group }) => group?.name))

@@ -37,6 +37,8 @@ export interface Unreached {
   /** The uids of those among them who are not members. */
   readonly outsiders: readonly string[]
   readonly isOfEdit: boolean
+  /** Of the message. */
+  readonly text: string
 }
 
 /** A visible message, and the distance from its top to the bottom of the view. */
@@ -302,7 +304,7 @@ export class OpenConversation {
     if (names.length === 0) return
     const outsiders = [...new Set(names.flatMap(name => byName.get(name) ?? []))].filter(isOutsider)
     if (this.#isClosed) this.#notices.inform(t.notNotified(`@${names.join(', @')}`))
-    else this.unreached.value = { names, outsiders, isOfEdit: before !== '' }
+    else this.unreached.value = { names, outsiders, isOfEdit: before !== '', text }
   }
 
   /** Moves the text and the files of a failed message back into the composer. */
@@ -355,9 +357,10 @@ export class OpenConversation {
     if (!hasNewer && msgid === items.at(-1)?.msgid) this.live.trim()
   }
 
-  /** The msgid of the first unread message of the range. */
+  /** The msgid of the first unread message of the range. A visitor has none. */
   firstUnread(): number | undefined {
     const snapshot = this.snapshot.peek()
+    if (snapshot.group?.state === 'none') return undefined
     return firstOfOthers(snapshot, Math.max(this.#seenTo, snapshot.readTo))
   }
 

@@ -31,3 +31,13 @@ export function addressAt(text: string, index: number): Address | undefined {
   if (/^www$/i.test(shown)) return undefined
   return { text: shown, href: new URL(address).href }
 }
+
+/**
+ * The host to which an address leads, unless the address spells it. Letters of another script, a
+ * user name before an `@` and escapes can each make it look like another host.
+ */
+export function disguisedHost({ text, href }: Address): string | undefined {
+  const { hostname } = new URL(href)
+  const written = /^(?:https?:\/\/)?([^/\\?#]*)/i.exec(text)![1]!.replace(/:\d*$/, '')
+  return written.toLowerCase() === hostname ? undefined : hostname
+}

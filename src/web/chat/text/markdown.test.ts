@@ -103,6 +103,8 @@ describe('Markdown', () => {
     ['> a\nyes\n- b\n- c\nthanks', ['quote{a}', 'yes', '-{b|c}', 'thanks']],
     ['## A *b*\n- c\n---\n# D', ['h2{A em{b}}', '-{c}', 'rule', 'h1{D}']],
     ['x\n| a | b |\n|---|--:|\n| `c` | d\\|e |\ny', ['x', 'table{a,b|code{c},d|e}', 'y']],
+    ['https://p\u0430ypal.com/x', ['link{https://p\u0430ypal.com/x https://xn--pypal-4ve.com/x}']],
+    ['HTTPS://B.c:8080/\u0430', ['link{https://b.c:8080/%D0%B0}']],
     ['![a](https://b.c/x.png)', ['!link{a https://b.c/x.png}']]
   ])('formats %j', (text, expected) => {
     expect(parsed(text)).toEqual(expected)

@@ -4,7 +4,7 @@
  * grows with the length of the text. markdown-blocks.ts adds the other blocks (ADR 101).
  */
 import { codeAt, linesOf } from './code-blocks.ts'
-import { addressAt, addressStart, wordAt } from './links.ts'
+import { addressAt, addressStart, disguisedHost, wordAt } from './links.ts'
 
 type Style = 'strong' | 'em' | 's'
 
@@ -12,8 +12,9 @@ interface Link {
   readonly kind: 'link'
   readonly text: string
   readonly href: string
-  /** This and the address as it is written are set if the text is not the address. */
-  readonly host?: string
+  /** Set if the text does not show it. */
+  readonly host?: string | undefined
+  /** As it is written. Set if the text is not the address. */
   readonly address?: string
 }
 
@@ -214,7 +215,7 @@ export class Parser {
     if (closer && address.text.endsWith(closer)) {
       address = addressAt(address.text.slice(0, -closer.length), 0) ?? address
     }
-    return [{ kind: 'link', ...address }, address.text.length]
+    return [{ kind: 'link', ...address, host: disguisedHost(address) }, address.text.length]
   }
 }
 

@@ -26,6 +26,7 @@ import {
 import type { SectionProps } from './settings/section-props.ts'
 import { useShortcuts } from './shortcuts.tsx'
 import { Sidebar } from './sidebar/sidebar.tsx'
+import { chosenName } from './sign-in/arrival.ts'
 import { SignIn } from './sign-in/sign-in.tsx'
 import { SignOutQuestion } from './sign-out-question.tsx'
 
@@ -81,6 +82,7 @@ function Messenger({ account, chat }: SectionProps) {
     // The next look at the page tries again.
     import('../installed/alerts.ts').then(alerts => alerts.followTimeZone(chat)).catch(() => {})
   })
+  useLayoutEffect(() => void saveChosenName(chat), [chat])
   useShortcuts({ account, chat })
   const open = chat.open.value
   const thread = chat.thread.value
@@ -105,6 +107,12 @@ function Messenger({ account, chat }: SectionProps) {
       <Announcer chat={chat} />
     </div>
   )
+}
+
+async function saveChosenName({ uid, notices, people }: Chat): Promise<void> {
+  const chosen = chosenName.peek()
+  if (chosen?.uid === uid) await notices.attempt(() => people.updateOwn({ name: chosen.name }))
+  chosenName.value = undefined
 }
 
 function followAddress(chat: Chat): void {

@@ -35,6 +35,13 @@ export const isNarrow = matching('(max-width: 44rem)')
 /** Messages are lines, not bubbles. */
 export const isCompact = signal(localValues.get(preferenceKeys.layout) === 'compact')
 
+const storedList = localValues.get(preferenceKeys.list)
+
+/** The form of the list of conversations. `auto`: sections for a team in a wide window. */
+export const listChoice = signal<'auto' | 'sections' | 'recent'>(
+  storedList === 'sections' || storedList === 'recent' ? storedList : 'auto'
+)
+
 /**
  * Set while the address must not contain names, because the browser stores its history. The address
  * `#2` then stands for the path with that number.

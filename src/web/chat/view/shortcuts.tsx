@@ -27,7 +27,7 @@ function actionOf(event: KeyboardEvent, props: SectionProps): (() => void) | und
   const { key = '', altKey, shiftKey } = event
   const hasControl = event.ctrlKey || event.metaKey
   const step = { ArrowUp: -1, ArrowDown: 1 }[key]
-  if (altKey && !hasControl && step) return () => openNeighbour(props, step, shiftKey)
+  if (altKey && !hasControl && step) return () => openNeighbour(props.chat, step, shiftKey)
   if (key === 'Escape' && shiftKey && !altKey && !hasControl) return () => markAllRead(props.chat)
   if (altKey || !hasControl) return undefined
   if (key === ',') return () => showSettings(props)
@@ -37,7 +37,7 @@ function actionOf(event: KeyboardEvent, props: SectionProps): (() => void) | und
   return () => showView({ kind: 'search', words: '' })
 }
 
-export function markAllRead({ client, notices }: Chat): void {
+function markAllRead({ client, notices }: Chat): void {
   void notices.attempt(() => client.markAllRead(), t.list.allRead)
 }
 
@@ -60,8 +60,11 @@ function focusFinder(): void {
   returnToList()
 }
 
-/** The next conversation of the shown folder in this direction. After the last, the first. */
-function openNeighbour({ chat }: SectionProps, step: number, onlyUnread: boolean): void {
+/**
+ * The next conversation of the shown folder in this direction. After the last, the first. Unread
+ * ones that notify come before muted ones.
+ */
+export function openNeighbour(chat: Chat, step: number, onlyUnread: boolean): void {
   const shown = chat.finder.found.peek().conversations
   const listed = step > 0 ? shown : shown.toReversed()
   const open = chat.open.peek()
@@ -69,6 +72,8 @@ function openNeighbour({ chat }: SectionProps, step: number, onlyUnread: boolean
     ({ session }) => open?.kind === 'conversation' && session === open.live.session
   )
   const others = [...listed.slice(at + 1), ...listed.slice(0, Math.max(at, 0))]
-  const next = others.find(other => !onlyUnread || chat.countsOf(other).notified > 0)
+  const firstWith = (count: 'notified' | 'unread') =>
+    others.find(other => chat.countsOf(other)[count] > 0)
+  const next = onlyUnread ? (firstWith('notified') ?? firstWith('unread')) : others[0]
   if (next) goTo(placeOf(next))
 }

@@ -4,11 +4,17 @@ import type { OpenConversation } from '../model/open-conversation.ts'
 import { loadedMax } from '../model/people/names.ts'
 import { PeopleSearch } from '../model/people/people-search.ts'
 
+function useSearch(chat: Chat, text: string, limit?: number): PeopleSearch {
+  const [search] = useState(() => new PeopleSearch(chat.people, limit))
+  useEffect(() => search.find(text), [text])
+  return search
+}
+
 /** The uids of the other people in the directory who match `text`. */
 export function usePeopleSearch(chat: Chat, text: string): string[] {
-  const [search] = useState(() => new PeopleSearch(chat.people))
-  useEffect(() => search.find(text), [text])
-  return search.found.value.map(({ uid }) => uid).filter(uid => uid !== chat.uid)
+  return useSearch(chat, text)
+    .found.value.map(({ uid }) => uid)
+    .filter(uid => uid !== chat.uid)
 }
 
 const typingPauseMs = 150
@@ -16,14 +22,18 @@ const typingPauseMs = 150
 /**
  * The page knows the profiles of small groups. For a larger one this finds the profiles that match
  * a text, and adds their users to the list of members if that is incomplete.
+ * @param limit see `Directory.search`
+ * @returns whether further members may match
  */
 export function useMemberSearch(
   chat: Chat,
   open: OpenConversation | undefined,
-  text: string
-): void {
+  text: string,
+  limit?: number
+): boolean {
   const count = open?.snapshot.value.group?.memberCount ?? 0
-  const uids = usePeopleSearch(chat, count > loadedMax ? text : '')
+  const search = useSearch(chat, count > loadedMax ? text : '', limit)
+  const uids = search.found.value.map(({ uid }) => uid)
   const isNeeded = text !== '' && open?.lacksMembers.value
   useEffect(() => {
     if (!isNeeded) return undefined
@@ -34,4 +44,5 @@ export function useMemberSearch(
     }, typingPauseMs)
     return () => clearTimeout(timer)
   }, [isNeeded, text, uids.join()])
+  return search.hasMore.value
 }

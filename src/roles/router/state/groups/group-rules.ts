@@ -1,6 +1,6 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import type { GroupSettings } from '../../../../protocol/group-settings.ts'
-import { defaultGroupSettings } from '../../../../protocol/group-settings.ts'
+import { defaultGroupSettings, slowModeSeconds } from '../../../../protocol/group-settings.ts'
 import type { SettingsPatch } from '../../../../protocol/packets/group-layouts.ts'
 import {
   blankChange,
@@ -89,16 +89,6 @@ export function postRefusal(
   if (member.mutedUntilMs > wallMs) return 'MEMBER_MUTED'
   const isAllowed = info.settings.posting === 'members'
   return isAllowed || member.role !== 'member' ? undefined : 'GROUP_MUTED'
-}
-
-const slowModeSeconds: Record<GroupSettings['slowMode'], number> = {
-  off: 0,
-  '10s': 10,
-  '30s': 30,
-  '1m': 60,
-  '5m': 300,
-  '15m': 900,
-  '1h': 3_600
 }
 
 /** Whether slow mode refuses a message that a user sends. */

@@ -14,11 +14,16 @@ export class PeopleSearch {
   readonly isPending = signal(false)
   /** People of a set that is down may be missing. */
   readonly isPartial = signal(false)
+  /** The directory has further matches. */
+  readonly hasMore = signal(false)
   readonly #people: People
+  readonly #limit: number | undefined
   #text = ''
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  constructor(people: People) {
+  /** @param limit see `Directory.search` */
+  constructor(people: People, limit?: number) {
+    this.#limit = limit
     this.#people = people
   }
 
@@ -40,17 +45,22 @@ export class PeopleSearch {
       !text.includes(' ') && directory.resolve(text, { timeoutMs }),
       directory.profile(text),
       text.includes('@') && directory.profile(text.toLowerCase()),
-      own.peek()?.canSearch !== false && directory.search(text, { timeoutMs })
+      own.peek()?.canSearch !== false && directory.search(text, { timeoutMs, limit: this.#limit })
     ])
     if (text !== this.#text) return
     const found = answers.flatMap(answer => (answer.status === 'fulfilled' && answer.value) || [])
     const [, , , searched] = answers
-    const isPartial = searched.status === 'fulfilled' && searched.value && searched.value.isPartial
-    this.#show([...new Map(found.map(profile => [profile.uid, profile])).values()], isPartial)
+    const { isPartial, hasMore } = (searched.status === 'fulfilled' && searched.value) || {}
+    this.#show(
+      [...new Map(found.map(profile => [profile.uid, profile])).values()],
+      isPartial,
+      hasMore
+    )
   }
 
-  #show(found: readonly Profile[], isPartial = false): void {
+  #show(found: readonly Profile[], isPartial = false, hasMore = false): void {
     batch(() => {
+      this.hasMore.value = hasMore
       this.isPartial.value = isPartial
       for (const profile of found) this.#people.learn(profile)
       this.found.value = found

@@ -18,6 +18,7 @@ const storedMax = 200
 /** Less than that of the offline copy of the conversations, which needs the names. */
 const saveDelayMs = 200
 const storeKey = 'people'
+const teamKey = 'team'
 
 interface Person {
   /** Undefined while it is loaded; null without one, or if it could not be loaded. */
@@ -34,6 +35,8 @@ export class People {
   readonly directory: Directory
   /** Undefined until the entry point has answered. */
   readonly own = signal<OwnProfile | undefined>(undefined)
+  /** The users know each other. It is stored, so that the list has its form from the start. */
+  readonly isTeam = signal(false)
   readonly #store: DraftStore | undefined
   readonly #known = new Map<string, Person>()
   /** Users whose profile is requested again, because the request has failed. */
@@ -46,6 +49,7 @@ export class People {
   constructor(client: BasicClient, store?: DraftStore) {
     this.directory = new Directory(client)
     this.#store = store
+    this.isTeam.value = !!store?.draftOf(teamKey)
     for (const profile of storedProfiles(store)) this.#personOf(profile.uid).profile.value = profile
   }
 
@@ -147,6 +151,11 @@ export class People {
 
   #setOwn(own: OwnProfile): OwnProfile {
     this.own.value = own
+    const isTeam = own.teamName !== undefined || own.refusesUnknownUsers
+    if (isTeam !== this.isTeam.peek() && !this.#isStopped) {
+      this.#store?.saveDraft(teamKey, isTeam ? 'yes' : '')
+      this.isTeam.value = isTeam
+    }
     this.learn(own)
     return own
   }

@@ -21,7 +21,9 @@ export function parseQuery(text: string): { words: string } & Partial<Record<Ope
 
 /** Operators of other products. Searched as words, they would give misleading results. */
 export const unknownOperatorIn = (words: string): string | undefined =>
-  /(?<=\S\s+)-\p{L}\S*|(?<!\S)(?:has|is|during|with)[:：]\S+/iu.exec(words)?.[0]
+  /(?<=\S\s+)-\p{L}\S*|(?<!\S)(?:has|is|during|with)[:：]\S+/iu.exec(
+    words.replace(/["“„][^"“”]*["“”]/g, '""')
+  )?.[0]
 
 export const hasOperators = (text: string): boolean => text.search(operator) >= 0
 

@@ -53,13 +53,19 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
     isConnected: true,
     level: 0
   }
-  const columns = Math.ceil(Math.sqrt(participants.length))
+  const grid = useRef<HTMLUListElement>(null)
+  const isCompact = !isPhone && [own, ...participants].every(one => one.video === 'off')
+  const hasInset = participants.length === 1 && !isCompact
+  const tiles = participants.length + (call.isViewer || hasInset ? 0 : 1)
+  const columns = participants.some(({ video }) => video === 'screen')
+    ? Math.ceil(Math.sqrt(participants.length))
+    : columnsFor(tiles, grid.current)
   return (
     <section
       class="call"
       aria-label={texts.title}
       data-state={state}
-      data-compact={!isPhone && [own, ...participants].every(one => one.video === 'off')}
+      data-compact={isCompact}
       tabIndex={-1}
       ref={panel}
     >
@@ -69,7 +75,13 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
         {state === 'connected' && !call.isViewer && <time>{clockText(info!.durationMs)}</time>}
       </header>
       {!isOver && (
-        <ul class="call-grid" style={{ '--columns': columns || 1 }} hidden={isPhone}>
+        <ul
+          class="call-grid"
+          ref={grid}
+          style={{ '--columns': columns }}
+          data-tiles={tiles}
+          hidden={isPhone}
+        >
           {participants.map(participant => (
             <Tile
               key={participant.leg}
@@ -98,6 +110,17 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
       </footer>
     </section>
   )
+}
+
+/** The number of columns that gives the largest tiles of 4 to 3. The panel renders often enough. */
+function columnsFor(tiles: number, grid: HTMLElement | null): number {
+  const { clientWidth = 1, clientHeight = 1 } = grid ?? {}
+  const widthWith = (columns: number): number =>
+    Math.min(clientWidth / columns, ((4 / 3) * clientHeight) / Math.ceil(tiles / columns))
+  let best = 1
+  for (let columns = 2; columns <= tiles; columns++)
+    if (widthWith(columns) > widthWith(best)) best = columns
+  return best
 }
 
 function titleIn(chat: Chat, place: string): string {

@@ -15,6 +15,7 @@ import { shortcodes } from '../emoji/shortcodes.ts'
 import { SendIcon } from '../icons.tsx'
 import { hasKeyboard } from '../page-state.ts'
 import { useMemberSearch } from '../use-people-search.ts'
+import { FormatButtons, takeFormatKey } from './format-buttons.tsx'
 
 const maxCompletions = 6
 
@@ -40,6 +41,8 @@ interface ComposerProps {
   readonly onKeyDown?: (event: KeyboardEvent) => void
   /** A message with files needs no text. */
   readonly hasFiles?: boolean
+  /** The text stays in the field, because it would be refused now. */
+  readonly mustWait?: boolean
   /** Shown after the field. */
   readonly tools?: ComponentChildren
   /** Replaces the button that sends while there is nothing to send. */
@@ -67,12 +70,12 @@ export function Composer(props: ComposerProps) {
   const isEmpty = (): boolean => draft.message.value === '' && !props.hasFiles
   const send = (event: Event): void => {
     event.preventDefault()
-    if (!isEmpty() && draft.sizeBytes.value <= limitBytes) props.onSend()
+    if (!isEmpty() && !props.mustWait && draft.sizeBytes.value <= limitBytes) props.onSend()
     field.current!.value = draft.text
     field.current!.focus()
   }
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (completion.takeKey(event)) event.preventDefault()
+    if (completion.takeKey(event) || takeFormatKey(event)) event.preventDefault()
     else if (sendsOn(event, field.current!)) send(event)
     else props.onKeyDown?.(event)
   }
@@ -81,6 +84,7 @@ export function Composer(props: ComposerProps) {
       {completion.list}
       {props.children}
       <TooLong id={tooLongId} sizeBytes={draft.sizeBytes.value} limitBytes={limitBytes} />
+      {(hasKeyboard.matches || draft.text !== '') && <FormatButtons field={field} />}
       <EmojiButton store={props.chat.drafts} onPick={insert} />
       <textarea
         ref={field}
@@ -98,7 +102,9 @@ export function Composer(props: ComposerProps) {
         onBlur={completion.close}
       />
       {props.tools}
-      {(isEmpty() && props.idleAction) || <SendButton isDisabled={isEmpty() || isTooLong} />}
+      {(isEmpty() && props.idleAction) || (
+        <SendButton isDisabled={isEmpty() || isTooLong || !!props.mustWait} />
+      )}
     </form>
   )
 }

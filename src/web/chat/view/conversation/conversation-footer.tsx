@@ -17,6 +17,7 @@ import { Composer } from './composer.tsx'
 import { blockItem } from './conversation-menu.tsx'
 import type { ConversationProps } from './conversation-props.ts'
 import { type Obstacle, ObstacleNote } from './obstacle-note.tsx'
+import { useSlowMode } from './use-slow-mode.ts'
 
 const UploadList = lazy(async () => (await import('../files/upload-list.tsx')).UploadList)
 const DraftNotes = lazy(
@@ -25,6 +26,10 @@ const DraftNotes = lazy(
 )
 const KeptDraft = lazy(
   async () => (await import('../personal/draft-notes.tsx')).KeptDraft,
+  () => null
+)
+const SlowModeNote = lazy(
+  async () => (await import('../personal/draft-notes.tsx')).SlowModeNote,
   () => null
 )
 const Recorder = lazy(async () => (await import('../files/recorder.tsx')).Recorder)
@@ -93,29 +98,14 @@ function groupObstacle(open: OpenConversation): Obstacle | undefined {
 
 function Writing({ chat, open }: ConversationProps) {
   const { live, draft } = open
-  const { members, items, waitsForSet } = open.snapshot.value
+  const { group, members, waitsForSet } = open.snapshot.value
   const subject = open.subject.value
   const names = useMemo(
     () => members?.map(({ uid }) => uid).filter(uid => uid !== chat.uid),
     [members]
   )
-  const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.key === 'Escape' && subject) {
-      event.preventDefault()
-      // The same key closes lists and threads.
-      const isChanged = subject.action === 'edit' && draft.text !== subject.item.text
-      if (isChanged) confirmAction(t.composer.discardQuestion, () => open.endSubject())
-      else open.endSubject()
-    }
-    if (event.key !== 'ArrowUp' || draft.text !== '' || subject) return
-    const newest = items.findLast(
-      (item): item is MessageItem => item.kind === 'message' && item.own
-    )
-    if (newest?.msgid === undefined || placeholderOf(newest) || !isChangeable(chat, newest)) return
-    event.preventDefault()
-    open.beginEdit(newest)
-  }
   const { uploads, notices } = chat
+  const waitMs = useSlowMode({ chat, open })
   const [isRecording, setRecording] = useState(false)
   const takesFiles = uploads.limits.value?.enabled !== false && subject?.action !== 'edit'
   const hasUploads = uploads.attachedTo(open.key).length + uploads.waitingIn(open.key).length > 0
@@ -124,8 +114,11 @@ function Writing({ chat, open }: ConversationProps) {
   return (
     <Composer
       hasFiles={open.hasFiles}
+      mustWait={!!waitMs}
       tools={takesFiles && <Attach onFiles={attach} />}
-      idleAction={takesFiles && canRecord && <RecordButton onClick={() => setRecording(true)} />}
+      idleAction={
+        takesFiles && canRecord && !waitMs && <RecordButton onClick={() => setRecording(true)} />
+      }
       chat={chat}
       title={live.root ? t.composer.threadOf(open.title.value) : open.title.value}
       draft={draft}
@@ -137,12 +130,15 @@ function Writing({ chat, open }: ConversationProps) {
       subject={subject}
       onSend={() => open.sendDraft()}
       onInput={() => live.setTyping(subject?.action !== 'edit' && draft.message.value !== '')}
-      onKeyDown={onKeyDown}
+      onKeyDown={event => onComposerKey(event, { chat, open })}
     >
       {waitsForSet && (
         <p class="subject" role="status">
           {t.composer.waitsForSet}
         </p>
+      )}
+      {waitMs !== undefined && (
+        <SlowModeNote pause={t.groupChoices.slowMode.values[group!.slowMode]} waitMs={waitMs} />
       )}
       <Subject chat={chat} open={open} />
       {!!(live.root || open.unreached.value || (live.group && draft.text.includes('@'))) && (
@@ -151,6 +147,26 @@ function Writing({ chat, open }: ConversationProps) {
       {hasUploads && <UploadList uploads={uploads} open={open} />}
     </Composer>
   )
+}
+
+/** Escape ends a reply or an edit, and the up arrow in an empty field edits the last message. */
+function onComposerKey(event: KeyboardEvent, { chat, open }: ConversationProps): void {
+  const { draft } = open
+  const subject = open.subject.peek()
+  if (event.key === 'Escape' && subject) {
+    event.preventDefault()
+    // The same key closes lists and threads.
+    const isChanged = subject.action === 'edit' && draft.text !== subject.item.text
+    if (isChanged) confirmAction(t.composer.discardQuestion, () => open.endSubject())
+    else open.endSubject()
+  }
+  if (event.key !== 'ArrowUp' || draft.text !== '' || subject) return
+  const newest = open.snapshot
+    .peek()
+    .items.findLast((item): item is MessageItem => item.kind === 'message' && item.own)
+  if (newest?.msgid === undefined || placeholderOf(newest) || !isChangeable(chat, newest)) return
+  event.preventDefault()
+  open.beginEdit(newest)
 }
 
 function RecordButton({ onClick }: { readonly onClick: () => void }) {

@@ -41,7 +41,7 @@ export function showConversationMenu(event: MouseEvent, chat: Chat, target: Targ
   const entries = [
     profile,
     ...(isListed ? settingsOf(chat, target) : []),
-    !!peer && blockItem(chat, peer)
+    !!peer && peer !== chat.uid && blockItem(chat, peer)
   ]
   if (entries.some(Boolean)) showMenu(event, t.conversationMenu.title, entries)
 }
@@ -74,7 +74,9 @@ function settingsOf(chat: Chat, { session, settings }: Target): MenuEntries {
       run: () => showOverlay(<LevelDialog chat={chat} session={session} />)
     },
     {
-      label: pinned ? texts.unpin : texts.pin,
+      label: chat.finder.wantsSections.peek()
+        ? texts[pinned ? 'unstar' : 'star']
+        : texts[pinned ? 'unpin' : 'pin'],
       icon: icons.PinIcon,
       run: () => update({ pinned: !pinned })
     },

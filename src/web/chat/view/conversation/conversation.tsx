@@ -65,7 +65,8 @@ function ConversationHeader({ chat, open }: ConversationProps) {
   const members = group?.memberCount ? t.group.memberCount(group.memberCount) : ''
   const typingText = peer ? t.conversation.typing : `${typists}…`
   const facts = peer ? [online && t.conversation.online, profileOf(peer)?.status] : [members]
-  const status = isTyping ? typingText : facts.filter(Boolean).join(' · ')
+  const about = peer === chat.uid ? t.list.notes : facts.filter(Boolean).join(' · ')
+  const status = isTyping ? typingText : about
   const lastCall = open.snapshot.value.items.findLast(
     item => item.kind === 'message' && callStepOf(item)
   )

@@ -169,11 +169,11 @@ function Start({ chat, open }: ConversationProps) {
   return (
     <li class="start-of-conversation">
       <span class="pair">
-        {peer && <Avatar name={chat.uid} />}
+        {peer && peer !== chat.uid && <Avatar name={chat.uid} />}
         <Avatar name={peer ?? open.title.value} kind={peer ? 'user' : 'group'} />
       </span>
       {peer ? (
-        <p>{t.conversation.beginning(labelOf(peer))}</p>
+        <p>{peer === chat.uid ? t.conversation.notes : t.conversation.beginning(labelOf(peer))}</p>
       ) : (
         <p dir="auto">{group?.description || <b>{open.title.value}</b>}</p>
       )}

@@ -37,7 +37,9 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     if (newest) open.markSeen(Number(newest.dataset.msgid))
   }
   const onScroll = (): void => {
-    const { scrollTop, scrollHeight, clientHeight } = scroller.current!
+    // The browser delivers the event with the next frame, when the view may have ended.
+    if (!scroller.current) return
+    const { scrollTop, scrollHeight, clientHeight } = scroller.current
     const { hasNewer, error } = open.snapshot.peek()
     atEnd.value = -scrollTop < atEndPx && !hasNewer
     if (!error) {

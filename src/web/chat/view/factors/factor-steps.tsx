@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
 import { useEffect, useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
-import { type BegunSignIn, type FactorState, SecondFactor } from 'ringset/client'
+import { type BegunSignIn, type FactorState, type RingsetError, SecondFactor } from 'ringset/client'
 import { encode } from 'uqr'
 import type { FactorTexts } from '../../language/factor-texts.ts'
 import './factors.css'
@@ -39,19 +39,28 @@ export function FactorSteps({
   const addsApp = useSignal(false)
   const problem = useSignal('')
   const isBusy = useSignal(false)
+  // After a lost answer, the next click continues with these, and uses no further code.
+  const proved = useRef<FactorState | undefined>(undefined)
+  const signIn = useRef<BegunSignIn | undefined>(undefined)
   const run = async (call: () => Promise<FactorState>): Promise<void> => {
     if (isBusy.value) return
     isBusy.value = true
     problem.value = ''
     try {
-      const next = await call()
+      const next = proved.current ?? (await calls.recover()) ?? (await call())
       const isProved = !next.needsProof && next.factors.length > 0
-      if (onSignIn && isProved && next.recoveryCodes.length === 0)
-        await onSignIn(await calls.finish())
-      else shown.value = next
+      if (onSignIn && isProved && next.recoveryCodes.length === 0) {
+        proved.current = next
+        signIn.current ??= await calls.finish()
+        await onSignIn(signIn.current)
+      } else shown.value = next
       addsApp.value = false
     } catch (error) {
-      const known = texts.errors[(error as { code: keyof FactorTexts['errors'] }).code]
+      const { code, facts } = error as RingsetError
+      const known =
+        facts?.reason === 'clock'
+          ? texts.wrongClock
+          : texts.errors[code as keyof FactorTexts['errors']]
       problem.value = error instanceof DOMException ? texts.noPasskey : (known ?? explain(error))
     }
     isBusy.value = false
@@ -100,6 +109,9 @@ function Proof({ calls, state, texts, run }: StepProps) {
       <p>{texts.prove}</p>
       {state.passkeyRequest && hasPasskeys() && (
         <Action text={texts.usePasskey} onClick={() => run(provePasskey)} />
+      )}
+      {!state.passkeyRequest && !!state.passkeyOrigins?.length && (
+        <p>{texts.otherAddress(state.passkeyOrigins.join(', '))}</p>
       )}
       <CodeForm
         label={hasApp(state) ? texts.anyCode : texts.recoveryCode}

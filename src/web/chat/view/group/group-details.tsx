@@ -24,6 +24,8 @@ import { AddPeopleDialog, GroupSettingsDialog } from './group-forms.tsx'
 const shownStep = 50
 /** A longer list has a field to find a member. */
 const unsearchedMax = 10
+/** The most that the directory returns for one search. */
+const searchedMax = 100
 const hourMs = 3_600_000
 
 interface PartProps {
@@ -126,7 +128,7 @@ function Members({ open, ...parts }: PartProps & ConversationProps) {
   const shownCount = useSignal(shownStep)
   const name = typed.value.trim()
   if (name !== '') loadNames(members.map(({ uid }) => uid))
-  useMemberSearch(parts.chat, open, name)
+  const hasMore = useMemberSearch(parts.chat, open, name, searchedMax)
   const found = name === '' ? members : bestMatches(members, ({ uid }) => searchedNames(uid), name)
   return (
     <section aria-label={t.group.members}>
@@ -166,6 +168,7 @@ function Members({ open, ...parts }: PartProps & ConversationProps) {
           )
         })}
       </ul>
+      {hasMore && found.length <= shownCount.value && <p class="hint">{t.directory.moreMatch}</p>}
       {found.length > shownCount.value && (
         <button
           type="button"

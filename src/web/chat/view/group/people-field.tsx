@@ -56,7 +56,7 @@ export function PeopleField({ chat, label, except = [], required = false }: Peop
   const taken = new Set(['', ...except])
   const suggested = [...new Set(found)]
     .filter(uid => !taken.has(uid))
-    .slice(0, maxSuggestions + chosen.length)
+    .slice(0, maxSuggestions + chosen.length + 1)
     .filter(uid => !chosen.includes(entryOf(uid)))
   const choose = (uid: string): void => {
     text.value = `${[...chosen, entryOf(uid)].join(', ')}, `
@@ -93,6 +93,9 @@ export function PeopleField({ chat, label, except = [], required = false }: Peop
           </button>
         ))}
       </div>
+      {typed !== '' && suggested.length > maxSuggestions && (
+        <p class="hint">{t.directory.moreMatch}</p>
+      )}
     </div>
   )
 }

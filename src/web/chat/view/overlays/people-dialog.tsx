@@ -5,6 +5,7 @@ import type { Chat } from '../../model/chat.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { addressOf, goTo } from '../page-state.ts'
 import { Dialog, useOverlay } from './overlay.tsx'
+import { usePresence } from './use-presence.ts'
 
 interface Listed {
   readonly profiles: readonly Profile[]
@@ -35,6 +36,8 @@ export function PeopleDialog({ chat }: { readonly chat: Chat }) {
     setLoading(false)
   }
   useEffect(() => void load(), [])
+  // The newest page first, because the number of watched users is limited.
+  usePresence(chat, listed?.profiles.map(({ uid }) => uid).reverse() ?? [])
   const isComplete = listed !== undefined && listed.next === undefined
   const open = (event: Event, name: string): void => {
     event.preventDefault()
@@ -51,8 +54,11 @@ export function PeopleDialog({ chat }: { readonly chat: Chat }) {
               href={addressOf({ kind: 'user', name: uid })}
               onClick={event => open(event, uid)}
             >
-              <Avatar name={uid} />
+              <Avatar name={uid} online={chat.isOnline(uid)} />
               <Name uid={uid} />
+              {chat.isOnline(uid) && (
+                <span class="for-screen-readers">{t.conversation.online}</span>
+              )}
             </a>
           </li>
         ))}

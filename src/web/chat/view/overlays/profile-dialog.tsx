@@ -5,6 +5,7 @@ import { Avatar } from '../avatar.tsx'
 import { goTo } from '../page-state.ts'
 import { showView } from '../sidebar/shown-view.ts'
 import { Dialog, useOverlay } from './overlay.tsx'
+import { usePresence } from './use-presence.ts'
 import './profile-dialog.css'
 
 interface ProfileProps {
@@ -15,6 +16,7 @@ export function ProfileDialog({ uid }: ProfileProps) {
   const { chat, close } = useOverlay()
   const texts = findTexts()
   const profile = profileOf(uid)
+  usePresence(chat, [uid])
   const isOnline = chat.isOnline(uid)
   const facts = [
     profile && `@${profile.handle}`,
@@ -42,15 +44,13 @@ export function ProfileDialog({ uid }: ProfileProps) {
         >
           {texts.messagesOf}
         </button>
-        {uid !== chat.uid && (
-          <button
-            type="button"
-            class="primary"
-            onClick={closeAnd(() => goTo({ kind: 'user', name: uid }))}
-          >
-            {texts.write}
-          </button>
-        )}
+        <button
+          type="button"
+          class="primary"
+          onClick={closeAnd(() => goTo({ kind: 'user', name: uid }))}
+        >
+          {uid === chat.uid ? t.list.notes : texts.write}
+        </button>
       </div>
     </Dialog>
   )

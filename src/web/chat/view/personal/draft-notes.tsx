@@ -1,11 +1,15 @@
+import { Files, type MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
-import { nameOf, namesOfAll } from '../../model/people/names.ts'
+import type { Chat } from '../../model/chat.ts'
+import type { OpenConversation, Unreached } from '../../model/open-conversation.ts'
+import { mentionOf, nameOf, namesOfAll } from '../../model/people/names.ts'
+import { clockText } from '../../text/call-text.ts'
 import { isolated, namesText } from '../../text/event-text.ts'
 import { copyText } from '../clipboard.ts'
 import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { IconButton } from '../icon-button.tsx'
-import { CloseIcon } from '../icons.tsx'
+import { ClockIcon, CloseIcon } from '../icons.tsx'
 import './personal.css'
 
 const obstacleOf = ({ live, broadcast }: ConversationProps['open']) =>
@@ -60,7 +64,9 @@ function UnreachedNote({ chat, open }: ConversationProps) {
     open.unreached.value = undefined
   }
   const add = async (): Promise<void> => {
-    if (await chat.notices.attempt(() => open.live.group!.add(outsiders))) close()
+    close()
+    const isDone = await chat.notices.attempt(() => addAndNotify(chat, open, unreached))
+    if (!isDone) open.unreached.value ??= unreached
   }
   return (
     <div class="subject unreached">
@@ -68,7 +74,7 @@ function UnreachedNote({ chat, open }: ConversationProps) {
         {t.notNotified(`@${names.join(', @')}`)}
         {reason && ` · ${reason}`}
         {outsiders.length > 0 && ` · ${texts.outside(people, outsiders.length)}`}
-        {outsiders.length > 0 && !mayAdd && ` ${texts.adminAdds}`}
+        {outsiders.length > 0 && ` ${mayAdd ? texts.repeats : texts.adminAdds}`}
       </p>
       {outsiders.length > 0 && mayAdd && (
         <button type="button" class="text-button" onClick={add}>
@@ -77,6 +83,46 @@ function UnreachedNote({ chat, open }: ConversationProps) {
       )}
       <IconButton icon={CloseIcon} label={t.common.close} onClick={close} />
     </div>
+  )
+}
+
+/**
+ * A message from before a join is no mention of the new member, who may not even read it. So it is
+ * sent again, and mentions only the added people (ADR 278).
+ */
+async function addAndNotify(
+  { client }: Chat,
+  { live }: OpenConversation,
+  { outsiders, text }: Unreached
+): Promise<void> {
+  const item = live.snapshot.items.findLast(
+    (item): item is MessageItem => item.kind === 'message' && item.own && item.text === text
+  )
+  await live.group!.add(outsiders)
+  const { files: attached } = item?.content ?? {}
+  const files = attached && (await new Files(client).copy(live.session, attached, live.session))
+  // A message that was deleted or changed meanwhile is not repeated.
+  const repeated = item ? text : outsiders.map(uid => `@${mentionOf(uid)}`).join(' ')
+  // The item of the message shows a later failure.
+  live.send({ text: repeated, files, mentions: [...outsiders] }).catch(() => {})
+}
+
+/** In slow mode: its pause, or the time until the user may send again. */
+export function SlowModeNote({
+  pause,
+  waitMs
+}: {
+  readonly pause: string
+  readonly waitMs: number
+}) {
+  const texts = personalTexts()
+  return (
+    <p class="subject draft-note" role="timer">
+      <ClockIcon />
+      {waitMs > 0
+        ? texts.slowWait(clockText(Math.ceil(waitMs / 1_000) * 1_000))
+        : texts.slowMode(pause)}
+    </p>
   )
 }
 

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { type NotifyLevel, notifyLevels } from 'ringset/client'
+import { levelInForce, type NotifyLevel, notifyLevels } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
 import type { Chat } from '../../model/chat.ts'
@@ -44,7 +44,7 @@ export function LevelDialog({ chat, session }: { readonly chat: Chat; readonly s
   const { group, settings } = chat.conversations.of(session) ?? {}
   const [notify, setNotify] = useState(settings?.notify ?? 'default')
   const [ofUser] = useUserLevel(chat)
-  const inherited = ofUser && texts.levels[ofUser === 'mentions' && !group ? 'all' : ofUser]
+  const inherited = ofUser && levelInForce('default', ofUser, !!group, group?.memberCount)
   return (
     <FormDialog
       title={t.conversationMenu.notifications}
@@ -54,12 +54,13 @@ export function LevelDialog({ chat, session }: { readonly chat: Chat; readonly s
       <Choices
         legend={texts.notifyOf}
         choices={[
-          ['default', texts.defaultLevel(inherited ?? '…')],
+          ['default', texts.defaultLevel(inherited ? texts.levels[inherited] : '…')],
           ...notifyLevels.map(level => [level, texts.levels[level]] as const)
         ]}
         value={notify}
         onChange={setNotify}
       />
+      {ofUser === 'all' && inherited === 'mentions' && <p class="hint">{texts.largeGroup}</p>}
       <p class="hint">{texts.levelHint}</p>
     </FormDialog>
   )

@@ -4,7 +4,7 @@ import { isLanguage, type Language, languages, loadLanguage, t } from '../../lan
 import { localValues, preferenceKeys } from '../../model/browser-storage.ts'
 import { PageError } from '../../model/explanation.ts'
 import { ChoiceField } from '../overlays/fields.tsx'
-import { isCompact } from '../page-state.ts'
+import { isCompact, listChoice } from '../page-state.ts'
 import type { SectionProps } from './section-props.ts'
 
 const storedLanguage = localValues.get(preferenceKeys.language)
@@ -55,6 +55,16 @@ export function Appearance({ account, chat }: SectionProps) {
         choices={dialogTexts().appearance.layouts}
         value={isCompact.value ? 'compact' : 'bubbles'}
         onChange={setLayout}
+      />
+      <ChoiceField
+        label={dialogTexts().appearance.list}
+        name="list"
+        choices={dialogTexts().appearance.lists}
+        value={listChoice.value}
+        onChange={choice => {
+          listChoice.value = choice
+          store(preferenceKeys.list, choice)
+        }}
       />
       <ChoiceField
         label={dialogTexts().appearance.language}

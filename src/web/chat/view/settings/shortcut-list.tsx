@@ -15,6 +15,7 @@ const keys: Record<
   search: [control, 'Shift', 'F'],
   edit: ['↑'],
   newLine: ['Shift', 'Enter'],
+  styles: [control, 'B I E'],
   cancel: ['Esc'],
   readAll: ['Shift', 'Esc'],
   settings: [control, ','],

@@ -21,7 +21,12 @@ interface ConversationItemProps {
   readonly conversation: Conversation
 }
 
-export function ConversationItem({ chat, conversation }: ConversationItemProps) {
+/** @param isLine one line, without the time and the last message */
+export function ConversationItem({
+  chat,
+  conversation,
+  isLine
+}: ConversationItemProps & { readonly isLine?: boolean }) {
   const { session, peer, atMs, settings } = conversation
   const open = chat.open.value
   const isOpen = open?.kind === 'conversation' && open.live.session === session
@@ -37,11 +42,29 @@ export function ConversationItem({ chat, conversation }: ConversationItemProps) 
   const requests = chat.joinRequests.of(conversation)
   const place = placeOf(conversation)
   const title = titleOf(conversation)
+  const badges = (
+    <>
+      {requests > 0 && (
+        <span
+          class="badge"
+          role="img"
+          title={t.group.requestCount(requests)}
+          aria-label={t.group.requestCount(requests)}
+        >
+          <PeopleIcon />
+        </span>
+      )}
+      <Badges chat={chat} conversation={conversation} />
+    </>
+  )
+  const isUnread = conversation.unread > 0 || settings.markedUnread
   return (
     <li ref={item}>
       <a
-        class="conversation-item"
+        class={isLine ? 'conversation-item one-line' : 'conversation-item'}
+        data-unread={isUnread && conversation.notify === 'all'}
         href={addressOf(place)}
+        title={isLine ? title : undefined}
         aria-current={isOpen ? 'page' : undefined}
         onContextMenu={event =>
           showConversationMenu(event, chat, { ...conversation, isListed: true })
@@ -50,11 +73,11 @@ export function ConversationItem({ chat, conversation }: ConversationItemProps) 
         <Avatar name={peer || title} kind={place.kind} online={chat.isOnline(peer)} />
         <span class="line">
           <span class="name" dir="auto">
-            {peer ? <Name uid={peer} /> : title}
+            {peer === chat.uid ? t.list.notes : peer ? <Name uid={peer} /> : title}
           </span>
           {chat.isOnline(peer) && <span class="for-screen-readers">{t.conversation.online}</span>}
-          {mark && !showsMark && (
-            <span class="mark" role="img" aria-label={t.list.draft}>
+          {mark && (isLine || !showsMark) && (
+            <span class={`mark ${mark.kind}`} role="img" aria-label={t.list[mark.kind]}>
               <EditIcon />
             </span>
           )}
@@ -63,31 +86,23 @@ export function ConversationItem({ chat, conversation }: ConversationItemProps) 
               <MutedIcon />
             </span>
           )}
-          {settings.pinned && (
+          {settings.pinned && !isLine && (
             <span class="mark" role="img" aria-label={t.list.pinned}>
               <PinIcon />
             </span>
           )}
-          {atMs > 0 && <time>{agoText(atMs, Date.now())}</time>}
+          {isLine ? badges : atMs > 0 && <time>{agoText(atMs, Date.now())}</time>}
         </span>
-        <span class="line">
-          {mark && showsMark ? (
-            <DraftPreview {...mark} />
-          ) : (
-            <Preview chat={chat} conversation={conversation} />
-          )}
-          {requests > 0 && (
-            <span
-              class="badge"
-              role="img"
-              title={t.group.requestCount(requests)}
-              aria-label={t.group.requestCount(requests)}
-            >
-              <PeopleIcon />
-            </span>
-          )}
-          <Badges chat={chat} conversation={conversation} />
-        </span>
+        {!isLine && (
+          <span class="line">
+            {mark && showsMark ? (
+              <DraftPreview {...mark} />
+            ) : (
+              <Preview chat={chat} conversation={conversation} />
+            )}
+            {badges}
+          </span>
+        )}
       </a>
     </li>
   )

@@ -6,7 +6,7 @@ import type { Chat } from '../../model/chat.ts'
 import { unreadOf } from '../../model/conversation-list.ts'
 import type { Destination } from '../../model/destination.ts'
 import type { Folder } from '../../model/finder.ts'
-import { labelOf, nameOf, searchedNames, teamName } from '../../model/people/names.ts'
+import { labelOf, nameOf, teamName } from '../../model/people/names.ts'
 import type { NamedGroup } from '../../model/search/groups.ts'
 import { hasOperators } from '../../model/search/query.ts'
 import { isolated } from '../../text/event-text.ts'
@@ -17,6 +17,8 @@ import {
   ArchiveIcon,
   BackIcon,
   CheckIcon,
+  DownIcon,
+  EditIcon,
   MessageIcon,
   PeopleIcon,
   PlusIcon,
@@ -27,7 +29,7 @@ import {
 } from '../icons.tsx'
 import { lazyDialog } from '../lazy.tsx'
 import { showMenu } from '../overlays/menu.tsx'
-import { showOverlay } from '../overlays/overlay.tsx'
+import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
 import {
   addressOf,
   goTo,
@@ -38,9 +40,10 @@ import {
 } from '../page-state.ts'
 import type { SectionProps } from '../settings/section-props.ts'
 import { showSettings } from '../settings/settings.tsx'
-import { markAllRead } from '../shortcuts.tsx'
+import { openNeighbour } from '../shortcuts.tsx'
 import { FirstSteps, newGroupStep, teamSteps } from '../team/first-steps.tsx'
 import { ConversationItem, DraftItem, RoomItem } from './conversation-item.tsx'
+import { Sections, useSections } from './sections.tsx'
 import { closeView, showView, sideView } from './shown-view.ts'
 import { SideView } from './side-view.tsx'
 
@@ -55,8 +58,12 @@ export function Sidebar({ account, chat }: SectionProps) {
   const { uid } = chat
   const isSearch = sideView.value?.kind === 'search'
   const showsView = isSearch || (sideView.value !== undefined && chat.finder.name.value === '')
+  const hasSections = useSections(chat)
   return (
-    <section class="sidebar" role={isNarrow.value ? 'main' : 'complementary'}>
+    <section
+      class={hasSections ? 'sidebar dense' : 'sidebar'}
+      role={isNarrow.value ? 'main' : 'complementary'}
+    >
       <header>
         <Rings />
         <h1 dir="auto" title={teamName()}>
@@ -88,7 +95,7 @@ export function Sidebar({ account, chat }: SectionProps) {
       </header>
       <FinderField chat={chat} isHidden={isSearch} />
       {!isSearch && <OwnLists chat={chat} />}
-      {!showsView && <Conversations chat={chat} />}
+      {!showsView && <Conversations account={account} chat={chat} />}
       <SideView chat={chat} isHidden={!showsView} />
       <FirstSteps chat={chat} />
       <footer>
@@ -122,7 +129,31 @@ function OwnLists({ chat }: { readonly chat: Chat }) {
           {kind === 'threads' && unread > 0 && <span class="badge">{unread}</span>}
         </button>
       ))}
+      <UnreadActions chat={chat} />
     </p>
+  )
+}
+
+/** Their room is reserved, so that nothing moves when they appear. */
+function UnreadActions({ chat }: { readonly chat: Chat }) {
+  const hasUnread =
+    chat.threads.value.some(({ unread }) => unread > 0) ||
+    chat.conversations.items.value.some(
+      ({ unread, settings, isRequest }) => !isRequest && (unread > 0 || settings.markedUnread)
+    )
+  return (
+    <span class="unread-actions" data-shown={hasUnread}>
+      <IconButton
+        icon={DownIcon}
+        label={t.list.nextUnread}
+        onClick={() => openNeighbour(chat, 1, true)}
+      />
+      <IconButton
+        icon={CheckIcon}
+        label={t.list.markAllRead}
+        onClick={() => confirmAction(t.list.readAllQuestion, () => chat.client.markAllRead())}
+      />
+    </span>
   )
 }
 
@@ -132,9 +163,11 @@ const arrowSteps: Record<string, number> = { ArrowUp: -1, ArrowDown: 1 }
 function moveFocus(event: KeyboardEvent): void {
   const step = arrowSteps[event.key]
   if (step === undefined) return
-  event.preventDefault()
   const stops = [...document.querySelectorAll<HTMLElement>('.finder input, .sidebar nav a')]
-  stops[stops.indexOf(event.target as HTMLElement) + step]?.focus()
+  const at = stops.indexOf(event.target as HTMLElement)
+  if (at < 0) return
+  event.preventDefault()
+  stops[at + step]?.focus()
 }
 
 function openFound({ finder }: Chat, place: Destination): void {
@@ -176,6 +209,11 @@ function showNewMenu(event: MouseEvent, chat: Chat): void {
       label: t.groupForms.open.room.title,
       icon: RoomIcon,
       run: () => showOverlay(<OpenPlaceDialog chat={chat} kind="room" />)
+    },
+    {
+      label: t.list.notes,
+      icon: EditIcon,
+      run: () => goTo({ kind: 'user', name: chat.uid })
     },
     ...teamSteps(chat),
     ...(hasTeamName(chat) ? [switchUser()] : [])
@@ -234,7 +272,7 @@ function FinderField({ chat, isHidden }: { readonly chat: Chat; readonly isHidde
   )
 }
 
-function Conversations({ chat }: { readonly chat: Chat }) {
+function Conversations({ account, chat }: SectionProps) {
   const { finder } = chat
   const name = finder.name.value
   const olderUnread = finder.olderUnread.value
@@ -242,25 +280,31 @@ function Conversations({ chat }: { readonly chat: Chat }) {
   // As one text, so that typing does not render the list again.
   const keys = useComputed(() => chat.draftSessions().join('\n')).value
   const drafted = isMainList && keys !== '' ? keys.split('\n') : []
+  const others = [
+    ...(isMainList ? chat.rooms.value : []).map(open => (
+      <RoomItem key={`room ${open.room.name}`} chat={chat} open={open} />
+    )),
+    ...drafted.map(key => <DraftItem key={`draft ${key}`} chat={chat} placeKey={key} />)
+  ]
   return (
-    <nav aria-label={t.list.title}>
+    <nav aria-label={t.list.title} onKeyDown={moveFocus}>
       {name === '' && <Folders chat={chat} />}
-      <ul class={name === '' ? undefined : 'found'} onKeyDown={moveFocus}>
-        {isMainList &&
-          chat.rooms.value.map(open => <RoomItem key={open.room.name} chat={chat} open={open} />)}
-        {drafted.map(key => (
-          <DraftItem key={key} chat={chat} placeKey={key} />
-        ))}
-        {finder.shown.value.map(conversation => (
-          <ConversationItem key={conversation.session} chat={chat} conversation={conversation} />
-        ))}
-        {finder.found.value.openGroups.map(group => (
-          <OpenGroupItem key={group.name} chat={chat} group={group} />
-        ))}
-        {finder.found.value.newPeers.map(uid => (
-          <NewConversation key={uid} chat={chat} uid={uid} />
-        ))}
-      </ul>
+      {finder.hasSections.value ? (
+        <Sections account={account} chat={chat} others={others} />
+      ) : (
+        <ul class={name === '' ? undefined : 'found'}>
+          {others}
+          {finder.shown.value.map(conversation => (
+            <ConversationItem key={conversation.session} chat={chat} conversation={conversation} />
+          ))}
+          {finder.found.value.openGroups.map(group => (
+            <OpenGroupItem key={group.name} chat={chat} group={group} />
+          ))}
+          {finder.found.value.newPeers.map(uid => (
+            <NewConversation key={uid} chat={chat} uid={uid} />
+          ))}
+        </ul>
+      )}
       {name !== '' && (
         <button type="button" class="text-button" onClick={() => findInMessages(chat)}>
           {t.list.findInMessages}
@@ -272,24 +316,7 @@ function Conversations({ chat }: { readonly chat: Chat }) {
         </button>
       )}
       <Hint chat={chat} />
-      {isMainList && <MarkAllRead chat={chat} />}
     </nav>
-  )
-}
-
-/** It stays at the bottom of the list, so that no conversation moves when it appears. */
-function MarkAllRead({ chat }: { readonly chat: Chat }) {
-  const hasUnread =
-    chat.threads.value.some(({ unread }) => unread > 0) ||
-    chat.conversations.items.value.some(
-      ({ unread, settings, isRequest }) => !isRequest && (unread > 0 || settings.markedUnread)
-    )
-  if (!hasUnread) return null
-  return (
-    <button type="button" class="secondary read-all" onClick={() => markAllRead(chat)}>
-      <CheckIcon />
-      {t.list.markAllRead}
-    </button>
   )
 }
 
@@ -297,7 +324,8 @@ function NewConversation({ chat, uid }: { readonly chat: Chat; readonly uid: str
   const place: Destination = { kind: 'user', name: uid }
   // The typed name, which may be a uid without a profile.
   const isTyped = !chat.people.known(uid)
-  const label = t.common.writeTo(isTyped ? isolated(uid) : labelOf(uid))
+  const label =
+    uid === chat.uid ? t.list.notes : t.common.writeTo(isTyped ? isolated(uid) : labelOf(uid))
   return (
     <li>
       <a
@@ -307,7 +335,7 @@ function NewConversation({ chat, uid }: { readonly chat: Chat; readonly uid: str
         onClick={() => openFound(chat, place)}
       >
         <Avatar name={uid} isPlain={isTyped} />
-        {isTyped ? <span>{label}</span> : <Name uid={uid} />}
+        {isTyped || uid === chat.uid ? <span>{label}</span> : <Name uid={uid} />}
       </a>
     </li>
   )
@@ -389,6 +417,7 @@ function Hint({ chat }: { readonly chat: Chat }) {
     return <p class="hint late">{text}</p>
   }
   if (finder.isPartial) return <p class="hint">{t.directory.partial}</p>
+  if (finder.hasMorePeople) return <p class="hint">{t.directory.moreMatch}</p>
   const { newPeers, openGroups } = finder.found.value
   const name = finder.name.value
   if (finder.shown.value.length + newPeers.length + openGroups.length > 0 || hasOperators(name))
@@ -397,13 +426,5 @@ function Hint({ chat }: { readonly chat: Chat }) {
   const noMatch = chat.people.own.value?.refusesUnknownUsers
     ? t.directory.noMatch
     : t.list.invalidName
-  return (
-    <p class="hint">
-      {name === ''
-        ? t.list.empty
-        : searchedNames(chat.uid).includes(name)
-          ? t.list.ownName
-          : noMatch}
-    </p>
-  )
+  return <p class="hint">{name === '' ? t.list.empty : noMatch}</p>
 }

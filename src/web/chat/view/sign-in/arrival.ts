@@ -9,6 +9,11 @@ export interface Arrival {
 /** Set until the sign-in form has used it. */
 export const arrival = signal(readArrival())
 
+/** The name that a new user has entered. The profile gets it after the sign-in. */
+export const chosenName = signal<{ readonly uid: string; readonly name: string } | undefined>(
+  undefined
+)
+
 // A link that is opened in a tab with this page changes only the fragment.
 addEventListener('hashchange', () => readArrival() && location.reload())
 

@@ -3,8 +3,8 @@ import { useEffect } from 'preact/hooks'
 import { type InvitedAccount, Onboarding } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { isolated } from '../../text/event-text.ts'
-import { arrival, endArrival } from './arrival.ts'
-import { leaveIfInvalid, NewPassword, newPasswordOf } from './new-password.tsx'
+import { arrival, chosenName } from './arrival.ts'
+import { acceptLink, leaveIfInvalid, NewPassword, newPasswordOf } from './new-password.tsx'
 import { type MethodProps, SignInForm } from './sign-in-form.tsx'
 
 /** The form of a link from `ringset user invite` or `reset`. */
@@ -22,21 +22,33 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
   }
   const { uid, name, isReset } = invited.value
   const accept = async (values: FormData): Promise<void> => {
-    const proof = await onboarding
-      .accept(code, newPasswordOf(values), { deviceKey: form.deviceKey() })
-      .catch(leaveIfInvalid)
-    endArrival()
-    await form.signIn(proof)
+    const typed = `${values.get('name') ?? ''}`.trim()
+    chosenName.value = typed === '' || typed === name ? undefined : { uid, name: typed }
+    await acceptLink({ account, form }, { uid, code }, newPasswordOf(values))
   }
   const texts = t.accounts
+  const asksName = !isReset && name === ''
   return (
     <SignInForm form={form} action={texts.setPassword} onSubmit={accept}>
       <p>{isReset ? texts.reset : texts.welcome(isolated(name || uid))}</p>
+      {!isReset && (
+        <label>
+          {texts.fullName}
+          <input
+            name="name"
+            autocomplete="name"
+            dir="auto"
+            maxLength={64}
+            defaultValue={name}
+            autofocus={asksName}
+          />
+        </label>
+      )}
       <label>
         {texts.userName}
         <input name="user" autocomplete="username" value={uid} readOnly />
       </label>
-      <NewPassword minLength={offer.passwordMinLength!} autofocus />
+      <NewPassword minLength={offer.passwordMinLength!} autofocus={!asksName} />
     </SignInForm>
   )
 }

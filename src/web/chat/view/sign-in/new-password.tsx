@@ -1,8 +1,9 @@
 import { useId } from 'preact/hooks'
-import { RingsetError } from 'ringset/client'
+import { Onboarding, RingsetError } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { PageError } from '../../model/explanation.ts'
 import { endArrival } from './arrival.ts'
+import type { MethodProps } from './sign-in-form.tsx'
 
 interface NewPasswordProps {
   readonly minLength: number
@@ -54,4 +55,25 @@ export function leaveIfInvalid(error: unknown): never {
   const usedUp = ['INVITATION_INVALID', 'SECOND_FACTOR_REQUIRED']
   if (error instanceof RingsetError && usedUp.includes(error.code)) endArrival()
   throw error
+}
+
+/**
+ * Uses a personal link, and signs in. If the link is used up, an earlier attempt whose answer was
+ * lost may have saved this password (ADR 277).
+ */
+export async function acceptLink(
+  { account, form }: Pick<MethodProps, 'account' | 'form'>,
+  { uid, code }: { readonly uid: string; readonly code: string },
+  password: string
+): Promise<void> {
+  const deviceKey = form.deviceKey()
+  const accepted = await new Onboarding(account.entry)
+    .accept(code, password, { deviceKey })
+    .catch(error => (error?.code === 'INVITATION_INVALID' ? undefined : leaveIfInvalid(error)))
+  endArrival()
+  await form.signIn(accepted ?? { user: uid, password, deviceKey }).catch(error => {
+    throw !accepted && error?.code === 'SIGN_IN_REFUSED'
+      ? new RingsetError('INVITATION_INVALID')
+      : error
+  })
 }

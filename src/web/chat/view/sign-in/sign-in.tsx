@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { RingsetError } from 'ringset/client'
+import { RingsetError, withAsciiDomain } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Account, Proof, SignInOffer } from '../../model/account.ts'
 import { claimOf } from '../../model/claim-of.ts'
@@ -85,7 +85,9 @@ function proofOf(form: FormData, offer: SignInOffer | undefined): Proof {
     const name = text('user')
     if (!name) throw new RingsetError('BAD_UID')
     // The name selects the store, and that of a built-in account has no case.
-    const user = offer?.passwordMinLength ? name.normalize('NFKC').toLowerCase() : name
+    const user = offer?.passwordMinLength
+      ? withAsciiDomain(name.normalize('NFKC').toLowerCase())
+      : name
     return { user, password: form.get('password')?.toString() }
   }
   const user = claimOf(credential, offer?.uidClaim ?? 'sub')

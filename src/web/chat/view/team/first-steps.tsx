@@ -3,12 +3,16 @@ import { notifications } from '../../installed/notifications.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { PeopleIcon, PlusIcon, SearchIcon, SettingsIcon } from '../icons.tsx'
-import { lazyDialog } from '../lazy.tsx'
+import { lazy, lazyDialog } from '../lazy.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
 
 /** One file, because the first load has the name of each. */
 export const teamScreens = () => import('./team.tsx')
 
+const AdministratorSteps = lazy(
+  async () => (await teamScreens()).AdministratorSteps,
+  () => null
+)
 const GroupsDialog = lazyDialog(async () => (await teamScreens()).GroupsDialog)
 const InviteDialog = lazyDialog(async () => (await teamScreens()).InviteDialog)
 const NameDialog = lazyDialog(async () => (await teamScreens()).NameDialog)
@@ -67,18 +71,7 @@ export function FirstSteps({ chat }: { readonly chat: Chat }) {
         <div class="buttons hint">{memberSteps(chat).map(button)}</div>
       )}
       {isNewUser && own?.mayInvite && (
-        <section class="first-steps hint">
-          <h2>{t.team.firstSteps}</h2>
-          <ol>
-            {[...administratorSteps(chat), newGroupStep(chat)].map(({ label, run }) => (
-              <li key={label}>
-                <button type="button" class="text-button" onClick={run}>
-                  {label}
-                </button>
-              </li>
-            ))}
-          </ol>
-        </section>
+        <AdministratorSteps chat={chat} steps={[...administratorSteps(chat), newGroupStep(chat)]} />
       )}
       {ofUser?.isUndecided.value && (
         <div class="buttons hint">

@@ -1,18 +1,19 @@
-import { useSignal } from '@preact/signals'
-import { useEffect, useRef } from 'preact/hooks'
-import { Onboarding, type OpenGroup, type RingsetError, Team } from 'ringset/client'
+import { signal, useSignal } from '@preact/signals'
+import { useEffect, useMemo, useRef } from 'preact/hooks'
+import { Onboarding, type OpenGroup, type RingsetError, randomSecret, Team } from 'ringset/client'
 import { locale, t } from '../../language/language.ts'
-import { teamTexts } from '../../language/team-texts.ts'
+import { isGivenName, teamTexts } from '../../language/team-texts.ts'
 import type { Chat } from '../../model/chat.ts'
 import { explanation, PageError } from '../../model/explanation.ts'
 import { inviteesMax, inviteesOf } from '../../text/invitees.ts'
 import { Avatar } from '../avatar.tsx'
 import { copyText } from '../clipboard.ts'
+import { CheckIcon } from '../icons.tsx'
 import { TextField } from '../overlays/fields.tsx'
 import { Dialog, FormDialog, useOverlay } from '../overlays/overlay.tsx'
 import { goTo } from '../page-state.ts'
-import { arrival, endArrival } from '../sign-in/arrival.ts'
-import { leaveIfInvalid, NewPassword, newPasswordOf } from '../sign-in/new-password.tsx'
+import { arrival, chosenName } from '../sign-in/arrival.ts'
+import { acceptLink, leaveIfInvalid, NewPassword, newPasswordOf } from '../sign-in/new-password.tsx'
 import { type MethodProps, SignInForm } from '../sign-in/sign-in-form.tsx'
 import './team.css'
 
@@ -32,8 +33,60 @@ async function nameTeam({ client, people }: Chat, name: string, ifNew: boolean):
 
 /** Has no effect unless the user is the first one. */
 export function setUpTeam(chat: Chat): Promise<void> {
-  const [firstName = ''] = chat.people.own.peek()!.name.split(' ')
+  const [firstName = ''] = (chosenName.peek() ?? chat.people.own.peek()!).name.split(' ')
   return nameTeam(chat, teamTexts().teamOf([...firstName].slice(0, 24).join('')), true)
+}
+
+/** Counts the invitations and team links of this page, so that the steps look for them again. */
+const invitations = signal(0)
+
+interface StepsProps extends Props {
+  /** Naming the team, inviting people and creating a group. */
+  readonly steps: readonly { readonly label: string; run(): unknown }[]
+}
+
+/** The first steps of an administrator. Their ticks follow the cluster, and so hold on all devices. */
+export function AdministratorSteps({ chat, steps }: StepsProps) {
+  const hasInvited = useSignal<boolean | undefined>(undefined)
+  const isConnected = chat.connection.status.value.state === 'connected'
+  useEffect(() => {
+    const others = chat.people.directory
+      .list()
+      .then(({ profiles }) => profiles.filter(({ uid, isBot }) => uid !== chat.uid && !isBot))
+    const links = new Team(chat.client).links().then(({ links }) => links)
+    void Promise.allSettled([others, links]).then(answers => {
+      const isFound = answers.some(
+        answer => answer.status === 'fulfilled' && answer.value.length > 0
+      )
+      hasInvited.value ||= isFound
+    })
+  }, [invitations.value, isConnected])
+  const { teamName } = chat.people.own.value!
+  const ticks = [
+    teamName !== undefined && !isGivenName(teamName),
+    hasInvited.value,
+    chat.conversations.items.value.some(({ group }) => group && group.name !== 'general')
+  ]
+  if (hasInvited.value === undefined || ticks.every(Boolean)) return null
+  return (
+    <section class="first-steps hint">
+      <h2>{t.team.firstSteps}</h2>
+      <ol>
+        {steps.map(({ label, run }, at) => (
+          <li key={label}>
+            <button type="button" class="text-button" onClick={run}>
+              {label}
+            </button>
+            {ticks[at] && (
+              <span role="img" aria-label={teamTexts().done}>
+                <CheckIcon />
+              </span>
+            )}
+          </li>
+        ))}
+      </ol>
+    </section>
+  )
 }
 
 export function NameDialog({ chat }: Props) {
@@ -74,8 +127,8 @@ export function GroupsDialog({ chat }: Props) {
     const timer = setTimeout(load, text.value ? typingPauseMs : 0)
     return () => clearTimeout(timer)
   }, [text.value])
-  const enter = async ({ name, isMember }: OpenGroup): Promise<void> => {
-    if (!isMember) await chat.client.group(name).join()
+  const enter = async ({ name }: OpenGroup, joins: boolean): Promise<void> => {
+    if (joins) await chat.client.group(name).join()
     close()
     goTo({ kind: 'group', name })
   }
@@ -100,7 +153,7 @@ export function GroupsDialog({ chat }: Props) {
           <GroupItem
             key={group.name}
             group={group}
-            onEnter={() => notices.attempt(() => enter(group))}
+            onEnter={joins => notices.attempt(() => enter(group, joins))}
           />
         ))}
       </ul>
@@ -120,27 +173,38 @@ export function GroupsDialog({ chat }: Props) {
   )
 }
 
-function GroupItem({ group, onEnter }: { readonly group: OpenGroup; onEnter(): void }) {
+function GroupItem({
+  group,
+  onEnter
+}: {
+  readonly group: OpenGroup
+  onEnter(joins: boolean): void
+}) {
   const { name, title, description, memberCount, isMember } = group
   const texts = teamTexts()
-  const verb = isMember ? texts.open : texts.join
+  const button = (verb: string, joins: boolean) => (
+    <button
+      type="button"
+      class="secondary"
+      aria-label={`${verb} ${title || name}`}
+      onClick={() => onEnter(joins)}
+    >
+      {verb}
+    </button>
+  )
   return (
     <li class="team-row">
       <Avatar name={title || name} kind="group" />
       <div>
         <b dir="auto">{title || name}</b>
         <p class="hint">
-          {[title && name, texts.members(memberCount), description].filter(Boolean).join(' · ')}
+          {[title && title !== name && name, texts.members(memberCount), description]
+            .filter(Boolean)
+            .join(' · ')}
         </p>
       </div>
-      <button
-        type="button"
-        class="secondary"
-        aria-label={`${verb} ${title || name}`}
-        onClick={onEnter}
-      >
-        {verb}
-      </button>
+      {button(isMember ? texts.open : texts.view, false)}
+      {!isMember && button(texts.join, true)}
     </li>
   )
 }
@@ -227,6 +291,7 @@ export function InviteDialog({ chat }: Props) {
         { label, ...outcome }
       ]
     }
+    invitations.value++
   })
   const lines = outcomes.value.flatMap(({ label, link }) => (link ? `${label}\t${link}` : []))
   return (
@@ -286,6 +351,7 @@ function TeamLinks({ team }: { readonly team: Team }) {
       limit: Number(values.get('limit')),
       ttlSeconds: Number(values.get('days')) * daySeconds
     })
+    invitations.value++
     await load()
   })
   const revoke = async (id: string): Promise<void> => {
@@ -343,7 +409,8 @@ export function JoinForm({ account, offer, form }: MethodProps) {
   const onboarding = new Onboarding(account.entry)
   const prefix = useSignal('')
   /** A second attempt must not use the team link again. */
-  const joined = useRef<{ code: string } | undefined>(undefined)
+  const joined = useRef<{ uid: string; code: string } | undefined>(undefined)
+  const attempt = useMemo(randomSecret, [])
   const load = async (): Promise<void> => {
     prefix.value = (await onboarding.teamLink(code).catch(leaveIfInvalid)).prefix
   }
@@ -351,19 +418,21 @@ export function JoinForm({ account, offer, form }: MethodProps) {
   const join = async (values: FormData): Promise<void> => {
     const password = newPasswordOf(values)
     joined.current ??= await onboarding
-      .joinTeam({ code, password, user: `${values.get('user')}`, name: `${values.get('name')}` })
+      .joinTeam({
+        code,
+        password,
+        attempt,
+        user: `${values.get('user')}`,
+        name: `${values.get('name')}`
+      })
       .catch(error => Promise.reject(new PageError(reasonOf(error, texts.taken))))
-    const proof = await onboarding
-      .accept(joined.current!.code, password, { deviceKey: form.deviceKey() })
-      .catch(leaveIfInvalid)
-    endArrival()
-    await form.signIn(proof)
+    await acceptLink({ account, form }, joined.current!, password)
   }
   return (
     <SignInForm form={form} action={t.accounts.setPassword} onSubmit={join}>
       <p>{texts.welcome}</p>
       <label>
-        {texts.fullName}
+        {t.accounts.fullName}
         <input name="name" autocomplete="name" dir="auto" maxLength={64} required autofocus />
       </label>
       <label>
