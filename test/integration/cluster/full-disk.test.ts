@@ -29,6 +29,11 @@ describe('a set with two nearly full disks', () => {
     return roles.flatMap(role => (role.role === 'router' ? [String(role.replica)] : []))[0]!
   }
 
+  /** How often the node has handed a leadership over because of its disk. */
+  function departuresOf(nodeId: string): number {
+    return set.cluster.logs([nodeId], 1_000_000).split('leaders_leave_full_disk').length - 1
+  }
+
   it('is led by the third replica, also after a forced change of the leader', async () => {
     const [first, second, roomy] = set.cluster.routerNodes('s1') as [string, string, string]
     await fill(first)
@@ -41,14 +46,18 @@ describe('a set with two nearly full disks', () => {
     await client.connect()
     const got: number[] = []
     for (const full of [first, second]) {
-      // The leadership may return before the command has seen it leave. The logs show that it did.
-      await set.ringset.run('router', 'hand-over', 's1', '--to', replicaOf(full))
+      // The exit code does not show whether the replica has led: the leadership may return before
+      // the command has seen it leave, and the command is refused during another change of leader.
+      const before = departuresOf(full)
+      await eventually(`${full} leads, and hands the leadership over`, 60_000, async () => {
+        if (departuresOf(full) > before) return true
+        if (!(await leads())) return false
+        await set.ringset.json('router', 'hand-over', 's1', '--to', replicaOf(full))
+        return false
+      })
       await eventually('the one with room leads again', 20_000, leads)
       got.push((await client.send({ to: bob }, `after ${full}`)).msgid)
     }
     expect(got).toEqual([1, 2])
-    const left =
-      set.cluster.logs([first, second], 50_000).split('leaders_leave_full_disk').length - 1
-    expect(left).toBeGreaterThanOrEqual(2)
   })
 })
