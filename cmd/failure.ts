@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, rmdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { lacksDescriptors, RingsetError } from '@ringset/core/base/errors.ts'
 import { CommanderError } from 'commander'
-import type { ErrorCode } from '../src/base/error-codes/error-codes.ts'
-import { lacksDescriptors, RingsetError } from '../src/base/errors.ts'
 import { clean, coloured, note, noteJson, paint } from './output/terminal.ts'
 
 /** Exit codes of every command. */

@@ -1,6 +1,6 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import type { Command } from 'commander'
-import { RingsetError } from '../src/base/errors.ts'
-import type { ApiCalls } from '../src/net/rpc/api-calls.ts'
 import type { TargetOptions } from './options.ts'
 
 /** An argument or an option that names users. */

@@ -3,15 +3,15 @@ import {
   type RetiredSet,
   retireSet,
   type SetTarget
-} from '../src/operations/launch/set-change.ts'
-import type { DeployedSets } from '../src/operations/machines/deployed-sets.ts'
+} from '@ringset/operations/launch/set-change.ts'
+import type { DeployedSets } from '@ringset/operations/machines/deployed-sets.ts'
 import type {
   CarriedSlots,
   SetOperator,
   SetWork
-} from '../src/operations/operators/set-operator.ts'
-import { slotsText } from '../src/operations/operators/slot-list.ts'
-import { secondsSince } from '../src/operations/operators/transfer-operator.ts'
+} from '@ringset/operations/operators/set-operator.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
 import { exitCodes } from './failure.ts'
 import type { JsonOptions } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'

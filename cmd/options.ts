@@ -1,15 +1,15 @@
 import { accessSync, constants } from 'node:fs'
-import { type Command, InvalidArgumentError, Option } from 'commander'
-import { RingsetError } from '../src/base/errors.ts'
-import { parseQuantity, timeUnits } from '../src/base/units/units.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseQuantity, timeUnits } from '@ringset/core/base/units/units.ts'
+import { movesAtOnce, slotsAtOnce } from '@ringset/operations/operators/slot-operator.ts'
 import {
   dataFolder,
   defaultDataDirectory,
   foundDataDirectory,
   installed
-} from '../src/config/data-folder.ts'
-import { textOf } from '../src/config/text-of.ts'
-import { movesAtOnce, slotsAtOnce } from '../src/operations/operators/slot-operator.ts'
+} from '@ringset/server/config/data-folder.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { withProgram } from './invocation.ts'
 import { columnsOf } from './output/wrap.ts'
 

@@ -1,5 +1,5 @@
+import { version } from '@ringset/core/base/version.ts'
 import { Command, Help } from 'commander'
-import { version } from '../src/base/version.ts'
 import { commandTable } from './command-table.ts'
 import { resolveHandles } from './handles.ts'
 import { withProgram } from './invocation.ts'

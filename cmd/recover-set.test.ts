@@ -1,7 +1,7 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { SetOperator } from '@ringset/operations/operators/set-operator.ts'
+import type { LogEnd, RecoveryPlan } from '@ringset/operations/operators/set-recovery.ts'
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { RingsetError } from '../src/base/errors.ts'
-import type { SetOperator } from '../src/operations/operators/set-operator.ts'
-import type { LogEnd, RecoveryPlan } from '../src/operations/operators/set-recovery.ts'
 import type { SetScene } from './leave-set.ts'
 import { type RecoverOptions, recoverSet, recoveryLines } from './recover-set.ts'
 

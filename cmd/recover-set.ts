@@ -1,10 +1,10 @@
-import { RingsetError } from '../src/base/errors.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   isBeyond,
   type LogEnd,
   type RecoveryPlan
-} from '../src/operations/operators/set-recovery.ts'
-import type { PlannedMove } from '../src/operations/operators/slot-operator.ts'
+} from '@ringset/operations/operators/set-recovery.ts'
+import type { PlannedMove } from '@ringset/operations/operators/slot-operator.ts'
 import { leaveCluster, nodesToStop, type SetScene } from './leave-set.ts'
 import type { JsonOptions } from './options.ts'
 import { note, print, printJson, tableLines } from './output/terminal.ts'

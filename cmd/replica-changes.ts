@@ -1,13 +1,13 @@
-import type { Command } from 'commander'
-import { RingsetError } from '../src/base/errors.ts'
-import { weakenedByRemoval } from '../src/operations/doctor/promise-checks.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { weakenedByRemoval } from '@ringset/operations/doctor/promise-checks.ts'
 import {
   arbiterGroup,
   type ChangeReport,
   type HandOverReport,
   type PlacedReplica,
   ReplicaOperator
-} from '../src/operations/operators/replica-operator.ts'
+} from '@ringset/operations/operators/replica-operator.ts'
+import type { Command } from 'commander'
 import { type ClusterOptions, wholeNumber, withCluster } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'
 import { withControl } from './target.ts'

@@ -1,9 +1,12 @@
-import { RingsetError } from '../src/base/errors.ts'
-import { readCredential } from '../src/config/secrets.ts'
-import type { ApiCalls } from '../src/net/rpc/api-calls.ts'
-import { localNodes } from '../src/operations/launch/launch.ts'
-import { secretsFolder } from '../src/operations/launch/supervised.ts'
-import { ClusterControl, type ClusterSample } from '../src/services/control/cluster-control.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { localNodes } from '@ringset/operations/launch/launch.ts'
+import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import {
+  ClusterControl,
+  type ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
 import type { TargetOptions } from './options.ts'
 import { note, noteJson } from './output/terminal.ts'
 

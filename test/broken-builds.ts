@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
-import type { ChaosReport } from '../src/verify/chaos/report/report.ts'
-import { findScenario } from '../src/verify/chaos/scenario-files.ts'
+import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
+import { findScenario } from '@ringset/verify/chaos/scenario-files.ts'
 import { type BrokenBuild, brokenBuilds } from './broken-build/builds.ts'
 
 /**

@@ -1,18 +1,18 @@
-import { counted, grouped } from '../../src/base/counted.ts'
-import type { ChaosProgress } from '../../src/verify/chaos/chaos-options.ts'
-import { useText } from '../../src/verify/chaos/observe/processor-use.ts'
-import { isFailure } from '../../src/verify/chaos/report/checks/verdicts.ts'
-import type { ComparedFigure, Comparison } from '../../src/verify/chaos/report/compare.ts'
-import { impactCells, impactColumns } from '../../src/verify/chaos/report/impact.ts'
-import type { Percentiles, RecoveryTimes } from '../../src/verify/chaos/report/recovery.ts'
-import type { ChaosReport } from '../../src/verify/chaos/report/report.ts'
+import { counted, grouped } from '@ringset/core/base/counted.ts'
+import type { ChaosProgress } from '@ringset/verify/chaos/chaos-options.ts'
+import { useText } from '@ringset/verify/chaos/observe/processor-use.ts'
+import { isFailure } from '@ringset/verify/chaos/report/checks/verdicts.ts'
+import type { ComparedFigure, Comparison } from '@ringset/verify/chaos/report/compare.ts'
+import { impactCells, impactColumns } from '@ringset/verify/chaos/report/impact.ts'
+import type { Percentiles, RecoveryTimes } from '@ringset/verify/chaos/report/recovery.ts'
+import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import {
   adviceText,
   longestWaitText,
   verdictText
-} from '../../src/verify/chaos/report/report-words.ts'
-import { pathCells, pathColumns } from '../../src/verify/chaos/report/sites.ts'
-import type { SuiteReport } from '../../src/verify/chaos/suite.ts'
+} from '@ringset/verify/chaos/report/report-words.ts'
+import { pathCells, pathColumns } from '@ringset/verify/chaos/report/sites.ts'
+import type { SuiteReport } from '@ringset/verify/chaos/suite.ts'
 import { clean, note, paint, print, tableLines } from './terminal.ts'
 
 /** The documented fields of the JSON output: the report without its time series. */

@@ -1,4 +1,4 @@
-import { pagesOf } from '../../src/net/rpc/api-calls.ts'
+import { pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import { exitCodes } from '../failure.ts'
 import { note } from './terminal.ts'
 

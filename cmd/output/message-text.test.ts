@@ -1,6 +1,6 @@
+import { breakMessage } from '@ringset/core/protocol/eras.ts'
+import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
 import { describe, expect, it } from 'vitest'
-import { breakMessage } from '../../src/protocol/eras.ts'
-import { ReceivedMessage } from '../../src/sdk/client/receiving/received-message.ts'
 import { messageJson, messageLine } from './message-text.ts'
 
 describe('messages', () => {

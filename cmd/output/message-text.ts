@@ -1,7 +1,7 @@
-import { isGroup, parseSession } from '../../src/protocol/session.ts'
-import type { ClientEvents, History, Message, MessageUpdate } from '../../src/sdk/client/api.ts'
-import type { GroupEvent } from '../../src/sdk/client/groups/group-api.ts'
-import type { RoomMessage } from '../../src/sdk/client/rooms/room-api.ts'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
+import type { ClientEvents, History, Message, MessageUpdate } from '@ringset/sdk/client/api.ts'
+import type { GroupEvent } from '@ringset/sdk/client/groups/group-api.ts'
+import type { RoomMessage } from '@ringset/sdk/client/rooms/room-api.ts'
 import { bytesText, clean, paint } from './terminal.ts'
 
 /** Shown with a page of history that is marked as stale. */

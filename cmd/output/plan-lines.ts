@@ -1,5 +1,5 @@
-import { slotsText } from '../../src/operations/operators/slot-list.ts'
-import type { MoveProgress, PlannedMove } from '../../src/operations/operators/slot-operator.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+import type { MoveProgress, PlannedMove } from '@ringset/operations/operators/slot-operator.ts'
 import { clean, tableLines } from './terminal.ts'
 
 export const nothingToMove = 'nothing to move: every slot is in its target set'

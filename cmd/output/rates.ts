@@ -1,7 +1,10 @@
-import { type Attention, attentionOf } from '../../src/operations/doctor/cluster-checks.ts'
-import { type Service, serviceOf } from '../../src/operations/doctor/service-checks.ts'
-import type { ClusterSample } from '../../src/services/control/cluster-control.ts'
-import { type ClusterStatus, clusterStatus } from '../../src/services/control/cluster-status.ts'
+import { type Attention, attentionOf } from '@ringset/operations/doctor/cluster-checks.ts'
+import { type Service, serviceOf } from '@ringset/operations/doctor/service-checks.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import {
+  type ClusterStatus,
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
 
 /** The state of a cluster with the rates since the previous state. */
 export interface Picture {

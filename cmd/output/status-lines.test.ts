@@ -1,6 +1,6 @@
+import type { ClusterStatus, SetView } from '@ringset/server/services/control/cluster-status.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
-import type { ClusterStatus, SetView } from '../../src/services/control/cluster-status.ts'
-import { statusWith } from '../../test/support/control-messages.ts'
 import { pictureOf } from './rates.ts'
 import { statusLines } from './status-lines.ts'
 import { topLine } from './top-lines.ts'

@@ -1,14 +1,14 @@
-import { grouped } from '../../src/base/counted.ts'
-import type { Attention } from '../../src/operations/doctor/cluster-checks.ts'
-import { slotsText } from '../../src/operations/operators/slot-list.ts'
+import { grouped } from '@ringset/core/base/counted.ts'
+import type { Attention } from '@ringset/operations/doctor/cluster-checks.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import type {
   ClusterStatus,
   GroupView,
   NodeView,
   SetView
-} from '../../src/services/control/cluster-status.ts'
-import { pendingLevel } from '../../src/services/control/cluster-status.ts'
-import type { RelayView, SinkView } from '../../src/services/control/service-views.ts'
+} from '@ringset/server/services/control/cluster-status.ts'
+import { pendingLevel } from '@ringset/server/services/control/cluster-status.ts'
+import type { RelayView, SinkView } from '@ringset/server/services/control/service-views.ts'
 import { withProgram } from '../invocation.ts'
 import type { Picture, SetRates } from './rates.ts'
 import { bytesText, type Colour, clean, durationText, paint, tableLines } from './terminal.ts'

@@ -19,9 +19,9 @@ const external = [
 const searching = [
   // They load the sources when there is no build, or a file of the build.
   'src/operations/launch/entry.ts',
-  'src/services/foundation/parsing/parser-thread.ts',
+  'src/server/services/foundation/parsing/parser-thread.ts',
   // It reads the version of the installed binding of LevelDB.
-  'src/storage/level.ts',
+  'src/server/storage/level.ts',
   // It loads the SDK of another version, for a comparison.
   'src/verify/bench/counts/chatting-users.ts',
   // For features that ringset does not use: transports of logs, channelz, ORCA, a default title.
@@ -97,7 +97,9 @@ export async function buildProgram(dir: string): Promise<void> {
     modules.push(...output.flatMap(chunk => (chunk.type === 'chunk' ? chunk.moduleIds : [])))
     return JSON.stringify(output[0].fileName)
   }
-  const PARSER_WORKER_FILE = await bundle({ parsers: 'src/services/foundation/parsing/parsers.ts' })
+  const PARSER_WORKER_FILE = await bundle({
+    parsers: 'src/server/services/foundation/parsing/parsers.ts'
+  })
   const MAIN_FILE = await bundle({ main: 'cmd/ringset.ts' }, { PARSER_WORKER_FILE })
   const file = join(dir, 'ringset.js')
   await build({

@@ -11,12 +11,12 @@ import {
   ScalarType
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import { max_items, required, scope, values } from '../../src/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { isStruct } from '../../src/net/rpc/plain.ts'
-import { hasEffects, pathOf } from '../../src/services/api/dispatcher.ts'
-import { eventsPath } from '../../src/services/api/http-transport.ts'
-import { statusCodes } from '../../src/services/api/problem.ts'
-import { ownFieldOf, principalsOf } from '../../src/services/api/user-rules.ts'
+import { max_items, required, scope, values } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { isStruct } from '@ringset/net/rpc/plain.ts'
+import { hasEffects, pathOf } from '@ringset/server/services/api/dispatcher.ts'
+import { eventsPath } from '@ringset/server/services/api/http-transport.ts'
+import { statusCodes } from '@ringset/server/services/api/problem.ts'
+import { ownFieldOf, principalsOf } from '@ringset/server/services/api/user-rules.ts'
 
 const root = join(import.meta.dirname, '../..')
 

@@ -1,7 +1,7 @@
 import { createServer } from 'node:net'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { silentLog } from '@ringset/core/base/ports.ts'
 import { describe, expect, it } from 'vitest'
-import { hostPort } from '../base/host-port.ts'
-import { silentLog } from '../base/ports.ts'
 import { listenFailure, listenOn, parseAddress } from './address.ts'
 
 describe('an address', () => {

@@ -1,5 +1,5 @@
+import { type LogFacts, silentLog } from '@ringset/core/base/ports.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { type LogFacts, silentLog } from '../base/ports.ts'
 import { FailureLog } from './failure-log.ts'
 
 beforeEach(() => vi.useFakeTimers())

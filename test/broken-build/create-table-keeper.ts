@@ -1,8 +1,8 @@
 import {
   createTableKeeper as createWhole,
   type TableKeeperOptions
-} from '../../src/protocol/table/create-table-keeper.ts'
-import type { TableKeeper } from '../../src/protocol/table/table-keeper.ts'
+} from '@ringset/core/protocol/table/create-table-keeper.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import { siteOf, tampering } from './tampering.ts'
 
 /** Replaces the function of the same name in nodes. */

@@ -1,9 +1,9 @@
 import {
   createReplica as createWhole,
   type ReplicaOptions
-} from '../../src/raft/replica/replica.ts'
-import type { ReplicaApi } from '../../src/raft/replica/replica-api.ts'
-import { ArbiterMachine } from '../../src/roles/arbiter/arbiter-machine.ts'
+} from '@ringset/core/raft/replica/replica.ts'
+import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import { ArbiterMachine } from '@ringset/core/roles/arbiter/arbiter-machine.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
 import { siteOf, tampering } from './tampering.ts'
 

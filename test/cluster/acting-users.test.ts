@@ -1,8 +1,8 @@
+import { groupSession } from '@ringset/core/protocol/session.ts'
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { Bots } from '@ringset/sdk/client/bots/bots.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { packagePath } from '../../src/config/package-path.ts'
-import type { ApiCalls } from '../../src/net/rpc/api-calls.ts'
-import { groupSession } from '../../src/protocol/session.ts'
-import { Bots } from '../../src/sdk/client/bots/bots.ts'
 import { startWithFront } from '../support/bot-cluster.ts'
 
 const quotaBytes = 1024 * 1024

@@ -1,6 +1,6 @@
+import { connect } from '@ringset/sdk/client/node/node.ts'
+import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { connect } from '../../src/sdk/client/node/node.ts'
-import { MemoryStore } from '../../src/sdk/client/store/store.ts'
 import { post } from '../support/entry-harness.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { layoutConfig } from '@ringset/verify/bench/bench-cluster.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { dataFolder } from '../../src/config/data-folder.ts'
-import { freePorts } from '../../src/operations/launch/free-ports.ts'
-import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 

@@ -1,7 +1,7 @@
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { groupSession } from '@ringset/core/protocol/session.ts'
+import type { Conversation } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { groupLimits } from '../../src/protocol/packets/group-layouts.ts'
-import { groupSession } from '../../src/protocol/session.ts'
-import type { Conversation } from '../../src/sdk/client/api.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const name = 'town'

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
+import { decodeFrame } from '@ringset/core/protocol/packets/frame.ts'
+import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { decodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { decodeFrame } from '../../src/protocol/packets/frame.ts'
-import { highestLevel } from '../../src/protocol/table/feature-level.ts'
-import { decodeTable } from '../../src/protocol/table/table-codec.ts'
 import {
   fileOf,
   observe,

@@ -1,5 +1,5 @@
+import { layoutConfig } from '@ringset/verify/bench/bench-cluster.ts'
 import { expect, it, onTestFinished } from 'vitest'
-import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 

@@ -1,6 +1,6 @@
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { afterAll, describe, expect, it } from 'vitest'
-import type { RingsetError } from '../../src/base/errors.ts'
-import { DiskFaults } from '../../src/storage/disk-faults.ts'
+import { DiskFaults } from '../../src/server/storage/disk-faults.ts'
 import { until } from '../support/until.ts'
 import { LevelHarness, openAt, TestFolder } from './level-harness.ts'
 import { entries, writeAll } from './store-contract.ts'

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { RingsetError } from '../../src/base/errors.ts'
 import { bundledScript } from '../support/bundled-script.ts'
 import {
   damageRows,

@@ -8,9 +8,9 @@ import {
   writeSync
 } from 'node:fs'
 import { join } from 'node:path'
+import type { Database } from '@ringset/server/storage/database.ts'
 import { expect } from 'vitest'
-import type { Database } from '../../src/storage/database.ts'
-import { createLevel } from '../../src/storage/level.ts'
+import { createLevel } from '../../src/server/storage/level.ts'
 import { openAt } from './level-harness.ts'
 import {
   liesOf,

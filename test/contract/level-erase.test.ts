@@ -1,5 +1,5 @@
+import { entryKinds } from '@ringset/core/raft/types.ts'
 import { afterAll, expect, it } from 'vitest'
-import { entryKinds } from '../../src/raft/types.ts'
 import { openAt, TestFolder } from './level-harness.ts'
 
 const folder = new TestFolder()

@@ -1,10 +1,14 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RingsetError } from '../../src/base/errors.ts'
-import { noMetrics, silentLog } from '../../src/base/ports.ts'
-import type { GroupStore } from '../../src/raft/replica/store.ts'
-import { type Database, type DatabaseOptions, openDatabase } from '../../src/storage/database.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
+import {
+  type Database,
+  type DatabaseOptions,
+  openDatabase
+} from '@ringset/server/storage/database.ts'
 import type { StoreHarness } from './store-contract.ts'
 import { runAsync } from './store-workload.ts'
 

@@ -1,6 +1,6 @@
+import type { Frame } from '@ringset/core/protocol/packets/frame.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { afterEach, describe, expect, it } from 'vitest'
-import type { Frame } from '../../src/protocol/packets/frame.ts'
-import { packet } from '../../src/protocol/packets/packet.ts'
 import { type NetworkUnderTest, startNetwork } from '../support/peer-network-harness.ts'
 import { greetRaw, SilentNode } from '../support/raw-node.ts'
 import { until } from '../support/until.ts'

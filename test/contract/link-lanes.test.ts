@@ -1,5 +1,5 @@
+import { packet, priorities } from '@ringset/core/protocol/packets/packet.ts'
 import { afterEach, describe, expect, it } from 'vitest'
-import { packet, priorities } from '../../src/protocol/packets/packet.ts'
 import {
   type NetworkTestOptions,
   type NetworkUnderTest,

@@ -1,5 +1,5 @@
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { describe, expect, it, vi } from 'vitest'
-import { packet } from '../../src/protocol/packets/packet.ts'
 import { fakeTable } from '../support/fake-table-keeper.ts'
 import { numbered, pair, portOf, start, upTo } from '../support/linked-networks.ts'
 import { greetRaw } from '../support/raw-node.ts'

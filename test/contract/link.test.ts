@@ -1,5 +1,5 @@
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { describe, expect, it } from 'vitest'
-import { type Packet, packet } from '../../src/protocol/packets/packet.ts'
 import { fakeTable } from '../support/fake-table-keeper.ts'
 import { numbered, pair, portOf, start, upTo } from '../support/linked-networks.ts'
 import type { NetworkUnderTest } from '../support/peer-network-harness.ts'

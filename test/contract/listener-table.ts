@@ -1,26 +1,26 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { generate } from 'mqtt-packet'
-import { type ClientScheme, frameSchemes } from '../../src/base/host-port.ts'
-import { noMetrics, silentLog } from '../../src/base/ports.ts'
-import { loadConfig } from '../../src/config/config.ts'
-import { Certificate } from '../../src/net/certificate.ts'
-import type { ClientLimits } from '../../src/net/clients/client-limits.ts'
-import { createToken, hashOfApiKey } from '../../src/net/clients/token.ts'
-import { encodeClient } from '../../src/net/relay/link-protocol.ts'
-import { constant } from '../../src/net/reloaded.ts'
+import { type ClientScheme, frameSchemes } from '@ringset/core/base/host-port.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { Certificate } from '@ringset/net/certificate.ts'
+import type { ClientLimits } from '@ringset/net/clients/client-limits.ts'
+import { createToken, hashOfApiKey } from '@ringset/net/clients/token.ts'
+import { encodeClient } from '@ringset/net/relay/link-protocol.ts'
+import { constant } from '@ringset/net/reloaded.ts'
 import {
   dialOptions,
   forwardProtocol,
   type PortKind,
   protocols
-} from '../../src/net/tls/tls-dial.ts'
-import { openMonitorPort } from '../../src/node/monitor/monitor-port.ts'
-import { packet } from '../../src/protocol/packets/packet.ts'
-import { startApiServer } from '../../src/services/api/api.ts'
-import { Dispatcher } from '../../src/services/api/dispatcher.ts'
-import { startControlServer } from '../../src/services/control/control-server.ts'
-import { type ControlSource, forEachCall } from '../../src/services/control/control-source.ts'
+} from '@ringset/net/tls/tls-dial.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { Dispatcher } from '@ringset/server/services/api/dispatcher.ts'
+import { startControlServer } from '@ringset/server/services/control/control-server.ts'
+import { type ControlSource, forEachCall } from '@ringset/server/services/control/control-source.ts'
+import { generate } from 'mqtt-packet'
+import { openMonitorPort } from '../../src/server/node/monitor/monitor-port.ts'
+import { startApiServer } from '../../src/server/services/api/api.ts'
 import { certificateFiles } from '../support/certificates.ts'
 import { startListener } from '../support/client-listener-harness.ts'
 import { sightWith } from '../support/control-messages.ts'
@@ -196,7 +196,7 @@ const entryRequests: Listener['requests'] = {
 function entryPoint(scheme: 'http' | 'https'): Listener {
   return {
     name: `entry point (${scheme})`,
-    source: 'src/services/entry/entry-server.ts',
+    source: 'src/server/services/entry/entry-server.ts',
     start: async folder => {
       mkdirSync(join(folder, 'assets'))
       writeFileSync(join(folder, 'index.html'), '<!doctype html>')
@@ -216,7 +216,7 @@ function entryPoint(scheme: 'http' | 'https'): Listener {
 
 const monitorPort: Listener = {
   name: 'monitoring port',
-  source: 'src/node/monitor/monitor-port.ts',
+  source: 'src/server/node/monitor/monitor-port.ts',
   start: () =>
     openMonitorPort({
       at: { host: '127.0.0.1', port: 0 },
@@ -300,7 +300,7 @@ const controlSignIn = await mutualTls('control', 'admin')
 
 const controlPort: Listener = {
   name: 'control port',
-  source: 'src/services/control/control-server.ts',
+  source: 'src/server/services/control/control-server.ts',
   start: async () => {
     const calls = forEachCall(() => () => Promise.reject(new Error('refused')))
     const source = { ...calls, sight: () => sightWith({}) } as ControlSource
@@ -329,7 +329,7 @@ function apiPort(protocol: 'http' | 'grpc' | 'grpc with TLS'): Listener {
   const grpc = { garbage: [garbage], 'no key': grpcCall('GetKey', 'api.v1.ServerApi') }
   return {
     name: `server API (${protocol})`,
-    source: `src/services/api/${protocol === 'http' ? 'api' : 'grpc-transport'}.ts`,
+    source: `src/server/services/api/${protocol === 'http' ? 'api' : 'grpc-transport'}.ts`,
     start: async () => {
       const rights = { name: 'test', scopes: [], tenant: '', expiresAtMs: 0, callsPerSecond: 1e6 }
       const table = { tenants: [], apiKeys: [{ ...rights, hash: hashOfApiKey('rsk_test') }] }
@@ -384,7 +384,7 @@ function relayForClients(scheme: 'tcp' | 'wss'): Listener {
   }
   return {
     name: `relay (${scheme})`,
-    source: 'src/services/relay/client-ports.ts',
+    source: 'src/server/services/relay/client-ports.ts',
     start: async folder => {
       const limits = { greetingTimeoutMs: timeoutMs, closingMs: 100 }
       const options = { limits, handshakeMs: timeoutMs, isEncrypted: scheme === 'wss' }

@@ -1,5 +1,5 @@
+import { MemoryDisk } from '@ringset/server/storage/memory/memory-store.ts'
 import { describe, expect, it } from 'vitest'
-import { MemoryDisk } from '../../src/storage/memory/memory-store.ts'
 import { entries, rows, type StoreHarness } from './store-contract.ts'
 import { describeContracts } from './store-contracts.ts'
 import { members } from './store-workload.ts'

@@ -1,6 +1,6 @@
+import type { RowPage, RowRange } from '@ringset/core/raft/replica/store.ts'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { RowPage, RowRange } from '../../src/raft/replica/store.ts'
 import { entries, rows, type StoreHarness, writeAll } from './store-contract.ts'
 import { members } from './store-workload.ts'
 

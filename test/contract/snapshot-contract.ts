@@ -1,6 +1,6 @@
+import type { GroupStore, GroupWrite, SnapshotSource } from '@ringset/core/raft/replica/store.ts'
+import type { HardState, SnapshotMeta } from '@ringset/core/raft/types.ts'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { GroupStore, GroupWrite, SnapshotSource } from '../../src/raft/replica/store.ts'
-import type { HardState, SnapshotMeta } from '../../src/raft/types.ts'
 import { drainSnapshot, entries, rows, type StoreHarness, writeAll } from './store-contract.ts'
 import { members } from './store-workload.ts'
 

@@ -1,6 +1,6 @@
+import type { GroupStore, GroupWrite, SnapshotSource } from '@ringset/core/raft/replica/store.ts'
+import type { HardState, LogEntry } from '@ringset/core/raft/types.ts'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { GroupStore, GroupWrite, SnapshotSource } from '../../src/raft/replica/store.ts'
-import type { HardState, LogEntry } from '../../src/raft/types.ts'
 import { members } from './store-workload.ts'
 
 /** One process's storage, opened; closed and opened again at will. */

@@ -1,6 +1,6 @@
+import type { GroupStore, GroupWrite } from '@ringset/core/raft/replica/store.ts'
+import type { HardState, LogEntry } from '@ringset/core/raft/types.ts'
 import { expect } from 'vitest'
-import type { GroupStore, GroupWrite } from '../../src/raft/replica/store.ts'
-import type { HardState, LogEntry } from '../../src/raft/types.ts'
 
 export type ModelOperation =
   | { do: 'append'; count: number; bytes: number; newTerm: boolean }

@@ -1,6 +1,6 @@
-import type { GroupStore } from '../../src/raft/replica/store.ts'
-import type { HardState, LogEntry, Membership } from '../../src/raft/types.ts'
-import type { Database } from '../../src/storage/database.ts'
+import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
+import type { HardState, LogEntry, Membership } from '@ringset/core/raft/types.ts'
+import type { Database } from '@ringset/server/storage/database.ts'
 
 export function runAsync<T>(start: (done: (value: T) => void) => void): Promise<T> {
   return new Promise(resolve => start(resolve))

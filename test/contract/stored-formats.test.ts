@@ -1,37 +1,37 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { describe, expect, it } from 'vitest'
-import { ByteWriter } from '../../src/base/bytes.ts'
-import { added, list, struct, uint, variant } from '../../src/base/fields.ts'
-import { decodeMessage, encodeMessage } from '../../src/protocol/content/stored-message.ts'
-import { blankChange, type GroupChange } from '../../src/protocol/packets/group-layouts.ts'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { added, list, struct, uint, variant } from '@ringset/core/base/fields.ts'
+import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { blankChange, type GroupChange } from '@ringset/core/protocol/packets/group-layouts.ts'
 import {
   type MessageHeader,
   messageKinds,
   plainHeader
-} from '../../src/protocol/packets/message-header.ts'
-import { oldestLevel } from '../../src/protocol/table/feature-level.ts'
-import { encodeTable } from '../../src/protocol/table/table-codec.ts'
-import type { StateMachine } from '../../src/raft/replica/state-machine.ts'
+} from '@ringset/core/protocol/packets/message-header.ts'
+import { oldestLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import type { StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
 import {
   type ArbiterCommand,
   commandTypes,
   encodeCommands
-} from '../../src/roles/arbiter/arbiter-commands.ts'
-import { ArbiterMachine } from '../../src/roles/arbiter/arbiter-machine.ts'
-import { writeAppend } from '../../src/roles/router/state/commands/append.ts'
-import { writeImport } from '../../src/roles/router/state/commands/channel-commands.ts'
-import { command } from '../../src/roles/router/state/commands/command.ts'
+} from '@ringset/core/roles/arbiter/arbiter-commands.ts'
+import { ArbiterMachine } from '@ringset/core/roles/arbiter/arbiter-machine.ts'
+import { encodeEra, eraKey } from '@ringset/core/roles/router/state/eras.ts'
+import type { SlotStep } from '@ringset/core/roles/router/state/ownership.ts'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import { describe, expect, it } from 'vitest'
+import { writeAppend } from '../../src/core/roles/router/state/commands/append.ts'
+import { writeImport } from '../../src/core/roles/router/state/commands/channel-commands.ts'
+import { command } from '../../src/core/roles/router/state/commands/command.ts'
 import {
   beginEntry,
   commands,
   finishEntry,
   writeCommand
-} from '../../src/roles/router/state/commands.ts'
-import { encodeEra, eraKey } from '../../src/roles/router/state/eras.ts'
-import { blockItems } from '../../src/roles/router/state/journal/journal-rows.ts'
-import type { SlotStep } from '../../src/roles/router/state/ownership.ts'
-import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
-import { emptyState } from '../../src/roles/router/state/sessions/session-state.ts'
+} from '../../src/core/roles/router/state/commands.ts'
+import { blockItems } from '../../src/core/roles/router/state/journal/journal-rows.ts'
+import { emptyState } from '../../src/core/roles/router/state/sessions/session-state.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { type CommandWriter, entryWallMs, message, route } from '../support/router-entries.ts'
 import { twoSetTable } from '../support/router-table.ts'
@@ -668,7 +668,7 @@ describe('the bytes of all commands and rows are fixed', () => {
     const keys = expectBytes('arbiter.txt', new ArbiterMachine(), entries)
     expect(new Set(entries.map(([name]) => name))).toEqual(new Set(commandTypes))
     // Arbiters have no catalog of rows, so the declarations of `RowFormat` are counted.
-    const folder = new URL('../../src/roles/arbiter/', import.meta.url)
+    const folder = new URL('../../src/core/roles/arbiter/', import.meta.url)
     const formats = readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .filter(name => /(?<!\.test)\.ts$/.test(name))
       .flatMap(name => readFileSync(new URL(name, folder), 'utf8').match(/\bversion: \d/g) ?? [])

@@ -1,6 +1,6 @@
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { groupLimits } from '../../src/protocol/packets/group-layouts.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { TestCluster } from '../support/test-cluster.ts'

@@ -1,5 +1,5 @@
+import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { BasicClient, Message } from '../../src/sdk/client/api.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { Postgres } from '../support/receivers.ts'
 import { TestCluster } from '../support/test-cluster.ts'

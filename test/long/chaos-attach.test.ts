@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { wholeClusterConfig } from '../../src/operations/launch/whole-cluster.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'

@@ -1,5 +1,5 @@
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { expect, it } from 'vitest'
-import { packagePath } from '../../src/config/package-path.ts'
 import { searchCosts, worstOf } from '../support/costs/search.ts'
 
 /**

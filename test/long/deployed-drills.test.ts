@@ -1,8 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { expect, it, onTestFinished } from 'vitest'
-import type { ChaosReport } from '../../src/verify/chaos/report/report.ts'
 import { runOnMachines } from '../support/machines.ts'
 import { readText } from '../tidy/files.ts'
 

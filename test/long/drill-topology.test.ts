@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { afterEach, describe, expect, it } from 'vitest'
-import type { ChaosReport } from '../../src/verify/chaos/report/report.ts'
 import { Drill } from '../support/drill.ts'
 
 const common = `name: topology

@@ -1,8 +1,8 @@
 import { readdirSync, rmSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { shippedScenarios } from '@ringset/verify/chaos/scenario-files.ts'
 import { afterEach, describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import { shippedScenarios } from '../../src/verify/chaos/scenario-files.ts'
 import { Drill, taken } from '../support/drill.ts'
 
 const count = Number(process.env.RINGSET_INTERRUPTIONS ?? 20)

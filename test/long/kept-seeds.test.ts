@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { expect, it, onTestFinished } from 'vitest'
-import { packagePath } from '../../src/config/package-path.ts'
 
 it('a failing seed is kept with its reduced world and its trace', {
   timeout: 300_000

@@ -1,6 +1,6 @@
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { p2pSession } from '../../src/protocol/session.ts'
-import type { LogicClient } from '../../src/sdk/backend/logic-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 

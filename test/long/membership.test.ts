@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs'
-import { describe, expect, it } from 'vitest'
-import { dataFolder } from '../../src/config/data-folder.ts'
-import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
-import { freePorts } from '../../src/operations/launch/free-ports.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import type {
   ChangeReport,
   HandOverReport
-} from '../../src/operations/operators/replica-operator.ts'
+} from '@ringset/operations/operators/replica-operator.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
+import { describe, expect, it } from 'vitest'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'
 import { eventually } from '../support/eventually.ts'

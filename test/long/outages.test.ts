@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { p2pSession, parseSession } from '../../src/protocol/session.ts'
 import { ClusterWatch } from '../../src/verify/chaos/observe/cluster-watch.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { eraMessages } from '../../src/protocol/eras.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'

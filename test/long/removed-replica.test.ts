@@ -1,8 +1,8 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import type { ChangeReport } from '@ringset/operations/operators/replica-operator.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { describe, expect, it } from 'vitest'
-import { dataFolder } from '../../src/config/data-folder.ts'
-import type { ChangeReport } from '../../src/operations/operators/replica-operator.ts'
 import { eventually } from '../support/eventually.ts'
 import { withOneSet } from '../support/one-set.ts'
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import type { DrainReport } from '@ringset/operations/operators/transfer-operator.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { DrainReport } from '../../src/operations/operators/transfer-operator.ts'
-import { compileTable } from '../../src/protocol/table/compile-table.ts'
 import {
   HistoryRecorder,
   judgementText,

@@ -1,13 +1,13 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { RingsetError } from '../../src/base/errors.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import {
   type MoveReport,
   type PlannedMove,
   SlotOperator
-} from '../../src/operations/operators/slot-operator.ts'
-import { compileTable } from '../../src/protocol/table/compile-table.ts'
-import { ownersOf } from '../../src/protocol/table/runs.ts'
-import type { ClusterStatus } from '../../src/services/control/cluster-status.ts'
+} from '@ringset/operations/operators/slot-operator.ts'
+import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { HistoryRecorder, judgementText } from '../../src/verify/traffic/history-recorder.ts'
 import { Workload } from '../../src/verify/traffic/workload.ts'
 import { CommandLine } from '../support/command-line.ts'

@@ -1,6 +1,6 @@
+import { logTail } from '@ringset/operations/launch/node-process.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { dataFolder } from '../../src/config/data-folder.ts'
-import { logTail } from '../../src/operations/launch/node-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 

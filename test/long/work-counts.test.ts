@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { describe, expect, it } from 'vitest'
-import { packagePath } from '../../src/config/package-path.ts'
 
 /**
  * The work for each message, by `ringset bench messages --only counts` with the options below.

@@ -71,7 +71,7 @@ byte acknowledged;
 #define SHOW_TABLE(e) printf(" %d,%d,%d,%d,%d,%d", e, tables[e].owner, tables[e].since, tables[e].move, tables[e].target, tables[e].lost)
 #define SHOW_SET printf(" %d,%d,%d,%d", ME.is, ME.own, ME.move, ME.route)
 
-/* The arbiters: src/roles/arbiter/moves.ts and sets.ts. */
+/* The arbiters: src/core/roles/arbiter/moves.ts and sets.ts. */
 
 inline nextTable() {
   tables[epoch + 1].owner = NEWEST.owner; tables[epoch + 1].since = NEWEST.since;
@@ -121,7 +121,7 @@ end:
 
 inline anyTable() { select (v : ME.route .. epoch) }
 
-/* The decisions of the leader: src/roles/router/moves/next-step.ts. */
+/* The decisions of the leader: src/core/roles/router/moves/next-step.ts. */
 inline decide() {
   if
   :: VIEW.target == s && VIEW.lost != VIEW.owner && ME.is == none -> step = import; m = VIEW.move
@@ -140,7 +140,7 @@ inline decide() {
 inline become(state, slotEpoch, moveEpoch) { ME.is = state; ME.own = slotEpoch; ME.move = moveEpoch }
 inline raiseRoute() { if :: e > ME.route -> ME.route = e :: else fi }
 
-/* The state machine: `step` of src/roles/router/state/ownership.ts, where `finish` is `imported`. */
+/* The state machine: `step` of src/core/roles/router/state/ownership.ts, where `finish` is `imported`. */
 inline apply() {
   if
   :: step == import && ME.is == none && ME.own < m -> become(importing, m, m)

@@ -1,9 +1,9 @@
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
+import type { RaftMessage, StandingRecord } from '@ringset/core/raft/types.ts'
 import { expect } from 'vitest'
-import { silentLog } from '../../src/base/ports.ts'
-import { Prng } from '../../src/base/prng.ts'
-import type { GroupStore } from '../../src/raft/replica/store.ts'
-import { Vouching } from '../../src/raft/replica/vouching.ts'
-import type { RaftMessage, StandingRecord } from '../../src/raft/types.ts'
+import { Vouching } from '../../src/core/raft/replica/vouching.ts'
 
 interface Disk {
   readonly position: number

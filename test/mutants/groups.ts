@@ -1,5 +1,5 @@
-import { endless } from '../../src/roles/router/state/groups/member.ts'
-import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
+import { endless } from '@ringset/core/roles/router/state/groups/member.ts'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
 import type { Mutant } from './mutant.ts'
 
 export const groupMutants: readonly Mutant[] = [

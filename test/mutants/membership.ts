@@ -1,6 +1,6 @@
-import { decodeMembership, encodeMembership } from '../../src/raft/membership-codec.ts'
-import { RaftState } from '../../src/raft/state.ts'
-import { entryKinds, type Membership } from '../../src/raft/types.ts'
+import { decodeMembership, encodeMembership } from '@ringset/core/raft/membership-codec.ts'
+import { entryKinds, type Membership } from '@ringset/core/raft/types.ts'
+import { RaftState } from '../../src/core/raft/state.ts'
 import type { Mutant } from './mutant.ts'
 
 /** The members of a large group change continuously, while some replicas are down. */

@@ -1,4 +1,4 @@
-import { newState } from '../../src/roles/router/state/sessions/sessions.ts'
+import { newState } from '@ringset/core/roles/router/state/sessions/sessions.ts'
 import type { Mutant } from './mutant.ts'
 
 /** Users write and read in two sets, without faults. */

@@ -1,6 +1,6 @@
-import { decodeMessage, encodeMessage } from '../../src/protocol/content/stored-message.ts'
-import type { Channels } from '../../src/roles/router/state/channels.ts'
-import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
+import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import type { Channels } from '../../src/core/roles/router/state/channels.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { Mutant } from './mutant.ts'
 

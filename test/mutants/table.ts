@@ -1,16 +1,16 @@
-import { createTableKeeper } from '../../src/protocol/table/create-table-keeper.ts'
-import { decodeTable, encodeTable, peekTable } from '../../src/protocol/table/table-codec.ts'
-import { isDelta, peekDelta } from '../../src/protocol/table/table-delta.ts'
-import type { TableKeeper } from '../../src/protocol/table/table-keeper.ts'
-import type { TableView } from '../../src/protocol/table/table-view.ts'
-import type { ReplicaApi } from '../../src/raft/replica/replica-api.ts'
-import { rowContent, storedRow } from '../../src/raft/replica/row-format.ts'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import { decodeTable, encodeTable, peekTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { isDelta, peekDelta } from '@ringset/core/protocol/table/table-delta.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import { rowContent, storedRow } from '@ringset/core/raft/replica/row-format.ts'
 import {
   ArbiterMachine,
   storedTable,
   tableFormat,
   tableRow
-} from '../../src/roles/arbiter/arbiter-machine.ts'
+} from '@ringset/core/roles/arbiter/arbiter-machine.ts'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'

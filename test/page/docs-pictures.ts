@@ -4,9 +4,9 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Files } from '@ringset/sdk/client/files/files.ts'
 import type { Browser } from 'playwright-core'
 import { Directory } from '../../src/sdk/client/directory/directory.ts'
-import { Files } from '../../src/sdk/client/files/files.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { TestCluster } from '../support/test-cluster.ts'

@@ -1,5 +1,5 @@
-import { RingsetError } from '../../src/base/errors.ts'
-import { groupSession, p2pSession } from '../../src/protocol/session.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 import type {
   BasicClient,
   ClientEvents,
@@ -8,7 +8,7 @@ import type {
   Privacy,
   Profile,
   RoomSnapshot
-} from '../../src/sdk/client/sdk.ts'
+} from '@ringset/sdk/client/sdk.ts'
 import { FakeConversation } from './fake-conversation.ts'
 import { addSamples } from './samples.ts'
 
@@ -16,13 +16,13 @@ export {
   notifiedCount,
   notifiedReplies,
   notifyLevels
-} from '../../src/protocol/push/notify-level.ts'
-export { Account, Onboarding } from '../../src/sdk/client/accounts/accounts.ts'
+} from '@ringset/core/protocol/push/notify-level.ts'
+export { Account, Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
+export { Team } from '@ringset/sdk/client/directory/team.ts'
+export { Files } from '@ringset/sdk/client/files/files.ts'
+export { Push } from '@ringset/sdk/client/push/push.ts'
+export { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 export { Directory } from '../../src/sdk/client/directory/directory.ts'
-export { Team } from '../../src/sdk/client/directory/team.ts'
-export { Files } from '../../src/sdk/client/files/files.ts'
-export { Push } from '../../src/sdk/client/push/push.ts'
-export { MemoryStore } from '../../src/sdk/client/store/store.ts'
 export { groupSession, p2pSession, RingsetError }
 
 /** A client in memory with a script of its own, for tests of the page's model and for pictures. */

@@ -1,4 +1,4 @@
-import { RingsetError } from '../../src/base/errors.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type {
   BasicClient,
   ClientEvents,
@@ -8,7 +8,7 @@ import type {
   GroupEvent,
   Message,
   MessageItem
-} from '../../src/sdk/client/sdk.ts'
+} from '@ringset/sdk/client/sdk.ts'
 
 interface Host extends Pick<BasicClient, 'uid' | 'status'> {
   /** New messages fail. */

@@ -1,6 +1,4 @@
 import { createHash, generateKeyPairSync, randomBytes } from 'node:crypto'
-import { isoCBOR } from '@simplewebauthn/server/helpers'
-import { TOTP } from 'otpauth'
 import {
   Account,
   type BasicClient,
@@ -10,7 +8,9 @@ import {
   Personal,
   Push,
   SecondFactor
-} from '../../src/sdk/client/node/node.ts'
+} from '@ringset/sdk/client/node/node.ts'
+import { isoCBOR } from '@simplewebauthn/server/helpers'
+import { TOTP } from 'otpauth'
 import { post } from '../support/entry-harness.ts'
 import { eventually } from '../support/eventually.ts'
 import { pngOf } from '../support/pictures.ts'

@@ -1,6 +1,6 @@
+import { type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
+import type { FaultKind, Swarm } from '@ringset/verify/sim/swarm.ts'
 import { describe, expect, it } from 'vitest'
-import { type SimVerdict, simulate } from '../../src/verify/sim/simulate.ts'
-import type { FaultKind, Swarm } from '../../src/verify/sim/swarm.ts'
 import { isLongRun, sample } from '../support/sample.ts'
 
 /**

@@ -1,5 +1,5 @@
+import type { GroupWrite } from '@ringset/core/raft/replica/store.ts'
 import { expect, it } from 'vitest'
-import type { GroupWrite } from '../../src/raft/replica/store.ts'
 import type { Variant } from '../../src/verify/sim/tampering.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'

@@ -1,5 +1,5 @@
+import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { describe, expect, it } from 'vitest'
-import { highestLevel } from '../../src/protocol/table/feature-level.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import { sample } from '../support/sample.ts'
 import { leaderOf, play } from '../support/scripted-world.ts'

@@ -1,8 +1,8 @@
+import { follow } from '@ringset/verify/follow/follow.ts'
+import { traceHeader } from '@ringset/verify/sim/explain.ts'
+import { recordRun, simulate } from '@ringset/verify/sim/simulate.ts'
+import { drawSwarm } from '@ringset/verify/sim/swarm.ts'
 import { expect, it } from 'vitest'
-import { follow } from '../../src/verify/follow/follow.ts'
-import { traceHeader } from '../../src/verify/sim/explain.ts'
-import { recordRun, simulate } from '../../src/verify/sim/simulate.ts'
-import { drawSwarm } from '../../src/verify/sim/swarm.ts'
 
 const off = { rooms: false, journal: false, groups: false, amendments: false, retention: false }
 const swarm = { ...off, users: 4, backends: 0, sendEveryMs: 200, pushLoss: 0, faults: [] }

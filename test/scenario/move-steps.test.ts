@@ -1,7 +1,7 @@
+import { simulate } from '@ringset/verify/sim/simulate.ts'
+import type { Swarm } from '@ringset/verify/sim/swarm.ts'
 import { describe, expect, it } from 'vitest'
 import { moveSteps, stepVictims } from '../../src/verify/sim/faults/move-steps.ts'
-import { simulate } from '../../src/verify/sim/simulate.ts'
-import type { Swarm } from '../../src/verify/sim/swarm.ts'
 import { sample } from '../support/sample.ts'
 
 /** Seeds for each combination. For more: `RINGSET_STEP_SEEDS=100 npm run test:long`. */

@@ -1,9 +1,9 @@
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { Mark } from '@ringset/verify/sim/marks.ts'
+import type { SimVerdict } from '@ringset/verify/sim/simulate.ts'
 import { describe, expect, it } from 'vitest'
-import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
-import { Prng } from '../../src/base/prng.ts'
 import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
-import type { Mark } from '../../src/verify/sim/marks.ts'
-import type { SimVerdict } from '../../src/verify/sim/simulate.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import { isLongRun, sample } from '../support/sample.ts'
 import {

@@ -1,5 +1,5 @@
+import { Prng } from '@ringset/core/base/prng.ts'
 import { expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
 import type { SimDevice } from '../../src/verify/sim/users/sim-device.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import { play, slotOfSession } from '../support/scripted-world.ts'

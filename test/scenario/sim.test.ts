@@ -1,6 +1,6 @@
+import { Marks } from '@ringset/verify/sim/marks.ts'
+import { simulate } from '@ringset/verify/sim/simulate.ts'
 import { describe, expect, it } from 'vitest'
-import { Marks } from '../../src/verify/sim/marks.ts'
-import { simulate } from '../../src/verify/sim/simulate.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import { mutantNamed, mutants } from '../mutants/registry.ts'
 import { isLongRun, sample } from '../support/sample.ts'

@@ -1,5 +1,5 @@
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { describe, expect, it } from 'vitest'
-import type { RoutingTable } from '../../src/protocol/table/table.ts'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'

@@ -1,16 +1,16 @@
-import { crc32 } from '../../src/base/crc32.ts'
-import { Prng } from '../../src/base/prng.ts'
-import { decodeRaftMessage, encodeRaftMessage } from '../../src/raft/codec.ts'
-import { decodeMembership } from '../../src/raft/membership-codec.ts'
-import { Raft } from '../../src/raft/raft.ts'
-import type { AppendAck, RaftConfig, Ready } from '../../src/raft/raft-api.ts'
+import { crc32 } from '@ringset/core/base/crc32.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { decodeMembership } from '@ringset/core/raft/membership-codec.ts'
+import type { AppendAck, RaftConfig, Ready } from '@ringset/core/raft/raft-api.ts'
 import {
   entryKinds,
   type LogEntry,
   type Membership,
   type RaftMessage,
   type ReplicaId
-} from '../../src/raft/types.ts'
+} from '@ringset/core/raft/types.ts'
+import { decodeRaftMessage, encodeRaftMessage } from '../../src/core/raft/codec.ts'
+import { Raft } from '../../src/core/raft/raft.ts'
 import { type DiskWrite, type MachineState, MemoryDisk } from './raft-disk.ts'
 import { Invariants } from './raft-invariants.ts'
 import { printMessage, printReady } from './raft-print.ts'

@@ -1,5 +1,5 @@
+import { Prng } from '@ringset/core/base/prng.ts'
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
 import { isLongRun } from '../support/sample.ts'
 import { Cluster, type Node } from './raft-cluster.ts'
 

@@ -1,5 +1,5 @@
-import { jointVote } from '../../src/raft/quorum.ts'
-import type { LogEntry, RaftMessage, ReplicaId } from '../../src/raft/types.ts'
+import { jointVote } from '@ringset/core/raft/quorum.ts'
+import type { LogEntry, RaftMessage, ReplicaId } from '@ringset/core/raft/types.ts'
 import type { Node } from './raft-cluster.ts'
 
 function demand(condition: boolean, text: string): asserts condition {

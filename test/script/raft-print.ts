@@ -1,11 +1,11 @@
-import { decodeMembership } from '../../src/raft/membership-codec.ts'
-import type { RaftStatus, Ready } from '../../src/raft/raft-api.ts'
+import { decodeMembership } from '@ringset/core/raft/membership-codec.ts'
+import type { RaftStatus, Ready } from '@ringset/core/raft/raft-api.ts'
 import {
   entryKinds,
   type LogEntry,
   type Membership,
   type RaftMessage
-} from '../../src/raft/types.ts'
+} from '@ringset/core/raft/types.ts'
 
 /** How things look in the golden traces. */
 export function printEntry(entry: LogEntry): string {

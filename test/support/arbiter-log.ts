@@ -1,8 +1,11 @@
-import { ownersOf, slotEpochsOf } from '../../src/protocol/table/runs.ts'
-import type { RoutingTable } from '../../src/protocol/table/table.ts'
-import { encodeTable } from '../../src/protocol/table/table-codec.ts'
-import { type ArbiterCommand, encodeCommands } from '../../src/roles/arbiter/arbiter-commands.ts'
-import { ArbiterMachine, type ArbiterResult } from '../../src/roles/arbiter/arbiter-machine.ts'
+import { ownersOf, slotEpochsOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import {
+  type ArbiterCommand,
+  encodeCommands
+} from '@ringset/core/roles/arbiter/arbiter-commands.ts'
+import { ArbiterMachine, type ArbiterResult } from '@ringset/core/roles/arbiter/arbiter-machine.ts'
 import { MapRows } from './map-rows.ts'
 
 /** The state machine of the arbiter with its own log, which begins with a table. */

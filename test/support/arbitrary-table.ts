@@ -1,7 +1,7 @@
+import { ownersOf, runsOf } from '@ringset/core/protocol/table/runs.ts'
+import { reserveSlots } from '@ringset/core/protocol/table/slot-of.ts'
+import type { Pin, RoutingTable, SetEntry, Tenant } from '@ringset/core/protocol/table/table.ts'
 import fc from 'fast-check'
-import { ownersOf, runsOf } from '../../src/protocol/table/runs.ts'
-import { reserveSlots } from '../../src/protocol/table/slot-of.ts'
-import type { Pin, RoutingTable, SetEntry, Tenant } from '../../src/protocol/table/table.ts'
 
 const bootId = fc.integer({ min: 0, max: 2 ** 48 - 1 })
 const nodeId = fc.constantFrom('n1', 'n2', 'node-三', 'a'.repeat(128))

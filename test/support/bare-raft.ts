@@ -1,7 +1,7 @@
-import { Prng } from '../../src/base/prng.ts'
-import { Raft } from '../../src/raft/raft.ts'
-import type { LogReader, RaftConfig } from '../../src/raft/raft-api.ts'
-import type { LogEntry, RaftMessage, ReplicaId } from '../../src/raft/types.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { LogReader, RaftConfig } from '@ringset/core/raft/raft-api.ts'
+import type { LogEntry, RaftMessage, ReplicaId } from '@ringset/core/raft/types.ts'
+import { Raft } from '../../src/core/raft/raft.ts'
 
 const config: RaftConfig = {
   id: 1,

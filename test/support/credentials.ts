@@ -2,8 +2,8 @@ import {
   type Credential,
   type CredentialRole,
   parseCredential
-} from '../../src/net/tls/credential.ts'
-import { createAuthority, issueCertificate } from '../../src/services/pki/authority.ts'
+} from '@ringset/net/tls/credential.ts'
+import { createAuthority, issueCertificate } from '@ringset/server/services/pki/authority.ts'
 
 const authority = await createAuthority()
 const otherAuthority = await createAuthority()

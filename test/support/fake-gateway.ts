@@ -1,10 +1,10 @@
-import type { ClientScheme } from '../../src/base/host-port.ts'
-import { noMetrics, silentLog } from '../../src/base/ports.ts'
-import { ClientListener } from '../../src/net/clients/client-listener.ts'
-import type { ClientEvents } from '../../src/protocol/client-links.ts'
-import type { Message } from '../../src/protocol/packets/layouts.ts'
-import { answer, type Packet, packet } from '../../src/protocol/packets/packet.ts'
-import { p2pSession } from '../../src/protocol/session.ts'
+import type { ClientScheme } from '@ringset/core/base/host-port.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import type { ClientEvents } from '@ringset/core/protocol/client-links.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { ClientListener } from '@ringset/net/clients/client-listener.ts'
 import { pongWith, position } from './heartbeats.ts'
 
 const session = p2pSession('ann', 'bob')

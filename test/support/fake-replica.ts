@@ -1,10 +1,10 @@
-import type { RaftStatus, Refusal } from '../../src/raft/raft-api.ts'
-import { ReadAhead, type Readiness, ready } from '../../src/raft/replica/read-ahead.ts'
-import type { ProposeOutcome, ReplicaApi } from '../../src/raft/replica/replica-api.ts'
-import type { ReadPlan, Rows, StateMachine } from '../../src/raft/replica/state-machine.ts'
-import type { RowPage, RowRange } from '../../src/raft/replica/store.ts'
-import type { RaftMessage } from '../../src/raft/types.ts'
-import { pageOf } from '../../src/storage/memory/memory-store.ts'
+import type { RaftStatus, Refusal } from '@ringset/core/raft/raft-api.ts'
+import type { ProposeOutcome, ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import type { ReadPlan, Rows, StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
+import type { RowPage, RowRange } from '@ringset/core/raft/replica/store.ts'
+import type { RaftMessage } from '@ringset/core/raft/types.ts'
+import { pageOf } from '@ringset/server/storage/memory/memory-store.ts'
+import { ReadAhead, type Readiness, ready } from '../../src/core/raft/replica/read-ahead.ts'
 
 interface LoggedEntry {
   readonly term: number

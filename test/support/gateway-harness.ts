@@ -1,6 +1,6 @@
+import type { BasicClient, ClientSettings, TokenSource } from '@ringset/sdk/client/api.ts'
+import { createClient } from '@ringset/sdk/client/node/node.ts'
 import { afterEach, beforeEach } from 'vitest'
-import type { BasicClient, ClientSettings, TokenSource } from '../../src/sdk/client/api.ts'
-import { createClient } from '../../src/sdk/client/node/node.ts'
 import { FakeGateway } from './fake-gateway.ts'
 import { AppState, loadReactNative, MemoryStorage } from './react-native.ts'
 

@@ -1,15 +1,15 @@
-import type { EndpointId } from '../../src/protocol/endpoint.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
 import {
   blankChange,
   type GroupChange,
   type Interest
-} from '../../src/protocol/packets/group-layouts.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '../../src/protocol/packets/kinds.ts'
-import type { Page } from '../../src/protocol/packets/layouts.ts'
-import type { MessageHeader } from '../../src/protocol/packets/message-header.ts'
-import type { Packet } from '../../src/protocol/packets/packet.ts'
-import { groupSession, parseSession } from '../../src/protocol/session.ts'
-import { wholeShare } from '../../src/protocol/share.ts'
+} from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Page } from '@ringset/core/protocol/packets/layouts.ts'
+import type { MessageHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { groupSession, parseSession } from '@ringset/core/protocol/session.ts'
+import { wholeShare } from '@ringset/core/protocol/share.ts'
 import { codeOf } from './codes.ts'
 import { route } from './router-entries.ts'
 import { twoSetTable, uidsOf } from './router-table.ts'

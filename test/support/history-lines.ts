@@ -1,5 +1,5 @@
-import type { Judgement, JudgeName } from '../../src/verify/check/check.ts'
-import type { HistoryLine } from '../../src/verify/check/history.ts'
+import type { Judgement, JudgeName } from '@ringset/verify/check/check.ts'
+import type { HistoryLine } from '@ringset/verify/check/history.ts'
 
 /** The checks that failed. */
 export function red(judgement: Judgement): JudgeName[] {

@@ -1,5 +1,5 @@
-import { Prng } from '../../src/base/prng.ts'
-import type { HistoryLine, LineType } from '../../src/verify/check/history.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import type { HistoryLine, LineType } from '@ringset/verify/check/history.ts'
 import { contentOf } from '../../src/verify/check/message-content.ts'
 
 export interface HistoryShape {

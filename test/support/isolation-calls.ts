@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { TOTP } from 'otpauth'
 import { expect } from 'vitest'
-import { p2pSession } from '../../src/protocol/session.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: the tests examine JSON.
 export type Json = any

@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { vi } from 'vitest'
-import { freePorts } from '../../src/operations/launch/free-ports.ts'
 import { programPath } from './programs.ts'
 
 function reach(port: number): Promise<Socket> {

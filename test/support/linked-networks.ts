@@ -1,5 +1,5 @@
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { afterEach } from 'vitest'
-import { packet } from '../../src/protocol/packets/packet.ts'
 import {
   type NetworkTestOptions,
   type NetworkUnderTest,

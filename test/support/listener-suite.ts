@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
+import { type ClientScheme, frameSchemes } from '@ringset/core/base/host-port.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { afterEach, beforeAll, describe } from 'vitest'
-import { type ClientScheme, frameSchemes } from '../../src/base/host-port.ts'
-import { packet } from '../../src/protocol/packets/packet.ts'
 import {
   type ListenerTestOptions,
   type ListenerUnderTest,

@@ -1,4 +1,4 @@
-import type { LiveRow, Rows } from '../../src/raft/replica/state-machine.ts'
+import type { LiveRow, Rows } from '@ringset/core/raft/replica/state-machine.ts'
 
 /** Rows of a state machine in memory. */
 export class MapRows implements Rows {

@@ -6,7 +6,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { startLayout } from '../../src/verify/bench/bench-cluster.ts'
+import { startLayout } from '@ringset/verify/bench/bench-cluster.ts'
 
 interface Usage {
   readonly wakeups: number

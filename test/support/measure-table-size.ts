@@ -2,8 +2,8 @@
  * Size of the routing table of large clusters, and the time to adopt one: `node --import tsx
  * test/support/measure-table-size.ts`.
  */
-import { compileEncoded } from '../../src/protocol/table/create-table-keeper.ts'
-import { encodeTable } from '../../src/protocol/table/table-codec.ts'
+import { compileEncoded } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { sampleTable } from './sample-table.ts'
 
 const clusters = [

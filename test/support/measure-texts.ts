@@ -2,21 +2,27 @@
  * Measures each piece of work on a user's text with hostile texts, and fails above 20 ms: see
  * docs/operate/performance.md. The optional argument is `limits.bodyBytes`.
  */
+
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { visibleJson } from '@ringset/core/base/visible-json.ts'
+import { decodeBody, encodeBody } from '@ringset/core/protocol/content/content.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import type { Notification } from '@ringset/core/protocol/push/notification-kinds.ts'
+import {
+  indexKeys,
+  nameWords,
+  SearchQuery,
+  searchedText
+} from '@ringset/core/protocol/search/words.ts'
+import { presentationOf, safeName } from '@ringset/server/services/features/files/file-types.ts'
 import { clean } from '../../cmd/output/terminal.ts'
 import { wrapLines } from '../../cmd/output/wrap.ts'
-import { RingsetError } from '../../src/base/errors.ts'
-import { visibleJson } from '../../src/base/visible-json.ts'
-import { decodeBody, encodeBody } from '../../src/protocol/content/content.ts'
-import { messageTypes } from '../../src/protocol/content/message-check.ts'
-import type { Notification } from '../../src/protocol/push/notification-kinds.ts'
-import { indexKeys, nameWords, SearchQuery, searchedText } from '../../src/protocol/search/words.ts'
-import { encodedOf } from '../../src/services/adapters/mqtt/payloads.ts'
-import { TopicFilter, targetOf } from '../../src/services/adapters/mqtt/topics.ts'
-import { checkVisibleUid } from '../../src/services/entry/visible-uid.ts'
-import { presentationOf, safeName } from '../../src/services/features/files/file-types.ts'
-import { payloadOf } from '../../src/services/features/push/payload.ts'
-import { checkPassword } from '../../src/services/foundation/accounts/passwords.ts'
-import * as names from '../../src/services/foundation/directory/names.ts'
+import { encodedOf } from '../../src/server/services/adapters/mqtt/payloads.ts'
+import { TopicFilter, targetOf } from '../../src/server/services/adapters/mqtt/topics.ts'
+import { checkVisibleUid } from '../../src/server/services/entry/visible-uid.ts'
+import { payloadOf } from '../../src/server/services/features/push/payload.ts'
+import { checkPassword } from '../../src/server/services/foundation/accounts/passwords.ts'
+import * as names from '../../src/server/services/foundation/directory/names.ts'
 
 const limitMs = 20
 const rounds = 3

@@ -1,13 +1,13 @@
-import { RingsetError } from '../../src/base/errors.ts'
-import type { PayloadOf } from '../../src/protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import {
   erasureTask,
   recordKey,
   type StoredRecord
-} from '../../src/protocol/packets/record-kinds.ts'
-import type { RecordPort } from '../../src/services/foundation/records/collection.ts'
-import { Records } from '../../src/services/foundation/records/records.ts'
-import type { Sets } from '../../src/services/foundation/records/sets.ts'
+} from '@ringset/core/protocol/packets/record-kinds.ts'
+import type { RecordPort } from '@ringset/server/services/foundation/records/collection.ts'
+import { Records } from '@ringset/server/services/foundation/records/records.ts'
+import type { Sets } from '../../src/server/services/foundation/records/sets.ts'
 
 /** Records without a cluster, for the tests of services. `records.test.ts` compares it with one. */
 export class MemoryRecords implements RecordPort {

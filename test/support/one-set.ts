@@ -1,5 +1,5 @@
+import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
 import { afterAll, beforeAll } from 'vitest'
-import { wholeClusterConfig } from '../../src/operations/launch/whole-cluster.ts'
 import { CommandLine } from './command-line.ts'
 import { TestCluster } from './test-cluster.ts'
 

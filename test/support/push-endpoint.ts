@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
+import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
 import { importJWK, jwtVerify } from 'jose'
-import type { PushPayload } from '../../src/protocol/push/payload.ts'
 
 /** The part of a configuration with which a cluster can reach a `PushEndpoint`. */
 export const allowLoopback = { outbound: { allowedNetworks: ['127.0.0.1'], proxyResolves: false } }

@@ -1,5 +1,5 @@
+import type { Prng } from '@ringset/core/base/prng.ts'
 import { expect } from 'vitest'
-import type { Prng } from '../../src/base/prng.ts'
 import type { Attempt } from './brute-force.ts'
 
 export const never = Number.POSITIVE_INFINITY

@@ -1,15 +1,19 @@
-import { ByteWriter } from '../../src/base/bytes.ts'
-import { encodeMessage } from '../../src/protocol/content/stored-message.ts'
-import type { AppendOrder } from '../../src/protocol/message-order.ts'
-import type { Message, Route } from '../../src/protocol/packets/layouts.ts'
-import type { MessageHeader } from '../../src/protocol/packets/message-header.ts'
-import { p2pSession, parseSession } from '../../src/protocol/session.ts'
-import type { SlotRange } from '../../src/protocol/table/table.ts'
-import type { TableView } from '../../src/protocol/table/table-view.ts'
-import { defaultRouterLimits } from '../../src/roles/router/limits.ts'
-import { writeAppend } from '../../src/roles/router/state/commands/append.ts'
-import { writeImport } from '../../src/roles/router/state/commands/channel-commands.ts'
-import { beginEntry, finishEntry, writeCommand } from '../../src/roles/router/state/commands.ts'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import type { AppendOrder } from '@ringset/core/protocol/message-order.ts'
+import type { Message, Route } from '@ringset/core/protocol/packets/layouts.ts'
+import type { MessageHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import type { SlotRange } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { defaultRouterLimits } from '@ringset/core/roles/router/limits.ts'
+import { writeAppend } from '../../src/core/roles/router/state/commands/append.ts'
+import { writeImport } from '../../src/core/roles/router/state/commands/channel-commands.ts'
+import {
+  beginEntry,
+  finishEntry,
+  writeCommand
+} from '../../src/core/roles/router/state/commands.ts'
 
 export type CommandWriter = (writer: ByteWriter) => void
 

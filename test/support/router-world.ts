@@ -1,21 +1,21 @@
-import { ByteWriter } from '../../src/base/bytes.ts'
-import { type EndpointId, routerEndpoint } from '../../src/protocol/endpoint.ts'
-import type { KindName, PayloadOf } from '../../src/protocol/packets/kinds.ts'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { type EndpointId, routerEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import {
   answer,
   type Packet,
   type PacketHeader,
   packet
-} from '../../src/protocol/packets/packet.ts'
-import { p2pSession, parseSession } from '../../src/protocol/session.ts'
-import { compileTable } from '../../src/protocol/table/compile-table.ts'
-import { assignRuns } from '../../src/protocol/table/runs.ts'
-import type { TableView } from '../../src/protocol/table/table-view.ts'
-import type { NotificationOptions } from '../../src/roles/router/leader/admission.ts'
-import type { RouterLimits } from '../../src/roles/router/limits.ts'
-import { Router } from '../../src/roles/router/router.ts'
-import type { EventOptions } from '../../src/roles/router/router-options.ts'
-import { type SlotState, slotStates } from '../../src/roles/router/state/ownership.ts'
+} from '@ringset/core/protocol/packets/packet.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import { assignRuns } from '@ringset/core/protocol/table/runs.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { RouterLimits } from '@ringset/core/roles/router/limits.ts'
+import { Router } from '@ringset/core/roles/router/router.ts'
+import type { EventOptions } from '@ringset/core/roles/router/router-options.ts'
+import { type SlotState, slotStates } from '@ringset/core/roles/router/state/ownership.ts'
+import type { NotificationOptions } from '../../src/core/roles/router/leader/admission.ts'
 import { FakeDisk, FakeGroup, type FakeReplica } from './fake-replica.ts'
 import { FakeRoleEnv, type SentPacket } from './fake-role-env.ts'
 

@@ -1,9 +1,9 @@
-import type { Packet } from '../../src/protocol/packets/packet.ts'
-import { parseSession } from '../../src/protocol/session.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
+import type { Swarm } from '@ringset/verify/sim/swarm.ts'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
-import { type SimOptions, type SimVerdict, simulate } from '../../src/verify/sim/simulate.ts'
-import type { Swarm } from '../../src/verify/sim/swarm.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import { mutantNamed } from '../mutants/registry.ts'
 

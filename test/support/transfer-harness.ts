@@ -1,18 +1,18 @@
-import { expect } from 'vitest'
-import { type ErrorCode, errorCodes } from '../../src/base/error-codes/error-codes.ts'
-import type { ClientScheme } from '../../src/base/host-port.ts'
-import type { KindName, PayloadOf } from '../../src/protocol/packets/kinds.ts'
-import type { HistoryPage, Page } from '../../src/protocol/packets/layouts.ts'
-import { answer, type Packet, packet } from '../../src/protocol/packets/packet.ts'
-import { compileTable } from '../../src/protocol/table/compile-table.ts'
-import type { ProcessEntry } from '../../src/protocol/table/table.ts'
-import { Transfer } from '../../src/roles/transfer/transfer.ts'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import type { ClientScheme } from '@ringset/core/base/host-port.ts'
+import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { HistoryPage, Page } from '@ringset/core/protocol/packets/layouts.ts'
+import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import type { ProcessEntry } from '@ringset/core/protocol/table/table.ts'
+import { Transfer } from '@ringset/core/roles/transfer/transfer.ts'
 import {
   defaultTransferLimits,
   defaultTransferTimes,
   type TokenClaim,
   type TransferLimits
-} from '../../src/roles/transfer/transfer-options.ts'
+} from '@ringset/core/roles/transfer/transfer-options.ts'
+import { expect } from 'vitest'
 import { FakeClientLinks } from './fake-client-links.ts'
 import { imTable, uidIn } from './fake-im-table.ts'
 import { FakeRoleEnv } from './fake-role-env.ts'

@@ -1,6 +1,6 @@
+import { configSchema } from '@ringset/server/config/schema/schema.ts'
 import { parse } from 'yaml'
 import { z } from 'zod'
-import { configSchema } from '../../src/config/schema/schema.ts'
 import { readText } from './files.ts'
 
 type Schema = Record<string, unknown>

@@ -4,8 +4,9 @@
  * of the configuration, `FILE#CONSTANT` below `src/`, or `–` for a limit without a number. If a
  * file gives one name several values, name the enclosing object too: `FILE#OBJECT.CONSTANT`.
  */
+
+import { fieldDocs } from '@ringset/server/config/explain.ts'
 import ts from 'typescript'
-import { fieldDocs } from '../../src/config/explain.ts'
 import { readText } from './files.ts'
 
 const tableHead = '| limit | default | set by | when reached |\n|---|---|---|---|\n'

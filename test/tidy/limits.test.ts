@@ -1,5 +1,5 @@
+import { fieldDocs } from '@ringset/server/config/explain.ts'
 import { describe, expect, it } from 'vitest'
-import { fieldDocs } from '../../src/config/explain.ts'
 import { readText } from './files.ts'
 import { constantsOf, limitsPage, valueIn } from './limits-page.ts'
 

@@ -1,7 +1,7 @@
+import { loadConfig } from '@ringset/server/config/config.ts'
 import { describe, expect, it } from 'vitest'
-import { loadConfig } from '../../src/config/config.ts'
-import { metricHelp } from '../../src/node/monitor/metric-help.ts'
-import { exposedName } from '../../src/node/observe/exposition.ts'
+import { metricHelp } from '../../src/server/node/monitor/metric-help.ts'
+import { exposedName } from '../../src/server/node/observe/exposition.ts'
 import { readText } from './files.ts'
 
 const shipped = (name: string) => readText(`cluster-configs/monitoring/${name}`)

@@ -1,7 +1,7 @@
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { fieldDocs } from '@ringset/server/config/explain.ts'
 import { describe, expect, it } from 'vitest'
-import { type ErrorCode, errorCodes } from '../../src/base/error-codes/error-codes.ts'
-import { fieldDocs } from '../../src/config/explain.ts'
-import { kinds } from '../../src/protocol/packets/kinds.ts'
 import { prose, readText, writtenFiles } from './files.ts'
 
 const files = writtenFiles()

@@ -1,13 +1,13 @@
 import { createRequire } from 'node:module'
-import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
-import { summary } from '../../src/protocol/content/summary.ts'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { summary } from '@ringset/core/protocol/content/summary.ts'
 import {
   conversationPatch,
   conversationSettings,
   messageStatus,
   privacy,
   userLevel
-} from '../../src/protocol/packets/conversation-layouts.ts'
+} from '@ringset/core/protocol/packets/conversation-layouts.ts'
 import {
   groupChange,
   groupEvent,
@@ -18,8 +18,8 @@ import {
   memberFilter,
   msgidRange,
   settingsPatch
-} from '../../src/protocol/packets/group-layouts.ts'
-import { type KindName, kinds } from '../../src/protocol/packets/kinds.ts'
+} from '@ringset/core/protocol/packets/group-layouts.ts'
+import { type KindName, kinds } from '@ringset/core/protocol/packets/kinds.ts'
 import {
   conversation,
   cursor,
@@ -35,8 +35,8 @@ import {
   route,
   sessionState,
   visibility
-} from '../../src/protocol/packets/layouts.ts'
-import { roomMessage, roomSettings } from '../../src/protocol/packets/room-kinds.ts'
+} from '@ringset/core/protocol/packets/layouts.ts'
+import { roomMessage, roomSettings } from '@ringset/core/protocol/packets/room-kinds.ts'
 
 const layouts = {
   roomMessage,

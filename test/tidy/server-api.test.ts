@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
+import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
+import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { hasEffects } from '@ringset/server/services/api/dispatcher.ts'
 import { expect, it } from 'vitest'
-import type { MethodName } from '../../src/net/rpc/api-calls.ts'
-import { ServerApi } from '../../src/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { hasEffects } from '../../src/services/api/dispatcher.ts'
-import { methods } from '../../src/services/api/methods/methods.ts'
+import { methods } from '../../src/server/services/api/methods/methods.ts'
 import { openApiProblems } from '../support/openapi-lint.ts'
 
 it('each method of the server API with effects has a title for the audit log', () => {

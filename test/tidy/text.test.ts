@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { describe, expect, it } from 'vitest'
-import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
 import { prose, readText, root, writtenFiles } from './files.ts'
 import { pythonErrorCodes, withLayers } from './pages.ts'
 

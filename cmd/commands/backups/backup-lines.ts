@@ -1,6 +1,6 @@
-import { counted } from '../../../src/base/counted.ts'
-import type { Manifest } from '../../../src/operations/backup/backup-folder.ts'
-import { exclusionsOf } from '../../../src/operations/backup/verify-backup.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { Manifest } from '@ringset/operations/backup/backup-folder.ts'
+import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
 import { print, printText, tableLines } from '../../output/terminal.ts'
 
 const mebibyte = 1024 * 1024

@@ -1,29 +1,29 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { generateIdentity, identityToRecipient } from 'age-encryption'
-import type { Command } from 'commander'
-import { counted } from '../../../src/base/counted.ts'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { pause } from '../../../src/base/wait.ts'
-import { loadConfig } from '../../../src/config/config.ts'
-import { dataFolder } from '../../../src/config/data-folder.ts'
-import { backup as backupSchema } from '../../../src/config/schema/backup-schema.ts'
-import { readKeyFile } from '../../../src/config/secrets.ts'
-import { checkBackup } from '../../../src/operations/backup/repository/check-backup.ts'
-import { fetchBackup } from '../../../src/operations/backup/repository/fetch-backup.ts'
-import { openObjectStore } from '../../../src/operations/backup/repository/object-store.ts'
-import { Repository } from '../../../src/operations/backup/repository/repository.ts'
-import { runBackup } from '../../../src/operations/backup/repository/run-backup.ts'
-import { restoreMachine } from '../../../src/operations/backup/restore-machine.ts'
-import { exclusionsOf } from '../../../src/operations/backup/verify-backup.ts'
-import { supervisedNodes } from '../../../src/operations/launch/supervised.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import { checkBackup } from '@ringset/operations/backup/repository/check-backup.ts'
+import { fetchBackup } from '@ringset/operations/backup/repository/fetch-backup.ts'
+import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
+import { Repository } from '@ringset/operations/backup/repository/repository.ts'
+import { runBackup } from '@ringset/operations/backup/repository/run-backup.ts'
+import { restoreMachine } from '@ringset/operations/backup/restore-machine.ts'
+import { exclusionsOf } from '@ringset/operations/backup/verify-backup.ts'
+import { supervisedNodes } from '@ringset/operations/launch/supervised.ts'
 import {
   checkOnMachines,
   deployedSettings,
   fetchDeployedBackup,
   listOnMachines,
   runOnMachine
-} from '../../../src/operations/machines/repositories.ts'
+} from '@ringset/operations/machines/repositories.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { backup as backupSchema } from '@ringset/server/config/schema/backup-schema.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
+import { generateIdentity, identityToRecipient } from 'age-encryption'
+import type { Command } from 'commander'
 import { exitCodeOf, exitCodes, reportFailure } from '../../failure.ts'
 import {
   type DataOptions,

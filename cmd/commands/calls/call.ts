@@ -1,5 +1,5 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Command } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { listPages } from '../../output/list-pages.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'

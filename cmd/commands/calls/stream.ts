@@ -1,15 +1,15 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import type { Command } from 'commander'
-import { errorCodes } from '../../../src/base/error-codes/error-codes.ts'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { hostPort } from '../../../src/base/host-port.ts'
-import { pause } from '../../../src/base/wait.ts'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { pause } from '@ringset/core/base/wait.ts'
 import {
   type CallUpdate,
   type Ingest,
   roomPlacePrefix
-} from '../../../src/protocol/calls/call-types.ts'
+} from '@ringset/core/protocol/calls/call-types.ts'
+import type { Command } from 'commander'
 import { withEntry } from '../../im-session.ts'
 import { type TargetOptions, withExample, withTarget } from '../../options.ts'
 import { clean, note } from '../../output/terminal.ts'

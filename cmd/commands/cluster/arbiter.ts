@@ -1,12 +1,12 @@
-import type { Command } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type ArbiterRecoveryPlan,
   planArbiterRecovery,
   recoverArbiters
-} from '../../../src/operations/operators/arbiter-recovery.ts'
-import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
-import { clusterStatus } from '../../../src/services/control/cluster-status.ts'
+} from '@ringset/operations/operators/arbiter-recovery.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { Command } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { addMemberCommands } from '../../replica-changes.ts'

@@ -1,15 +1,15 @@
-import type { Command } from 'commander'
-import { counted } from '../../../src/base/counted.ts'
-import { RingsetError } from '../../../src/base/errors.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   ArchiveOperator,
   type ArchiveState,
   isInPast,
   sizeOf
-} from '../../../src/operations/backup/archive-operator.ts'
-import { verifyBackup } from '../../../src/operations/backup/verify-backup.ts'
-import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
-import { clusterStatus } from '../../../src/services/control/cluster-status.ts'
+} from '@ringset/operations/backup/archive-operator.ts'
+import { verifyBackup } from '@ringset/operations/backup/verify-backup.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { Command } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { clean, note, print, printJson, printText, tableLines } from '../../output/terminal.ts'
 import { sampleOf, withControl } from '../../target.ts'

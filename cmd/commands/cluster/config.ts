@@ -1,14 +1,14 @@
-import type { Command } from 'commander'
-import { counted } from '../../../src/base/counted.ts'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { describeProblem, readYaml } from '../../../src/config/checked-yaml.ts'
-import { checkConfigText } from '../../../src/config/config.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { describeProblem, readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
 import {
   configurationPage,
   explainField,
   type FieldDoc,
   fieldDocs
-} from '../../../src/config/explain.ts'
+} from '@ringset/server/config/explain.ts'
+import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'
 import { note, paint, print, printJson, printText, tableLines } from '../../output/terminal.ts'

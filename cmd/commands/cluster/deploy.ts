@@ -1,25 +1,25 @@
 import { existsSync } from 'node:fs'
-import { type Command, InvalidArgumentError, Option } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { defaultDeployDirectory, installed } from '../../../src/config/data-folder.ts'
-import { letsEncrypt } from '../../../src/operations/deploy/acme.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { letsEncrypt } from '@ringset/operations/deploy/acme.ts'
 import {
   type Deployment,
   initDeployment,
   updateDeployment
-} from '../../../src/operations/deploy/deploy.ts'
-import { type Setup, webServers } from '../../../src/operations/deploy/deploy-folder.ts'
-import { webServerBlock } from '../../../src/operations/deploy/nginx.ts'
+} from '@ringset/operations/deploy/deploy.ts'
+import { type Setup, webServers } from '@ringset/operations/deploy/deploy-folder.ts'
+import { webServerBlock } from '@ringset/operations/deploy/nginx.ts'
 import {
   chooseProcesses,
   type ProcessOptions,
   processLayouts
-} from '../../../src/operations/deploy/processes.ts'
-import { generatedSources } from '../../../src/operations/deploy/revisions.ts'
-import { type DataCentre, interleaved } from '../../../src/operations/deploy/sites.ts'
-import { setsMax } from '../../../src/operations/deploy/templates.ts'
-import { mustKeepPromises } from '../../../src/operations/machines/consent.ts'
-import { isThisMachine } from '../../../src/operations/machines/shell.ts'
+} from '@ringset/operations/deploy/processes.ts'
+import { generatedSources } from '@ringset/operations/deploy/revisions.ts'
+import { type DataCentre, interleaved } from '@ringset/operations/deploy/sites.ts'
+import { setsMax } from '@ringset/operations/deploy/templates.ts'
+import { mustKeepPromises } from '@ringset/operations/machines/consent.ts'
+import { isThisMachine } from '@ringset/operations/machines/shell.ts'
+import { defaultDeployDirectory, installed } from '@ringset/server/config/data-folder.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { withProgram } from '../../invocation.ts'
 import { type JsonOptions, matching, wholeNumber, withExample, withJson } from '../../options.ts'
 import { note, paint, print, printJson, printText, tableLines } from '../../output/terminal.ts'

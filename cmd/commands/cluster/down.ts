@@ -1,5 +1,5 @@
+import { openCluster } from '@ringset/operations/launch/launch.ts'
 import type { Command } from 'commander'
-import { openCluster } from '../../../src/operations/launch/launch.ts'
 import { exitCodes } from '../../failure.ts'
 import {
   type DataOptions,

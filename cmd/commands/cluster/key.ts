@@ -1,12 +1,12 @@
-import { type Command, InvalidArgumentError } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { type KeyChange, KeyOperator } from '../../../src/operations/operators/key-operator.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type ApiKey,
   apiScopes,
   rolesScope,
   usualScopes
-} from '../../../src/protocol/table/api-keys.ts'
+} from '@ringset/core/protocol/table/api-keys.ts'
+import { type KeyChange, KeyOperator } from '@ringset/operations/operators/key-operator.ts'
+import { type Command, InvalidArgumentError } from 'commander'
 import { type ClusterOptions, durationMs, wholeNumber, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'

@@ -1,16 +1,16 @@
 import { channel } from 'node:diagnostics_channel'
 import { resolve } from 'node:path'
-import type { Command } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { dataFolder } from '../../../src/config/data-folder.ts'
-import { openCluster } from '../../../src/operations/launch/launch.ts'
-import { checkRepository } from '../../../src/operations/launch/repository-check.ts'
-import type { RunningCluster, StopReport } from '../../../src/operations/launch/running-cluster.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { openCluster } from '@ringset/operations/launch/launch.ts'
+import { checkRepository } from '@ringset/operations/launch/repository-check.ts'
+import type { RunningCluster, StopReport } from '@ringset/operations/launch/running-cluster.ts'
 import {
   isSupervised,
   recordStart,
   restartExitCode
-} from '../../../src/operations/launch/supervised.ts'
+} from '@ringset/operations/launch/supervised.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { Command } from 'commander'
 import { exitCodes, reportFailure } from '../../failure.ts'
 import {
   type DataOptions,
@@ -110,7 +110,7 @@ function leaveWorkingFolder({ data, config, secrets }: RunOptions): RunOptions {
 }
 
 async function runHere(id: string, options: RunOptions): Promise<void> {
-  const { loadConfig } = await import('../../../src/config/config.ts')
+  const { loadConfig } = await import('@ringset/server/config/config.ts')
   const config = loadConfig(options.config)
   const own = config.nodes.find(node => node.id === id)
   if (own === undefined) {
@@ -120,8 +120,8 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
       `${options.config} has no node ${id}; its nodes are ${known}`
     )
   }
-  const { limitHeapGrowth } = await import('../../../src/node/memory.ts')
-  const { runNode } = await import('../../../src/node/run-node.ts')
+  const { limitHeapGrowth } = await import('@ringset/server/node/memory.ts')
+  const { runNode } = await import('@ringset/server/node/run-node.ts')
   let exitCode = 0
   const restart = (): void => {
     exitCode = restartExitCode
@@ -136,7 +136,7 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
     secretsDirectory: options.secrets,
     onRestart,
     startConsole: async (parts, routes, directory, administration) => {
-      const { startConsole } = await import('../../../src/console/console.ts')
+      const { startConsole } = await import('@ringset/operations/console/console.ts')
       const places = { dataDirectory: options.data, configFile: options.config }
       return startConsole({
         parts,

@@ -1,24 +1,19 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { relative } from 'node:path'
-import { Argument, type Command, InvalidArgumentError } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { pause } from '../../../src/base/wait.ts'
-import { loadConfig } from '../../../src/config/config.ts'
-import { entry } from '../../../src/config/schema/entry-schema.ts'
-import { acceptedKeys, readSecret } from '../../../src/config/secrets.ts'
-import {
-  authorityId,
-  type CredentialRole,
-  credentialRoles
-} from '../../../src/net/tls/credential.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import { authorityId, type CredentialRole, credentialRoles } from '@ringset/net/tls/credential.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { entry } from '@ringset/server/config/schema/entry-schema.ts'
+import { acceptedKeys, readSecret } from '@ringset/server/config/secrets.ts'
 import {
   defaultDays,
   hostsOf,
   loadCredential,
   Pki,
   type StoredCredential
-} from '../../../src/services/pki/pki.ts'
+} from '@ringset/server/services/pki/pki.ts'
 import {
   hasKeys,
   keyIds,
@@ -28,7 +23,8 @@ import {
   rotate,
   rotatedKeys,
   rotationSteps
-} from '../../../src/services/pki/rotation.ts'
+} from '@ringset/server/services/pki/rotation.ts'
+import { Argument, type Command, InvalidArgumentError } from 'commander'
 import { withProgram } from '../../invocation.ts'
 import {
   type ClusterOptions,

@@ -1,5 +1,5 @@
+import { arbiterGroup } from '@ringset/operations/operators/replica-operator.ts'
 import type { Command } from 'commander'
-import { arbiterGroup } from '../../../src/operations/operators/replica-operator.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import {
   addMemberCommands,

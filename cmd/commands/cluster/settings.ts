@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Command } from 'commander'
-import { parse, stringify } from 'yaml'
-import { counted } from '../../../src/base/counted.ts'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { checkSettable } from '../../../src/config/settings.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type SettingsChange,
   SettingsOperator,
   type SettingsVersion
-} from '../../../src/operations/operators/settings-operator.ts'
+} from '@ringset/operations/operators/settings-operator.ts'
+import { checkSettable } from '@ringset/server/config/settings.ts'
+import type { Command } from 'commander'
+import { parse, stringify } from 'yaml'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
 import {

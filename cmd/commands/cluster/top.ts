@@ -1,10 +1,10 @@
-import type { Command } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { pause } from '../../../src/base/wait.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
 import type {
   ClusterControl,
   ClusterSample
-} from '../../../src/services/control/cluster-control.ts'
+} from '@ringset/server/services/control/cluster-control.ts'
+import type { Command } from 'commander'
 import { type ClusterOptions, seconds, wholeNumber, withCluster } from '../../options.ts'
 import { LiveView } from '../../output/live-view.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'

@@ -1,8 +1,8 @@
-import { type Command, InvalidArgumentError } from 'commander'
 import {
   type DrainReport,
   TransferOperator
-} from '../../../src/operations/operators/transfer-operator.ts'
+} from '@ringset/operations/operators/transfer-operator.ts'
+import { type Command, InvalidArgumentError } from 'commander'
 import {
   type ClusterOptions,
   type JsonOptions,

@@ -1,6 +1,6 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Bots } from '@ringset/sdk/client/bots/bots.ts'
 import type { Command } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { Bots } from '../../../src/sdk/client/bots/bots.ts'
 import { withCluster, withExample } from '../../options.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { type UserOptions, withClient, withUser } from '../users/user-options.ts'

@@ -1,19 +1,19 @@
-import type { Command } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { defaultDeployDirectory } from '../../../src/config/data-folder.ts'
-import { renewCertificate } from '../../../src/operations/deploy/acme.ts'
-import { readDeployment } from '../../../src/operations/deploy/deploy.ts'
-import { hostsOf } from '../../../src/operations/deploy/deploy-folder.ts'
-import { publicReach } from '../../../src/operations/doctor/public-checks.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { renewCertificate } from '@ringset/operations/deploy/acme.ts'
+import { readDeployment } from '@ringset/operations/deploy/deploy.ts'
+import { hostsOf } from '@ringset/operations/deploy/deploy-folder.ts'
+import { publicReach } from '@ringset/operations/doctor/public-checks.ts'
 import {
   awaitNodes,
   installAll,
   mustBeSafe,
   prepareInstall
-} from '../../../src/operations/machines/install.ts'
-import { type Site, withNodes } from '../../../src/operations/machines/site.ts'
-import { replicate } from '../../../src/operations/machines/store.ts'
-import { archiveFor, changeLines, survey } from '../../../src/operations/machines/survey.ts'
+} from '@ringset/operations/machines/install.ts'
+import { type Site, withNodes } from '@ringset/operations/machines/site.ts'
+import { replicate } from '@ringset/operations/machines/store.ts'
+import { archiveFor, changeLines, survey } from '@ringset/operations/machines/survey.ts'
+import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
+import type { Command } from 'commander'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'
 import { print, printJson, printText } from '../../output/terminal.ts'
 import { promiseLines } from './promise-lines.ts'

@@ -1,13 +1,13 @@
-import { type Command, Option } from 'commander'
-import { defaultDeployDirectory } from '../../../src/config/data-folder.ts'
 import {
   type Change,
   mustBeCurrent,
   openChange,
   removedReplicas,
   runChange
-} from '../../../src/operations/machines/machines.ts'
-import type { Request } from '../../../src/operations/machines/plan.ts'
+} from '@ringset/operations/machines/machines.ts'
+import type { Request } from '@ringset/operations/machines/plan.ts'
+import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
+import { type Command, Option } from 'commander'
 import { withExample } from '../../options.ts'
 import { note, paint, print, printJson } from '../../output/terminal.ts'
 import {

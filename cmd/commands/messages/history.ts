@@ -1,5 +1,5 @@
+import { counted } from '@ringset/core/base/counted.ts'
 import { type Command, Option } from 'commander'
-import { counted } from '../../../src/base/counted.ts'
 import { dayStartMs, wholeNumber, withCluster } from '../../options.ts'
 import {
   changeLine,

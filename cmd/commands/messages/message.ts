@@ -1,6 +1,6 @@
+import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
+import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
 import type { Command } from 'commander'
-import type { BasicClient, Message } from '../../../src/sdk/client/api.ts'
-import { Personal } from '../../../src/sdk/client/conversations/personal.ts'
 import { withCluster, withExample } from '../../options.ts'
 import { messageJson, messageLine } from '../../output/message-text.ts'
 import { clean, note, print, printJson } from '../../output/terminal.ts'

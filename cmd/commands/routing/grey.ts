@@ -1,12 +1,12 @@
-import { type Command, InvalidArgumentError } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
 import {
   type GreyLogic,
   GreyOperator,
   type GreyReport,
   type RuleView
-} from '../../../src/operations/operators/grey-operator.ts'
-import { tenantNamed } from '../../../src/protocol/table/tenants.ts'
+} from '@ringset/operations/operators/grey-operator.ts'
+import { type Command, InvalidArgumentError } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
+import type { ChosenGateway, ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import type { ChosenGateway, ResponseOf } from '../../../src/services/control/control-source.ts'
 import { type ClusterOptions, matching, withCluster, withExample } from '../../options.ts'
 import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'

@@ -1,13 +1,13 @@
-import type { Command } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type Pinned,
   PinOperator,
   type PinReport,
   type PinView
-} from '../../../src/operations/operators/pin-operator.ts'
-import { slotsText } from '../../../src/operations/operators/slot-list.ts'
-import type { CarryOptions } from '../../../src/operations/operators/slot-operator.ts'
+} from '@ringset/operations/operators/pin-operator.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+import type { CarryOptions } from '@ringset/operations/operators/slot-operator.ts'
+import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { planLines, progressText } from '../../output/plan-lines.ts'

@@ -1,5 +1,5 @@
+import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import type { Command } from 'commander'
-import type { ResponseOf } from '../../../src/services/control/control-source.ts'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { paint, print, printJson, tableLines } from '../../output/terminal.ts'

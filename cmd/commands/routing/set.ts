@@ -1,9 +1,6 @@
 import { existsSync } from 'node:fs'
-import type { Command } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { dataFolder } from '../../../src/config/data-folder.ts'
-import { clientPorts } from '../../../src/config/node-ports.ts'
-import { pathsOf } from '../../../src/operations/deploy/deploy-folder.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
 import {
   bringSet,
   chooseSetId,
@@ -11,13 +8,16 @@ import {
   newSetOf,
   planSet,
   type SetTarget
-} from '../../../src/operations/launch/set-change.ts'
-import type { SetLayout } from '../../../src/operations/launch/set-layout.ts'
-import type { DeployedSets } from '../../../src/operations/machines/deployed-sets.ts'
-import type { Change as MachineChange } from '../../../src/operations/machines/machines.ts'
-import { SetOperator } from '../../../src/operations/operators/set-operator.ts'
-import type { MovePace, PlannedMove } from '../../../src/operations/operators/slot-operator.ts'
-import { secondsSince } from '../../../src/operations/operators/transfer-operator.ts'
+} from '@ringset/operations/launch/set-change.ts'
+import type { SetLayout } from '@ringset/operations/launch/set-layout.ts'
+import type { DeployedSets } from '@ringset/operations/machines/deployed-sets.ts'
+import type { Change as MachineChange } from '@ringset/operations/machines/machines.ts'
+import { SetOperator } from '@ringset/operations/operators/set-operator.ts'
+import type { MovePace, PlannedMove } from '@ringset/operations/operators/slot-operator.ts'
+import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { clientPorts } from '@ringset/server/config/node-ports.ts'
+import type { Command } from 'commander'
 import {
   leaveCluster,
   movedText,
@@ -123,7 +123,7 @@ async function run(
   if (config !== undefined || !existsSync(dataFolder(data).connectFile)) {
     return await runScene(options, work => withSetTarget(options, work), undefined, change)
   }
-  const { DeployedSets } = await import('../../../src/operations/machines/deployed-sets.ts')
+  const { DeployedSets } = await import('@ringset/operations/machines/deployed-sets.ts')
   await atSite(data, options, async site => {
     const deployed = new DeployedSets(site)
     // Each connection is to the nodes that the file has at that time.

@@ -1,5 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander'
-import { readSlots, slotsText } from '../../../src/operations/operators/slot-list.ts'
+import { readSlots, slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {
   type AbortReport,
   type CarryOptions,
@@ -8,7 +7,8 @@ import {
   movesAtOnce,
   type PlannedMove,
   SlotOperator
-} from '../../../src/operations/operators/slot-operator.ts'
+} from '@ringset/operations/operators/slot-operator.ts'
+import { type Command, InvalidArgumentError } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import {
   type ClusterOptions,

@@ -1,14 +1,14 @@
-import { type Command, Option } from 'commander'
-import { getOrInsert } from '../../../src/base/collections/lookup.ts'
-import { counted } from '../../../src/base/counted.ts'
-import { RingsetError } from '../../../src/base/errors.ts'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import {
   type Adoption,
   formerTable,
   watchAdoptions
-} from '../../../src/operations/operators/table-history.ts'
-import type { RoutingTable } from '../../../src/protocol/table/table.ts'
-import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
+} from '@ringset/operations/operators/table-history.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { type Command, Option } from 'commander'
 import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { arrivalText, tableChanges } from '../../output/table-changes.ts'
 import { clean, note, paint, print, printJson, tableLines } from '../../output/terminal.ts'

@@ -1,23 +1,23 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
-import { grouped } from '../../../src/base/counted.ts'
-import { processLayouts } from '../../../src/operations/deploy/processes.ts'
-import { setsMax } from '../../../src/operations/deploy/templates.ts'
-import { groupLimits } from '../../../src/protocol/packets/group-layouts.ts'
-import type { BenchOptions, BenchReport, BenchRun } from '../../../src/verify/bench/bench.ts'
-import { closeBenchClusters } from '../../../src/verify/bench/bench-cluster.ts'
-import { benchConnections } from '../../../src/verify/bench/connections/connections-bench.ts'
-import { serveIfGenerator } from '../../../src/verify/bench/connections/generator.ts'
-import { benchGroupSizes } from '../../../src/verify/bench/fan-out/group-sizes-bench.ts'
-import { benchGroups } from '../../../src/verify/bench/fan-out/groups-bench.ts'
-import { benchRooms } from '../../../src/verify/bench/fan-out/rooms-bench.ts'
+import { grouped } from '@ringset/core/base/counted.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { processLayouts } from '@ringset/operations/deploy/processes.ts'
+import { setsMax } from '@ringset/operations/deploy/templates.ts'
+import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench/bench.ts'
+import { closeBenchClusters } from '@ringset/verify/bench/bench-cluster.ts'
+import { benchConnections } from '@ringset/verify/bench/connections/connections-bench.ts'
+import { serveIfGenerator } from '@ringset/verify/bench/connections/generator.ts'
+import { benchGroupSizes } from '@ringset/verify/bench/fan-out/group-sizes-bench.ts'
+import { benchGroups } from '@ringset/verify/bench/fan-out/groups-bench.ts'
+import { benchRooms } from '@ringset/verify/bench/fan-out/rooms-bench.ts'
 import {
   benchMessages,
   benchPopulation,
   type Phase,
   type PopulationOptions,
   phaseNames
-} from '../../../src/verify/bench/messages-bench.ts'
-import { benchRouter } from '../../../src/verify/bench/router-bench.ts'
+} from '@ringset/verify/bench/messages-bench.ts'
+import { benchRouter } from '@ringset/verify/bench/router-bench.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type JsonOptions, seconds, wholeNumber, withExample, withJson } from '../../options.ts'
 import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'

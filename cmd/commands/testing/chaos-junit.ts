@@ -1,5 +1,5 @@
-import { failureText } from '../../../src/verify/chaos/failure-text.ts'
-import { writeError } from '../../../src/verify/chaos/report/report-folder.ts'
+import { failureText } from '@ringset/verify/chaos/failure-text.ts'
+import { writeError } from '@ringset/verify/chaos/report/report-folder.ts'
 import { makeReportFolder } from '../../report-folder.ts'
 
 /**

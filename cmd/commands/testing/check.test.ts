@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { makeHistory } from '@ringset/test/support/history-maker.ts'
+import { formatLine, type HistoryLine } from '@ringset/verify/check/history.ts'
 import { Command } from 'commander'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { formatLine, type HistoryLine } from '../../../src/verify/check/history.ts'
-import { makeHistory } from '../../../test/support/history-maker.ts'
 import { configureCheck } from './check.ts'
 
 let folder: string

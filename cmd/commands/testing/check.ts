@@ -1,14 +1,9 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { grouped } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Judgement, type JudgeName, judge, judgeNames } from '@ringset/verify/check/check.ts'
+import { parseHistory } from '@ringset/verify/check/history.ts'
 import { type Command, InvalidArgumentError } from 'commander'
-import { grouped } from '../../../src/base/counted.ts'
-import { RingsetError } from '../../../src/base/errors.ts'
-import {
-  type Judgement,
-  type JudgeName,
-  judge,
-  judgeNames
-} from '../../../src/verify/check/check.ts'
-import { parseHistory } from '../../../src/verify/check/history.ts'
 import { exitCodes } from '../../failure.ts'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'
 import { type Colour, clean, paint, print, printJson } from '../../output/terminal.ts'

@@ -1,5 +1,5 @@
+import { runLab } from '@ringset/verify/lab/lab.ts'
 import type { Command } from 'commander'
-import { runLab } from '../../../src/console/lab/lab.ts'
 import { type DataOptions, withExample, withFoundData } from '../../options.ts'
 import { StopSignals } from '../../stop-signals.ts'
 

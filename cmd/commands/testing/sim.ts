@@ -1,20 +1,20 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setImmediate as breath } from 'node:timers/promises'
-import { type Command, InvalidArgumentError, Option } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { parseJson } from '../../../src/base/parse-json.ts'
-import type { HistoryLine } from '../../../src/verify/check/history.ts'
-import { traceHeader } from '../../../src/verify/sim/explain.ts'
-import { Marks } from '../../../src/verify/sim/marks.ts'
-import { shrink } from '../../../src/verify/sim/shrink.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import type { HistoryLine } from '@ringset/verify/check/history.ts'
+import { traceHeader } from '@ringset/verify/sim/explain.ts'
+import { Marks } from '@ringset/verify/sim/marks.ts'
+import { shrink } from '@ringset/verify/sim/shrink.ts'
 import {
   recordRun,
   type SimOptions,
   type SimVerdict,
   simulate
-} from '../../../src/verify/sim/simulate.ts'
-import { drawSwarm, type Swarm } from '../../../src/verify/sim/swarm.ts'
+} from '@ringset/verify/sim/simulate.ts'
+import { drawSwarm, type Swarm } from '@ringset/verify/sim/swarm.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import {
   type JsonOptions,

@@ -1,10 +1,13 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { consoleSecret } from '@ringset/net/clients/token.ts'
+import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { readSecrets } from '@ringset/server/config/secrets.ts'
+import {
+  type ClusterStatus,
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
 import type { Command } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { readSecrets } from '../../../src/config/secrets.ts'
-import { consoleSecret } from '../../../src/net/clients/token.ts'
-import { isLaunched, openCluster } from '../../../src/operations/launch/launch.ts'
-import type { RunningCluster } from '../../../src/operations/launch/running-cluster.ts'
-import { type ClusterStatus, clusterStatus } from '../../../src/services/control/cluster-status.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { webAddresses } from '../../output/status-lines.ts'
 import { print, printJson } from '../../output/terminal.ts'

@@ -1,13 +1,13 @@
-import { Argument, type Command, Option } from 'commander'
-import { exactDuration } from '../../../src/base/units/units.ts'
-import { type NotifyLevel, notifyLevels } from '../../../src/protocol/push/notify-level.ts'
+import { exactDuration } from '@ringset/core/base/units/units.ts'
+import { type NotifyLevel, notifyLevels } from '@ringset/core/protocol/push/notify-level.ts'
 import type {
   BasicClient,
   Conversation,
   Patch,
   Privacy,
   RetentionPolicy
-} from '../../../src/sdk/client/api.ts'
+} from '@ringset/sdk/client/api.ts'
+import { Argument, type Command, Option } from 'commander'
 import { durationMs, wholeNumber, withCluster, withExample } from '../../options.ts'
 import { bodyText, messageJson } from '../../output/message-text.ts'
 import { clean, print, printJson, tableLines } from '../../output/terminal.ts'

@@ -1,23 +1,23 @@
-import { Argument, type Command, Option } from 'commander'
-import { counted } from '../../../src/base/counted.ts'
-import type { ApiResponse } from '../../../src/net/rpc/api-calls.ts'
+import { counted } from '@ringset/core/base/counted.ts'
 import {
   defaultGroupSettings,
   groupChoiceFacts,
   mapChoices
-} from '../../../src/protocol/group-settings.ts'
-import { groupLimits } from '../../../src/protocol/packets/group-layouts.ts'
-import type { OpenGroup } from '../../../src/protocol/records/profile.ts'
-import { groupSession } from '../../../src/protocol/session.ts'
-import { Team } from '../../../src/sdk/client/directory/team.ts'
+} from '@ringset/core/protocol/group-settings.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { OpenGroup } from '@ringset/core/protocol/records/profile.ts'
+import { groupSession } from '@ringset/core/protocol/session.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { Team } from '@ringset/sdk/client/directory/team.ts'
 import type {
   GroupInfo,
   GroupMember,
   GroupResult,
   GroupSettings,
   MemberQuery
-} from '../../../src/sdk/client/groups/group-api.ts'
-import type { Patch } from '../../../src/sdk/client/message-api.ts'
+} from '@ringset/sdk/client/groups/group-api.ts'
+import type { Patch } from '@ringset/sdk/client/message-api.ts'
+import { Argument, type Command, Option } from 'commander'
 import { withEntry } from '../../im-session.ts'
 import { operatorGroup } from '../../operator-group.ts'
 import {

@@ -1,5 +1,5 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Command } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
 import { asUser } from '../../im-session.ts'
 import { type ClusterOptions, seconds, wholeNumber, withCluster } from '../../options.ts'
 import { changeJson, changeLine, messageJson, messageLine } from '../../output/message-text.ts'

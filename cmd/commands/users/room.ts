@@ -1,10 +1,10 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { roomLimits } from '@ringset/core/protocol/packets/room-kinds.ts'
+import { checkRoom } from '@ringset/core/protocol/room.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import type { RoomMessage } from '@ringset/sdk/client/rooms/room-api.ts'
 import { type Command, Option } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import type { ApiResponse } from '../../../src/net/rpc/api-calls.ts'
-import { roomLimits } from '../../../src/protocol/packets/room-kinds.ts'
-import { checkRoom } from '../../../src/protocol/room.ts'
-import { compileTable } from '../../../src/protocol/table/compile-table.ts'
-import type { RoomMessage } from '../../../src/sdk/client/rooms/room-api.ts'
 import { asUser } from '../../im-session.ts'
 import {
   type ClusterOptions,

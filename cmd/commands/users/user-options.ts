@@ -1,7 +1,7 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import type { BasicClient, Content } from '@ringset/sdk/client/api.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { RingsetError } from '../../../src/base/errors.ts'
-import { groupSession, p2pSession } from '../../../src/protocol/session.ts'
-import type { BasicClient, Content } from '../../../src/sdk/client/api.ts'
 import { asUser } from '../../im-session.ts'
 import { type ClusterOptions, wholeNumber } from '../../options.ts'
 

@@ -1,5 +1,5 @@
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import type { Command } from 'commander'
-import type { ApiResponse } from '../../../src/net/rpc/api-calls.ts'
 import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { listPages } from '../../output/list-pages.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'

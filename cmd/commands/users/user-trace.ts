@@ -1,6 +1,6 @@
+import { pause } from '@ringset/core/base/wait.ts'
+import { TraceOperator, type UserTrace } from '@ringset/operations/operators/trace-operator.ts'
 import type { Command } from 'commander'
-import { pause } from '../../../src/base/wait.ts'
-import { TraceOperator, type UserTrace } from '../../../src/operations/operators/trace-operator.ts'
 import { type ClusterOptions, wholeTime, withCluster } from '../../options.ts'
 import { clean, note, print } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'

@@ -1,8 +1,8 @@
+import { packet, priorities } from '@ringset/core/protocol/packets/packet.ts'
+import { FaultTime } from '@ringset/test/support/fault-time.ts'
+import { enter, overEach, push, start } from '@ringset/test/support/listener-suite.ts'
+import { until } from '@ringset/test/support/until.ts'
 import { expect, it } from 'vitest'
-import { FaultTime } from '../../../test/support/fault-time.ts'
-import { enter, overEach, push, start } from '../../../test/support/listener-suite.ts'
-import { until } from '../../../test/support/until.ts'
-import { packet, priorities } from '../../protocol/packets/packet.ts'
 import { clientPeer, LinkFaults } from '../faults/link-faults.ts'
 
 overEach('a client with a backlog', () => {

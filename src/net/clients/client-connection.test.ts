@@ -1,14 +1,14 @@
 import { createServer } from 'node:net'
-import { afterEach, describe, expect, it } from 'vitest'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import {
   type ListenerTestOptions,
   type ListenerUnderTest,
   startListener
-} from '../../../test/support/client-listener-harness.ts'
-import { pongWith, position } from '../../../test/support/heartbeats.ts'
-import { until } from '../../../test/support/until.ts'
-import type { RingsetError } from '../../base/errors.ts'
-import { answer, type Packet, packet } from '../../protocol/packets/packet.ts'
+} from '@ringset/test/support/client-listener-harness.ts'
+import { pongWith, position } from '@ringset/test/support/heartbeats.ts'
+import { until } from '@ringset/test/support/until.ts'
+import { afterEach, describe, expect, it } from 'vitest'
 import { listenOn } from '../address.ts'
 import { ClientConnection, type ClientConnectionOptions } from './client-connection.ts'
 import { gatewaySockets } from './gateway-sockets.ts'

@@ -1,6 +1,7 @@
-import { expect, it } from 'vitest'
-import { fakeTable } from '../../../test/support/fake-table-keeper.ts'
-import { pongWith } from '../../../test/support/heartbeats.ts'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { fakeTable } from '@ringset/test/support/fake-table-keeper.ts'
+import { pongWith } from '@ringset/test/support/heartbeats.ts'
 import {
   bye,
   connectPacket,
@@ -10,12 +11,11 @@ import {
   push,
   send,
   start
-} from '../../../test/support/listener-suite.ts'
-import { realClock } from '../../../test/support/peer-network-harness.ts'
-import { frameOf } from '../../../test/support/raw-peer.ts'
-import { until } from '../../../test/support/until.ts'
-import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
-import { type Packet, packet } from '../../protocol/packets/packet.ts'
+} from '@ringset/test/support/listener-suite.ts'
+import { realClock } from '@ringset/test/support/peer-network-harness.ts'
+import { frameOf } from '@ringset/test/support/raw-peer.ts'
+import { until } from '@ringset/test/support/until.ts'
+import { expect, it } from 'vitest'
 
 const number = (code: ErrorCode) => errorCodes[code].number
 

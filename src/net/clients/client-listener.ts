@@ -1,20 +1,24 @@
 import { createServer, type Server, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { ByteWriter } from '../../base/bytes.ts'
-import { type ErrorCode, errorCodeOf, errorCodes } from '../../base/error-codes/error-codes.ts'
-import { assert, type RingsetError } from '../../base/errors.ts'
-import type { ClientScheme } from '../../base/host-port.ts'
-import { withDefaults } from '../../base/live-options.ts'
-import type { Instruments } from '../../base/ports.ts'
-import type { ClientEvents, ClientLinks } from '../../protocol/client-links.ts'
-import { encodeFrame, linkIndex } from '../../protocol/packets/frame.ts'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import {
+  type ErrorCode,
+  errorCodeOf,
+  errorCodes
+} from '@ringset/core/base/error-codes/error-codes.ts'
+import { assert, type RingsetError } from '@ringset/core/base/errors.ts'
+import type { ClientScheme } from '@ringset/core/base/host-port.ts'
+import { withDefaults } from '@ringset/core/base/live-options.ts'
+import type { Instruments } from '@ringset/core/base/ports.ts'
+import type { ClientEvents, ClientLinks } from '@ringset/core/protocol/client-links.ts'
+import { encodeFrame, linkIndex } from '@ringset/core/protocol/packets/frame.ts'
 import {
   answer,
   errorPayload,
   type Packet,
   packet,
   priorities
-} from '../../protocol/packets/packet.ts'
+} from '@ringset/core/protocol/packets/packet.ts'
 import { type HostPort, listenOn } from '../address.ts'
 import type { Certificate } from '../certificate.ts'
 import { FailureLog } from '../failure-log.ts'

@@ -1,5 +1,5 @@
+import { realClock } from '@ringset/test/support/peer-network-harness.ts'
 import { expect, it } from 'vitest'
-import { realClock } from '../../../test/support/peer-network-harness.ts'
 import { defaultClientLimits } from './client-limits.ts'
 import { ClientOrigins } from './client-origins.ts'
 

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/ports.ts'
-import { networkOf, RateLimit } from '../../base/rate-limit.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { networkOf, RateLimit } from '@ringset/core/base/rate-limit.ts'
 import type { ClientLimits } from './client-limits.ts'
 import { NetworkBlock } from './network-block.ts'
 

@@ -1,6 +1,6 @@
-import type { Clock, Metrics } from '../../base/ports.ts'
-import { type Rate, rateOf, TokenBucket, TokenBuckets } from '../../base/token-bucket.ts'
-import type { KindName } from '../../protocol/packets/kinds.ts'
+import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
+import { type Rate, rateOf, TokenBucket, TokenBuckets } from '@ringset/core/base/token-bucket.ts'
+import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
 import type { PacketStream, TurnEnd } from '../packet-stream.ts'
 
 /** Cost of a frame in addition to its size. */

@@ -1,6 +1,6 @@
 import { createServer, IncomingMessage, type RequestListener, type Server } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Clock } from '../../base/ports.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
 import type { Certificate } from '../certificate.ts'
 import { PieceBudget } from '../piece-budget.ts'
 import { ignoreError } from '../transports/socket-transport.ts'

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { TokenBucket, TokenBuckets } from '../../base/token-bucket.ts'
+import { TokenBucket, TokenBuckets } from '@ringset/core/base/token-bucket.ts'
 import type { ClientOrigin } from './client-origins.ts'
 
 /** The limits of one client address at one port. See docs/reference/limits.md. */

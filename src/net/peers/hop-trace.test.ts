@@ -1,5 +1,5 @@
+import { answer, errorPayload, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { expect, it } from 'vitest'
-import { answer, errorPayload, packet } from '../../protocol/packets/packet.ts'
 import { HopTrace } from './hop-trace.ts'
 
 it('a trace has the packets of its session and their answers, up to a limit', () => {

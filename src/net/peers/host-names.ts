@@ -1,7 +1,7 @@
 import type { LookupAddress, LookupOptions } from 'node:dns'
 import { lookup } from 'node:dns/promises'
 import type { LookupFunction } from 'node:net'
-import { within } from '../../base/wait.ts'
+import { within } from '@ringset/core/base/wait.ts'
 
 type Ask = (name: string, options: LookupOptions) => Promise<LookupAddress[]>
 

@@ -9,7 +9,7 @@ import {
   type MessageShape,
   toBinary
 } from '@bufbuild/protobuf'
-import { platformBytes } from '../../base/platform-bytes.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 
 /** A protobuf message as a plain object, with numbers instead of bigints. All are below 2^53. */
 export type Plain<T> = T extends bigint

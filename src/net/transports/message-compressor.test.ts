@@ -1,7 +1,7 @@
 import { pbkdf2, randomBytes } from 'node:crypto'
 import { inflateSync } from 'node:zlib'
+import { until } from '@ringset/test/support/until.ts'
 import { expect, it } from 'vitest'
-import { until } from '../../../test/support/until.ts'
 import { MessageCompressor } from './message-compressor.ts'
 
 const text = Buffer.alloc(20_000, 'hello, ')

@@ -1,18 +1,18 @@
 import { connect } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
-import { afterEach, describe, expect, it } from 'vitest'
-import type { WebSocket } from 'ws'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import {
   type ListenerTestOptions,
   type ListenerUnderTest,
   startListener
-} from '../../../test/support/client-listener-harness.ts'
-import { pongWith } from '../../../test/support/heartbeats.ts'
-import { realClock } from '../../../test/support/peer-network-harness.ts'
-import { frameOf, RawPeer, type RawPeerOptions } from '../../../test/support/raw-peer.ts'
-import { until } from '../../../test/support/until.ts'
-import { errorCodes } from '../../base/error-codes/error-codes.ts'
-import { type Packet, packet } from '../../protocol/packets/packet.ts'
+} from '@ringset/test/support/client-listener-harness.ts'
+import { pongWith } from '@ringset/test/support/heartbeats.ts'
+import { realClock } from '@ringset/test/support/peer-network-harness.ts'
+import { frameOf, RawPeer, type RawPeerOptions } from '@ringset/test/support/raw-peer.ts'
+import { until } from '@ringset/test/support/until.ts'
+import { afterEach, describe, expect, it } from 'vitest'
+import type { WebSocket } from 'ws'
 import { isAllowedAtGateway } from '../clients/allowed-pages.ts'
 
 const started: ListenerUnderTest[] = []

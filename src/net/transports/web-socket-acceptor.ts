@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { WebSocketServer } from 'ws'
-import type { Log, Metrics } from '../../base/ports.ts'
 import { type AllowedPages, isAllowedAtGateway, originRefusal } from '../clients/allowed-pages.ts'
 import { FailureLog } from '../failure-log.ts'
 import { MessageCompressor } from './message-compressor.ts'

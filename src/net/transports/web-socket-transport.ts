@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { RawData, WebSocket } from 'ws'
-import { RingsetError } from '../../base/errors.ts'
 import type { MessageCompressor } from './message-compressor.ts'
 import { ignoreError, resetSocket } from './socket-transport.ts'
 import type { Transport, TransportOwner } from './transport.ts'

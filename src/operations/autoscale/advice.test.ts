@@ -1,6 +1,6 @@
+import { Prng } from '@ringset/core/base/prng.ts'
+import { autoscale, watermarks } from '@ringset/server/config/schema/tuning-schema.ts'
 import { expect, it } from 'vitest'
-import { Prng } from '../../base/prng.ts'
-import { autoscale, watermarks } from '../../config/schema/tuning-schema.ts'
 import { adviceFor, type SetLoad } from './advice.ts'
 
 const settings = {

@@ -1,5 +1,5 @@
-import { counted } from '../../base/counted.ts'
-import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { PlannedMove } from '../operators/slot-operator.ts'
 
 export type ScaleSettings = Pick<ClusterConfig, 'autoscale' | 'watermarks'>

@@ -1,12 +1,12 @@
-import { pinnedSlots } from '../../protocol/table/pins.ts'
-import { ownersOf } from '../../protocol/table/runs.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   type ClusterStatus,
   clusterStatus,
   listedSets
-} from '../../services/control/cluster-status.ts'
-import { type ClusterHistory, historyStepMs } from '../../services/control/history.ts'
+} from '@ringset/server/services/control/cluster-status.ts'
+import { type ClusterHistory, historyStepMs } from '@ringset/server/services/control/history.ts'
 import { attentionOf } from '../doctor/cluster-checks.ts'
 import { type Advice, adviceFor, type Level, type ScaleSettings, type SetLoad } from './advice.ts'
 

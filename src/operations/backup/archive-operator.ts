@@ -1,24 +1,24 @@
 import { constants } from 'node:zlib'
-import { counted } from '../../base/counted.ts'
-import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../base/errors.ts'
-import { pause } from '../../base/wait.ts'
-import { decodeMessage } from '../../protocol/content/stored-message.ts'
-import { messagesIn } from '../../protocol/eras.ts'
-import { ancestorsOf } from '../../protocol/table/lineage.ts'
-import { ownersOf } from '../../protocol/table/runs.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
-import { rowContent } from '../../raft/replica/row-format.ts'
-import type { SessionRange } from '../../roles/router/leader/retention/archive.ts'
-import { slotRowName } from '../../roles/router/state/rows/row-keys.ts'
-import { timelineRows } from '../../roles/router/state/sessions/timelines.ts'
-import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
+import { messagesIn } from '@ringset/core/protocol/eras.ts'
+import { ancestorsOf } from '@ringset/core/protocol/table/lineage.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { rowContent } from '@ringset/core/raft/replica/row-format.ts'
+import type { SessionRange } from '@ringset/core/roles/router/leader/retention/archive.ts'
+import { slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import { timelineRows } from '@ringset/core/roles/router/state/sessions/timelines.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import {
   type ClusterStatus,
   clusterStatus,
   listedSets
-} from '../../services/control/cluster-status.ts'
-import type { ControlCalls, ResponseOf } from '../../services/control/control-source.ts'
+} from '@ringset/server/services/control/cluster-status.ts'
+import type { ControlCalls, ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import {
   type ArchivedMessage,
   archiveChunk,

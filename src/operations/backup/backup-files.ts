@@ -1,16 +1,20 @@
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { storedFilePath } from '../../config/data-folder.ts'
-import { syncFolder } from '../../config/whole-file.ts'
-import { fileLimits, isFileId } from '../../protocol/files.ts'
-import { decodeValue, keyIn } from '../../protocol/records/declaration.ts'
-import { type FileRecord, fileRecords, isStored } from '../../protocol/records/file-records.ts'
-import { readSession } from '../../protocol/session.ts'
+import { fileLimits, isFileId } from '@ringset/core/protocol/files.ts'
+import { decodeValue, keyIn } from '@ringset/core/protocol/records/declaration.ts'
+import {
+  type FileRecord,
+  fileRecords,
+  isStored
+} from '@ringset/core/protocol/records/file-records.ts'
+import { readSession } from '@ringset/core/protocol/session.ts'
 import {
   decodeRecord,
   duePrefix,
   recordSeparator
-} from '../../roles/router/state/records/records.ts'
+} from '@ringset/core/roles/router/state/records/records.ts'
+import { storedFilePath } from '@ringset/server/config/data-folder.ts'
+import { syncFolder } from '@ringset/server/config/whole-file.ts'
 import type { BackupReader } from './backup-folder.ts'
 
 /*

@@ -4,11 +4,11 @@ import { statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { constants, createGunzip, createGzip } from 'node:zlib'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { textUpTo } from '@ringset/server/config/text-of.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
+import { readChunk } from '@ringset/server/storage/rows/snapshot-chunk.ts'
 import { z } from 'zod'
-import { RingsetError } from '../../base/errors.ts'
-import { textUpTo } from '../../config/text-of.ts'
-import { replaceFile } from '../../config/whole-file.ts'
-import { readChunk } from '../../storage/rows/snapshot-chunk.ts'
 
 /*
  * A backup is a folder: `manifest.json`, one file for each Raft group, and `SHA256SUMS`, which is

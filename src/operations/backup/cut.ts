@@ -1,14 +1,14 @@
-import pRetry from 'p-retry'
-import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../base/errors.ts'
-import { pause } from '../../base/wait.ts'
-import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import {
   type ClusterStatus,
   clusterStatus,
   listedSets
-} from '../../services/control/cluster-status.ts'
-import type { ControlCalls, ResponseOf } from '../../services/control/control-source.ts'
+} from '@ringset/server/services/control/cluster-status.ts'
+import type { ControlCalls, ResponseOf } from '@ringset/server/services/control/control-source.ts'
+import pRetry from 'p-retry'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {
   /** Empty for the arbiters. */

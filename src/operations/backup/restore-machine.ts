@@ -1,16 +1,19 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { RingsetError } from '../../base/errors.ts'
-import { hostPort } from '../../base/host-port.ts'
-import { loadConfig } from '../../config/config.ts'
-import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
-import type { ClusterConfig } from '../../config/schema/schema.ts'
-import { readCredential } from '../../config/secrets.ts'
-import { textOf } from '../../config/text-of.ts'
-import { replaceFile, syncFolder } from '../../config/whole-file.ts'
-import { isProduction } from '../../protocol/table/lineage.ts'
-import { ClusterControl, type ClusterSample } from '../../services/control/cluster-control.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { replaceFile, syncFolder } from '@ringset/server/config/whole-file.ts'
+import {
+  ClusterControl,
+  type ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
 import { restoreBackup } from './restore-backup.ts'
 
 export interface MachineRestore {

@@ -1,12 +1,12 @@
 import { mkdirSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { dirname, join } from 'node:path'
+import { accepted, checkYaml } from '@ringset/server/config/checked-yaml.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
 import { stringify } from 'yaml'
 import { z } from 'zod'
-import { accepted, checkYaml } from '../../config/checked-yaml.ts'
-import type { ClusterConfig } from '../../config/schema/schema.ts'
-import { textOf } from '../../config/text-of.ts'
-import { replaceFile } from '../../config/whole-file.ts'
 
 /** Paths in the folder of `ringset deploy init`. */
 export const pathsOf = (directory: string) => ({

@@ -1,7 +1,7 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { type Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml'
-import { RingsetError } from '../../base/errors.ts'
-import { checkConfigText } from '../../config/config.ts'
-import type { ClusterConfigInput } from '../../config/schema/schema.ts'
 import { bucket, storePorts } from './seaweedfs.ts'
 import { publicAddresses } from './templates.ts'
 

@@ -1,13 +1,13 @@
 import { isIP } from 'node:net'
 import { basename, join } from 'node:path'
-import { hostPort } from '../../base/host-port.ts'
-import { installed } from '../../config/data-folder.ts'
-import { machinesOf, storeDataCentres } from '../../config/promises/losses.ts'
-import type { StoreAccess } from '../../config/promises/store-access.ts'
-import type { ClusterConfig } from '../../config/schema/schema.ts'
-import { readKeyFile } from '../../config/secrets.ts'
-import { textOf } from '../../config/text-of.ts'
-import { pemBlocks } from '../../net/tls/credential.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { pemBlocks } from '@ringset/net/tls/credential.ts'
+import { installed } from '@ringset/server/config/data-folder.ts'
+import { machinesOf, storeDataCentres } from '@ringset/server/config/promises/losses.ts'
+import type { StoreAccess } from '@ringset/server/config/promises/store-access.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readKeyFile } from '@ringset/server/config/secrets.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
 import { pathsOf, write } from './deploy-folder.ts'
 import { render } from './templates.ts'
 
@@ -34,7 +34,9 @@ export async function storeFiles(
   host: string
 ): Promise<Record<string, string>> {
   const paths = pathsOf(directory)
-  const { createAuthority, issueCertificate } = await import('../../services/pki/authority.ts')
+  const { createAuthority, issueCertificate } = await import(
+    '@ringset/server/services/pki/authority.ts'
+  )
   const authority = await kept(join(paths.store, 'authority.pem'), createAuthority)
   const ofNodes = await kept(join(paths.store, 'nodes.pem'), () =>
     issueCertificate(authority, { role: 'backend', name: 'nodes', hosts: [] }, certificateDays)

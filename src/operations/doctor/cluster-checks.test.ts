@@ -1,8 +1,8 @@
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
-import { statusWith } from '../../../test/support/control-messages.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import type { NodeStatus } from '../../services/control/control-source.ts'
 import { attentionOf, clockSkew, clusterChecks, type Surroundings } from './cluster-checks.ts'
 import type { Finding } from './finding.ts'
 

@@ -1,7 +1,7 @@
-import { errorCodes } from '../../base/error-codes/error-codes.ts'
-import { hostPort } from '../../base/host-port.ts'
-import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   clusterStatus,
   diskShareOf,
@@ -9,9 +9,9 @@ import {
   listedSets,
   pendingLevel,
   scrubView
-} from '../../services/control/cluster-status.ts'
-import { foreignTables, type IssuedTable } from '../../services/control/issued-tables.ts'
-import { behindEntriesMax, problemsOf } from '../../services/control/problems.ts'
+} from '@ringset/server/services/control/cluster-status.ts'
+import { foreignTables, type IssuedTable } from '@ringset/server/services/control/issued-tables.ts'
+import { behindEntriesMax, problemsOf } from '@ringset/server/services/control/problems.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
 import { modeChecks } from './copy-checks.ts'
 import { deletionChecks } from './deletion-checks.ts'

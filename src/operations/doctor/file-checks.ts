@@ -1,10 +1,13 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError, reasonOf } from '../../base/errors.ts'
-import { p2pSession } from '../../protocol/session.ts'
-import type { Attachment } from '../../sdk/client/api.ts'
-import { Files } from '../../sdk/client/files/files.ts'
-import { createClient } from '../../sdk/client/node/node.ts'
-import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { Attachment } from '@ringset/sdk/client/api.ts'
+import { Files } from '@ringset/sdk/client/files/files.ts'
+import { createClient } from '@ringset/sdk/client/node/node.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
 import { type Finding, fail, ok, orOk, warn } from './finding.ts'
 
 const check = 'files'

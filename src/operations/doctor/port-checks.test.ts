@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:net'
+import { parseConfig } from '@ringset/server/config/config.ts'
+import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { parseConfig } from '../../config/config.ts'
-import type { NodeConfig } from '../../config/schema/schema.ts'
 import { wholeClusterConfig } from '../launch/whole-cluster.ts'
 import { ports } from './port-checks.ts'
 

@@ -1,10 +1,13 @@
-import { groupName } from '../../config/promises/losses.ts'
-import { judge, promiseNames, weakenings } from '../../config/promises/promises.ts'
-import { advice, ownSupervisor } from '../../config/promises/supervisors.ts'
-import { backupFactsOf } from '../../services/control/backup-facts.ts'
-import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
-import { clusterStatus, type ReplicaView } from '../../services/control/cluster-status.ts'
-import type { NodeStatus } from '../../services/control/control-source.ts'
+import { groupName } from '@ringset/server/config/promises/losses.ts'
+import { judge, promiseNames, weakenings } from '@ringset/server/config/promises/promises.ts'
+import { advice, ownSupervisor } from '@ringset/server/config/promises/supervisors.ts'
+import { backupFactsOf } from '@ringset/server/services/control/backup-facts.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus, type ReplicaView } from '@ringset/server/services/control/cluster-status.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { type Finding, fail, type Level } from './finding.ts'
 
 /** Further nodes are only counted. */

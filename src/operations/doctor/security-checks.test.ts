@@ -1,6 +1,6 @@
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { expect, it } from 'vitest'
-import { statusWith } from '../../../test/support/control-messages.ts'
-import type { NodeStatus } from '../../services/control/control-source.ts'
 import { nodeKeys } from './security-checks.ts'
 
 function findingsOf(...reports: Partial<NodeStatus>[]) {

@@ -1,10 +1,10 @@
 import { existsSync, statSync } from 'node:fs'
-import { RingsetError } from '../../base/errors.ts'
-import type { DataFolder } from '../../config/data-folder.ts'
-import { readSecret } from '../../config/secrets.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import type { NodeStatus } from '../../services/control/control-source.ts'
-import { loadCredential, Pki } from '../../services/pki/pki.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import { readSecret } from '@ringset/server/config/secrets.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import { loadCredential, Pki } from '@ringset/server/services/pki/pki.ts'
 import { type Finding, fail, orOk, warn } from './finding.ts'
 
 const dayMs = 86_400_000

@@ -1,5 +1,5 @@
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import { clusterStatus, listedSets } from '../../services/control/cluster-status.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
 import { type Finding, fail, warn } from './finding.ts'
 
 /** A set is impaired from this number and this share of recent requests that were not served. */

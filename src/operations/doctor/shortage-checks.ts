@@ -1,5 +1,5 @@
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import type { Shortage } from '../../services/control/control-source.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { Shortage } from '@ringset/server/services/control/control-source.ts'
 import { type Finding, fail, warn } from './finding.ts'
 
 export const shortageRemedies = {

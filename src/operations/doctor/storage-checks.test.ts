@@ -1,6 +1,6 @@
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { expect, it } from 'vitest'
-import { statusWith } from '../../../test/support/control-messages.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import { storageChecks } from './storage-checks.ts'
 
 const mib = 2 ** 20

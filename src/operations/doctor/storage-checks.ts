@@ -1,7 +1,7 @@
-import { sizeUnits } from '../../base/units/units.ts'
-import { cacheBytesMax } from '../../config/schema/tuning-schema.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import type { NodeStatus } from '../../services/control/control-source.ts'
+import { sizeUnits } from '@ringset/core/base/units/units.ts'
+import { cacheBytesMax } from '@ringset/server/config/schema/tuning-schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { type Finding, orOk, warn } from './finding.ts'
 
 /** Fewer events since the start of a node say nothing about its caches. */

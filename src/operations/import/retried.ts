@@ -1,6 +1,6 @@
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import pRetry from 'p-retry'
-import { errorCodes } from '../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../base/errors.ts'
 
 const backoff = { retries: 20, minTimeout: 50, maxTimeout: 5_000 } as const
 

@@ -1,9 +1,9 @@
-import { hasLoneSurrogate } from '../../base/parse-json.ts'
-import type { ApiRequest, ApiResponse } from '../../net/rpc/api-calls.ts'
-import type { Attachment } from '../../protocol/content/content-types.ts'
-import { fileLimits } from '../../protocol/files.ts'
-import { headerLimits } from '../../protocol/packets/message-header.ts'
-import type { EmojiOf } from '../../services/adapters/slack/emoji.ts'
+import { hasLoneSurrogate } from '@ringset/core/base/parse-json.ts'
+import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
+import { fileLimits } from '@ringset/core/protocol/files.ts'
+import { headerLimits } from '@ringset/core/protocol/packets/message-header.ts'
+import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import type { EmojiOf } from '@ringset/server/services/adapters/slack/emoji.ts'
 import {
   asFields,
   asList,
@@ -11,7 +11,7 @@ import {
   cutToBytes,
   type JsonFields,
   slackMessageText
-} from '../../services/adapters/slack/slack-text.ts'
+} from '@ringset/server/services/adapters/slack/slack-text.ts'
 import {
   type OnLoss,
   positionOfTs,

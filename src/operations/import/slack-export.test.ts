@@ -1,8 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { writeZip } from '@ringset/test/support/zip.ts'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
-import { writeZip } from '../../../test/support/zip.ts'
 import { SlackExport } from './slack-export.ts'
 import { ZipArchive } from './zip-archive.ts'
 

@@ -1,9 +1,13 @@
-import { RingsetError, reasonOf } from '../../base/errors.ts'
-import { HttpClient } from '../../net/http-client.ts'
-import type { ApiCalls, ApiRequest, ApiResponse } from '../../net/rpc/api-calls.ts'
-import type { Attachment } from '../../protocol/content/content-types.ts'
-import { fileLimits } from '../../protocol/files.ts'
-import { asText, cutToBytes, type JsonFields } from '../../services/adapters/slack/slack-text.ts'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
+import { fileLimits } from '@ringset/core/protocol/files.ts'
+import { HttpClient } from '@ringset/net/http-client.ts'
+import type { ApiCalls, ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import {
+  asText,
+  cutToBytes,
+  type JsonFields
+} from '@ringset/server/services/adapters/slack/slack-text.ts'
 import { retried } from './retried.ts'
 import type { SlackExport } from './slack-export.ts'
 

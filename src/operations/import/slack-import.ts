@@ -1,10 +1,10 @@
-import { getOrInsert } from '../../base/collections/lookup.ts'
-import { RingsetError } from '../../base/errors.ts'
-import type { ApiResponse } from '../../net/rpc/api-calls.ts'
-import { groupLimits } from '../../protocol/packets/group-layouts.ts'
-import { parseSession } from '../../protocol/session.ts'
-import { slackEmoji } from '../../services/adapters/slack/emoji.ts'
-import { cutToBytes, slackMessageText } from '../../services/adapters/slack/slack-text.ts'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { slackEmoji } from '@ringset/server/services/adapters/slack/emoji.ts'
+import { cutToBytes, slackMessageText } from '@ringset/server/services/adapters/slack/slack-text.ts'
 import { retried } from './retried.ts'
 import {
   ConversationImport,

@@ -4,9 +4,9 @@ import { stat } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { crc32 } from 'node:zlib'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { parseWithLongNumbers } from '@ringset/core/base/parse-json.ts'
 import { type Entry, open, type ZipFile } from 'yauzl'
-import { RingsetError, reasonOf } from '../../base/errors.ts'
-import { parseWithLongNumbers } from '../../base/parse-json.ts'
 
 /** See docs/reference/limits.md. */
 export const zipLimits = {

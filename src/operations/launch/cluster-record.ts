@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs'
-import { RingsetError } from '../../base/errors.ts'
-import type { DataFolder } from '../../config/data-folder.ts'
-import { replaceFile } from '../../config/whole-file.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
 import type { NodeProcess } from './node-process.ts'
 
 /** The file cluster.json: what `up` started, for later commands. */

@@ -1,19 +1,19 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '../../base/errors.ts'
-import { readYaml } from '../../config/checked-yaml.ts'
-import { checkConfigText, loadConfig, parseConfig } from '../../config/config.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { checkConfigText, loadConfig, parseConfig } from '@ringset/server/config/config.ts'
 import {
   type DataFolder,
   dataFolder,
   defaultDataDirectory,
   installed
-} from '../../config/data-folder.ts'
-import type { ClusterConfig, ClusterConfigInput } from '../../config/schema/schema.ts'
-import { textOf } from '../../config/text-of.ts'
-import { replaceFile } from '../../config/whole-file.ts'
-import type { NodePlace } from '../../services/control/cluster-control.ts'
-import { prepareSecrets } from '../../services/pki/prepare-secrets.ts'
+} from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfig, ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
+import type { NodePlace } from '@ringset/server/services/control/cluster-control.ts'
+import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
 import { readRecord, removeRecord } from './cluster-record.ts'
 import { withLaunchLock } from './launch-lock.ts'
 import { isRunning } from './node-process.ts'

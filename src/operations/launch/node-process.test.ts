@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
 import { isRunning, signalNode, spawnNode, waitGone } from './node-process.ts'
 
 const idle = ['-e', 'setInterval(() => {}, 1000)']

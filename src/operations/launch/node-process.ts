@@ -8,8 +8,8 @@ import {
   readSync,
   statSync
 } from 'node:fs'
-import { waitUntil } from '../../base/wait.ts'
-import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import { launchedVariable } from './supervised.ts'
 
 export interface NodeProcess {

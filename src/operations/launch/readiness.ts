@@ -1,7 +1,10 @@
-import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import { type ClusterStatus, clusterStatus } from '../../services/control/cluster-status.ts'
-import type { NodeStatus } from '../../services/control/control-source.ts'
+import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import {
+  type ClusterStatus,
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 
 export interface Readiness {
   readonly ready: boolean

@@ -1,5 +1,5 @@
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { expect, it } from 'vitest'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import { reportedConfig } from './reported-config.ts'
 
 /**

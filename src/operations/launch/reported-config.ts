@@ -1,8 +1,8 @@
-import { RingsetError } from '../../base/errors.ts'
-import { isWebSocket, sdkAddresses } from '../../base/host-port.ts'
-import type { NodeInput, RoleInput } from '../../config/schema/schema.ts'
-import { type ClusterConfig, configSchema } from '../../config/schema/schema.ts'
-import type { ClusterSample, NodeSample } from '../../services/control/cluster-control.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isWebSocket, sdkAddresses } from '@ringset/core/base/host-port.ts'
+import type { NodeInput, RoleInput } from '@ringset/server/config/schema/schema.ts'
+import { type ClusterConfig, configSchema } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample, NodeSample } from '@ringset/server/services/control/cluster-control.ts'
 
 /**
  * The nodes and roles of a cluster as its nodes report them, with the defaults of all settings. It

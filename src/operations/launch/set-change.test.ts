@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { parseConfig } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { expect, it } from 'vitest'
-import { parseConfig } from '../../config/config.ts'
-import { dataFolder } from '../../config/data-folder.ts'
 import type { RunningCluster } from './running-cluster.ts'
 import { chooseSetId, chosenSetId, forgetSetId, startSet } from './set-change.ts'
 

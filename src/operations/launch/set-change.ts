@@ -1,14 +1,18 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
-import { RingsetError } from '../../base/errors.ts'
-import { hostPort } from '../../base/host-port.ts'
-import { waitUntil } from '../../base/wait.ts'
-import { readYaml } from '../../config/checked-yaml.ts'
-import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
-import { withNode, withoutNode, withoutSet, withSet } from '../../config/edit-config.ts'
-import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
-import { replaceFile } from '../../config/whole-file.ts'
-import type { ClusterControl } from '../../services/control/cluster-control.ts'
-import { ownSlowdown } from '../../services/control/slowdown.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import { readYaml } from '@ringset/server/config/checked-yaml.ts'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
+import { withNode, withoutNode, withoutSet, withSet } from '@ringset/server/config/edit-config.ts'
+import {
+  type ClusterConfig,
+  type NodeConfig,
+  setOfRole
+} from '@ringset/server/config/schema/schema.ts'
+import { replaceFile } from '@ringset/server/config/whole-file.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { ownSlowdown } from '@ringset/server/services/control/slowdown.ts'
 import type { CarriedSlots, NewSet, SetOperator, SetWork } from '../operators/set-operator.ts'
 import { withLaunchLock } from './launch-lock.ts'
 import { readiness } from './readiness.ts'

@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { loadConfig, parseConfig } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, describe, expect, it } from 'vitest'
-import { loadConfig, parseConfig } from '../../config/config.ts'
-import { dataFolder } from '../../config/data-folder.ts'
-import { packagePath } from '../../config/package-path.ts'
 import { newSetLayout } from './set-layout.ts'
 import { wholeClusterConfig } from './whole-cluster.ts'
 

@@ -1,6 +1,6 @@
 import { createServer } from 'node:net'
+import { parseConfig } from '@ringset/server/config/config.ts'
 import { expect, it } from 'vitest'
-import { parseConfig } from '../../config/config.ts'
 import { refuseUsedPorts } from './used-ports.ts'
 import { wholeClusterConfig } from './whole-cluster.ts'
 

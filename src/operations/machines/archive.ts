@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { installed } from '@ringset/server/config/data-folder.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { z } from 'zod'
-import { RingsetError } from '../../base/errors.ts'
-import { installed } from '../../config/data-folder.ts'
-import { packagePath } from '../../config/package-path.ts'
 import { type Shell, send } from './shell.ts'
 
 /** The file `archive.json`, which `npm run pack:archive` writes (ADR 216). */

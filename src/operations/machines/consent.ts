@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
-import { RingsetError } from '../../base/errors.ts'
-import { checkConfigText } from '../../config/config.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
 import {
   changedFields,
   differenceText,
@@ -9,11 +10,10 @@ import {
   fixedDifferences,
   foundationOf,
   idleChanges
-} from '../../config/promises/configuration.ts'
-import { plannedVerdicts, weakenings } from '../../config/promises/promises.ts'
-import type { ClusterConfig } from '../../config/schema/schema.ts'
-import { valueIn } from '../../config/settings.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
+} from '@ringset/server/config/promises/configuration.ts'
+import { plannedVerdicts, weakenings } from '@ringset/server/config/promises/promises.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { valueIn } from '@ringset/server/config/settings.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { parseSetup, pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'

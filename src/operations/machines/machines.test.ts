@@ -1,5 +1,5 @@
+import { testDeployment } from '@ringset/test/support/deployment.ts'
 import { expect, it } from 'vitest'
-import { testDeployment } from '../../../test/support/deployment.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { changeSetup, pathsOf, write } from '../deploy/deploy-folder.ts'
 import { edited } from '../deploy/edits.ts'

@@ -1,9 +1,13 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
+import { type Machine, machinesOf } from '@ringset/server/config/promises/losses.ts'
+import { hasSites, homeZoneOf, zonesIn } from '@ringset/server/config/rules/zone-rules.ts'
+import {
+  type ClusterConfig,
+  type NodeConfig,
+  setOfRole
+} from '@ringset/server/config/schema/schema.ts'
 import { Document, parse, stringify, visit } from 'yaml'
-import { RingsetError } from '../../base/errors.ts'
-import { portsOf } from '../../config/node-ports.ts'
-import { type Machine, machinesOf } from '../../config/promises/losses.ts'
-import { hasSites, homeZoneOf, zonesIn } from '../../config/rules/zone-rules.ts'
-import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
 import type { ConfigEdit } from '../deploy/edits.ts'
 import type { ProcessLayout } from '../deploy/processes.ts'
 import { nodeLines, processPorts, setsMax } from '../deploy/templates.ts'

@@ -1,7 +1,7 @@
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ArbiterStatus } from '@ringset/server/services/control/control-source.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
-import { statusWith } from '../../../test/support/control-messages.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { ArbiterStatus } from '../../services/control/control-source.ts'
 import { planArbiterRecovery } from './arbiter-recovery.ts'
 
 type Said = Partial<ArbiterStatus['raft']> & { stateLost?: boolean; routeEpoch?: number }

@@ -1,8 +1,12 @@
-import { RingsetError } from '../../base/errors.ts'
-import { waitUntil } from '../../base/wait.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import type { Callable, NodeStatus, ReplicaStatus } from '../../services/control/control-source.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type {
+  Callable,
+  NodeStatus,
+  ReplicaStatus
+} from '@ringset/server/services/control/control-source.ts'
 import { arbiterGroup, type OperatedCluster, ReplicaOperator } from './replica-operator.ts'
 import { isSound, votersAmong } from './set-recovery.ts'
 

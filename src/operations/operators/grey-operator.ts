@@ -1,10 +1,10 @@
-import type { GreyRule, RoutingTable } from '../../protocol/table/table.ts'
+import type { GreyRule, RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
   type TableCluster
-} from '../../services/control/arbiter-calls.ts'
-import type { Callable } from '../../services/control/control-source.ts'
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 
 type GreyNode = Callable<'setGrey' | 'undoGrey'>
 

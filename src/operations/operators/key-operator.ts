@@ -1,9 +1,9 @@
-import { RingsetError } from '../../base/errors.ts'
-import { createApiKey, hashOfApiKey } from '../../net/clients/token.ts'
-import type { ApiKey } from '../../protocol/table/api-keys.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '../../services/control/arbiter-calls.ts'
-import type { ClusterControl } from '../../services/control/cluster-control.ts'
-import type { ControlClient } from '../../services/control/control-client.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ApiKey } from '@ringset/core/protocol/table/api-keys.ts'
+import { createApiKey, hashOfApiKey } from '@ringset/net/clients/token.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 
 export interface KeyChange {
   readonly key: ApiKey

@@ -1,5 +1,5 @@
+import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { describe, expect, it } from 'vitest'
-import type { ClusterStatus } from '../../services/control/cluster-status.ts'
 import { moveWaits } from './move-waits.ts'
 
 describe('the reasons why moving slots wait', () => {

@@ -1,5 +1,9 @@
-import { counted } from '../../base/counted.ts'
-import type { ClusterStatus, OutboxView, SetView } from '../../services/control/cluster-status.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import type {
+  ClusterStatus,
+  OutboxView,
+  SetView
+} from '@ringset/server/services/control/cluster-status.ts'
 
 /** Reasons why moving slots are waiting. Empty if none is known. */
 export function moveWaits({ sets, moves }: ClusterStatus): string[] {

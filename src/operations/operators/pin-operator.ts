@@ -1,13 +1,13 @@
-import { ownersOf } from '../../protocol/table/runs.ts'
-import { slotOfKey, slotsOfRange } from '../../protocol/table/slot-of.ts'
-import type { RoutingTable, SlotRange } from '../../protocol/table/table.ts'
-import { tenantNamed, tenantOfPrefix } from '../../protocol/table/tenants.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotOfKey, slotsOfRange } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable, SlotRange } from '@ringset/core/protocol/table/table.ts'
+import { tenantNamed, tenantOfPrefix } from '@ringset/core/protocol/table/tenants.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
   type TableCluster
-} from '../../services/control/arbiter-calls.ts'
-import type { Callable } from '../../services/control/control-source.ts'
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import {
   type CarryOptions,
   type MoveReport,

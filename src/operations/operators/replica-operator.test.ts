@@ -1,9 +1,9 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
-import { statusWith } from '../../../test/support/control-messages.ts'
-import { RingsetError } from '../../base/errors.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import type { NodeStatus } from '../../services/control/control-source.ts'
 import { arbiterGroup, type OperatedCluster, ReplicaOperator } from './replica-operator.ts'
 
 /**

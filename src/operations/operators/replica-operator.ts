@@ -1,9 +1,13 @@
-import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../base/errors.ts'
-import { decisiveZone } from '../../protocol/table/zones.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import { clusterStatus, type GroupView, zonesOf } from '../../services/control/cluster-status.ts'
-import type { ControlClient } from '../../services/control/control-client.ts'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { decisiveZone } from '@ringset/core/protocol/table/zones.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import {
+  clusterStatus,
+  type GroupView,
+  zonesOf
+} from '@ringset/server/services/control/cluster-status.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 import type {
   Callable,
   MemberChange,
@@ -11,8 +15,8 @@ import type {
   NodeStatus,
   ReplicaStatus,
   RequestOf
-} from '../../services/control/control-source.ts'
-import { atLeader } from '../../services/control/leader-calls.ts'
+} from '@ringset/server/services/control/control-source.ts'
+import { atLeader } from '@ringset/server/services/control/leader-calls.ts'
 
 /** The part of `ClusterControl` that changes of replicas need. */
 export interface OperatedCluster {

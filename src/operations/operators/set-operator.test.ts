@@ -1,11 +1,11 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
+import { assignRuns, ownersOf, runsOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { RequestOf } from '@ringset/server/services/control/control-source.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
+import { routerTable } from '@ringset/test/support/router-table.ts'
 import { describe, expect, it } from 'vitest'
-import { statusWith } from '../../../test/support/control-messages.ts'
-import { routerTable } from '../../../test/support/router-table.ts'
-import { RingsetError } from '../../base/errors.ts'
-import { targetOwners } from '../../protocol/table/ring/ring.ts'
-import { assignRuns, ownersOf, runsOf } from '../../protocol/table/runs.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { RequestOf } from '../../services/control/control-source.ts'
 import { type SetCluster, SetOperator } from './set-operator.ts'
 
 const ring = (...ids: string[]): string[] =>

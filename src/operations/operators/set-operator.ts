@@ -1,15 +1,15 @@
-import { RingsetError } from '../../base/errors.ts'
-import { pause, waitUntil } from '../../base/wait.ts'
-import { pinName } from '../../protocol/table/pins.ts'
-import { ownersOf } from '../../protocol/table/runs.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause, waitUntil } from '@ringset/core/base/wait.ts'
+import { pinName } from '@ringset/core/protocol/table/pins.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
   pollMs,
   type TableCluster
-} from '../../services/control/arbiter-calls.ts'
-import type { Callable, RequestOf } from '../../services/control/control-source.ts'
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import type { Callable, RequestOf } from '@ringset/server/services/control/control-source.ts'
 import { outboxWait, remainsOf } from './move-waits.ts'
 import { type RecoveryPlan, ReplicaReports } from './set-recovery.ts'
 import type { MoveReport } from './slot-operator.ts'

@@ -1,7 +1,7 @@
-import { RingsetError } from '../../base/errors.ts'
-import type { SetEntry } from '../../protocol/table/table.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import type { ReplicaStatus } from '../../services/control/control-source.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { SetEntry } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { ReplicaStatus } from '@ringset/server/services/control/control-source.ts'
 import type { PlannedMove } from './slot-operator.ts'
 
 /** The end of the log of a router replica, as the replica reports it. */

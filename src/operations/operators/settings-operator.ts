@@ -1,11 +1,14 @@
-import { counted } from '../../base/counted.ts'
-import { RingsetError } from '../../base/errors.ts'
-import { exactDuration } from '../../base/units/units.ts'
-import { waitUntil } from '../../base/wait.ts'
-import { ArbiterCalls, operatorTimeoutMs } from '../../services/control/arbiter-calls.ts'
-import type { ClusterControl, NodeSample } from '../../services/control/cluster-control.ts'
-import type { ControlClient } from '../../services/control/control-client.ts'
-import type { RequestOf } from '../../services/control/control-source.ts'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { exactDuration } from '@ringset/core/base/units/units.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '@ringset/server/services/control/arbiter-calls.ts'
+import type {
+  ClusterControl,
+  NodeSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
+import type { RequestOf } from '@ringset/server/services/control/control-source.ts'
 
 export interface SettingsChange {
   readonly version: number

@@ -1,11 +1,11 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
+import { ownersOf, runsOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
+import type { Pin, RoutingTable, SlotMove } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
-import { statusWith } from '../../../test/support/control-messages.ts'
-import { RingsetError } from '../../base/errors.ts'
-import { targetOwners } from '../../protocol/table/ring/ring.ts'
-import { ownersOf, runsOf } from '../../protocol/table/runs.ts'
-import { slotOfKey } from '../../protocol/table/slot-of.ts'
-import type { Pin, RoutingTable, SlotMove } from '../../protocol/table/table.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import { type MoveProgress, type SlotCluster, SlotOperator } from './slot-operator.ts'
 
 const slotCount = 128

@@ -1,15 +1,15 @@
-import { RingsetError } from '../../base/errors.ts'
-import { TokenBucket } from '../../base/token-bucket.ts'
-import { pinNames, pinnedSlots } from '../../protocol/table/pins.ts'
-import { targetOwners } from '../../protocol/table/ring/ring.ts'
-import { ownersOf } from '../../protocol/table/runs.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { TokenBucket } from '@ringset/core/base/token-bucket.ts'
+import { pinNames, pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
+import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
   type TableCluster
-} from '../../services/control/arbiter-calls.ts'
-import type { Callable } from '../../services/control/control-source.ts'
+} from '@ringset/server/services/control/arbiter-calls.ts'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import { MovePoller } from './move-poller.ts'
 
 /** The part of `ClusterControl` that moves of slots need. */

@@ -1,8 +1,8 @@
-import { RingsetError } from '../../base/errors.ts'
-import { pause } from '../../base/wait.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { ClusterControl } from '../../services/control/cluster-control.ts'
-import type { ResponseOf } from '../../services/control/control-source.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 
 /** A table at one node. */
 export type Adoption = ResponseOf<'listTables'>['tables'][number] & { readonly node: string }

@@ -1,6 +1,9 @@
-import { RingsetError } from '../../base/errors.ts'
-import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
-import type { TraceEvent } from '../../services/control/control-source.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import type { TraceEvent } from '@ringset/server/services/control/control-source.ts'
 
 export interface UserTrace {
   /** End of the trace, in ms since 1970; 0 if there is none. */

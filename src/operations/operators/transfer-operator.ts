@@ -1,9 +1,9 @@
-import { RingsetError } from '../../base/errors.ts'
-import { pause } from '../../base/wait.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import { clusterStatus } from '../../services/control/cluster-status.ts'
-import type { ControlClient } from '../../services/control/control-client.ts'
-import type { Callable } from '../../services/control/control-source.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
+import type { Callable } from '@ringset/server/services/control/control-source.ts'
 
 /** The part of `ClusterControl` that drains need. */
 export interface DrainedCluster {

@@ -1,8 +1,8 @@
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { parseConfig } from '@ringset/server/config/config.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
-import { statusWith } from '../../../test/support/control-messages.ts'
-import { parseConfig } from '../../config/config.ts'
-import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import { nextNode, stopFault, wholenessFault } from './fitness.ts'
 
 const gateway = (n: number) => [

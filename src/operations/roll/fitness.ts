@@ -1,12 +1,16 @@
-import { RingsetError } from '../../base/errors.ts'
-import { type ClusterConfig, type NodeConfig, withoutRolesOf } from '../../config/schema/schema.ts'
-import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  type ClusterConfig,
+  type NodeConfig,
+  withoutRolesOf
+} from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   clusterStatus,
   type GroupView,
   listedSets,
   type ReplicaView
-} from '../../services/control/cluster-status.ts'
+} from '@ringset/server/services/control/cluster-status.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 
 /** A follower with a larger lag is not up to date. */

@@ -1,6 +1,6 @@
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
 import { describe, expect, it } from 'vitest'
-import { statusWith } from '../../../test/support/control-messages.ts'
-import type { ClusterControl } from '../../services/control/cluster-control.ts'
 import { Restarts } from './restarts.ts'
 
 const before = statusWith({

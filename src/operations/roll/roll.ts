@@ -1,8 +1,15 @@
-import { RingsetError } from '../../base/errors.ts'
-import { waitUntil } from '../../base/wait.ts'
-import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
-import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
-import type { NodeStatus } from '../../services/control/control-source.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import {
+  type ClusterConfig,
+  type NodeConfig,
+  setOfRole
+} from '@ringset/server/config/schema/schema.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { reportedConfig } from '../launch/reported-config.ts'
 import { type DrainProgress, TransferOperator } from '../operators/transfer-operator.ts'
 import {

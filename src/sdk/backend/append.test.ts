@@ -1,5 +1,5 @@
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
 import { describe, expect, it, vi } from 'vitest'
-import { firstKeyId } from '../../protocol/message-key.ts'
 import { AppendIdentity, type AppendOptions } from './append.ts'
 
 describe('the identity of an appended message', () => {

@@ -1,5 +1,5 @@
+import { verifyToken } from '@ringset/net/clients/token.ts'
 import { describe, expect, it } from 'vitest'
-import { verifyToken } from '../../net/clients/token.ts'
 import { secret } from './backend-arguments.ts'
 import { createToken } from './create-token.ts'
 

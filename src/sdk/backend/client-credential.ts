@@ -1,7 +1,7 @@
-import { RingsetError } from '../../base/errors.ts'
-import type { Log } from '../../base/ports.ts'
-import { type Current, constant, Reloaded } from '../../net/reloaded.ts'
-import { type Credential, parseCredential, refuseExpired } from '../../net/tls/credential.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { type Current, constant, Reloaded } from '@ringset/net/reloaded.ts'
+import { type Credential, parseCredential, refuseExpired } from '@ringset/net/tls/credential.ts'
 
 interface Given {
   readonly credential: string | undefined

@@ -1,5 +1,5 @@
-import * as token from '../../net/clients/token.ts'
-import * as rules from '../../protocol/arguments.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import * as token from '@ringset/net/clients/token.ts'
 import { secret as secretRule } from './backend-arguments.ts'
 
 /** In the year 2001. Detects times in seconds instead of milliseconds. */

@@ -1,22 +1,26 @@
-import { RingsetError } from '../../base/errors.ts'
-import * as rules from '../../protocol/arguments.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
 import {
   type Cursor,
   hardLimits,
   type Route,
   type UserChange
-} from '../../protocol/packets/layouts.ts'
-import { packet } from '../../protocol/packets/packet.ts'
-import { isBotUid, parseSession } from '../../protocol/session.ts'
-import type { Tenant } from '../../protocol/table/table.ts'
-import type { WorkMeter } from '../../protocol/work/work.ts'
-import { findReaders } from '../../roles/route/group-readers.ts'
-import { HistoryReads } from '../../roles/route/history-reads.ts'
-import { type BackendMessage, OrderedAppends } from '../../roles/route/ordered-appends.ts'
-import type { RouteClient } from '../../roles/route/route-client.ts'
-import type { RequestOptions, RouteCounters, RouteEnv } from '../../roles/route/route-types.ts'
-import { UserChanges } from '../../roles/route/user-changes.ts'
+} from '@ringset/core/protocol/packets/layouts.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
+import type { Tenant } from '@ringset/core/protocol/table/table.ts'
+import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
+import { findReaders } from '@ringset/core/roles/route/group-readers.ts'
+import { HistoryReads } from '@ringset/core/roles/route/history-reads.ts'
+import { type BackendMessage, OrderedAppends } from '@ringset/core/roles/route/ordered-appends.ts'
+import type { RouteClient } from '@ringset/core/roles/route/route-client.ts'
+import type {
+  RequestOptions,
+  RouteCounters,
+  RouteEnv
+} from '@ringset/core/roles/route/route-types.ts'
+import { UserChanges } from '@ringset/core/roles/route/user-changes.ts'
 import type { ConversationId, History, Sent } from '../client/api.ts'
 import { sessionOf } from '../client/client-arguments.ts'
 import type { ReadPage } from '../client/conversations/page-before.ts'

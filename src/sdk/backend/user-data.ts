@@ -1,24 +1,24 @@
-import { RingsetError } from '../../base/errors.ts'
-import * as rules from '../../protocol/arguments.ts'
-import { decodeBody, type Encoded } from '../../protocol/content/content.ts'
-import { messageTypes } from '../../protocol/content/message-check.ts'
-import { isBreak, lastBefore } from '../../protocol/eras.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
-import type { Message } from '../../protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '../../protocol/packets/message-header.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import { decodeBody, type Encoded } from '@ringset/core/protocol/content/content.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent, messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
 import {
   parseRecordKey,
   recordLimits,
   type StoredRecord
-} from '../../protocol/packets/record-kinds.ts'
-import { userDataPage } from '../../protocol/packets/user-data-kinds.ts'
-import { collections } from '../../protocol/records/collections.ts'
+} from '@ringset/core/protocol/packets/record-kinds.ts'
+import { userDataPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import { collections } from '@ringset/core/protocol/records/collections.ts'
 import {
   type Declaration,
   type ExportedRecords,
   keyIn
-} from '../../protocol/records/declaration.ts'
-import { parseSession, peerOf } from '../../protocol/session.ts'
+} from '@ringset/core/protocol/records/declaration.ts'
+import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import { statusOf } from '../client/conversations/amendments.ts'
 import { groupEventOf } from '../client/groups/group-state.ts'
 

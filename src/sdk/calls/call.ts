@@ -1,10 +1,10 @@
-import { pause } from '../../base/wait.ts'
+import { pause } from '@ringset/core/base/wait.ts'
 import {
   type CallInfo,
   type CallMember,
   type CallUpdate,
   callLimits
-} from '../../protocol/calls/call-types.ts'
+} from '@ringset/core/protocol/calls/call-types.ts'
 import type { BasicClient } from '../client/api.ts'
 import { Links } from './links.ts'
 import { LocalMedia } from './local-media.ts'

@@ -1,6 +1,6 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { expect, it } from 'vitest'
-import { RingsetError } from '../../base/errors.ts'
-import { type Packet, packet } from '../../protocol/packets/packet.ts'
 import { Calls } from './calls.ts'
 
 it('retries when the rate limit permits it, unless the deadline is earlier', () => {

@@ -1,10 +1,10 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Page } from '@ringset/core/protocol/packets/layouts.ts'
+import { answer, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { ClientHarness, page } from '@ringset/test/support/client-harness.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { ClientHarness, page } from '../../../test/support/client-harness.ts'
-import { RingsetError } from '../../base/errors.ts'
-import type { PayloadOf } from '../../protocol/packets/kinds.ts'
-import type { Page } from '../../protocol/packets/layouts.ts'
-import { answer, packet } from '../../protocol/packets/packet.ts'
 import { Outgoing } from './sending/outbox.ts'
 
 describe('staying connected', () => {

@@ -1,6 +1,6 @@
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { ClientHarness, page } from '@ringset/test/support/client-harness.ts'
 import { describe, expect, it } from 'vitest'
-import { ClientHarness, page } from '../../../test/support/client-harness.ts'
-import type { Packet } from '../../protocol/packets/packet.ts'
 import { Outgoing } from './sending/outbox.ts'
 
 describe('heartbeats', () => {

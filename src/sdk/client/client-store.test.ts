@@ -1,16 +1,16 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import {
   type GatewayClientOptions,
   GatewayHarness,
   platforms
-} from '../../../test/support/gateway-harness.ts'
-import { until } from '../../../test/support/until.ts'
-import { silentLog } from '../../base/ports.ts'
-import { packet } from '../../protocol/packets/packet.ts'
-import { p2pSession } from '../../protocol/session.ts'
+} from '@ringset/test/support/gateway-harness.ts'
+import { until } from '@ringset/test/support/until.ts'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import type { BasicClient } from './api.ts'
 import { type ClientStore, MemoryStore } from './store/store.ts'
 

@@ -1,15 +1,15 @@
-import { describe, expect, it } from 'vitest'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { breakMessage } from '@ringset/core/protocol/eras.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { createToken } from '@ringset/net/clients/token.ts'
 import {
   type GatewayClientOptions,
   GatewayHarness,
   platforms
-} from '../../../test/support/gateway-harness.ts'
-import { startNetwork } from '../../../test/support/peer-network-harness.ts'
-import { until } from '../../../test/support/until.ts'
-import { silentLog } from '../../base/ports.ts'
-import { createToken } from '../../net/clients/token.ts'
-import { breakMessage } from '../../protocol/eras.ts'
-import { p2pSession } from '../../protocol/session.ts'
+} from '@ringset/test/support/gateway-harness.ts'
+import { startNetwork } from '@ringset/test/support/peer-network-harness.ts'
+import { until } from '@ringset/test/support/until.ts'
+import { describe, expect, it } from 'vitest'
 import type { BasicClient, HistoryRange, Signal } from './api.ts'
 
 const session = p2pSession('ann', 'bob')

@@ -1,8 +1,8 @@
-import { RingsetError } from '../../base/errors.ts'
-import type { Clock } from '../../base/ports.ts'
-import { Prng } from '../../base/prng.ts'
-import { flag, integer } from '../../protocol/arguments.ts'
-import type { PayloadOf } from '../../protocol/packets/kinds.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { flag, integer } from '@ringset/core/protocol/arguments.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type * as api from './api.ts'
 import type {
   BasicClient,

@@ -1,17 +1,17 @@
 /** The part of `ringset/client` that is the same in Node and browsers. */
-export { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
-export { RingsetError } from '../../base/errors.ts'
-export { streamAnnouncement } from '../../protocol/calls/call-types.ts'
+export { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+export { RingsetError } from '@ringset/core/base/errors.ts'
+export { streamAnnouncement } from '@ringset/core/protocol/calls/call-types.ts'
 export {
   type NotifyLevel,
   notifiedCount,
   notifiedReplies,
   notifyLevels
-} from '../../protocol/push/notify-level.ts'
-export type { PushPayload } from '../../protocol/push/payload.ts'
-export * from '../../protocol/push/quiet-hours.ts'
-export type * from '../../protocol/records/profile.ts'
-export { groupSession, p2pSession } from '../../protocol/session.ts'
+} from '@ringset/core/protocol/push/notify-level.ts'
+export type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+export * from '@ringset/core/protocol/push/quiet-hours.ts'
+export type * from '@ringset/core/protocol/records/profile.ts'
+export { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
 export * from './accounts/accounts.ts'
 export * from './accounts/second-factor.ts'
 export type * from './api.ts'

@@ -2,18 +2,22 @@ import { existsSync, readFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { programArguments } from '@ringset/operations/launch/entry.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { startCluster } from '@ringset/operations/launch/launch.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
+import type {
+  ClusterConfigInput,
+  NodeInput,
+  RoleInput
+} from '@ringset/server/config/schema/schema.ts'
+import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { parse } from 'yaml'
-import { RingsetError } from '../../base/errors.ts'
-import { checkConfigText, loadConfig } from '../../config/config.ts'
-import { portsOf } from '../../config/node-ports.ts'
-import { packagePath } from '../../config/package-path.ts'
-import type { ClusterConfigInput, NodeInput, RoleInput } from '../../config/schema/schema.ts'
-import { readSecrets } from '../../config/secrets.ts'
-import { programArguments } from '../../operations/launch/entry.ts'
-import { freePorts } from '../../operations/launch/free-ports.ts'
-import { startCluster } from '../../operations/launch/launch.ts'
-import type { RunningCluster } from '../../operations/launch/running-cluster.ts'
-import { LogicClient } from '../../sdk/backend/logic-client.ts'
 import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 
 /** A cluster on free loopback ports. */

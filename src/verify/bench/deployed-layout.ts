@@ -1,5 +1,5 @@
-import type { ProcessLayout } from '../../operations/deploy/processes.ts'
-import { clusterFile } from '../../operations/deploy/templates.ts'
+import type { ProcessLayout } from '@ringset/operations/deploy/processes.ts'
+import { clusterFile } from '@ringset/operations/deploy/templates.ts'
 
 /** Any of these selects the layout of `ringset deploy init` instead of a file. */
 export interface DeployedOptions {

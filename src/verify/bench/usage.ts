@@ -1,7 +1,10 @@
-import { textOf } from '../../config/text-of.ts'
-import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
-import { clusterStatus } from '../../services/control/cluster-status.ts'
-import type { NodeStatus } from '../../services/control/control-source.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 
 /** Resources that the processes of one kind used in the measured period. */
 export interface RoleUsage {

@@ -1,6 +1,6 @@
+import { Prng } from '@ringset/core/base/prng.ts'
+import { parseConfig } from '@ringset/server/config/config.ts'
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../base/prng.ts'
-import { parseConfig } from '../../config/config.ts'
 import {
   namesOf,
   nodesOf,

@@ -1,7 +1,7 @@
+import { crc32OfString } from '@ringset/core/base/crc32.ts'
+import { sizeUnits, timeUnits } from '@ringset/core/base/units/units.ts'
+import { withUnits } from '@ringset/server/config/schema/fields.ts'
 import { z } from 'zod'
-import { crc32OfString } from '../../base/crc32.ts'
-import { sizeUnits, timeUnits } from '../../base/units/units.ts'
-import { withUnits } from '../../config/schema/fields.ts'
 
 /**
  * Faults of the processes that a target selects.

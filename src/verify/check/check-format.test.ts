@@ -1,5 +1,5 @@
+import { at, red, seen, undecided } from '@ringset/test/support/history-lines.ts'
 import { describe, expect, it } from 'vitest'
-import { at, red, seen, undecided } from '../../../test/support/history-lines.ts'
 import { judge } from './check.ts'
 
 describe('the expected receivers', () => {

@@ -1,6 +1,6 @@
+import { at, red, seen, undecided } from '@ringset/test/support/history-lines.ts'
+import { makeHistory } from '@ringset/test/support/history-maker.ts'
 import { describe, expect, it } from 'vitest'
-import { at, red, seen, undecided } from '../../../test/support/history-lines.ts'
-import { makeHistory } from '../../../test/support/history-maker.ts'
 import { type JudgeName, type JudgeOptions, judge, judgeNames } from './check.ts'
 import { exampleLengthMax, examplesMax } from './findings.ts'
 import { formatLine, type HistoryLine, parseHistory } from './history.ts'

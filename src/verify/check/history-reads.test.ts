@@ -1,5 +1,5 @@
+import { at, red, seen } from '@ringset/test/support/history-lines.ts'
 import { describe, expect, it } from 'vitest'
-import { at, red, seen } from '../../../test/support/history-lines.ts'
 import { judge } from './check.ts'
 import { pageValue } from './page-value.ts'
 

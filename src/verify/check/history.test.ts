@@ -1,6 +1,6 @@
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { RingsetError } from '../../base/errors.ts'
 import {
   formatLine,
   type HistoryLine,

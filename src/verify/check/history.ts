@@ -1,5 +1,5 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { z } from 'zod'
-import { RingsetError } from '../../base/errors.ts'
 
 /** Maximum length of a name in UTF-16 code units. */
 export const nameLengthMax = 1024

@@ -1,6 +1,6 @@
+import { Prng } from '@ringset/core/base/prng.ts'
+import { type Attempt, explainable } from '@ringset/test/support/brute-force.ts'
 import { describe, expect, it } from 'vitest'
-import { type Attempt, explainable } from '../../../test/support/brute-force.ts'
-import { Prng } from '../../base/prng.ts'
 import { linearize, type Model, type Operation } from './linearizability.ts'
 
 const never = Number.POSITIVE_INFINITY

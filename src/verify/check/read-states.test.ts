@@ -1,5 +1,5 @@
+import { at, red } from '@ringset/test/support/history-lines.ts'
 import { describe, expect, it } from 'vitest'
-import { at, red } from '../../../test/support/history-lines.ts'
 import { judge } from './check.ts'
 import type { HistoryLine } from './history.ts'
 

@@ -1,5 +1,5 @@
+import { at, red, seen } from '@ringset/test/support/history-lines.ts'
 import { describe, expect, it } from 'vitest'
-import { at, red, seen } from '../../../test/support/history-lines.ts'
 import { type JudgeName, judge } from './check.ts'
 
 const session = 'p2p/a/b'

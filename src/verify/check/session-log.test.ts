@@ -1,7 +1,7 @@
+import { Prng } from '@ringset/core/base/prng.ts'
+import { type Attempt, explainable } from '@ringset/test/support/brute-force.ts'
+import { compare, never, pick, runs, times } from '@ringset/test/support/random-cases.ts'
 import { describe, expect, it } from 'vitest'
-import { type Attempt, explainable } from '../../../test/support/brute-force.ts'
-import { compare, never, pick, runs, times } from '../../../test/support/random-cases.ts'
-import { Prng } from '../../base/prng.ts'
 import { linearize } from './linearizability.ts'
 import { type LatestRecord, prepareSessionLog, type SendRecord } from './session-log.ts'
 

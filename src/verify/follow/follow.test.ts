@@ -1,5 +1,5 @@
+import type { MessageHop } from '@ringset/core/protocol/content/message-hop.ts'
 import { expect, it } from 'vitest'
-import type { MessageHop } from '../../protocol/content/message-hop.ts'
 import { judge } from '../check/check.ts'
 import type { HistoryLine } from '../check/history.ts'
 import { follow } from './follow.ts'

@@ -1,6 +1,6 @@
+import { parseConfig } from '@ringset/server/config/config.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { describe, expect, it } from 'vitest'
-import { parseConfig } from '../../config/config.ts'
-import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { gatewaysAreEqual } from './addresses.ts'
 
 /** One set with two gateways, each with the given further fields. */

@@ -1,5 +1,5 @@
 import { cpus } from 'node:os'
-import { pause } from '../../base/wait.ts'
+import { pause } from '@ringset/core/base/wait.ts'
 import type { Workload } from './workload.ts'
 
 /** What a rate has cost. */

@@ -1,5 +1,5 @@
+import { Prng } from '@ringset/core/base/prng.ts'
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../base/prng.ts'
 import { contentOf, numberIn } from './api-values.ts'
 import { largestBytes, MessageBodies } from './message-bodies.ts'
 

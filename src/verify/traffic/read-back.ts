@@ -1,7 +1,7 @@
+import type { Random } from '@ringset/core/base/ports.ts'
+import { Patience, pause } from '@ringset/core/base/wait.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import pMap from 'p-map'
-import type { Random } from '../../base/ports.ts'
-import { Patience, pause } from '../../base/wait.ts'
-import type { LogicClient } from '../../sdk/backend/logic-client.ts'
 import type { Devices } from './devices.ts'
 import type { RecordedReads } from './recorded-reads.ts'
 

@@ -1,6 +1,6 @@
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient, History } from '@ringset/sdk/client/api.ts'
 import pRetry from 'p-retry'
-import type { LogicClient } from '../../sdk/backend/logic-client.ts'
-import type { BasicClient, History } from '../../sdk/client/api.ts'
 import { pageValue } from './api-values.ts'
 import type { MessagePath, ReadSample } from './message-sample.ts'
 import type { RecordedOperations } from './recorded-operations.ts'

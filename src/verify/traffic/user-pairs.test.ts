@@ -1,5 +1,5 @@
+import { Prng } from '@ringset/core/base/prng.ts'
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../base/prng.ts'
 import { lateUser, userGroups } from './user-names.ts'
 import { UserPairs } from './user-pairs.ts'
 

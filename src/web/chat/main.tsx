@@ -1,6 +1,6 @@
 import { effect } from '@preact/signals'
+import { createClient } from '@ringset/sdk/client'
 import { render } from 'preact'
-import { createClient } from 'ringset/client'
 import { runAsApp, selectNotifiedUser } from './installed/installed-app.ts'
 import { UserStore } from './installed/user-store.ts'
 import { language, languages, loadLanguage } from './language/language.ts'

@@ -1,6 +1,6 @@
+import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { wholeClusterConfig } from '../../../src/operations/launch/whole-cluster.ts'
-import type { BasicClient } from '../../../src/sdk/client/api.ts'
 import { eventually } from '../../support/eventually.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { describe, expect, it } from 'vitest'
-import { dataFolder } from '../../../src/config/data-folder.ts'
-import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
 import { eventually } from '../../support/eventually.ts'
 import { withOneSet } from '../../support/one-set.ts'
 

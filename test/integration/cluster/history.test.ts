@@ -1,5 +1,5 @@
+import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { p2pSession } from '../../../src/protocol/session.ts'
 import { eventually } from '../../support/eventually.ts'
 import { speedLimitMs } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'

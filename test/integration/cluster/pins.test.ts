@@ -1,16 +1,16 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { RingsetError } from '../../../src/base/errors.ts'
-import type { Hop, TableArrival } from '../../../src/net/peers/hop-trace.ts'
-import { wholeClusterConfig } from '../../../src/operations/launch/whole-cluster.ts'
-import { GreyOperator, type GreyReport } from '../../../src/operations/operators/grey-operator.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
+import type { Hop, TableArrival } from '@ringset/net/peers/hop-trace.ts'
+import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
+import { GreyOperator, type GreyReport } from '@ringset/operations/operators/grey-operator.ts'
 import {
   PinOperator,
   type PinReport,
   type PinView
-} from '../../../src/operations/operators/pin-operator.ts'
-import { SlotOperator } from '../../../src/operations/operators/slot-operator.ts'
-import { p2pSession, parseSession } from '../../../src/protocol/session.ts'
-import type { BasicClient } from '../../../src/sdk/client/api.ts'
+} from '@ringset/operations/operators/pin-operator.ts'
+import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
 import { TestCluster } from '../../support/test-cluster.ts'

@@ -1,5 +1,5 @@
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { BasicClient } from '../../../src/sdk/client/api.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
 import { speedLimitMs } from '../../support/sample.ts'

@@ -1,6 +1,6 @@
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { expect, onTestFinished } from 'vitest'
-import { freePorts } from '../../../src/operations/launch/free-ports.ts'
-import { p2pSession } from '../../../src/protocol/session.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import type { Life } from './life.ts'
 import { balance, type Layout, listen, type Stage, shortPrefix } from './stage.ts'

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto'
-import { afterAll, beforeAll, expect, it } from 'vitest'
 import {
   type CallStatus,
   type CallUpdate,
   callLimits
-} from '../../../src/protocol/calls/call-types.ts'
-import { p2pSession } from '../../../src/protocol/session.ts'
-import { Push } from '../../../src/sdk/client/push/push.ts'
+} from '@ringset/core/protocol/calls/call-types.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { Push } from '@ringset/sdk/client/push/push.ts'
+import { afterAll, beforeAll, expect, it } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { allowLoopback, PushEndpoint } from '../../support/push-endpoint.ts'
 import { TestCluster } from '../../support/test-cluster.ts'

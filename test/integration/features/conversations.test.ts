@@ -1,5 +1,5 @@
+import type { BasicClient, Conversation } from '@ringset/sdk/client/api.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { BasicClient, Conversation } from '../../../src/sdk/client/api.ts'
 import type { LiveConversation, MessageItem } from '../../../src/sdk/client/live/live-api.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'

@@ -1,5 +1,5 @@
+import { type BasicClient, connect, Directory } from '@ringset/sdk/client/node/node.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { type BasicClient, connect, Directory } from '../../../src/sdk/client/node/node.ts'
 import { type ApiCluster, startApiCluster } from '../../support/api-cluster.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { pngOf } from '../../support/pictures.ts'

@@ -2,13 +2,10 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { importSlack, type SlackImportOptions } from '@ringset/operations/import/slack-import.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { ApiCalls } from '../../../src/net/rpc/api-calls.ts'
-import {
-  importSlack,
-  type SlackImportOptions
-} from '../../../src/operations/import/slack-import.ts'
-import { p2pSession } from '../../../src/protocol/session.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { WebhookReceiver, withoutRepeats } from '../../support/receivers.ts'
 import { TestCluster } from '../../support/test-cluster.ts'

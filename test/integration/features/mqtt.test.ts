@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { connectAsync } from 'mqtt'
 import type { IConnectPacket } from 'mqtt-packet'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
-import { freePorts } from '../../../src/operations/launch/free-ports.ts'
 import { RawMqtt } from '../../support/mqtt.ts'
 import { builtProgram, TestCluster } from '../../support/test-cluster.ts'
 

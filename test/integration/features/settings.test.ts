@@ -1,6 +1,6 @@
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
-import { freePorts } from '../../../src/operations/launch/free-ports.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
 import { TestCluster } from '../../support/test-cluster.ts'

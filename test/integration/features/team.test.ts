@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { type ApiCalls, pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { type ApiCalls, pagesOf } from '../../../src/net/rpc/api-calls.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { get, post } from '../../support/entry-harness.ts'
 import { teamPassword as password, startTeamCluster } from '../../support/team.ts'

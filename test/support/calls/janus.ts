@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { vi } from 'vitest'
-import { freePorts } from '../../../src/operations/launch/free-ports.ts'
 import { programPath } from '../programs.ts'
 
 const libraries = (names: string): string =>

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { dataFolder } from '../../../src/config/data-folder.ts'
-import { botLimits } from '../../../src/services/features/bots/bots.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { botLimits } from '../../../src/server/services/features/bots/bots.ts'
 import {
   allocatedBytes,
   type Inspected,

@@ -1,9 +1,9 @@
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
-import { ByteReader, ByteWriter } from '../../../src/base/bytes.ts'
-import type { Field } from '../../../src/base/fields.ts'
-import { isStruct } from '../../../src/net/rpc/plain.ts'
-import { type KindName, kinds } from '../../../src/protocol/packets/kinds.ts'
-import { rulesOf } from '../../../src/services/api/admission.ts'
+import { ByteReader, ByteWriter } from '@ringset/core/base/bytes.ts'
+import type { Field } from '@ringset/core/base/fields.ts'
+import { type KindName, kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { isStruct } from '@ringset/net/rpc/plain.ts'
+import { rulesOf } from '../../../src/server/services/api/admission.ts'
 
 /** What the declaration of an operation says about one value of its request. */
 export type Shape =

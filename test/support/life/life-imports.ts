@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { expect } from 'vitest'
-import type { BasicClient } from '../../../src/sdk/client/api.ts'
 import { writeZip } from '../zip.ts'
 import type { Site } from './site.ts'
 

@@ -1,6 +1,6 @@
+import type { BasicClient, Message } from '@ringset/sdk/client/api.ts'
+import { Files } from '@ringset/sdk/client/files/files.ts'
 import { expect } from 'vitest'
-import type { BasicClient, Message } from '../../../src/sdk/client/api.ts'
-import { Files } from '../../../src/sdk/client/files/files.ts'
 import { expectImported, type Imported } from './life-imports.ts'
 
 /** An acknowledged message. The content of its file is its first text. */

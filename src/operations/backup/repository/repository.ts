@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { gunzipSync, gzipSync } from 'node:zlib'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { isFileId } from '@ringset/core/protocol/files.ts'
 import { Decrypter, Encrypter } from 'age-encryption'
 import { z } from 'zod'
-import { RingsetError, reasonOf } from '../../../base/errors.ts'
-import { isFileId } from '../../../protocol/files.ts'
 import type { ObjectStore } from './object-store.ts'
 
 /*

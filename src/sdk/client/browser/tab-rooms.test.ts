@@ -1,5 +1,5 @@
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { expect, it } from 'vitest'
-import { packet } from '../../../protocol/packets/packet.ts'
 import { TabRooms } from './tab-rooms.ts'
 
 it('the connection leaves a room with the last tab', () => {

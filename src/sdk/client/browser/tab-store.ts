@@ -1,4 +1,4 @@
-import { pause } from '../../../base/wait.ts'
+import { pause } from '@ringset/core/base/wait.ts'
 import { signInKey } from '../connection/sign-in.ts'
 import { readPrefix } from '../conversations/read-marks.ts'
 import { unsentIdOf } from '../sending/unsent.ts'

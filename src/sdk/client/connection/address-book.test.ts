@@ -1,5 +1,5 @@
+import { Prng } from '@ringset/core/base/prng.ts'
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../../base/prng.ts'
 import { AddressBook } from './address-book.ts'
 
 describe('an address book', () => {

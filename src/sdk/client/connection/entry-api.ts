@@ -1,6 +1,6 @@
-import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../../base/errors.ts'
-import { parseJson } from '../../../base/parse-json.ts'
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
 import type { HttpMethod, HttpSender, RequestOptions } from '../api.ts'
 import { aborted } from '../client-ended.ts'
 

@@ -1,6 +1,6 @@
-import { RingsetError } from '../../../base/errors.ts'
-import { ClientConnection, type ClientTransports } from '../../../net/clients/client-connection.ts'
-import { packet } from '../../../protocol/packets/packet.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { ClientConnection, type ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import type { ClientLink, DialEvents, Route } from '../core-env.ts'
 import { StallWatch } from './stall-watch.ts'
 

@@ -1,5 +1,5 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { expect, it } from 'vitest'
-import { RingsetError } from '../../../base/errors.ts'
 import { Outage } from './outage.ts'
 
 it('tries the gateways only rarely while the entry point does not respond either', async () => {

@@ -1,7 +1,7 @@
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
 import { describe, expect, it } from 'vitest'
-import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../../base/errors.ts'
-import { Prng } from '../../../base/prng.ts'
 import { ReconnectDelay } from './reconnect-delay.ts'
 
 /** The longest of many delays, when each attempt fails with this error. */

@@ -1,6 +1,6 @@
+import { Prng } from '@ringset/core/base/prng.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { expect, it } from 'vitest'
-import { Prng } from '../../../base/prng.ts'
-import { packet } from '../../../protocol/packets/packet.ts'
 import { AddressBook } from './address-book.ts'
 import { RelayChoice } from './relay-choice.ts'
 

@@ -1,5 +1,5 @@
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import type { Packet } from '../../../protocol/packets/packet.ts'
 import { linkAnswerMs, StallWatch } from './stall-watch.ts'
 
 beforeEach(() => void vi.useFakeTimers())

@@ -1,4 +1,4 @@
-import { type Packet, packet } from '../../../protocol/packets/packet.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 
 /** Silence after a message before the gateway is asked for a sign of life. */
 const silenceMs = 700

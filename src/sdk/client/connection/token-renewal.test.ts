@@ -1,7 +1,7 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { answer, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { ClientHarness } from '@ringset/test/support/client-harness.ts'
 import { describe, expect, it } from 'vitest'
-import { ClientHarness } from '../../../../test/support/client-harness.ts'
-import { RingsetError } from '../../../base/errors.ts'
-import { answer, packet } from '../../../protocol/packets/packet.ts'
 
 describe('a client with an expiring token', () => {
   it('sends a new one on the same connection', () => {

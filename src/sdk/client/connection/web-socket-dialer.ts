@@ -1,5 +1,5 @@
-import { RingsetError } from '../../../base/errors.ts'
-import { WriteTurn } from '../../../net/packet-stream.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { WriteTurn } from '@ringset/net/packet-stream.ts'
 import type { Network, Platform } from '../platform.ts'
 import { connectFirst } from './gateway-race.ts'
 import { type CreateWebSocket, openWebSocket } from './web-sockets.ts'

@@ -1,8 +1,8 @@
 import { deflateSync } from 'node:zlib'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { TransportOwner } from '@ringset/net/transports/transport.ts'
+import { until } from '@ringset/test/support/until.ts'
 import { expect, it } from 'vitest'
-import { until } from '../../../../test/support/until.ts'
-import type { RingsetError } from '../../../base/errors.ts'
-import type { TransportOwner } from '../../../net/transports/transport.ts'
 import { openWebSocket, type StandardWebSocket } from './web-sockets.ts'
 
 /** A WebSocket without a connection. */

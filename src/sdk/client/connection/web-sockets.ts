@@ -1,7 +1,7 @@
-import { RingsetError } from '../../../base/errors.ts'
-import { platformBytes } from '../../../base/platform-bytes.ts'
-import type { Transport, TransportOwner } from '../../../net/transports/transport.ts'
-import { headerBytes } from '../../../protocol/packets/frame.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { headerBytes } from '@ringset/core/protocol/packets/frame.ts'
+import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
 
 /** The used part of the standard `WebSocket`, which browsers and some libraries for Node have. */
 export interface StandardWebSocket {

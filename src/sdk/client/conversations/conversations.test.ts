@@ -1,5 +1,5 @@
+import { ModelCluster, stateOf } from '@ringset/test/support/model-cluster.ts'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { ModelCluster, stateOf } from '../../../../test/support/model-cluster.ts'
 import type { BasicClient, Conversation } from '../api.ts'
 import { MemoryStore } from '../store/store.ts'
 

@@ -1,5 +1,5 @@
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { expect, it } from 'vitest'
-import { messageKinds, plainHeader } from '../../../protocol/packets/message-header.ts'
 import { KnownConversation } from './known-conversation.ts'
 
 it.each([

@@ -1,7 +1,7 @@
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { expiry } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import { expect, it } from 'vitest'
-import { ByteWriter } from '../../../base/bytes.ts'
-import { messageKinds, plainHeader } from '../../../protocol/packets/message-header.ts'
-import { expiry } from '../../../protocol/packets/retention-kinds.ts'
 import { KnownConversation } from './known-conversation.ts'
 
 it.each([

@@ -1,9 +1,13 @@
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { breakMessage, eraMessages } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import {
+  isContent,
+  messageKinds,
+  plainHeader
+} from '@ringset/core/protocol/packets/message-header.ts'
+import { disappearance } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import { describe, expect, it, vi } from 'vitest'
-import { ByteWriter } from '../../../base/bytes.ts'
-import { breakMessage, eraMessages } from '../../../protocol/eras.ts'
-import type { Message } from '../../../protocol/packets/layouts.ts'
-import { isContent, messageKinds, plainHeader } from '../../../protocol/packets/message-header.ts'
-import { disappearance } from '../../../protocol/packets/retention-kinds.ts'
 import { msgidAt, pageBefore, pageFrom, type Range, type ReadPage } from './page-before.ts'
 
 const text = (msgid: number): Message => {

@@ -1,8 +1,11 @@
-import { RingsetError } from '../../../base/errors.ts'
-import { isBreak, lastBefore } from '../../../protocol/eras.ts'
-import type { HistoryPage, Message } from '../../../protocol/packets/layouts.ts'
-import { isContent } from '../../../protocol/packets/message-header.ts'
-import { type Disappearance, disappearanceIn } from '../../../protocol/packets/retention-kinds.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { HistoryPage, Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import {
+  type Disappearance,
+  disappearanceIn
+} from '@ringset/core/protocol/packets/retention-kinds.ts'
 
 /** Reads one page from `from`. It may have fewer messages than `limit` when they are large. */
 export type ReadPage = (from: number, limit: number) => Promise<HistoryPage>

@@ -1,12 +1,12 @@
-import { RingsetError } from '../../../base/errors.ts'
-import { fields, flag, integer, oneOf, optional } from '../../../protocol/arguments.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { fields, flag, integer, oneOf, optional } from '@ringset/core/protocol/arguments.ts'
 import type {
   ConversationPatch,
   UserLevel
-} from '../../../protocol/packets/conversation-layouts.ts'
-import type { ReadState } from '../../../protocol/packets/layouts.ts'
-import { type NotifyLevel, notifyLevels } from '../../../protocol/push/notify-level.ts'
-import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
+} from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import type { ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+import { type NotifyLevel, notifyLevels } from '@ringset/core/protocol/push/notify-level.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import type { Call, CallAnswer } from '../calls.ts'
 import type { CallOptions, Privacy } from '../message-api.ts'
 

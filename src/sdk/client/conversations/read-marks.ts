@@ -1,8 +1,8 @@
-import type { RingsetError } from '../../../base/errors.ts'
-import type { Clock } from '../../../base/ports.ts'
-import { backoffMs, withJitter } from '../../../base/retry/backoff.ts'
-import type { HistoryPage, ReadState } from '../../../protocol/packets/layouts.ts'
-import { isGroup } from '../../../protocol/session.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
+import type { HistoryPage, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+import { isGroup } from '@ringset/core/protocol/session.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 

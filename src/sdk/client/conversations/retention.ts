@@ -1,11 +1,11 @@
-import { fields, integer, invalid, optional } from '../../../protocol/arguments.ts'
-import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
-import type { Message } from '../../../protocol/packets/layouts.ts'
+import { fields, integer, invalid, optional } from '@ringset/core/protocol/arguments.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import {
   disappearanceIn,
   expiryIn,
   retentionLimits
-} from '../../../protocol/packets/retention-kinds.ts'
+} from '@ringset/core/protocol/packets/retention-kinds.ts'
 import type { Patch, Retention, RetentionPolicy } from '../message-api.ts'
 
 type Ask = (

@@ -1,6 +1,6 @@
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { expect, it, vi } from 'vitest'
-import type { Message } from '../../../protocol/packets/layouts.ts'
-import { plainHeader } from '../../../protocol/packets/message-header.ts'
 import type { ClientEvents } from '../api.ts'
 import type { Call } from '../calls.ts'
 import { Emitter } from '../emitter.ts'

@@ -1,17 +1,17 @@
-import pRetry, { AbortError } from 'p-retry'
-import { RingsetError } from '../../../base/errors.ts'
-import { platformBytes } from '../../../base/platform-bytes.ts'
-import { pause } from '../../../base/wait.ts'
-import * as rules from '../../../protocol/arguments.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
 import {
   attachment,
   fileId,
   fileIdsOf,
   mediaDetails,
   pictureSize
-} from '../../../protocol/content/attachments.ts'
-import type { Attachment } from '../../../protocol/content/content-types.ts'
-import { fileLimits } from '../../../protocol/files.ts'
+} from '@ringset/core/protocol/content/attachments.ts'
+import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
+import { fileLimits } from '@ringset/core/protocol/files.ts'
+import pRetry, { AbortError } from 'p-retry'
 import type { BasicClient, HttpSender } from '../api.ts'
 import { callOptions, sessionOf } from '../client-arguments.ts'
 import type { CallOptions, ConversationId } from '../message-api.ts'

@@ -1,16 +1,16 @@
-import * as rules from '../../../protocol/arguments.ts'
-import type { GroupChoice, GroupSettings } from '../../../protocol/group-settings.ts'
-import { mapChoices } from '../../../protocol/group-settings.ts'
-import { matcherOf } from '../../../protocol/packets/group-kinds.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import type { GroupChoice, GroupSettings } from '@ringset/core/protocol/group-settings.ts'
+import { mapChoices } from '@ringset/core/protocol/group-settings.ts'
+import { matcherOf } from '@ringset/core/protocol/packets/group-kinds.ts'
 import {
   blankChange,
   type GroupChange,
   groupLimits,
   memberClasses
-} from '../../../protocol/packets/group-layouts.ts'
-import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
-import { hardLimits } from '../../../protocol/packets/layouts.ts'
-import { groupSession } from '../../../protocol/session.ts'
+} from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { groupSession } from '@ringset/core/protocol/session.ts'
 import type { CallAnswer } from '../calls.ts'
 import type { CallOptions } from '../message-api.ts'
 import { freshStream } from '../sending/message-key.ts'

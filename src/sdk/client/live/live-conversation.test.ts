@@ -1,6 +1,6 @@
+import { encodeBody } from '@ringset/core/protocol/content/content.ts'
+import { ModelCluster } from '@ringset/test/support/model-cluster.ts'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { ModelCluster } from '../../../../test/support/model-cluster.ts'
-import { encodeBody } from '../../../protocol/content/content.ts'
 import type { BasicClient } from '../api.ts'
 import { encodeAmendment } from '../conversations/amendments.ts'
 import type { LiveConversation, MessageItem } from './live-api.ts'

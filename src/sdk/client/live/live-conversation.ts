@@ -1,9 +1,16 @@
-import { RingsetError } from '../../../base/errors.ts'
-import { callable, flag, integer, invalid, oneOf, optional } from '../../../protocol/arguments.ts'
-import type { Body } from '../../../protocol/content/content-types.ts'
-import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
-import type { Message } from '../../../protocol/packets/layouts.ts'
-import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  callable,
+  flag,
+  integer,
+  invalid,
+  oneOf,
+  optional
+} from '@ringset/core/protocol/arguments.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isGroup, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 import type { Signal } from '../api.ts'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'

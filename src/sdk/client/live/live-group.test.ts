@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { afterEach, expect, it, vi } from 'vitest'
-import { RingsetError } from '../../../base/errors.ts'
 import { type GroupCall, GroupHandle } from '../groups/group.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember } from '../groups/group-api.ts'
 import { LiveGroup } from './live-group.ts'

@@ -1,7 +1,11 @@
-import { omitsContent } from '../../../protocol/content/summary.ts'
-import { isBreak, isNext } from '../../../protocol/eras.ts'
-import type { Message } from '../../../protocol/packets/layouts.ts'
-import { isContent, isThreadOnly, messageKinds } from '../../../protocol/packets/message-header.ts'
+import { omitsContent } from '@ringset/core/protocol/content/summary.ts'
+import { isBreak, isNext } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import {
+  isContent,
+  isThreadOnly,
+  messageKinds
+} from '@ringset/core/protocol/packets/message-header.ts'
 import { amended, withReply } from '../conversations/amendments.ts'
 import type { Range } from '../conversations/page-before.ts'
 

@@ -1,4 +1,4 @@
-import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 
 /** A user counts as typing for this time after each signal. */
 const typingMs = 5_000

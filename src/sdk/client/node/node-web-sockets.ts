@@ -1,9 +1,9 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
+import { contextTrusting } from '@ringset/net/clients/gateway-sockets.ts'
+import { WriteTurn } from '@ringset/net/packet-stream.ts'
+import { turnEnd } from '@ringset/net/turn-end.ts'
 import { WebSocket } from 'ws'
-import { RingsetError } from '../../../base/errors.ts'
-import type { ClientTransports } from '../../../net/clients/client-connection.ts'
-import { contextTrusting } from '../../../net/clients/gateway-sockets.ts'
-import { WriteTurn } from '../../../net/packet-stream.ts'
-import { turnEnd } from '../../../net/turn-end.ts'
 import { type CreateWebSocket, openWebSocket } from '../connection/web-sockets.ts'
 
 /** The origin of the page that connects to a gateway; undefined: no browser. */

@@ -1,5 +1,5 @@
+import { MemoryStorage } from '@ringset/test/support/react-native.ts'
 import { expect, it } from 'vitest'
-import { MemoryStorage } from '../../../../test/support/react-native.ts'
 import { KeyValueStore } from './key-value-store.ts'
 
 it('has the old or the new state after a crash at any write, and leaves nothing when cleared', async () => {

@@ -1,6 +1,6 @@
 /** `ringset/react-native`. It has the exports of `ringset/client`. */
 import './globals.ts'
-import { RingsetError } from '../../../base/errors.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { BasicClient, CallOptions, ClientOptions } from '../api.ts'
 import { connectOn, MessengerClient } from '../client.ts'
 import { webSocketAddresses, webSocketDialer } from '../connection/web-socket-dialer.ts'

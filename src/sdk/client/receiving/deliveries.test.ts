@@ -1,8 +1,8 @@
+import { type LogFacts, silentLog } from '@ringset/core/base/ports.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { until } from '@ringset/test/support/until.ts'
 import { describe, expect, it, vi } from 'vitest'
-import { until } from '../../../../test/support/until.ts'
-import { type LogFacts, silentLog } from '../../../base/ports.ts'
-import type { Message } from '../../../protocol/packets/layouts.ts'
-import { plainHeader } from '../../../protocol/packets/message-header.ts'
 import { type Consumer, Deliveries, type DeliveriesOptions, unsavedMax } from './deliveries.ts'
 import { MessageLoop } from './message-loop.ts'
 

@@ -1,5 +1,5 @@
-import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
-import type { Position } from '../../../protocol/packets/layouts.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Position } from '@ringset/core/protocol/packets/layouts.ts'
 
 /** What a device keeps of its high-water mark. */
 export interface Mark {

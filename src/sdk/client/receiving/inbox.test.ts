@@ -1,8 +1,13 @@
+import { summaryIn, summaryMessage } from '@ringset/core/protocol/content/summary.ts'
+import {
+  breakMessage,
+  eraMessages,
+  isMissedRange,
+  lastBefore
+} from '@ringset/core/protocol/eras.ts'
+import type { Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { summaryIn, summaryMessage } from '../../../protocol/content/summary.ts'
-import { breakMessage, eraMessages, isMissedRange, lastBefore } from '../../../protocol/eras.ts'
-import type { Message, Page } from '../../../protocol/packets/layouts.ts'
 import { HighWaterMark } from './high-water-mark.ts'
 import { type Deliver, Inbox } from './inbox.ts'
 

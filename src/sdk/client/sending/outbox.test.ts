@@ -1,8 +1,8 @@
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
 import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
-import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../../base/errors.ts'
-import { firstKeyId } from '../../../protocol/message-key.ts'
 import {
   defaultOutboxOptions,
   Outbox,

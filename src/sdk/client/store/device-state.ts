@@ -1,5 +1,5 @@
-import { RingsetError } from '../../../base/errors.ts'
-import type { Cursor, Position } from '../../../protocol/packets/layouts.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Cursor, Position } from '@ringset/core/protocol/packets/layouts.ts'
 import { type Mark, markOf } from '../receiving/high-water-mark.ts'
 import type { StoredValues } from './store.ts'
 

@@ -1,9 +1,13 @@
-import { grouped } from '../../../base/counted.ts'
-import { RingsetError } from '../../../base/errors.ts'
-import { pause } from '../../../base/wait.ts'
-import { descriptorLimit, shareDescriptors } from '../../../config/descriptors.ts'
-import type { ClusterConfigInput, NodeInput, RoleInput } from '../../../config/schema/schema.ts'
-import { freePorts } from '../../../operations/launch/free-ports.ts'
+import { grouped } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { descriptorLimit, shareDescriptors } from '@ringset/server/config/descriptors.ts'
+import type {
+  ClusterConfigInput,
+  NodeInput,
+  RoleInput
+} from '@ringset/server/config/schema/schema.ts'
 import {
   type BenchOptions,
   type BenchReport,

@@ -2,8 +2,8 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import type { HeapProfiler, Profiler } from 'node:inspector'
 import { Session } from 'node:inspector/promises'
+import { RingsetError } from '@ringset/core/base/errors.ts'
 import { WebSocket } from 'ws'
-import { RingsetError } from '../../../base/errors.ts'
 
 /** Options of Node for a process that `inspectNode` can reach. Only its log has the address. */
 export const inspectorArguments = ['--inspect=127.0.0.1:0', '--inspect-publish-uid=stderr']

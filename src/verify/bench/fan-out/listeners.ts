@@ -1,19 +1,19 @@
 import { connect } from 'node:net'
-import { WebSocket } from 'ws'
-import { ByteWriter } from '../../../base/bytes.ts'
-import { errorCodeOf } from '../../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../../base/errors.ts'
-import { isWebSocket } from '../../../base/host-port.ts'
-import { createToken } from '../../../net/clients/token.ts'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isWebSocket } from '@ringset/core/base/host-port.ts'
 import {
   decodeFrame,
   encodeFrame,
   FrameReader,
   linkIndex
-} from '../../../protocol/packets/frame.ts'
-import { hardLimits } from '../../../protocol/packets/layouts.ts'
-import { type Packet, packet } from '../../../protocol/packets/packet.ts'
-import { wholeShare } from '../../../protocol/share.ts'
+} from '@ringset/core/protocol/packets/frame.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import { wholeShare } from '@ringset/core/protocol/share.ts'
+import { createToken } from '@ringset/net/clients/token.ts'
+import { WebSocket } from 'ws'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { Driver, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'

@@ -1,6 +1,6 @@
-import { grouped } from '../../../base/counted.ts'
-import { RingsetError } from '../../../base/errors.ts'
-import { pause } from '../../../base/wait.ts'
+import { grouped } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
 import {
   type BenchOptions,
   type BenchRow,

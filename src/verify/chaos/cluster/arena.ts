@@ -1,8 +1,8 @@
-import type { ClusterConfig } from '../../../config/schema/schema.ts'
-import type { OpenChanges } from '../../../operations/launch/open-changes.ts'
-import type { RunningCluster, WaitOptions } from '../../../operations/launch/running-cluster.ts'
-import type { ClusterControl } from '../../../services/control/cluster-control.ts'
-import type { ControlClient } from '../../../services/control/control-client.ts'
+import type { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
+import type { RunningCluster, WaitOptions } from '@ringset/operations/launch/running-cluster.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { NodeDisks } from './node-disks.ts'
 

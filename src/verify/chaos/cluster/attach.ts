@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
-import { RingsetError } from '../../../base/errors.ts'
-import { dataFolder } from '../../../config/data-folder.ts'
-import { withRollLock } from '../../../operations/launch/launch-lock.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
+import { withRollLock } from '@ringset/operations/launch/launch-lock.ts'
 import {
   changesText,
   drillLives,
   OpenChanges,
   readDrill
-} from '../../../operations/launch/open-changes.ts'
-import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
-import { probePrefix } from '../../../protocol/records/directory-records.ts'
-import { createToken } from '../../../sdk/backend/create-token.ts'
+} from '@ringset/operations/launch/open-changes.ts'
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { createToken } from '@ringset/sdk/backend/create-token.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena, DrillCluster } from './arena.ts'
 import { consentText, damaging, fitted, lastingObstacle, obstacle } from './attach-rules.ts'

@@ -1,6 +1,6 @@
+import { loadConfig, parseConfig } from '@ringset/server/config/config.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { expect, it } from 'vitest'
-import { loadConfig, parseConfig } from '../../../config/config.ts'
-import { packagePath } from '../../../config/package-path.ts'
 import { findScenario } from '../scenario-files.ts'
 import { copyOf, fittedTo } from './config-copy.ts'
 

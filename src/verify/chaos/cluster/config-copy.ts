@@ -1,11 +1,11 @@
-import { portsOf } from '../../../config/node-ports.ts'
+import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { portsOf } from '@ringset/server/config/node-ports.ts'
 import type {
   ClusterConfig,
   ClusterConfigInput,
   NodeInput,
   RoleInput
-} from '../../../config/schema/schema.ts'
-import { freePorts } from '../../../operations/launch/free-ports.ts'
+} from '@ringset/server/config/schema/schema.ts'
 import type { Scenario } from '../scenario.ts'
 import { configObstacle, fitted } from './attach-rules.ts'
 import { plannedTenants } from './cluster-plan.ts'

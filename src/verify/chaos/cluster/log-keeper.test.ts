@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { dataFolder } from '../../../config/data-folder.ts'
 import { LogKeeper } from './log-keeper.ts'
 
 describe('logs that a drill keeps', () => {

@@ -12,8 +12,8 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { dataFolder } from '../../../config/data-folder.ts'
 import { detachDisks, NodeDisks } from './node-disks.ts'
 
 const folders: string[] = []

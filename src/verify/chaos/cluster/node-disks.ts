@@ -9,8 +9,8 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import pRetry from 'p-retry'
-import { type DataFolder, dataFolder } from '../../../config/data-folder.ts'
 
 /** Images are sparse: each uses 7 MiB and the data that its node writes. */
 const sizeText = '4G'

@@ -1,10 +1,10 @@
-import { RingsetError } from '../../../base/errors.ts'
-import { waitUntil } from '../../../base/wait.ts'
-import type { ClusterConfig } from '../../../config/schema/schema.ts'
-import { readiness } from '../../../operations/launch/readiness.ts'
-import type { WaitOptions } from '../../../operations/launch/running-cluster.ts'
-import type { ClusterControl } from '../../../services/control/cluster-control.ts'
-import type { ControlClient } from '../../../services/control/control-client.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import { readiness } from '@ringset/operations/launch/readiness.ts'
+import type { WaitOptions } from '@ringset/operations/launch/running-cluster.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
 import type { DrillCluster } from './arena.ts'
 
 const readyTimeoutMs = 60_000

@@ -1,5 +1,5 @@
+import { threeNodes as config } from '@ringset/test/support/three-nodes.ts'
 import { describe, expect, it } from 'vitest'
-import { threeNodes as config } from '../../../../test/support/three-nodes.ts'
 import type { ScenarioFault } from '../scenario.ts'
 import { parseScenario } from '../scenario-files.ts'
 import { linkDisturbances, nodeDisturbances, orderOf } from './disturbances.ts'

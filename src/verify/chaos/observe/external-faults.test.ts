@@ -1,5 +1,5 @@
+import { loadConfig } from '@ringset/server/config/config.ts'
 import { expect, it } from 'vitest'
-import { loadConfig } from '../../../config/config.ts'
 import { externalFaults } from './external-faults.ts'
 
 const config = loadConfig('cluster-configs/local.yaml')

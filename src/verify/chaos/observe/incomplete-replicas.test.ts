@@ -1,9 +1,9 @@
-import { describe, expect, it } from 'vitest'
 import type {
   ClusterStatus,
   GroupView,
   ReplicaView
-} from '../../../services/control/cluster-status.ts'
+} from '@ringset/server/services/control/cluster-status.ts'
+import { describe, expect, it } from 'vitest'
 import { commitsOf, incompleteReplicas } from './incomplete-replicas.ts'
 
 const replica = (id: number, change: Partial<ReplicaView> = {}): ReplicaView => {

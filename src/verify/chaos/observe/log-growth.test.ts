@@ -1,8 +1,8 @@
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { expect, it } from 'vitest'
-import { dataFolder } from '../../../config/data-folder.ts'
 import { LogMeter } from './log-growth.ts'
 
 it('counts what nodes log after the beginning, most first', () => {

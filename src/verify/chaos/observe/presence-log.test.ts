@@ -1,5 +1,5 @@
+import { kill } from '@ringset/test/support/drill-facts.ts'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { kill } from '../../../../test/support/drill-facts.ts'
 import { PresenceLog } from './presence-log.ts'
 
 const gatewaysOf = (node: string): string[] => (node === 's1-a' ? ['t1'] : [])

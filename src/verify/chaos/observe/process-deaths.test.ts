@@ -1,6 +1,6 @@
+import type { NodeProcess } from '@ringset/operations/launch/node-process.ts'
+import { until } from '@ringset/test/support/until.ts'
 import { describe, expect, it } from 'vitest'
-import { until } from '../../../../test/support/until.ts'
-import type { NodeProcess } from '../../../operations/launch/node-process.ts'
 import { causeOfDeath, ProcessDeaths } from './process-deaths.ts'
 
 const startedAtMs = Date.parse('2026-12-23T10:00:00.000Z')

@@ -1,7 +1,7 @@
+import { ReplicaOperator } from '@ringset/operations/operators/replica-operator.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import pRetry from 'p-retry'
-import { ReplicaOperator } from '../../../operations/operators/replica-operator.ts'
-import type { ClusterControl } from '../../../services/control/cluster-control.ts'
-import { clusterStatus } from '../../../services/control/cluster-status.ts'
 import type { ReadBack } from '../../traffic/read-back.ts'
 import { failureText } from '../failure-text.ts'
 

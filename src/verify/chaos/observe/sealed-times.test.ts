@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { afterAll, describe, expect, it } from 'vitest'
-import { dataFolder } from '../../../config/data-folder.ts'
-import type { NodeConfig } from '../../../config/schema/schema.ts'
 import { sealedIn, sealedTimes, takings } from './sealed-times.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'ringset-sealed-'))

@@ -1,5 +1,5 @@
+import { facts, traffic } from '@ringset/test/support/drill-facts.ts'
 import { expect, it } from 'vitest'
-import { facts, traffic } from '../../../../test/support/drill-facts.ts'
 import type { OperationSample } from '../../traffic/message-sample.ts'
 import { impactCells } from './impact.ts'
 import { junitOfDrill } from './junit.ts'

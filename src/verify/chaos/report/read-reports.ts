@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { textUpTo } from '@ringset/server/config/text-of.ts'
 import { z } from 'zod'
-import { RingsetError } from '../../../base/errors.ts'
-import { parseJson } from '../../../base/parse-json.ts'
-import { textUpTo } from '../../../config/text-of.ts'
 import { type ChaosReport, reportFormat } from './report.ts'
 
 const maxFileBytes = 256 * 1024 * 1024

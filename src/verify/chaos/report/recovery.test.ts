@@ -1,5 +1,5 @@
+import { facts, kill, traffic } from '@ringset/test/support/drill-facts.ts'
 import { describe, expect, it } from 'vitest'
-import { facts, kill, traffic } from '../../../../test/support/drill-facts.ts'
 import { percentiles, recoveries, untouched } from './recovery.ts'
 
 describe('percentiles', () => {

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { facts } from '@ringset/test/support/drill-facts.ts'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { facts } from '../../../../test/support/drill-facts.ts'
 import { buildReport } from './report.ts'
 import { clearReport, historyFile, logFolder, writeReport } from './report-folder.ts'
 

@@ -1,5 +1,5 @@
+import { facts, kill, oneAcknowledged, traffic } from '@ringset/test/support/drill-facts.ts'
 import { describe, expect, it } from 'vitest'
-import { facts, kill, oneAcknowledged, traffic } from '../../../../test/support/drill-facts.ts'
 import { judgeRun } from '../observe/judge-run.ts'
 import { junitOfDrill } from './junit.ts'
 import { reportPage } from './page/report-page.ts'

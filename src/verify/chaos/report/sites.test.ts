@@ -1,5 +1,5 @@
+import { facts } from '@ringset/test/support/drill-facts.ts'
 import { expect, it } from 'vitest'
-import { facts } from '../../../../test/support/drill-facts.ts'
 import { homeChecks, pathCells, pathRows } from './sites.ts'
 
 it('gives the times of each path in round trips', () => {

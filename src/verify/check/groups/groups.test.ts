@@ -1,5 +1,5 @@
+import { at, seen } from '@ringset/test/support/history-lines.ts'
 import { describe, expect, it } from 'vitest'
-import { at, seen } from '../../../../test/support/history-lines.ts'
 import { judge } from '../check.ts'
 import type { GroupEntry } from './group-values.ts'
 

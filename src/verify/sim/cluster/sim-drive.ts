@@ -1,6 +1,6 @@
-import type { Prng } from '../../../base/prng.ts'
-import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
-import { MemoryDisk } from '../../../storage/memory/memory-store.ts'
+import type { Prng } from '@ringset/core/base/prng.ts'
+import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import { MemoryDisk } from '@ringset/server/storage/memory/memory-store.ts'
 import type { SimContext } from '../context.ts'
 
 /** The process that writes to a drive. */

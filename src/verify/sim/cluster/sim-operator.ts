@@ -1,9 +1,9 @@
-import { RingsetError } from '../../../base/errors.ts'
-import type { EndpointId } from '../../../protocol/endpoint.ts'
-import type { UserChange } from '../../../protocol/packets/layouts.ts'
-import type { RoleEnv } from '../../../protocol/role.ts'
-import { RouteRole } from '../../../roles/route/route-role.ts'
-import { UserChanges } from '../../../roles/route/user-changes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
+import type { RoleEnv } from '@ringset/core/protocol/role.ts'
+import { RouteRole } from '@ringset/core/roles/route/route-role.ts'
+import { UserChanges } from '@ringset/core/roles/route/user-changes.ts'
 
 export const operatorEndpoint = (nodeId: string): EndpointId => `control/${nodeId}`
 

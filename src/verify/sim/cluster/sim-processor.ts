@@ -1,5 +1,5 @@
-import type { Prng } from '../../../base/prng.ts'
-import { RecurringLag } from '../../../base/retry/recurring-lag.ts'
+import type { Prng } from '@ringset/core/base/prng.ts'
+import { RecurringLag } from '@ringset/core/base/retry/recurring-lag.ts'
 import type { Kernel } from '../kernel.ts'
 
 /** The processor time of an event, such as a packet or a tick. */

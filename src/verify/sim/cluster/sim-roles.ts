@@ -1,27 +1,27 @@
-import { Prng } from '../../../base/prng.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
 import {
   arbiterEndpoint,
   type EndpointId,
   endpointOf,
   observerEndpoint
-} from '../../../protocol/endpoint.ts'
-import { Observer } from '../../../protocol/observer.ts'
-import type { RoleEnv } from '../../../protocol/role.ts'
-import type { RaftConfig } from '../../../raft/raft-api.ts'
-import { createReplica } from '../../../raft/replica/replica.ts'
-import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
-import type { StateMachine } from '../../../raft/replica/state-machine.ts'
-import type { RaftMessage } from '../../../raft/types.ts'
-import { Arbiter } from '../../../roles/arbiter/arbiter.ts'
-import { Logic } from '../../../roles/logic/logic.ts'
-import { defaultLogicLimits } from '../../../roles/logic/logic-options.ts'
-import { defaultRouterLimits } from '../../../roles/router/limits.ts'
-import { Router } from '../../../roles/router/router.ts'
-import { Transfer } from '../../../roles/transfer/transfer.ts'
+} from '@ringset/core/protocol/endpoint.ts'
+import { Observer } from '@ringset/core/protocol/observer.ts'
+import type { RoleEnv } from '@ringset/core/protocol/role.ts'
+import type { RaftConfig } from '@ringset/core/raft/raft-api.ts'
+import { createReplica } from '@ringset/core/raft/replica/replica.ts'
+import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import type { StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
+import type { RaftMessage } from '@ringset/core/raft/types.ts'
+import { Arbiter } from '@ringset/core/roles/arbiter/arbiter.ts'
+import { Logic } from '@ringset/core/roles/logic/logic.ts'
+import { defaultLogicLimits } from '@ringset/core/roles/logic/logic-options.ts'
+import { defaultRouterLimits } from '@ringset/core/roles/router/limits.ts'
+import { Router } from '@ringset/core/roles/router/router.ts'
+import { Transfer } from '@ringset/core/roles/transfer/transfer.ts'
 import {
   defaultTransferLimits,
   defaultTransferTimes
-} from '../../../roles/transfer/transfer-options.ts'
+} from '@ringset/core/roles/transfer/transfer-options.ts'
 import { WatchedMachine } from '../invariants/invariants.ts'
 import type { ReplicaWatch } from '../invariants/replica-watch.ts'
 import type { TrafficWatch } from '../invariants/traffic-watch.ts'

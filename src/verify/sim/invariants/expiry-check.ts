@@ -1,14 +1,14 @@
-import { isContent } from '../../../protocol/packets/message-header.ts'
-import { hasDisappeared } from '../../../protocol/packets/retention-kinds.ts'
-import { isGroup, parseSession } from '../../../protocol/session.ts'
-import { PairParticipant } from '../../../roles/router/state/participants/pair-participant.ts'
-import { readStateOf } from '../../../roles/router/state/participants/participant.ts'
-import { RouterState } from '../../../roles/router/state/router-state.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { hasDisappeared } from '@ringset/core/protocol/packets/retention-kinds.ts'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
+import { PairParticipant } from '@ringset/core/roles/router/state/participants/pair-participant.ts'
+import { readStateOf } from '@ringset/core/roles/router/state/participants/participant.ts'
+import { RouterState } from '@ringset/core/roles/router/state/router-state.ts'
 import {
   getMessage,
   msgidsOf,
   readMessage
-} from '../../../roles/router/state/sessions/timelines.ts'
+} from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import type { World } from '../world.ts'
 
 const ignore = (): void => {}

@@ -1,11 +1,16 @@
-import { getOrInsert } from '../../../base/collections/lookup.ts'
-import { decodeMembership } from '../../../raft/membership-codec.ts'
-import type { RaftStatus } from '../../../raft/raft-api.ts'
-import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
-import type { GroupStore } from '../../../raft/replica/store.ts'
-import type { MembershipTarget } from '../../../raft/types.ts'
-import { entryKinds, type LogEntry, type Membership, type ReplicaId } from '../../../raft/types.ts'
-import type { MemoryDisk } from '../../../storage/memory/memory-store.ts'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { decodeMembership } from '@ringset/core/raft/membership-codec.ts'
+import type { RaftStatus } from '@ringset/core/raft/raft-api.ts'
+import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
+import type { MembershipTarget } from '@ringset/core/raft/types.ts'
+import {
+  entryKinds,
+  type LogEntry,
+  type Membership,
+  type ReplicaId
+} from '@ringset/core/raft/types.ts'
+import type { MemoryDisk } from '@ringset/server/storage/memory/memory-store.ts'
 import type { ClusterContext } from '../cluster/sim-process.ts'
 import type { Site } from '../tampering.ts'
 import { SimFailure } from './invariants.ts'

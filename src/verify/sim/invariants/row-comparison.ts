@@ -1,5 +1,5 @@
-import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
-import { readChunk } from '../../../storage/rows/snapshot-chunk.ts'
+import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import { readChunk } from '@ringset/server/storage/rows/snapshot-chunk.ts'
 import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
 import { isMember } from './member-watch.ts'

@@ -1,13 +1,21 @@
-import { type ErrorCode, errorCodeOf, errorCodes } from '../../../base/error-codes/error-codes.ts'
-import { type EndpointId, endpointOf } from '../../../protocol/endpoint.ts'
-import { blankChange } from '../../../protocol/packets/group-layouts.ts'
-import type { AnswerKind, PayloadOf, RequestWith } from '../../../protocol/packets/kinds.ts'
-import type { Message } from '../../../protocol/packets/layouts.ts'
-import { isContent, messageKinds, plainHeader } from '../../../protocol/packets/message-header.ts'
-import { type Packet, packet } from '../../../protocol/packets/packet.ts'
-import type { RetentionPolicy } from '../../../protocol/packets/retention-kinds.ts'
-import type { Role, RoleEnv } from '../../../protocol/role.ts'
-import { groupSession, isGroup, p2pSession } from '../../../protocol/session.ts'
+import {
+  type ErrorCode,
+  errorCodeOf,
+  errorCodes
+} from '@ringset/core/base/error-codes/error-codes.ts'
+import { type EndpointId, endpointOf } from '@ringset/core/protocol/endpoint.ts'
+import { blankChange } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import {
+  isContent,
+  messageKinds,
+  plainHeader
+} from '@ringset/core/protocol/packets/message-header.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RetentionPolicy } from '@ringset/core/protocol/packets/retention-kinds.ts'
+import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
+import { groupSession, isGroup, p2pSession } from '@ringset/core/protocol/session.ts'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { pick } from '../swarm.ts'

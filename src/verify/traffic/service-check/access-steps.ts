@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { p2pSession } from '../../../protocol/session.ts'
-import { createToken } from '../../../sdk/backend/create-token.ts'
-import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import type { BasicClient } from '../../../sdk/client/api.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { createToken } from '@ringset/sdk/backend/create-token.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import {
   type CheckUser,
   type CheckUsers,

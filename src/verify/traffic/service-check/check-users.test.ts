@@ -1,6 +1,6 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { refusal } from '@ringset/core/roles/route/message-refusal.ts'
 import { describe, expect, it } from 'vitest'
-import { RingsetError } from '../../../base/errors.ts'
-import { refusal } from '../../../roles/route/message-refusal.ts'
 import { CheckUsers, refused } from './check-users.ts'
 
 async function problemsOf(error: RingsetError): Promise<number> {

@@ -1,22 +1,22 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { RingsetError } from '../../../base/errors.ts'
-import { silentLog } from '../../../base/ports.ts'
-import { waitUntil } from '../../../base/wait.ts'
-import { p2pSession } from '../../../protocol/session.ts'
-import { createToken } from '../../../sdk/backend/create-token.ts'
-import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { createToken } from '@ringset/sdk/backend/create-token.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type {
   BasicClient,
   ClientOptions,
   ClientSettings,
   Message
-} from '../../../sdk/client/api.ts'
-import { MeteredClient } from '../../../sdk/client/node/metered-client.ts'
-import { createClient } from '../../../sdk/client/node/node.ts'
-import { createWebClient } from '../../../sdk/client/node/web-client.ts'
-import { MemoryStore } from '../../../sdk/client/store/store.ts'
+} from '@ringset/sdk/client/api.ts'
+import { MeteredClient } from '@ringset/sdk/client/node/metered-client.ts'
+import { createClient } from '@ringset/sdk/client/node/node.ts'
+import { createWebClient } from '@ringset/sdk/client/node/web-client.ts'
+import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { SentMessages } from './sent-messages.ts'
 
 /** A device of a user in the check. */

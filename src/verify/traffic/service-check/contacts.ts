@@ -1,5 +1,5 @@
-import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import type { BasicClient } from '../../../sdk/client/api.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { type CheckUsers, dayMs, promptMs } from './check-users.ts'
 
 interface Contact {

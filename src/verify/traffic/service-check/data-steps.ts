@@ -1,6 +1,6 @@
-import { pause } from '../../../base/wait.ts'
-import type { ClusterConfig } from '../../../config/schema/schema.ts'
-import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { type CheckUsers, isConnected } from './check-users.ts'
 import { countDevices } from './device-steps.ts'
 

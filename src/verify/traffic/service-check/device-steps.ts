@@ -1,6 +1,6 @@
-import type { Route } from '../../../protocol/packets/layouts.ts'
-import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import type { Conversation } from '../../../sdk/client/api.ts'
+import type { Route } from '@ringset/core/protocol/packets/layouts.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { Conversation } from '@ringset/sdk/client/api.ts'
 import {
   type CheckUser,
   type CheckUsers,

@@ -1,11 +1,11 @@
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { request as secureRequest } from 'node:https'
-import { RingsetError } from '../../../base/errors.ts'
-import { isWebSocket } from '../../../base/host-port.ts'
-import { EntryApi } from '../../../sdk/client/connection/entry-api.ts'
-import { createClient } from '../../../sdk/client/node/node.ts'
-import { MemoryStore } from '../../../sdk/client/store/store.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isWebSocket } from '@ringset/core/base/host-port.ts'
+import { EntryApi } from '@ringset/sdk/client/connection/entry-api.ts'
+import { createClient } from '@ringset/sdk/client/node/node.ts'
+import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { type CheckUsers, isConnected, promptMs, refused } from './check-users.ts'
 
 /** Enough that the users of a set do not all choose the same gateway by chance. */

@@ -1,4 +1,4 @@
-import type { BasicClient } from '../../../sdk/client/api.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { ConnectionLog, type Outage } from '../connection-log.ts'
 import { type CheckUsers, dayMs, isConnected } from './check-users.ts'
 

@@ -1,6 +1,6 @@
-import { p2pSession } from '../../../protocol/session.ts'
-import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import type { BasicClient } from '../../../sdk/client/api.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import type { CheckUsers } from './check-users.ts'
 
 /** Some of them are in slots that move, if the scenario moves a tenth of all slots. */

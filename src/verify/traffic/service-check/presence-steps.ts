@@ -1,6 +1,6 @@
-import { pause } from '../../../base/wait.ts'
-import { p2pSession } from '../../../protocol/session.ts'
-import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import {
   type CheckUser,
   type CheckUsers,

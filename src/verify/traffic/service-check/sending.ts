@@ -1,6 +1,6 @@
-import type { ClusterConfig } from '../../../config/schema/schema.ts'
-import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import type { BasicClient } from '../../../sdk/client/api.ts'
+import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
   type CheckUser,
   type CheckUsers,

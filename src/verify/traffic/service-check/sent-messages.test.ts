@@ -1,5 +1,5 @@
+import type { Message, Sent } from '@ringset/sdk/client/api.ts'
 import { describe, expect, it } from 'vitest'
-import type { Message, Sent } from '../../../sdk/client/api.ts'
 import { SentMessages } from './sent-messages.ts'
 
 const ack = { session: 'p2p/a/b', msgid: 1, atMs: 5, duplicate: false } as Sent

@@ -1,5 +1,5 @@
-import type { Message, QuietHours } from 'ringset/client'
-import { isQuiet, Personal } from 'ringset/client'
+import type { Message, QuietHours } from '@ringset/sdk/client'
+import { isQuiet, Personal } from '@ringset/sdk/client'
 import { localValues } from '../model/browser-storage.ts'
 import type { Chat } from '../model/chat.ts'
 import { isAttentive, isWide } from '../view/page-state.ts'

@@ -1,5 +1,5 @@
 import { computed, effect, signal } from '@preact/signals'
-import type { Message } from 'ringset/client'
+import type { Message } from '@ringset/sdk/client'
 import { localValues } from '../model/browser-storage.ts'
 import type { Chat } from '../model/chat.ts'
 import { placeOfSession } from '../model/destination.ts'

@@ -1,4 +1,4 @@
-import { type BasicClient, Push, RingsetError } from 'ringset/client'
+import { type BasicClient, Push, RingsetError } from '@ringset/sdk/client'
 
 /** Rejects if the entry point or the push service of the browser does not respond. */
 export async function subscribe(

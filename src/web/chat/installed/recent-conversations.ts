@@ -5,7 +5,7 @@ import type {
   GroupInfo,
   Message,
   MessageItem
-} from 'ringset/client'
+} from '@ringset/sdk/client'
 import type { Chat } from '../model/chat.ts'
 import type { OpenConversation } from '../model/open-conversation.ts'
 import { type UserStore, updateBadge } from './user-store.ts'

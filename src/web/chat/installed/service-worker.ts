@@ -1,6 +1,6 @@
 /// <reference lib="webworker" />
 /** The service worker: see "As an app" in docs/use/chat-page.md. */
-import { type PushPayload, readPush } from 'ringset/client'
+import { type PushPayload, readPush } from '@ringset/sdk/client'
 import { loadLanguage } from '../language/language.ts'
 import { pathOf, placeOfSession } from '../model/destination.ts'
 import { PageCache, type Release } from './page-cache.ts'

@@ -1,4 +1,4 @@
-import type { Content } from 'ringset/client'
+import type { Content } from '@ringset/sdk/client'
 import { t } from '../language/language.ts'
 import { plainText } from '../text/markdown.ts'
 import { pageUrl } from './user-store.ts'

@@ -2,7 +2,7 @@
  * All texts of the page in English. The type of this object requires the same of other languages.
  * A text with variable parts is a function, so that each language has its own order and plurals.
  */
-import type { ErrorCode } from 'ringset/client'
+import type { ErrorCode } from '@ringset/sdk/client'
 
 const list = new Intl.ListFormat('en-GB')
 const number = new Intl.NumberFormat('en').format

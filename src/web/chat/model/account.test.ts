@@ -1,5 +1,5 @@
+import { FakeClient } from '@ringset/test/page/fake-client.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { FakeClient } from '../../../../test/page/fake-client.ts'
 import { Account } from './account.ts'
 import { BrowserStorage, type WebStorage } from './browser-storage.ts'
 import { Remembered } from './remembered.ts'

@@ -4,7 +4,7 @@ import {
   type ClientOptions,
   type ConnectionStatus,
   MemoryStore
-} from 'ringset/client'
+} from '@ringset/sdk/client'
 import { Chat } from './chat.ts'
 import { type DraftStore, draftsInMemory } from './draft.ts'
 import type { Remembered, User } from './remembered.ts'

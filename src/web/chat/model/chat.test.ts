@@ -1,6 +1,6 @@
-import { type Attachment, RingsetError } from 'ringset/client'
+import { type Attachment, RingsetError } from '@ringset/sdk/client'
+import { FakeClient } from '@ringset/test/page/fake-client.ts'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { FakeClient } from '../../../../test/page/fake-client.ts'
 import { loadLanguage } from '../language/language.ts'
 import { Chat } from './chat.ts'
 import { type Destination, parsePath, pathOf } from './destination.ts'

@@ -5,7 +5,7 @@ import {
   type FollowedThread,
   type Message,
   notifiedReplies
-} from 'ringset/client'
+} from '@ringset/sdk/client'
 import { Connection } from './connection.ts'
 import { Contacts } from './contacts.ts'
 import { ConversationList, unreadOf } from './conversation-list.ts'

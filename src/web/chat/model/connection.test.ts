@@ -1,5 +1,5 @@
+import { FakeClient } from '@ringset/test/page/fake-client.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { FakeClient } from '../../../../test/page/fake-client.ts'
 import { Connection } from './connection.ts'
 
 beforeEach(() => {

@@ -1,5 +1,5 @@
 import { computed, effect, type ReadonlySignal, signal } from '@preact/signals'
-import type { BasicClient, ConnectionStatus } from 'ringset/client'
+import type { BasicClient, ConnectionStatus } from '@ringset/sdk/client'
 
 /**
  * Shorter interruptions, such as the restart of a gateway, are not shown. Ticks are counted and

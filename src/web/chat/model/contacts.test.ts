@@ -1,5 +1,5 @@
+import { FakeClient } from '@ringset/test/page/fake-client.ts'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { FakeClient } from '../../../../test/page/fake-client.ts'
 import { Contacts } from './contacts.ts'
 
 const session = 'p2p/ann/bob'

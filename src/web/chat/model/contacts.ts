@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import type { BasicClient } from 'ringset/client'
+import type { BasicClient } from '@ringset/sdk/client'
 import { ExpiringSet } from './expiring-set.ts'
 
 /** A user counts as typing for this time after each signal. */

@@ -1,9 +1,9 @@
 import { effect } from '@preact/signals'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { ModelCluster, stateOf } from '@ringset/test/support/model-cluster.ts'
+import { isLongRun } from '@ringset/test/support/sample.ts'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { ModelCluster, stateOf } from '../../../../test/support/model-cluster.ts'
-import { isLongRun } from '../../../../test/support/sample.ts'
-import { p2pSession } from '../../../protocol/session.ts'
 import { Chat } from './chat.ts'
 import { draftsInMemory } from './draft.ts'
 

@@ -1,5 +1,5 @@
 import { batch, computed, signal } from '@preact/signals'
-import { type BasicClient, type Conversation, notifiedCount } from 'ringset/client'
+import { type BasicClient, type Conversation, notifiedCount } from '@ringset/sdk/client'
 
 const pageSize = { first: 50, later: 200 }
 /** This number of conversations is read without a request of the user, to count unread messages. */

@@ -1,5 +1,5 @@
-import type { MessageItem } from 'ringset/client'
-import { type Conversation, groupSession, p2pSession } from 'ringset/client'
+import type { MessageItem } from '@ringset/sdk/client'
+import { type Conversation, groupSession, p2pSession } from '@ringset/sdk/client'
 import { nameOf } from './people/names.ts'
 
 /** What the page can open: the conversation with a user, a group or a room. */

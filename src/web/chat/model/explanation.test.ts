@@ -1,4 +1,4 @@
-import { RingsetError } from 'ringset/client'
+import { RingsetError } from '@ringset/sdk/client'
 import { afterEach, expect, it, vi } from 'vitest'
 import { loadLanguage, t } from '../language/language.ts'
 import { explanation } from './explanation.ts'

@@ -1,4 +1,4 @@
-import { type ConnectionStatus, type ErrorCode, RingsetError } from 'ringset/client'
+import { type ConnectionStatus, type ErrorCode, RingsetError } from '@ringset/sdk/client'
 import { t } from '../language/language.ts'
 
 const unanswered = /^(TIMEOUT|NO_ENTRY_POINT|UNREACHABLE|NOT_CONNECTED)$/

@@ -1,5 +1,5 @@
 import { batch, computed, effect, signal } from '@preact/signals'
-import type { Conversation } from 'ringset/client'
+import type { Conversation } from '@ringset/sdk/client'
 import { bestMatches } from '../text/completion.ts'
 import { type ConversationList, unreadOf } from './conversation-list.ts'
 import { type Destination, placeOf, sessionOf, titleOf } from './destination.ts'

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import type { BasicClient, Conversation } from 'ringset/client'
+import type { BasicClient, Conversation } from '@ringset/sdk/client'
 import type { ConversationList } from './conversation-list.ts'
 
 /** Of the groups that the user administers, the newest ones are asked for their requests. */

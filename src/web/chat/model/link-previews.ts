@@ -1,4 +1,4 @@
-import { type BasicClient, type Content, Personal } from 'ringset/client'
+import { type BasicClient, type Content, Personal } from '@ringset/sdk/client'
 import { previewableLinks } from '../text/markdown.ts'
 
 /** Asks for the preview of the first link of a message that the user has sent or edited. */

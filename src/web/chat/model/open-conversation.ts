@@ -6,7 +6,7 @@ import type {
   ConversationSnapshot,
   LiveConversation,
   MessageItem
-} from 'ringset/client'
+} from '@ringset/sdk/client'
 import { t } from '../language/language.ts'
 import { mentionsIn, unknownMentions } from '../text/markdown.ts'
 import type { Connection } from './connection.ts'

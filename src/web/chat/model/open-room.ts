@@ -1,5 +1,5 @@
 import { computed, type Signal, signal } from '@preact/signals'
-import type { MessageItem, Room, RoomMessage, RoomSnapshot } from 'ringset/client'
+import type { MessageItem, Room, RoomMessage, RoomSnapshot } from '@ringset/sdk/client'
 import type { Draft } from './draft.ts'
 import type { Notices } from './notices.ts'
 

@@ -1,5 +1,5 @@
+import type { ConversationItem, MessageItem } from '@ringset/sdk/client/sdk.ts'
 import { describe, expect, it } from 'vitest'
-import type { ConversationItem, MessageItem } from '../../../sdk/client/sdk.ts'
 import { loadLanguage } from '../language/language.ts'
 import { eventText } from '../text/event-text.ts'
 import { type Row, rowsOf } from './rows.ts'

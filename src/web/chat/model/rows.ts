@@ -1,4 +1,4 @@
-import type { ConversationItem, MessageItem } from 'ringset/client'
+import type { ConversationItem, MessageItem } from '@ringset/sdk/client'
 
 /** A line of the conversation view. */
 export type Row =

@@ -1,4 +1,4 @@
-import type { Message } from 'ringset/client'
+import type { Message } from '@ringset/sdk/client'
 import { t } from '../language/language.ts'
 
 type Shown = Pick<Message, 'content'> & { readonly isNotice?: boolean }

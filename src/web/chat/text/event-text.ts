@@ -1,4 +1,4 @@
-import type { GroupEvent, RetentionItem } from 'ringset/client'
+import type { GroupEvent, RetentionItem } from '@ringset/sdk/client'
 import { locale, t } from '../language/language.ts'
 import { groupChoiceTexts } from './group-choices.ts'
 

@@ -1,4 +1,4 @@
-import type { GroupSettings } from 'ringset/client'
+import type { GroupSettings } from '@ringset/sdk/client'
 import { t } from '../language/language.ts'
 
 type Choice = Exclude<keyof GroupSettings, 'title' | 'description'>

@@ -1,4 +1,4 @@
-import type { ConnectionStatus } from 'ringset/client'
+import type { ConnectionStatus } from '@ringset/sdk/client'
 import { t } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
 import { endOf } from '../model/explanation.ts'

@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
+import type { Overview } from '@ringset/operations/console/api/console-api.ts'
 import { useEffect } from 'preact/hooks'
-import type { Overview } from '../../../console/api/console-api.ts'
 import { localValues, preferenceKeys } from '../../chat/model/browser-storage.ts'
 import { failure, greeting, needsSignIn, overview, signOut } from '../model/cluster.ts'
 import { Confirmation, Progress } from './actions.tsx'

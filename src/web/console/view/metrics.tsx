@@ -1,5 +1,5 @@
+import type { History, Overview, Resource } from '@ringset/operations/console/api/console-api.ts'
 import { useEffect, useState } from 'preact/hooks'
-import type { History, Overview, Resource } from '../../../console/api/console-api.ts'
 import { colourOf } from '../model/cluster.ts'
 import { bytes, compact, duration, percent } from '../model/format.ts'
 import { read } from '../model/server.ts'

@@ -1,7 +1,7 @@
 import { computed, signal } from '@preact/signals'
+import type { Reads } from '@ringset/operations/console/api/console-api.ts'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { Reads } from '../../../console/api/console-api.ts'
 import { overview } from '../model/cluster.ts'
 import { sentence, withoutCommands } from '../model/format.ts'
 import { type Failure, read } from '../model/server.ts'

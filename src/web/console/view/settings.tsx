@@ -1,5 +1,5 @@
+import type { SettingsFacts } from '@ringset/operations/console/api/console-api.ts'
 import { useState } from 'preact/hooks'
-import type { SettingsFacts } from '../../../console/api/console-api.ts'
 import { moment, withoutCommands } from '../model/format.ts'
 import { ActionButton, ask } from './actions.tsx'
 import { Field, FormButton, FormDialog } from './forms.tsx'

@@ -1,6 +1,11 @@
+import type {
+  Overview,
+  Person,
+  Trace,
+  UserFacts
+} from '@ringset/operations/console/api/console-api.ts'
+import { apiAction } from '@ringset/operations/console/api/console-api.ts'
 import { useEffect, useState } from 'preact/hooks'
-import type { Overview, Person, Trace, UserFacts } from '../../../console/api/console-api.ts'
-import { apiAction } from '../../../console/api/console-api.ts'
 import { bytes, clock, duration, moment, number } from '../model/format.ts'
 import { ActionButton, act } from './actions.tsx'
 import { Badge, Card, Facts, Loaded, Table, useRead } from './parts.tsx'

@@ -1,5 +1,5 @@
+import { facts, kill } from '@ringset/test/support/drill-facts.ts'
 import { describe, expect, it } from 'vitest'
-import { facts, kill } from '../../../../../test/support/drill-facts.ts'
 import { buildReport } from '../report.ts'
 import type { RunFacts } from '../report-checks.ts'
 

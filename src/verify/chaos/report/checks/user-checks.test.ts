@@ -1,6 +1,6 @@
+import { facts, kill, traffic } from '@ringset/test/support/drill-facts.ts'
 import { describe, expect, it } from 'vitest'
-import { facts, kill, traffic } from '../../../../../test/support/drill-facts.ts'
-import type { MessageSample } from '../../../traffic/message-sample.ts'
+import type { MessageSample } from '#traffic/message-sample.ts'
 import { buildReport } from '../report.ts'
 import type { RunFacts } from '../report-checks.ts'
 import { longestWaitText } from '../report-words.ts'

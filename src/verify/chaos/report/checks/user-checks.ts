@@ -1,5 +1,5 @@
-import { counted, grouped } from '../../../../base/counted.ts'
-import type { MessageSample } from '../../../traffic/message-sample.ts'
+import { counted, grouped } from '@ringset/core/base/counted.ts'
+import type { MessageSample } from '#traffic/message-sample.ts'
 import { duration } from '../page/report-html.ts'
 import { type FaultRecord, percentiles } from '../recovery.ts'
 import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'

@@ -1,5 +1,5 @@
+import { facts, kill, oneAcknowledged, traffic } from '@ringset/test/support/drill-facts.ts'
 import { describe, expect, it } from 'vitest'
-import { facts, kill, oneAcknowledged, traffic } from '../../../../../test/support/drill-facts.ts'
 import { buildReport, type ChaosReport } from '../report.ts'
 import type { RunFacts } from '../report-checks.ts'
 import { adviceText, longestWaitText, verdictText } from '../report-words.ts'

@@ -1,4 +1,4 @@
-import type { Journey, Step } from '../../../follow/journey.ts'
+import type { Journey, Step } from '#follow/journey.ts'
 import { html, type Markup } from './report-html.ts'
 
 const timeWidth = 70

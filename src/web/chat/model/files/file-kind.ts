@@ -1,4 +1,4 @@
-import type { Attachment } from 'ringset/client'
+import type { Attachment } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 
 /** How the page shows a file. The cluster serves other types only as downloads. */

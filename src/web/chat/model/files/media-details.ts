@@ -1,4 +1,4 @@
-import type { UploadOptions } from 'ringset/client'
+import type { UploadOptions } from '@ringset/sdk/client'
 import { kindOf } from './file-kind.ts'
 
 type Details = Pick<UploadOptions, 'width' | 'height' | 'durationMs' | 'thumbnail'>

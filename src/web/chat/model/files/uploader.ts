@@ -1,4 +1,4 @@
-import { type Attachment, type BasicClient, Files, RingsetError } from 'ringset/client'
+import { type Attachment, type BasicClient, Files, RingsetError } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import { PageError } from '../explanation.ts'
 import { describe } from './media-details.ts'

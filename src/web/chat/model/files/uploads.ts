@@ -1,5 +1,11 @@
 import { batch, signal } from '@preact/signals'
-import type { Attachment, BasicClient, Content, FileLimits, MediaDetails } from 'ringset/client'
+import type {
+  Attachment,
+  BasicClient,
+  Content,
+  FileLimits,
+  MediaDetails
+} from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import { placeKey, sessionOfKey } from '../draft.ts'
 import { explanation, isOutage, PageError } from '../explanation.ts'

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import type { Profile } from 'ringset/client'
+import type { Profile } from '@ringset/sdk/client'
 import { isolated } from '../../text/event-text.ts'
 import type { People } from './people.ts'
 

@@ -1,5 +1,5 @@
 import { batch, signal } from '@preact/signals'
-import type { Profile } from 'ringset/client'
+import type { Profile } from '@ringset/sdk/client'
 import type { People } from './people.ts'
 
 /** A search begins after this pause in typing. */

@@ -1,12 +1,12 @@
 import { batch, type Signal, signal } from '@preact/signals'
-import type { RingsetError } from 'ringset/client'
+import type { RingsetError } from '@ringset/sdk/client'
 import {
   type BasicClient,
   Directory,
   type OwnProfile,
   type Profile,
   type ProfileChange
-} from 'ringset/client'
+} from '@ringset/sdk/client'
 import type { DraftStore } from '../draft.ts'
 
 /** A profile is requested again when it is shown after this time. The SDK keeps it longer. */

@@ -1,5 +1,5 @@
 import { batch, computed, signal } from '@preact/signals'
-import { type BasicClient, type OpenGroup, Team } from 'ringset/client'
+import { type BasicClient, type OpenGroup, Team } from '@ringset/sdk/client'
 import { bestMatches } from '../../text/completion.ts'
 import type { ConversationList } from '../conversation-list.ts'
 

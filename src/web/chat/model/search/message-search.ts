@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import { groupSession, type Message, p2pSession, type SearchRange } from 'ringset/client'
+import { groupSession, type Message, p2pSession, type SearchRange } from '@ringset/sdk/client'
 import { findTexts } from '../../language/find-texts.ts'
 import { bestMatches, folded } from '../../text/completion.ts'
 import type { Chat } from '../chat.ts'

@@ -1,5 +1,5 @@
 import { batch, effect } from '@preact/signals'
-import type { Attachment, Content, MediaDetails } from 'ringset/client'
+import type { Attachment, Content, MediaDetails } from '@ringset/sdk/client'
 import { type DraftStore, type FileStore, storedJson } from '../draft.ts'
 import { Upload, type Uploads, type WaitingMessage } from '../files/uploads.ts'
 

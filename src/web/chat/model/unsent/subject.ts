@@ -1,5 +1,5 @@
 import { effect, signal, untracked } from '@preact/signals'
-import type { BasicClient, MessageItem } from 'ringset/client'
+import type { BasicClient, MessageItem } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import type { Connection } from '../connection.ts'
 import { Draft, sessionOfKey, storedJson } from '../draft.ts'

@@ -1,5 +1,5 @@
 import { computed, type ReadonlySignal, signal } from '@preact/signals'
-import type { BasicClient, OutgoingMessage } from 'ringset/client'
+import type { BasicClient, OutgoingMessage } from '@ringset/sdk/client'
 import { type DraftStore, placeKey } from '../draft.ts'
 import type { Uploads } from '../files/uploads.ts'
 

@@ -1,4 +1,4 @@
-import { Bots, type SlashCommand } from 'ringset/client'
+import { Bots, type SlashCommand } from '@ringset/sdk/client'
 import type { Chat } from '../../model/chat.ts'
 
 /** A module of its own, so that `Bots` is not part of the first load. */

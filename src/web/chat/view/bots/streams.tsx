@@ -1,5 +1,5 @@
+import { Bots, type StreamedMessage } from '@ringset/sdk/client'
 import { useEffect, useState } from 'preact/hooks'
-import { Bots, type StreamedMessage } from 'ringset/client'
 import { botTexts } from '../../language/bot-texts.ts'
 import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { Sender } from '../message/message.tsx'

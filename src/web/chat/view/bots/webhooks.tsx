@@ -1,5 +1,5 @@
+import { Bots, type IncomingWebhook } from '@ringset/sdk/client'
 import { useEffect, useState } from 'preact/hooks'
-import { Bots, type IncomingWebhook } from 'ringset/client'
 import { botTexts } from '../../language/bot-texts.ts'
 import type { Chat } from '../../model/chat.ts'
 import { labelOf } from '../../model/people/names.ts'

@@ -1,6 +1,6 @@
+import type { Call } from '@ringset/sdk/calls'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { Call } from 'ringset/calls'
 import { callTexts } from '../../language/call-texts.ts'
 import type { Chat } from '../../model/chat.ts'
 import { PageError } from '../../model/explanation.ts'

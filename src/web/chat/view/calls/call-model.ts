@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
-import { type Call, type CallInfo, Calls } from 'ringset/calls'
-import { type Message, p2pSession } from 'ringset/client'
+import { type Call, type CallInfo, Calls } from '@ringset/sdk/calls'
+import { type Message, p2pSession } from '@ringset/sdk/client'
 import { callTexts } from '../../language/call-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'

@@ -1,5 +1,5 @@
+import type { Call, Participant } from '@ringset/sdk/calls'
 import { useEffect, useReducer, useRef, useState } from 'preact/hooks'
-import type { Call, Participant } from 'ringset/calls'
 import { callTexts } from '../../language/call-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'

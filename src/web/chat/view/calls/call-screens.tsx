@@ -1,7 +1,7 @@
 import { type Signal, untracked, useSignalEffect } from '@preact/signals'
+import type { CallInfo } from '@ringset/sdk/calls'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { CallInfo } from 'ringset/calls'
 import { isQuietNow } from '../../installed/alerts.ts'
 import { callTexts } from '../../language/call-texts.ts'
 import { t } from '../../language/language.ts'

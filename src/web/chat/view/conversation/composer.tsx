@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
+import type { SlashCommand } from '@ringset/sdk/client'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { SlashCommand } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { Draft } from '../../model/draft.ts'

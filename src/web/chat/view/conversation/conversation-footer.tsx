@@ -1,5 +1,5 @@
+import type { MessageItem } from '@ringset/sdk/client'
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import type { MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { explanation } from '../../model/explanation.ts'

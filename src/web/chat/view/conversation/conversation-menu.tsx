@@ -1,4 +1,4 @@
-import type { ConversationSettings, Patch } from 'ringset/client'
+import type { ConversationSettings, Patch } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { labelOf } from '../../model/people/names.ts'

@@ -1,4 +1,4 @@
-import type { MessageItem } from 'ringset/client'
+import type { MessageItem } from '@ringset/sdk/client'
 import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 

@@ -1,4 +1,4 @@
-import type { GroupInfo } from 'ringset/client'
+import type { GroupInfo } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import type { ConversationProps } from './conversation-props.ts'
 import { type Obstacle, ObstacleNote } from './obstacle-note.tsx'

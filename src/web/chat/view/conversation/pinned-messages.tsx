@@ -1,5 +1,5 @@
 import { useComputed } from '@preact/signals'
-import type { MessageItem } from 'ringset/client'
+import type { MessageItem } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { IconButton } from '../icon-button.tsx'

@@ -1,4 +1,4 @@
-import { streamAnnouncement } from 'ringset/client'
+import { streamAnnouncement } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { explanation } from '../../model/explanation.ts'

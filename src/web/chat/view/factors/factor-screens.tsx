@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
+import type { Account } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
-import type { Account } from 'ringset/client'
 import { chineseFactorTexts, englishFactorTexts } from '../../language/factor-texts.ts'
 import { language } from '../../language/language.ts'
 import { explanation } from '../../model/explanation.ts'

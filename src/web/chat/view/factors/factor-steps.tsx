@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
+import { type BegunSignIn, type FactorState, SecondFactor } from '@ringset/sdk/client'
 import { useEffect, useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
-import { type BegunSignIn, type FactorState, SecondFactor } from 'ringset/client'
 import { encode } from 'uqr'
 import type { FactorTexts } from '../../language/factor-texts.ts'
 import './factors.css'

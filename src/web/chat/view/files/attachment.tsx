@@ -1,5 +1,5 @@
+import type { Attachment } from '@ringset/sdk/client'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { Attachment } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { isVisual, kindOf, nameOf } from '../../model/files/file-kind.ts'
 import { durationText, sizeText } from '../../model/files/size-text.ts'

@@ -1,4 +1,4 @@
-import type { Attachment } from 'ringset/client'
+import type { Attachment } from '@ringset/sdk/client'
 import type { Chat } from '../../model/chat.ts'
 import { isVisual } from '../../model/files/file-kind.ts'
 import { lazy } from '../lazy.tsx'

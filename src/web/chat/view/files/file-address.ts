@@ -1,4 +1,4 @@
-import type { Attachment, FileRef } from 'ringset/client'
+import type { Attachment, FileRef } from '@ringset/sdk/client'
 import type { Chat } from '../../model/chat.ts'
 import { filesOf } from '../../model/files/uploader.ts'
 

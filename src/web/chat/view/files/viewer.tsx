@@ -1,5 +1,5 @@
+import type { Attachment } from '@ringset/sdk/client'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { Attachment } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { explanation } from '../../model/explanation.ts'
 import { kindOf, nameOf } from '../../model/files/file-kind.ts'

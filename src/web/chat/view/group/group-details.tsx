@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
+import type { Group, GroupInfo, GroupMember } from '@ringset/sdk/client'
 import { useEffect, useRef } from 'preact/hooks'
-import type { Group, GroupInfo, GroupMember } from 'ringset/client'
 import { botTexts } from '../../language/bot-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'

@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals'
-import type { Group, GroupSettings } from 'ringset/client'
+import type { Group, GroupSettings } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { type Destination, parsePath, sessionOf } from '../../model/destination.ts'

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
+import type { Group, MessageItem } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
-import type { Group, MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { titleOf } from '../../model/destination.ts'
 import { findConversations } from '../../model/finder.ts'

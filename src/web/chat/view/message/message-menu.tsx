@@ -1,4 +1,4 @@
-import type { MessageItem } from 'ringset/client'
+import type { MessageItem } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { placeOfMessage, placeOfSession } from '../../model/destination.ts'

@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
+import type { MessageItem } from '@ringset/sdk/client'
 import type { ComponentChildren } from 'preact'
-import type { MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { filesText } from '../../model/files/file-kind.ts'

@@ -1,4 +1,4 @@
-import type { MessageItem } from 'ringset/client'
+import type { MessageItem } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 
 type MessageState = MessageItem['state']

@@ -1,5 +1,5 @@
+import type { Profile } from '@ringset/sdk/client'
 import { useEffect, useState } from 'preact/hooks'
-import type { Profile } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { Avatar, Name } from '../avatar.tsx'

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
+import type { Retention } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
-import type { Retention } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { lifetimeText } from '../../text/event-text.ts'

@@ -1,6 +1,6 @@
+import type { QuietHours } from '@ringset/sdk/client'
+import { Personal, weekdays } from '@ringset/sdk/client'
 import { useEffect, useState } from 'preact/hooks'
-import type { QuietHours } from 'ringset/client'
-import { Personal, weekdays } from 'ringset/client'
 import { forgetQuietHours, playTone, silentKey } from '../../installed/alerts.ts'
 import { language, t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'

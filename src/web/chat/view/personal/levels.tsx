@@ -1,5 +1,5 @@
+import { type NotifyLevel, notifyLevels } from '@ringset/sdk/client'
 import { useEffect, useState } from 'preact/hooks'
-import { type NotifyLevel, notifyLevels } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
 import type { Chat } from '../../model/chat.ts'

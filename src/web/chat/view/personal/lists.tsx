@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals'
+import type { FollowedThread } from '@ringset/sdk/client'
+import { Personal } from '@ringset/sdk/client'
 import { useEffect, useState } from 'preact/hooks'
-import type { FollowedThread } from 'ringset/client'
-import { Personal } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
 import type { Chat } from '../../model/chat.ts'
@@ -14,7 +14,7 @@ import { CloseIcon } from '../icons.tsx'
 import { previewOf } from '../message/message-text.tsx'
 import { goTo } from '../page-state.ts'
 import './personal.css'
-import type { Message } from 'ringset/client'
+import type { Message } from '@ringset/sdk/client'
 
 const pageRows = 20
 /** The number of messages that this page has saved. */

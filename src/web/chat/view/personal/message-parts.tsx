@@ -1,4 +1,4 @@
-import type { Content } from 'ringset/client'
+import type { Content } from '@ringset/sdk/client'
 import { personalTexts } from '../../language/personal-texts.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { addressAt } from '../../text/links.ts'

@@ -1,4 +1,4 @@
-import type { SearchRange } from 'ringset/client'
+import type { SearchRange } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { titleOf } from '../../model/destination.ts'

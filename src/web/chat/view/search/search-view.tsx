@@ -1,5 +1,5 @@
+import type { Message, SearchRange } from '@ringset/sdk/client'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { Message, SearchRange } from 'ringset/client'
 import { findTexts } from '../../language/find-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
+import { Account, type SignedInDevice } from '@ringset/sdk/client'
 import { useEffect, useMemo } from 'preact/hooks'
-import { Account, type SignedInDevice } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Notices } from '../../model/notices.ts'
 import { FactorSettings } from '../factors/factor-screens.tsx'

@@ -1,5 +1,5 @@
+import { Push } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
-import { Push } from 'ringset/client'
 import type { NotificationSettings } from '../../installed/notifications.ts'
 import { notifications } from '../../installed/notifications.ts'
 import { dialogTexts } from '../../language/dialog-texts.ts'

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
+import type { Patch, Privacy } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
-import type { Patch, Privacy } from 'ringset/client'
 import { dialogTexts } from '../../language/dialog-texts.ts'
 import { t } from '../../language/language.ts'
 import { labelOf } from '../../model/people/names.ts'

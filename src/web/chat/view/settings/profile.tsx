@@ -1,5 +1,5 @@
+import type { OwnProfile, ProfileChange } from '@ringset/sdk/client'
 import { useEffect, useRef } from 'preact/hooks'
-import type { OwnProfile, ProfileChange } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { PageError } from '../../model/explanation.ts'
 import { Avatar } from '../avatar.tsx'

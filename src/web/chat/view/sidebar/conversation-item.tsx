@@ -1,6 +1,6 @@
 import { useComputed } from '@preact/signals'
+import type { Conversation } from '@ringset/sdk/client'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import type { Conversation } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { placeOf, placeOfSession, titleOf } from '../../model/destination.ts'

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import type { SearchRange } from 'ringset/client'
+import type { SearchRange } from '@ringset/sdk/client'
 import { isNarrow, placeInAddress, returnToList } from '../page-state.ts'
 
 type View =

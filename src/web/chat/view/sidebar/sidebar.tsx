@@ -1,6 +1,6 @@
 import { useComputed } from '@preact/signals'
+import { p2pSession } from '@ringset/sdk/client'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { p2pSession } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { unreadOf } from '../../model/conversation-list.ts'

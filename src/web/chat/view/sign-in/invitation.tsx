@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
+import { type InvitedAccount, Onboarding } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
-import { type InvitedAccount, Onboarding } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { isolated } from '../../text/event-text.ts'
 import { arrival, endArrival } from './arrival.ts'

@@ -1,5 +1,5 @@
+import { RingsetError } from '@ringset/sdk/client'
 import { useId } from 'preact/hooks'
-import { RingsetError } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { PageError } from '../../model/explanation.ts'
 import { endArrival } from './arrival.ts'

@@ -1,5 +1,5 @@
+import { Onboarding, RingsetError } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
-import { Onboarding, RingsetError } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { tabValues } from '../../model/browser-storage.ts'
 import { PageError } from '../../model/explanation.ts'

@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
+import { RingsetError } from '@ringset/sdk/client'
 import { useEffect } from 'preact/hooks'
-import { RingsetError } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Account, Proof, SignInOffer } from '../../model/account.ts'
 import { claimOf } from '../../model/claim-of.ts'

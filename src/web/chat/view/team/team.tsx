@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals'
+import { Onboarding, type OpenGroup, type RingsetError, Team } from '@ringset/sdk/client'
 import { useEffect, useRef } from 'preact/hooks'
-import { Onboarding, type OpenGroup, type RingsetError, Team } from 'ringset/client'
 import { locale, t } from '../../language/language.ts'
 import { teamTexts } from '../../language/team-texts.ts'
 import type { Chat } from '../../model/chat.ts'

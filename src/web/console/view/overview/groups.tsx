@@ -1,12 +1,12 @@
-import { useState } from 'preact/hooks'
 import type {
   ClusterNode,
   Gateway,
   Group,
   Member,
   Overview
-} from '../../../../console/api/console-api.ts'
-import type { Fault } from '../../../../console/api/orders.ts'
+} from '@ringset/operations/console/api/console-api.ts'
+import type { Fault } from '@ringset/operations/console/api/orders.ts'
+import { useState } from 'preact/hooks'
 import { colourOf, greeting, mayAct } from '../../model/cluster.ts'
 import { bytes, counted, duration, number } from '../../model/format.ts'
 import { ActionButton, act, ask } from '../actions.tsx'

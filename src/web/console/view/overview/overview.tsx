@@ -1,5 +1,5 @@
+import type { Overview } from '@ringset/operations/console/api/console-api.ts'
 import { useState } from 'preact/hooks'
-import type { Overview } from '../../../../console/api/console-api.ts'
 import { failure, mayAct, ring } from '../../model/cluster.ts'
 import { clock, duration, number, sentence, withoutCommands } from '../../model/format.ts'
 import { ActionButton, ask } from '../actions.tsx'

@@ -1,5 +1,5 @@
+import type { Group, Member, Overview, Ring } from '@ringset/operations/console/api/console-api.ts'
 import { useMemo, useRef } from 'preact/hooks'
-import type { Group, Member, Overview, Ring } from '../../../../console/api/console-api.ts'
 import { colourOf } from '../../model/cluster.ts'
 import { counted, duration } from '../../model/format.ts'
 

@@ -1,0 +1,168 @@
+import { errorCodes } from '#base/error-codes/error-codes.ts'
+import { backoffMs } from '#base/retry/backoff.ts'
+import { arbiterEndpoint, type EndpointId } from './endpoint.ts'
+import type { PayloadOf } from './packets/kinds.ts'
+import { type Packet, packet } from './packets/packet.ts'
+import type { RoleEnv } from './role.ts'
+import type { TableView } from './table/table-view.ts'
+
+/**
+ * Far above the sequences that the roles of the process count from 1, because they share its boot
+ * id.
+ */
+const firstSequence = 2 ** 47
+const leastWaitMs = 50
+/** Number of hints followed without a pause: two arbiters may each name the other as the leader. */
+const hintsFollowed = 3
+
+/** The arbiters of the table, or the configured ones while there is no table. */
+export function arbitersOf(
+  { table }: TableView,
+  configured: readonly EndpointId[]
+): readonly EndpointId[] {
+  if (table === undefined || table.arbiters.length === 0) return configured
+  return table.arbiters.map(({ replicaId }) => arbiterEndpoint(replicaId))
+}
+
+/**
+ * Announces a process to the arbiters at regular intervals; used by gateways, logics and routers.
+ * It tries the arbiters in turn, follows NOT_LEADER hints, and stays with the one that answered. At
+ * most one announcement is pending.
+ */
+export class Announcer {
+  readonly #env: RoleEnv
+  readonly #arbiters: () => readonly EndpointId[]
+  readonly #makeAnnounce: () => PayloadOf<'ANNOUNCE'>
+  readonly #announceMs: number
+  #arbiter: EndpointId | undefined
+  #sequence = firstSequence
+  #awaiting = false
+  #followed = 0
+  #failures = 0
+  #dueMs = Number.NEGATIVE_INFINITY
+  #acceptedMs = Number.NEGATIVE_INFINITY
+
+  /**
+   * @param arbiters endpoints to try, as known now. @param makeAnnounce called for each
+   * announcement.
+   */
+  constructor(
+    env: RoleEnv,
+    arbiters: () => readonly EndpointId[],
+    makeAnnounce: () => PayloadOf<'ANNOUNCE'>,
+    announceMs: number
+  ) {
+    this.#env = env
+    this.#arbiters = arbiters
+    this.#makeAnnounce = makeAnnounce
+    this.#announceMs = announceMs
+  }
+
+  tick(): void {
+    if (this.#env.nowMs() < this.#dueMs) return
+    if (this.#awaiting) this.#turnToNext()
+    this.announceNow()
+  }
+
+  /**
+   * An arbiter has recently accepted an announcement, so there is a leader that can change the
+   * table.
+   */
+  get heard(): boolean {
+    return this.#env.nowMs() - this.#acceptedMs <= 2 * this.#announceMs
+  }
+
+  /**
+   * The state of the process has changed: announces it immediately instead of at the next interval.
+   */
+  announceNow(): void {
+    this.#followed = 0
+    this.#announce()
+  }
+
+  /**
+   * True when `packet` was the answer to the current announcement, or to an earlier one; it needs
+   * no other handling then.
+   */
+  onPacket(packet: Packet): boolean {
+    if (packet.kind !== 'ANNOUNCE_OK' && packet.kind !== 'ERROR') return false
+    if (packet.bootId !== this.#env.bootId || packet.sequence <= firstSequence) return false
+    if (packet.sequence !== this.#sequence || !this.#awaiting) return true
+    this.#awaiting = false
+    if (packet.kind === 'ERROR') {
+      this.#onError(packet.payload)
+      return true
+    }
+    this.#failures = 0
+    this.#acceptedMs = this.#env.nowMs()
+    this.#dueNext()
+    return true
+  }
+
+  #onError({ code, retryAfterMs, hint }: PayloadOf<'ERROR'>): void {
+    if (code === errorCodes.NOT_LEADER.number && hint?.setId === 'arbiter') {
+      const leader = arbiterEndpoint(hint.replicaId)
+      if (this.#followed < hintsFollowed && this.#arbiters().includes(leader)) {
+        this.#followed++
+        this.#arbiter = leader
+        this.#announce()
+        return
+      }
+    }
+    const elsewhere = code === errorCodes.NOT_LEADER.number || code === errorCodes.NO_LEADER.number
+    if (elsewhere) this.#turnToNext()
+    else this.#env.log.warn('announcer.refused', { arbiter: this.#arbiter, code })
+    // Exponential backoff limits the load while the arbiters have no majority.
+    const waitMs = Math.max(
+      backoffMs(this.#failures++, leastWaitMs, this.#announceMs),
+      retryAfterMs
+    )
+    this.#dueIn(Math.min(waitMs, this.#announceMs))
+  }
+
+  #announce(): void {
+    this.#awaiting = false
+    this.#sequence++
+    const header = { bootId: this.#env.bootId, sequence: this.#sequence }
+    const deadlineMs = Math.ceil(this.#announceMs / 2)
+    const announcement = packet('ANNOUNCE', this.#makeAnnounce(), { ...header, deadlineMs })
+    for (let tries = this.#arbiters().length; tries > 0 && !this.#awaiting; tries--) {
+      const arbiter = this.#current()
+      if (arbiter === undefined) break
+      this.#awaiting = this.#env.send(arbiter, announcement)
+      if (!this.#awaiting) this.#turnToNext()
+    }
+    this.#dueIn(deadlineMs)
+  }
+
+  #current(): EndpointId | undefined {
+    const arbiters = this.#arbiters()
+    if (this.#arbiter === undefined || !arbiters.includes(this.#arbiter)) {
+      this.#arbiter = arbiters[0]
+    }
+    return this.#arbiter
+  }
+
+  #turnToNext(): void {
+    const arbiters = this.#arbiters()
+    const at = this.#arbiter === undefined ? -1 : arbiters.indexOf(this.#arbiter)
+    this.#arbiter = arbiters[(at + 1) % arbiters.length]
+  }
+
+  /**
+   * All roles of a process announce themselves in the same turn, which wakes an arbiter once. The
+   * processes have different times.
+   */
+  #dueNext(): void {
+    const { bootId } = this.#env
+    const phaseMs = bootId % this.#announceMs
+    const earliestMs = this.#env.nowMs() + this.#announceMs / 4
+    const periods = Math.ceil((earliestMs - phaseMs) / this.#announceMs)
+    this.#dueMs = phaseMs + periods * this.#announceMs
+  }
+
+  /** Up to a tenth earlier, so that processes started together do not stay synchronised. */
+  #dueIn(waitMs: number): void {
+    this.#dueMs = this.#env.nowMs() + waitMs * (1 - 0.1 * this.#env.random.float())
+  }
+}

@@ -1,0 +1,23 @@
+import { platformBytes } from '#base/platform-bytes.ts'
+import { messageTypes } from '../content/message-check.ts'
+import type { Message } from '../packets/layouts.ts'
+import { stringAtKey } from '../search/pack-tokens.ts'
+
+/** The `customType` of the notices of a call is this prefix and a step. */
+export const callTypePrefix = 'ringset.call.'
+/** `missed` replaces `ended` if the callee should be notified. */
+const steps = ['started', 'answered', 'ended', 'missed'] as const
+export type CallStep = (typeof steps)[number]
+
+/** Undefined for other messages. Users cannot send notices, so they cannot forge a step. */
+export function callStepOf({
+  type,
+  header,
+  body
+}: Pick<Message, 'type' | 'header' | 'body'>): CallStep | undefined {
+  const bytes =
+    header?.notice && type === messageTypes.structured && stringAtKey(body, 'customType')
+  if (!bytes) return undefined
+  const customType = platformBytes.decode(platformBytes.view(bytes))
+  return steps.find(step => callTypePrefix + step === customType)
+}

@@ -1,0 +1,40 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { ClientScheme } from '#base/host-port.ts'
+import type { Packet } from './packets/packet.ts'
+import type { Role } from './role.ts'
+
+/**
+ * The client connections of a gateway, as the driver provides them. Only the driver limits their
+ * number.
+ */
+export interface ClientLinks {
+  /**
+   * False when the packet was dropped: the connection is closed or its queue is over the soft
+   * limit. Over the hard limit the driver closes the connection.
+   */
+  send(connId: number, packet: Packet): boolean
+  /**
+   * Before this call the driver accepts only small frames and few bytes. Each call charges one
+   * CONNECT to `account`, which then pays for the traffic of the connection.
+   */
+  authenticated(connId: number, account: string): void
+  /** A message has caused this much work in the sets. The driver may read the account slower. */
+  charge(account: string, workBytes: number): void
+  /**
+   * Sends ERROR if a code is given, flushes the queue within a time limit, and closes the
+   * connection. `onClientClosed` follows.
+   */
+  close(connId: number, code?: ErrorCode, text?: string, retryAfterMs?: number): void
+}
+
+/**
+ * The driver's events of client connections. connIds increase and are never re-used within a
+ * process.
+ */
+export interface ClientEvents {
+  onClientOpen(connId: number, scheme: ClientScheme): void
+  onClientPacket(connId: number, packet: Packet): void
+  onClientClosed(connId: number): void
+}
+
+export type TransferRole = Role & ClientEvents

@@ -1,0 +1,80 @@
+import { Packr } from 'msgpackr/pack'
+import { platformBytes } from '#base/platform-bytes.ts'
+import { tokenAt } from '../search/pack-tokens.ts'
+
+/** Bounds of one MessagePack value. Each key of a map counts as a value too. */
+export interface PackLimits {
+  readonly depth: number
+  readonly values: number
+}
+
+const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: 'bigint' })
+
+/** @param value has a `Map` for each map, so that no key has a special meaning. */
+export function pack(value: unknown): Uint8Array {
+  // The result shares its memory with other results.
+  return new Uint8Array(packr.pack(value))
+}
+
+/**
+ * Decodes the bytes of another user; undefined unless they are one plain value within the limits,
+ * whose keys are strings, whose strings are UTF-8, and whose integers a double can hold.
+ *
+ * msgpackr decodes only the scalars. It has no option that refuses extensions, whose records
+ * compile code and whose references make cycles, and it drops U+FEFF at the start of a long string.
+ */
+export function unpack(bytes: Uint8Array, limits: PackLimits): unknown {
+  let at = 0
+  let values = 0
+  const read = (depth: number, isKey = false): unknown => {
+    const token = values++ < limits.values ? tokenAt(bytes, at) : undefined
+    if (token === undefined || (isKey && token.kind !== 'string')) throw new RangeError()
+    const { kind, headBytes, length } = token
+    const start = at
+    at += headBytes
+    if (kind === 'array' || kind === 'map') {
+      if (depth >= limits.depth || length > limits.values) throw new RangeError()
+      if (kind === 'array') return Array.from({ length }, () => read(depth + 1))
+      const readPair = () => [keyOf(read(depth + 1, true)), read(depth + 1)]
+      return Object.fromEntries(Array.from({ length }, readPair))
+    }
+    at += length
+    if (at > bytes.length) throw new RangeError()
+    return kind === 'string'
+      ? stringOf(bytes.subarray(start + headBytes, at))
+      : scalarOf(bytes.subarray(start, at))
+  }
+  try {
+    const value = read(0)
+    return at === bytes.length ? value : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** The values that `unpack` examines at most. */
+export function countValues(bytes: Uint8Array, limits: PackLimits): number {
+  let values = 0
+  for (let at = 0; values < limits.values; values++) {
+    const token = tokenAt(bytes, at)
+    if (token === undefined) break
+    at += token.headBytes + (token.kind === 'map' || token.kind === 'array' ? 0 : token.length)
+  }
+  return values
+}
+
+/** An application that copies `__proto__` to another object would change its prototype. */
+const keyOf = (key: unknown): unknown => (key === '__proto__' ? '__proto_' : key)
+
+function stringOf(bytes: Uint8Array): string {
+  const text = platformBytes.decode(platformBytes.view(bytes))
+  if (text.includes('\ufffd') && !platformBytes.isUtf8(bytes)) throw new RangeError()
+  return text
+}
+
+function scalarOf(bytes: Uint8Array): unknown {
+  const value = packr.unpack(bytes)
+  if (typeof value !== 'bigint') return value
+  if (Number.isSafeInteger(Number(value))) return Number(value)
+  throw new RangeError()
+}

@@ -1,0 +1,178 @@
+import { platformBytes } from '#base/platform-bytes.ts'
+import * as rules from '../arguments.ts'
+import { headerLimits, type MessageHeader, plainHeader } from '../packets/message-header.ts'
+import { isGroup } from '../session.ts'
+import { prices } from '../work/work.ts'
+import { attachments, fileIdsOf } from './attachments.ts'
+import { countValues, pack, unpack } from './bounded-pack.ts'
+import type { Content, MessageType } from './content-types.ts'
+import { checkContent, messageTypes } from './message-check.ts'
+import { type sentTypes, textOf, typeName, typeOf } from './message-types.ts'
+
+/** Limits of structured content: see docs/reference/limits.md. */
+export const contentLimits = { fieldValues: 1_000, fieldDepth: 8, customTypeBytes: 64 } as const
+
+/** With room for the other parts of the content, also those of later releases. */
+export const packLimits = {
+  depth: contentLimits.fieldDepth + 1,
+  values: 2 * contentLimits.fieldValues + 1_000
+}
+
+/** The type and the body of a message, as in packets. */
+export interface Encoded {
+  readonly type: number
+  readonly body: Buffer
+}
+
+const anyText: rules.Rule<string> = (value, name) => {
+  if (typeof value === 'string' && value.isWellFormed()) return value
+  throw rules.invalid(name, 'a string of well-formed Unicode', value)
+}
+
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  if (typeof value !== 'object' || value === null) return false
+  const prototype = Object.getPrototypeOf(value)
+  return prototype === null || Object.getPrototypeOf(prototype) === null
+}
+
+/** Checks custom fields, and converts their objects to maps. */
+const customFields: rules.Rule<unknown> = (fields, path) => {
+  const { fieldValues, fieldDepth } = contentLimits
+  let count = 0
+  const convert = (value: unknown, name: string, depth: number): unknown => {
+    if (count++ > fieldValues) throw rules.invalid(path, `at most ${fieldValues} values`, fields)
+    if (typeof value === 'string') return anyText(value, name)
+    const isScalar = value === null || typeof value === 'boolean' || Number.isFinite(value)
+    if (isScalar || value instanceof Uint8Array) return value
+    if (depth > fieldDepth) throw rules.invalid(path, `at most ${fieldDepth} levels deep`, fields)
+    if (Array.isArray(value)) {
+      return Array.from(value, (item, i) => convert(item, `${name}[${i}]`, depth + 1))
+    }
+    if (!isRecord(value) || Object.hasOwn(value, '__proto__')) {
+      throw rules.invalid(name, 'a JSON value or a Uint8Array', value)
+    }
+    return new Map(
+      definedEntries(value).map(([key, item]) => {
+        return [anyText(key, name), convert(item, `${name}.${key}`, depth + 1)]
+      })
+    )
+  }
+  if (!isRecord(fields)) throw rules.invalid(path, 'an object', fields)
+  return convert(fields, path, 1)
+}
+
+const mentions = rules.list(rules.uid, 0, headerLimits.mentions)
+const replyTo = rules.integer(1)
+const customType = rules.text(contentLimits.customTypeBytes)
+/** The last time that a `Date` can have. */
+const origin = { from: rules.uid, atMs: rules.integer(0, 8.64e15) }
+
+const contentRules = {
+  text: anyText,
+  mentions: rules.optional(mentions),
+  replyTo: rules.optional(replyTo),
+  forwarded: rules.optional(rules.fields(origin)),
+  customType: rules.optional(customType),
+  fields: rules.optional(customFields),
+  files: rules.optional(attachments),
+  thread: rules.optional(replyTo),
+  broadcast: rules.optional(rules.flag),
+  mentionsAll: rules.optional(rules.flag),
+  preview: rules.optional(rules.fields({ url: anyText, title: anyText, description: anyText }))
+}
+const contentFields = rules.fields(contentRules)
+
+function definedEntries(record: object): [string, unknown][] {
+  return Object.entries(record).filter(([, value]) => value !== undefined)
+}
+
+/**
+ * Encodes a `Body`. Content that has only a text becomes a plain text, which all clients know.
+ * Throws INVALID_ARGUMENT, BAD_UID, BODY_TOO_LARGE, and BAD_PACKET for a text that is not UTF-8.
+ */
+export function encodeBody(given: unknown, name: string, as?: (typeof sentTypes)[number]): Encoded {
+  if (!isRecord(given)) {
+    const encoded = { type: typeOf(as, given), body: rules.body(given, name) }
+    checkContent(encoded.type, encoded.body)
+    return encoded
+  }
+  if (as !== undefined) throw rules.invalid('type', 'omitted for structured content', as)
+  const checked = contentFields(given, name)
+  const uids = checked.mentions?.length ? [...new Set(checked.mentions)] : undefined
+  const files = checked.files?.length ? checked.files : undefined
+  // Clients that do not know threads show a reply to the root.
+  const replyTo = checked.replyTo ?? checked.thread
+  const parts = definedEntries({ ...checked, mentions: uids, replyTo, files })
+  if (parts.length === 1) return encodeBody(checked.text, name)
+  return { type: messageTypes.structured, body: rules.body(pack(new Map(parts)), name) }
+}
+
+/** What an application sees of a body. A malformed structured body has the type `other`. */
+export interface Decoded {
+  readonly type: MessageType
+  readonly content: Content
+}
+
+export function decodeBody({ type, body }: Encoded): Decoded {
+  if (type !== messageTypes.structured) {
+    return { type: typeName(type), content: { text: textOf(body) } }
+  }
+  const content = decodeContent(body)
+  return { type: content ? 'structured' : 'other', content: content ?? { text: '' } }
+}
+
+/** The work of `decodeBody` beyond that for a plain text, in bytes: see `prices`. */
+export function workOfDecoding({ type, body }: Encoded): number {
+  return type === messageTypes.structured ? prices.value * countValues(body, packLimits) : 0
+}
+
+/** The text of a message for readers other than the SDK; undefined if it has none. */
+export function readableText({ type, body }: Encoded): string | undefined {
+  if (type === messageTypes.structured) return decodeContent(body)?.text
+  const isText = type === messageTypes.text || type === messageTypes.url
+  return isText ? platformBytes.decode(body) : undefined
+}
+
+/** Ignores unknown parts, which a later release may have added. */
+function decodeContent(body: Uint8Array): Content | undefined {
+  try {
+    const parts = unpack(platformBytes.view(body), packLimits) as Content
+    const { forwarded, preview } = parts
+    const content = {
+      ...Object.fromEntries(
+        Object.entries(parts).filter(([name]) => Object.hasOwn(contentRules, name))
+      ),
+      forwarded: forwarded && { from: forwarded.from, atMs: forwarded.atMs },
+      preview: preview && {
+        url: preview.url,
+        title: preview.title,
+        description: preview.description
+      }
+    }
+    const { files } = contentFields(content, 'content')
+    return Object.fromEntries(definedEntries({ ...content, files })) as unknown as Content
+  } catch {
+    return undefined
+  }
+}
+
+/** The header repeats what routers need: the files, the thread, and in a group the mentions. */
+export function contentHeader(session: string, encoded: Encoded): MessageHeader | undefined {
+  if (encoded.type !== messageTypes.structured) return undefined
+  const {
+    mentions,
+    files,
+    thread: root,
+    broadcast = false,
+    mentionsAll
+  } = decodeBody(encoded).content
+  const thread = root && { root, broadcast, author: '' }
+  // Between two users, a broadcast is a message of the main timeline that answers the root.
+  const parts = definedEntries(
+    isGroup(session)
+      ? { mentions, thread, mentionsAll }
+      : { thread: broadcast ? undefined : thread }
+  )
+  const header = parts.length > 0 ? { ...plainHeader, ...Object.fromEntries(parts) } : undefined
+  return files?.length ? { ...(header ?? plainHeader), files: fileIdsOf(files) } : header
+}

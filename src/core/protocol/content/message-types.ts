@@ -1,0 +1,26 @@
+import { platformBytes } from '#base/platform-bytes.ts'
+import { breakType } from '../eras.ts'
+import type { MessageType } from './content-types.ts'
+import { messageTypes } from './message-check.ts'
+
+/** The types of the API, and their numbers in packets. */
+export const typeNumbers = { ...messageTypes, break: breakType } as const
+const typeNames = new Map<number, MessageType>(
+  Object.entries(typeNumbers).map(([name, number]) => [number, name as MessageType])
+)
+
+/** The types that an application can give to a string or to bytes. */
+export const sentTypes = ['text', 'bytes', 'url'] as const
+
+export function typeName(number: number): MessageType {
+  return typeNames.get(number) ?? 'other'
+}
+
+/** A string is a text unless the application gives another type. */
+export function typeOf(type: keyof typeof messageTypes | undefined, body: unknown): number {
+  return messageTypes[type ?? (typeof body === 'string' ? 'text' : 'bytes')]
+}
+
+export function textOf(body: Uint8Array): string {
+  return platformBytes.decode(platformBytes.view(body))
+}

@@ -1,0 +1,18 @@
+import { ByteReader, ByteWriter } from '#base/bytes.ts'
+import { type Message, message as messageField } from '../packets/layouts.ts'
+
+export function decodeMessage(bytes: Buffer): Message {
+  return messageField.read(new ByteReader(bytes))
+}
+
+export function encodeMessage(message: Message): Buffer {
+  const writer = new ByteWriter(64 + message.body.length)
+  messageField.write(writer, message)
+  return writer.finish()
+}
+
+/** Whether a message in its stored form was erased. No other stored message has a status. */
+export const isRecalled = ({ header }: Message): boolean => header?.status !== undefined
+
+/** Unlike `atMs`, it is also the time of the event of an imported message. */
+export const storedAtMs = ({ atMs, header }: Message): number => header?.importedAtMs ?? atMs

@@ -1,0 +1,60 @@
+import type { ByteWriter } from '#base/bytes.ts'
+import { id48, optional, record, uint, uintTo, type ValueOf } from '#base/fields.ts'
+
+/** Number of message ids of a device in a session that are remembered without an order. */
+export const defaultWindow = 64
+/** Maximum of `MessageOrder.window`. */
+export const windowMax = 512
+
+const fields = { stream: id48(), position: uint(), after: uint(), window: uintTo(windowMax) }
+// Written out like the layouts in packets/message-codecs.ts.
+export const orderRecord = record(fields, 'order', {
+  write: writeOrder,
+  read: r => ({
+    stream: r.u48(),
+    position: r.varint(),
+    after: r.varint(),
+    window: fields.window.read(r)
+  })
+})
+export const appendOrderRecord = record({ ...fields, connSeq: uint() }, 'appendOrder', {
+  write(w, value) {
+    writeOrder(w, value)
+    w.varint(value.connSeq)
+  },
+  read: r => ({
+    stream: r.u48(),
+    position: r.varint(),
+    after: r.varint(),
+    window: fields.window.read(r),
+    connSeq: r.varint()
+  })
+})
+
+function writeOrder(w: ByteWriter, value: Record<keyof typeof fields, number>): void {
+  w.u48(value.stream)
+  w.varint(value.position)
+  w.varint(value.after)
+  w.varint(value.window)
+}
+
+/**
+ * The place of a message among those of its sender to one session (ADR 70). A message is *open*
+ * until the sender has its result or gives it up.
+ *
+ * - `stream`: a random id of one run of the sender.
+ * - `position`: above 0, and above that of all earlier messages of the stream to the session.
+ * - `after`: position of the nearest earlier open message; 0 if there is none.
+ * - `window`: number of positions from the oldest open message to this one, both included. The
+ *   router remembers that many message ids.
+ *
+ * A retry has the same stream and position, and the present `after` and `window`.
+ */
+export type MessageOrder = ValueOf<typeof orderRecord>
+
+/** `connSeq`: of the device's connection, added by the gateway; 0 for a back end. */
+export type AppendOrder = ValueOf<typeof appendOrderRecord>
+
+/** A message without an order is stored when it arrives. */
+export const messageOrder = optional(orderRecord)
+export const appendOrder = optional(appendOrderRecord)

@@ -1,0 +1,182 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { type EndpointId, observerEndpoint } from './endpoint.ts'
+import { answer, errorPayload, type Packet, packet } from './packets/packet.ts'
+import type { Role, RoleEnv } from './role.ts'
+import { highestLevel } from './table/feature-level.ts'
+
+/**
+ * A refused connection is evidence about the process at that time; after this time another one may
+ * run.
+ */
+const refusalCountsMs = 5_000
+/** Share of the caller's time limit that is used; the rest is for the answer. */
+const timeoutShare = 0.8
+const defaultDeadlineMs = 500
+/** Maximum number of simultaneous questions; more are refused with OVERLOADED. */
+const questionsMax = 16
+
+interface Question {
+  readonly from: EndpointId
+  readonly request: Packet<'OBSERVE'>
+  readonly heard: boolean[]
+  readonly dueMs: number
+  open: number
+}
+
+/** A pending probe, and the questions that it answers. */
+interface Probe {
+  readonly sequence: number
+  sent: boolean
+  readonly waiting: { readonly question: Question; readonly index: number }[]
+}
+
+/**
+ * Answers the arbiters' questions whether this process can reach others now. Each node has one
+ * observer. It probes the other processes for each question, so that no old evidence and no idle
+ * link counts.
+ */
+export class Observer implements Role {
+  readonly #env: RoleEnv
+  readonly #identity: Packet<'PROBE_OK'>['payload']
+  readonly #description: Packet<'DESCRIBE_OK'>['payload'] | undefined
+  readonly #probes = new Map<EndpointId, Probe>()
+  readonly #questions = new Set<Question>()
+  readonly #refusedMs = new Map<EndpointId, number>()
+  #sequence = 0
+
+  /**
+   * @param knownLevel the highest feature level that the node knows.
+   * @param description of the node, if it has a control interface.
+   */
+  constructor(
+    env: RoleEnv,
+    knownLevel = highestLevel,
+    description?: Packet<'DESCRIBE_OK'>['payload']
+  ) {
+    this.#description = description
+    this.#env = env
+    this.#identity = { bootId: env.bootId, level: knownLevel }
+  }
+
+  start(): void {}
+
+  tick(): void {
+    if (this.#refusedMs.size + this.#questions.size + this.#probes.size === 0) return
+    const nowMs = this.#env.nowMs()
+    for (const [peer, atMs] of this.#refusedMs) {
+      if (nowMs - atMs > refusalCountsMs) this.#refusedMs.delete(peer)
+    }
+    for (const question of this.#questions) {
+      if (nowMs >= question.dueMs) this.#answer(question)
+    }
+    for (const [peer, probe] of this.#probes) {
+      if (!probe.waiting.some(({ question }) => question.open > 0)) this.#probes.delete(peer)
+      else if (!probe.sent) this.#send(peer, probe)
+    }
+  }
+
+  onPacket(from: EndpointId, received: Packet): void {
+    switch (received.kind) {
+      case 'PROBE':
+        this.#env.send(from, answer(received, 'PROBE_OK', this.#identity))
+        break
+      case 'PROBE_OK':
+        this.#onProbeAnswer(from, received)
+        break
+      case 'DESCRIBE':
+        if (this.#description === undefined) this.#refuse(from, received, 'UNSUPPORTED')
+        else this.#env.send(from, answer(received, 'DESCRIBE_OK', this.#description))
+        break
+      case 'OBSERVE':
+        if (!from.startsWith('arbiter/')) this.#refuse(from, received, 'FORBIDDEN')
+        else if (this.#questions.size >= questionsMax) this.#refuse(from, received, 'OVERLOADED')
+        else this.#onQuestion(from, received)
+        break
+      case 'ERROR':
+      case 'TABLE':
+        break
+      default:
+        if (received.sequence !== 0) this.#refuse(from, received, 'UNEXPECTED_PACKET')
+    }
+  }
+
+  onPeer(peer: EndpointId, up: boolean, refused: boolean): void {
+    if (!peer.startsWith('observer/')) return
+    const probe = this.#probes.get(peer)
+    if (up) {
+      this.#refusedMs.delete(peer)
+      // Packets in transit on the old link are lost.
+      if (probe !== undefined) probe.sent = false
+    } else if (refused) {
+      this.#refusedMs.set(peer, this.#env.nowMs())
+      this.#settle(peer, undefined)
+    }
+  }
+
+  onTable(): void {}
+
+  flush(): void {}
+
+  stopping(): boolean {
+    return true
+  }
+
+  #onQuestion(from: EndpointId, request: Packet<'OBSERVE'>): void {
+    const { suspects } = request.payload
+    const timeoutMs = (request.deadlineMs || defaultDeadlineMs) * timeoutShare
+    const dueMs = this.#env.nowMs() + timeoutMs
+    const heard = suspects.map(() => false)
+    const question: Question = { from, request, heard, dueMs, open: 0 }
+    for (const [index, { nodeId }] of suspects.entries()) {
+      const peer = observerEndpoint(nodeId)
+      if (this.#refusedMs.has(peer)) continue
+      question.open++
+      this.#probeOf(peer).waiting.push({ question, index })
+    }
+    if (question.open === 0) this.#answer(question)
+    else this.#questions.add(question)
+  }
+
+  #probeOf(peer: EndpointId): Probe {
+    let probe = this.#probes.get(peer)
+    if (probe === undefined) {
+      probe = { sequence: ++this.#sequence, sent: false, waiting: [] }
+      this.#probes.set(peer, probe)
+      this.#send(peer, probe)
+    }
+    return probe
+  }
+
+  /** A probe that cannot be sent yet, because a link is being opened, is retried in each tick. */
+  #send(peer: EndpointId, probe: Probe): void {
+    const { bootId } = this.#env
+    probe.sent = this.#env.send(peer, packet('PROBE', {}, { bootId, sequence: probe.sequence }))
+  }
+
+  #onProbeAnswer(from: EndpointId, { bootId, sequence, payload }: Packet<'PROBE_OK'>): void {
+    if (bootId !== this.#env.bootId || this.#probes.get(from)?.sequence !== sequence) return
+    this.#settle(from, payload.bootId)
+  }
+
+  /** @param bootId undefined when no process is there. */
+  #settle(peer: EndpointId, bootId: number | undefined): void {
+    const probe = this.#probes.get(peer)
+    this.#probes.delete(peer)
+    for (const { question, index } of probe?.waiting ?? []) {
+      if (question.open === 0) continue
+      question.heard[index] = question.request.payload.suspects[index]!.bootId === bootId
+      if (--question.open === 0) this.#answer(question)
+    }
+  }
+
+  #answer(question: Question): void {
+    question.open = 0
+    this.#questions.delete(question)
+    const { from, request, heard } = question
+    this.#env.send(from, answer(request, 'OBSERVE_OK', { heard }))
+  }
+
+  #refuse(from: EndpointId, request: Packet, code: ErrorCode): void {
+    this.#env.send(from, answer(request, 'ERROR', errorPayload(code)))
+  }
+}

@@ -1,0 +1,80 @@
+import { conversationErrors } from '#base/error-codes/conversation-errors.ts'
+import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
+import { groupErrors } from '#base/error-codes/group-errors.ts'
+import { RingsetError } from '#base/errors.ts'
+
+/**
+ * Every code that a gateway sends to clients. docs/reference/protocol.md says what a client does
+ * then.
+ */
+export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'INTERNAL',
+  'TIMEOUT',
+  'UNREACHABLE',
+  'CANCELLED',
+  'OVERLOADED',
+  'UNSUPPORTED',
+  'FEATURE_DISABLED',
+  'FRAME_TOO_LARGE',
+  'BAD_FRAME',
+  'BAD_PACKET',
+  'UNKNOWN_KIND',
+  'UNEXPECTED_PACKET',
+  'HANDSHAKE_TIMEOUT',
+  'SLOW_CONSUMER',
+  'IDLE_TIMEOUT',
+  'TOO_MANY_CONNECTIONS',
+  'BAD_TOKEN',
+  'TOKEN_EXPIRED',
+  'TOKEN_REVOKED',
+  'SIGNED_OUT',
+  'BANNED',
+  'FORBIDDEN',
+  'ORIGIN_REFUSED',
+  'WRONG_CLUSTER',
+  'SET_UNAVAILABLE',
+  'SET_OVERLOADED',
+  'NO_TABLE',
+  'DISK_NEARLY_FULL',
+  'BODY_TOO_LARGE',
+  'UNSUPPORTED_MESSAGE',
+  'BAD_UID',
+  'BAD_SESSION',
+  'DUPLICATE_EXPIRED',
+  'MESSAGE_ID_REUSED',
+  'OUT_OF_ORDER',
+  'RATE_LIMITED',
+  'MESSAGE_REFUSED',
+  'HOOK_FAILED',
+  'FILE_NOT_ATTACHABLE',
+  'BAD_ROOM',
+  'ROOM_BUSY',
+  'ROOM_READ_ONLY',
+  'ROOM_BANNED',
+  'TOO_MANY_ROOMS',
+  ...(Object.keys(groupErrors) as ErrorCode[]),
+  'OUTSIDE_TENANT',
+  'USER_UNKNOWN',
+  'USER_DEACTIVATED',
+  'KICKED',
+  'DEVICE_REPLACED',
+  ...(Object.keys(conversationErrors) as ErrorCode[])
+])
+
+/**
+ * An error as a client may see it. Codes of routing and replication become one with the same
+ * outcome. The text is kept only where it explains a mistake of the client: others can name
+ * processes and addresses of the cluster.
+ */
+export function clientError(error: RingsetError): RingsetError {
+  const { code, facts } = error
+  if (!clientErrorCodes.has(code)) {
+    return new RingsetError(
+      error.outcome === 'unknown' ? 'TIMEOUT' : 'SET_UNAVAILABLE',
+      undefined,
+      facts
+    )
+  }
+  const keepsText = !errorCodes[code].retry && code !== 'INTERNAL' && error.message !== ''
+  return keepsText ? error : new RingsetError(code, undefined, facts)
+}

@@ -1,0 +1,186 @@
+import {
+  added,
+  bool,
+  id48,
+  list,
+  optional,
+  record,
+  struct,
+  uint,
+  type ValueOf
+} from '#base/fields.ts'
+import {
+  conversationLimits,
+  conversationPatch,
+  emoji,
+  firstMessage,
+  groupAdds,
+  notifyLevel,
+  privacy
+} from './conversation-layouts.ts'
+import { kind, request } from './kind.ts'
+import { historyPage, message, readState, session, uid } from './layouts.ts'
+
+const fromLogics = { clients: false, gateways: false, users: false, waits: true } as const
+const fromUsers = { clients: true, gateways: true, users: true, waits: true } as const
+
+const empty = struct({})
+const users = list(uid, 1_000)
+const addedUsers = added(optional(users), undefined)
+
+/**
+ * A thread as one member sees it. `latest`, `atMs`: of the newest reply on the routers; 0 for none.
+ * `unread`, `mentions`: 0 unless the member follows it. `version`: see THREAD_MARK.
+ * `broadcasts`, `broadcastMentions`: the parts of both counts that the main timeline counts too.
+ */
+export const threadState = record(
+  {
+    session,
+    root: uint(),
+    latest: uint(),
+    atMs: uint(),
+    readTo: uint(),
+    unread: uint(),
+    mentions: uint(),
+    following: bool(),
+    version: uint(),
+    broadcasts: added(uint(), 0),
+    broadcastMentions: added(uint(), 0)
+  },
+  'threadState'
+)
+export type ThreadState = ValueOf<typeof threadState>
+
+/** Requests about amendments, settings and privacy: see docs/reference/rules.md. */
+export const conversationKinds = {
+  /**
+   * Changes the user's own settings of a conversation. Without effect if `version` is not the
+   * current one, so that a late copy cannot undo a later change. The answer has the state that is
+   * stored now. Logic clients may not send it, because a logic sends RESTRICT afterwards.
+   */
+  ...request(
+    'SETTINGS',
+    160,
+    struct({ uid, session, version: uint(), patch: conversationPatch }),
+    readState,
+    { ...fromUsers, clients: false }
+  ),
+  /** Reads the privacy settings, and changes those that are given. `version`: as in SETTINGS. */
+  ...request(
+    'PRIVACY',
+    162,
+    struct({
+      uid,
+      version: uint(),
+      firstMessage: optional(firstMessage),
+      groupAdds: optional(groupAdds),
+      notify: added(optional(notifyLevel), undefined)
+    }),
+    privacy,
+    fromUsers
+  ),
+  /**
+   * The pinned messages as of the msgid `asOf`, in ascending order. `messages`: the first of them,
+   * as many as fit into a page.
+   */
+  ...request(
+    'PINS',
+    164,
+    struct({ uid, session }),
+    struct({
+      asOf: uint(),
+      msgids: list(uint(), conversationLimits.pins),
+      messages: list(message, conversationLimits.pins)
+    }),
+    fromUsers
+  ),
+  /** All users who have reacted to a message with an emoji, the earliest first. */
+  ...request(
+    'REACTIONS',
+    166,
+    struct({ uid, session, msgid: uint(), emoji }),
+    struct({ uids: list(uid, conversationLimits.reactions) }),
+    fromUsers
+  ),
+  /**
+   * The root of a thread and its replies, ascending: the oldest from `msgid` on, or with `backward`
+   * the newest before it. A placeholder ends a page that covers later msgids of the group.
+   */
+  ...request(
+    'THREAD',
+    122,
+    struct({ uid, session, root: uint(), msgid: uint(), backward: bool(), limit: uint() }),
+    struct({ page: historyPage, hasOlder: bool(), state: threadState }),
+    fromUsers
+  ),
+  /** Moves the read cursor of a thread forward. `following` needs the current `version`. */
+  ...request(
+    'THREAD_MARK',
+    124,
+    struct({
+      uid,
+      session,
+      root: uint(),
+      readTo: uint(),
+      version: uint(),
+      following: optional(bool())
+    }),
+    threadState,
+    fromUsers
+  ),
+  /**
+   * The threads that the user follows in a session, or in all if `session` is empty. `examined`:
+   * the number of sessions, for the budget of the user.
+   */
+  ...request(
+    'THREADS',
+    126,
+    struct({ uid, session }),
+    struct({
+      threads: list(threadState, conversationLimits.listedThreads),
+      examined: added(uint(), 0)
+    }),
+    fromUsers
+  ),
+  /**
+   * The messages that mention the user, the newest first. `next`: the next `skip`; 0 at the end.
+   */
+  ...request(
+    'MENTIONS',
+    176,
+    struct({ uid, skip: uint() }),
+    struct({ results: list(record({ session, message }), 100), next: uint() }),
+    fromUsers
+  ),
+  /**
+   * Copies the settings of `uid` that another slot needs: that of the other member, or the home of
+   * the group.
+   */
+  ...request(
+    'RESTRICT',
+    168,
+    struct({ uid, session, version: uint(), blocked: bool(), clearedTo: uint() }),
+    empty,
+    fromLogics
+  ),
+  /**
+   * Counts one new conversation or group against the user's hourly limit, or refuses it. If
+   * `newPeers` is present, it atomically counts one conversation for each listed user instead.
+   */
+  ...request('QUOTA', 170, struct({ uid, session, newPeers: addedUsers }), empty, fromLogics),
+  /**
+   * Checks whether `by` may add `uids`, which belong to one set, to a group. The response lists the
+   * users whose settings forbid it (`refused`), who have no conversation with `by` (`newPeers`),
+   * and who have no profile (`unknown`). The last two are empty if their checks are disabled.
+   * With `isCall`, it checks instead whether `by` may ring them.
+   */
+  ...request(
+    'MAY_ADD',
+    172,
+    struct({ by: uid, uids: users, isCall: added(optional(bool()), undefined) }),
+    struct({ refused: users, newPeers: addedUsers, unknown: addedUsers }),
+    fromLogics
+  ),
+  /** Router → gateway: these connections must not see the presence of `uid` any more. */
+  UNWATCH: kind(174, struct({ transferBootId: id48(), connIds: list(uint(), 1_000), uid }))
+} as const

@@ -1,0 +1,183 @@
+import {
+  added,
+  bool,
+  list,
+  oneOf,
+  optional,
+  record,
+  text,
+  uint,
+  type ValueOf
+} from '#base/fields.ts'
+import { type NotifyLevel, notifyLevels } from '../push/notify-level.ts'
+
+/** Limits of amendments and settings: see docs/reference/limits.md. */
+export const conversationLimits = {
+  /** Edits of one message. */
+  edits: 50,
+  /** An emoji, or the name of one. */
+  emojiBytes: 64,
+  /** Different emoji on one message. */
+  emojis: 20,
+  /** Reactions to one message, of all users. */
+  reactions: 5_000,
+  /** Users that a message names for each emoji. */
+  namedUsers: 3,
+  /** Pinned messages of one conversation. */
+  pins: 20,
+  /** Replies of one thread on the routers. */
+  replies: 5_000,
+  /** Threads in the list of a user. */
+  listedThreads: 1_000,
+  /** Users whom one user has blocked. */
+  blockedUsers: 1_000,
+  /** Conversations for which one user has settings. */
+  settings: 100_000
+} as const
+
+/** The same as in layouts.ts, which imports this file. */
+const uid = text(64)
+export const emoji = text(conversationLimits.emojiBytes)
+
+/** The reactions with one emoji. `own`: the reader is among them. `uids`: the first few users. */
+const reaction = record({
+  emoji,
+  count: uint(),
+  own: bool(),
+  uids: list(uid, conversationLimits.namedUsers)
+})
+
+/**
+ * The result of the amendments of a content message. The message has the type, body and mentions
+ * of its last edit. After a recall it is an empty text.
+ *
+ * - `asOf`: msgid of the newest amendment that is included. Apply only later ones to this message,
+ *   but a recall in any case.
+ * - `editedAtMs`, `recalledAtMs`: wall clock; 0 if that has not happened.
+ * - `reactions`: in the order of their first use.
+ */
+export const messageStatus = record(
+  {
+    asOf: uint(),
+    editedAtMs: uint(),
+    recalledAtMs: uint(),
+    recalledBy: uid,
+    pinned: bool(),
+    reactions: list(reaction, conversationLimits.emojis)
+  },
+  'messageStatus'
+)
+export type MessageStatus = ValueOf<typeof messageStatus>
+
+/**
+ * The thread of a reply: see docs/reference/rules.md.
+ * - `broadcast`: the main timeline shows the reply too.
+ * - `author`: of the root, if only the archive has that. Set by the home set; otherwise empty.
+ */
+export const threadLink = record({ root: uint(), broadcast: bool(), author: uid }, 'threadLink')
+export type ThreadLink = ValueOf<typeof threadLink>
+
+/**
+ * The replies to a message that the reader may read, up to the msgid `asOf`. `uids`: the last few
+ * senders, the latest first.
+ */
+export const replySummary = record(
+  { asOf: uint(), count: uint(), uids: list(uid, conversationLimits.namedUsers) },
+  'replySummary'
+)
+export type ReplySummary = ValueOf<typeof replySummary>
+
+/** The feature level of the user's default level, and of `all` and `nothing` for a conversation. */
+export const notifyFeatureLevel = 4
+export const notifyLevel = oneOf(notifyLevels)
+
+/** The level of the conversations that have none of their own. `version` rises with each change. */
+export const userLevel = record({ version: uint(), notify: notifyLevel }, 'userLevel')
+export type UserLevel = ValueOf<typeof userLevel>
+
+/** Rows store these fields as a record, so the list must not grow. */
+export const storedSettingsFields = {
+  version: uint(),
+  muted: bool(),
+  pinned: bool(),
+  archived: bool(),
+  markedUnread: bool(),
+  accepted: bool(),
+  blocked: bool(),
+  clearedTo: uint()
+}
+
+/**
+ * What a user has set for one conversation. `version`: number of changes so far.
+ *
+ * - `notify`: only `all` or `nothing`; see `chosenLevel`.
+ * - `muted`: the chosen level is `mentions` or `nothing`.
+ * - `archived`, `markedUnread`: only applications act on them.
+ * - `pinned`: the conversation list begins with these conversations.
+ * - `accepted`: the conversation is not a request.
+ * - `blocked`: the user has blocked the other member. Not for groups.
+ * - `clearedTo`: the user does not get the messages up to this msgid any more. It only increases.
+ */
+export const conversationSettings = record(
+  { ...storedSettingsFields, notify: added(optional(notifyLevel), undefined) },
+  'conversationSettings'
+)
+export type ConversationSettings = ValueOf<typeof conversationSettings>
+
+/** `muted` alone stands for `mentions`, as in version 1.1.0. */
+export function chosenLevel(settings: ConversationSettings | undefined): NotifyLevel | 'default' {
+  return settings?.notify ?? (settings?.muted ? 'mentions' : 'default')
+}
+
+export const defaultConversationSettings: ConversationSettings = {
+  version: 0,
+  muted: false,
+  pinned: false,
+  archived: false,
+  markedUnread: false,
+  accepted: false,
+  blocked: false,
+  clearedTo: 0
+}
+
+/** Commands store these fields as a record, so the list must not grow. */
+export const storedPatchFields = {
+  muted: optional(bool()),
+  pinned: optional(bool()),
+  archived: optional(bool()),
+  markedUnread: optional(bool()),
+  accepted: optional(bool()),
+  blocked: optional(bool()),
+  clearedTo: optional(uint())
+}
+
+/** The settings that change. `notify` also sets `muted`. `muted` alone removes `notify`. */
+export const conversationPatch = record(
+  { ...storedPatchFields, notify: added(optional(notifyLevel), undefined) },
+  'conversationPatch'
+)
+export type ConversationPatch = ValueOf<typeof conversationPatch>
+
+/**
+ * `request`: a conversation that another user begins from now on is a request, until this user
+ * accepts or answers it.
+ */
+export const firstMessage = oneOf(['allow', 'request'])
+/**
+ * Who may add the user to groups. `contacts`: users to whom this user has written, or whose request
+ * this user has accepted.
+ */
+export const groupAdds = oneOf(['everyone', 'contacts', 'none'])
+
+/** Who may contact a user. `version`: number of changes by PRIVACY. */
+export const privacy = record(
+  {
+    version: uint(),
+    firstMessage,
+    groupAdds,
+    blocked: list(uid, conversationLimits.blockedUsers),
+    userLevel: added(optional(userLevel), undefined)
+  },
+  'privacy'
+)
+export type Privacy = ValueOf<typeof privacy>

@@ -1,0 +1,209 @@
+import {
+  added,
+  bool,
+  id48,
+  list,
+  oneOf,
+  optional,
+  record,
+  struct,
+  text,
+  u8,
+  u16,
+  uint,
+  uintTo,
+  type ValueOf,
+  variant
+} from '#base/fields.ts'
+import { notification, notificationFields } from '../push/notification-kinds.ts'
+import { request } from './kind.ts'
+import { device, deviceId, hardLimits, name, session, storedMessage, uid } from './layouts.ts'
+
+/** Limits of the journal and its readers: see docs/reference/limits.md. */
+export const eventLimits = {
+  /** A page ends at one of these two limits. It has at least one event. */
+  pageEvents: 5_000,
+  pageBytes: 1024 * 1024,
+  /** Batches of one sink and set that are delivered at the same time. */
+  lanes: 16,
+  slots: 32_768,
+  errorBytes: 512,
+  reasonBytes: 64,
+  /** Events that are set aside for one sink in one slot. At the limit, the slot's events wait. */
+  setAsideEvents: 100
+} as const
+
+/** `lost`: the gateway has failed, or the slot of the user has moved. */
+const disconnectReasons = ['closed', 'replaced', 'kicked', 'banned', 'signed-out', 'lost'] as const
+export type DisconnectReason = (typeof disconnectReasons)[number]
+
+/** `devices`: those of the user that are connected after the change. */
+const presence = { uid, device, devices: list(deviceId, 255) }
+
+/**
+ * What has happened. The journal stores this form, so a new type or word needs a feature level.
+ * `gap` is never stored: it stands for events that were deleted before a reader got them.
+ */
+const eventFact = variant({
+  message: struct({ session, msgid: uint() }),
+  read: struct({ session, uid, msgid: uint() }),
+  connected: struct(presence),
+  disconnected: struct({ ...presence, reason: oneOf(disconnectReasons) }),
+  gap: struct({ missed: uint() }),
+  push: struct(notificationFields),
+  erased: struct({ uid })
+})
+export type EventFact = ValueOf<typeof eventFact>
+
+/** `atMs` never decreases within a slot. `era`: of the slot when the event was added. */
+export const journalItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journalItem')
+export type JournalItem = ValueOf<typeof journalItem>
+
+/**
+ * An item of the journal of a slot, with the stored message that it refers to.
+ * - `position`: counts the items of the slot from 1. 0 for a message that a scan has found.
+ * - `message`: as it is stored now; none if it has been deleted.
+ * - `notification`: of a `push`, as it is now; none if it is no longer wanted.
+ * - `archivedFrom`: in a scan, instead of a message: the archive must have the messages from this
+ *   one up to `msgid` of the fact.
+ */
+const journalEvent = record(
+  {
+    slot: u16(),
+    position: uint(),
+    item: journalItem,
+    message: optional(storedMessage),
+    notification: optional(notification),
+    archivedFrom: added(optional(uint()), undefined)
+  },
+  'journalEvent'
+)
+export type JournalEvent = ValueOf<typeof journalEvent>
+
+const scanAfter = optional(text(hardLimits.rowKeyBytes))
+export const progressFields = {
+  slot: u16(),
+  slotEpoch: uint(),
+  generation: uint(),
+  position: uint(),
+  scanAfter
+}
+
+/**
+ * Where a sink continues in a slot. Only the archive reads it.
+ * - `generation`: rises when the cursor is moved by other means, which voids batches in flight.
+ * - `scanAfter`: the last key of an unfinished scan of the slot's messages.
+ * - `start`: for the archive, the cursor before the batch.
+ */
+const sinkProgress = record(
+  {
+    ...progressFields,
+    start: added(optional(record({ era: uint(), position: uint(), scanAfter })), undefined)
+  },
+  'sinkProgress'
+)
+export type SinkProgress = ValueOf<typeof sinkProgress>
+
+const events = list(journalEvent, eventLimits.pageEvents)
+const progress = list(sinkProgress, eventLimits.pageEvents)
+const limit = uintTo(eventLimits.pageEvents)
+const slotPosition = record({ slot: u16(), position: uint() }, 'slotPosition')
+export type SlotPosition = ValueOf<typeof slotPosition>
+const positions = list(slotPosition, eventLimits.slots)
+const reason = text(eventLimits.reasonBytes)
+
+/**
+ * What has become of an event of a batch, other than an ordinary delivery.
+ * - `refused`: by the receiver, for its content.
+ * - `missed`: the receiver got it without its message, which had been deleted.
+ * - `resent`: it had been set aside, and the receiver has it now.
+ */
+export const eventOutcome = struct(
+  { slot: u16(), position: uint(), outcome: oneOf(['refused', 'missed', 'resent']), reason },
+  'eventOutcome'
+)
+export type EventOutcome = ValueOf<typeof eventOutcome>
+
+/** An event that is set aside. `isDue`: it waits to be sent again. */
+export const setAsideFields = { position: uint(), item: journalItem, reason, isDue: bool() }
+const setAsideEvent = record({ slot: u16(), ...setAsideFields }, 'setAsideEvent')
+export type SetAsideEvent = ValueOf<typeof setAsideEvent>
+export const setAsideActions = ['list', 'resend', 'discard'] as const
+export type SetAsideAction = (typeof setAsideActions)[number]
+
+const exporter = { sink: name, bootId: id48() }
+const fromNodes = { clients: false, gateways: false, users: false, waits: true } as const
+
+/** Requests to the leader of a set for its events; see docs/build/events.md. */
+export const eventKinds = {
+  /**
+   * Takes or renews the right to export to a sink. `error`: of the last attempt. `warning`: of the
+   * last check of the receiver.
+   */
+  ...request(
+    'EVENTS_LEASE',
+    220,
+    struct({
+      ...exporter,
+      error: text(eventLimits.errorBytes),
+      warning: added(optional(text(eventLimits.errorBytes)), undefined)
+    }),
+    struct({ granted: bool() }),
+    fromNodes
+  ),
+  /**
+   * Stores `delivered`, which is `progress` of the previous answer, and returns the next events of
+   * the slots whose number modulo `lanes` is `lane`. `resent`: those that had been set aside.
+   */
+  ...request(
+    'EVENTS_PULL',
+    222,
+    struct({
+      ...exporter,
+      lane: u8(),
+      lanes: u8(),
+      limit,
+      delivered: progress,
+      outcomes: added(optional(list(eventOutcome, eventLimits.pageEvents)), undefined)
+    }),
+    struct({ events, progress, resent: added(optional(positions), undefined) }),
+    fromNodes
+  ),
+  /**
+   * Returns the events after the positions, by time, and none before `fromMs`. `more`: later events
+   * follow, or a slot was left out because it is not in this set now.
+   */
+  ...request(
+    'EVENTS_READ',
+    224,
+    struct({ fromMs: uint(), after: positions, limit }),
+    struct({ events, more: bool() }),
+    fromNodes
+  ),
+  /**
+   * Lets a sink continue in each slot with the event at its position, or for position 0 with the
+   * first one from `fromMs` on. The answer has the slots of this set, for which it was done.
+   */
+  ...request(
+    'EVENTS_REPLAY',
+    226,
+    struct({ sink: name, fromMs: uint(), from: positions }),
+    struct({ slots: list(u16(), eventLimits.slots) }),
+    fromNodes
+  ),
+  /**
+   * Acts on the events that are set aside at these positions; 0 stands for all of a slot. The
+   * answer has the slots of this set, the number of such events in them, and the first of these.
+   */
+  ...request(
+    'EVENTS_ASIDE',
+    228,
+    struct({ sink: name, action: oneOf(setAsideActions), positions }),
+    struct({
+      slots: list(u16(), eventLimits.slots),
+      count: uint(),
+      events: list(setAsideEvent, eventLimits.pageEvents)
+    }),
+    fromNodes
+  )
+} as const

@@ -1,0 +1,84 @@
+import { added, bool, id48, list, optional, struct, uint } from '#base/fields.ts'
+import { isBotUid } from '../session.ts'
+import {
+  type GroupMember,
+  groupChange,
+  groupInfo,
+  groupLimits,
+  groupMember,
+  inviteCode,
+  type MemberFilter,
+  memberFilter
+} from './group-layouts.ts'
+import { request } from './kind.ts'
+import { session, uid } from './layouts.ts'
+
+const fromClients = { clients: true, gateways: false, users: false, waits: true } as const
+const fromUsers = { ...fromClients, gateways: true, users: true } as const
+
+const fewUsers = list(uid, groupLimits.readByMembers)
+
+/**
+ * Requests about groups: see docs/reference/rules.md. `uid` is the user who asks. A back end may
+ * leave it empty, and then has all permissions.
+ */
+export const groupKinds = {
+  /**
+   * `id`: random, and the same in each retry. `msgid`: of the event, or the newest one if nothing
+   * has `changed`; 0 if the user may not read that message.
+   */
+  ...request(
+    'GROUP_CHANGE',
+    128,
+    struct({ uid, session, id: id48(), change: groupChange }),
+    struct({ msgid: uint(), changed: bool() }),
+    fromUsers
+  ),
+  /** `invite`: lets a user who is not a member see a closed group. */
+  ...request('GROUP_INFO', 130, struct({ uid, session, invite: inviteCode }), groupInfo, fromUsers),
+  /**
+   * The members in no particular order. `after`, `next`: 0 at the beginning and the end. `enough`:
+   * the page takes no further part of the roster when it has this many. Version 1.1.0 ignores
+   * `filter`, so the caller applies it again.
+   */
+  ...request(
+    'GROUP_MEMBERS',
+    132,
+    struct({
+      uid,
+      session,
+      after: uint(),
+      filter: added(optional(memberFilter), undefined),
+      enough: added(optional(uint()), undefined)
+    }),
+    struct({ members: list(groupMember, groupLimits.listedMembers), next: uint() }),
+    fromUsers
+  ),
+  /**
+   * Which of the members who got a message have read it. A logic answers it with the help of
+   * GROUP_READERS.
+   */
+  ...request(
+    'READ_BY',
+    134,
+    struct({ uid, session, msgid: uint() }),
+    struct({ read: fewUsers, unread: fewUsers }),
+    fromUsers
+  ),
+  /** The same for some members, all of one set. */
+  ...request(
+    'GROUP_READERS',
+    136,
+    struct({ session, msgid: uint(), uids: fewUsers }),
+    struct({ read: fewUsers, unread: fewUsers }),
+    fromClients
+  )
+} as const
+
+export function matcherOf({ prefix, uids, only }: MemberFilter) {
+  const beginning = prefix.toLowerCase()
+  return ({ uid, role }: Pick<GroupMember, 'uid' | 'role'>): boolean =>
+    (only === 'all' || (only === 'bots' ? isBotUid(uid) : role !== 'member')) &&
+    (uids.length === 0 || uids.includes(uid)) &&
+    (prefix === '' || uid.toLowerCase().startsWith(beginning))
+}

@@ -1,0 +1,298 @@
+import { ByteReader, ByteWriter } from '#base/bytes.ts'
+import {
+  added,
+  bool,
+  converted,
+  type Field,
+  list,
+  oneOf,
+  optional,
+  record,
+  struct,
+  text,
+  uint,
+  type ValueOf
+} from '#base/fields.ts'
+import type { GroupChoice, GroupSettings } from '../group-settings.ts'
+import { defaultGroupSettings, groupChoices } from '../group-settings.ts'
+
+/** Limits of groups: see docs/reference/limits.md. */
+export const groupLimits = {
+  members: 100_000,
+  /** Users that one change names. */
+  changeUsers: 200,
+  /** Requests to join that wait for approval. */
+  requests: 200,
+  titleBytes: 128,
+  descriptionBytes: 1_024,
+  inviteBytes: 64,
+  /** Shorter codes could be guessed. */
+  inviteMinBytes: 16,
+  /** An answer with this many members takes no further part of the roster. */
+  pageMembers: 500,
+  /** A group is *large* after it has had more members. Clients then do not read all of them. */
+  listedMembers: 5_000,
+  /** Periods of membership that are kept for one user in one group. */
+  intervals: 8,
+  /** Unread mentions that are counted for one member. */
+  mentions: 256,
+  /** Largest group that answers who has read a message. */
+  readByMembers: 100,
+  /** Largest group that forwards signals, such as `typing`. */
+  signalMembers: 50,
+  /** Groups that a passive device shows at once. */
+  shownGroups: 32,
+  /** A passive device that lacks more messages of a large group that it shows gets a summary. */
+  missedMessages: 1_000,
+  /** Unread mentions that a passive device gets when it catches up. */
+  missedMentions: 20,
+  /** Items of one INTEREST. */
+  reportedInterests: 1_000
+} as const
+
+/** Below this feature level, no group becomes large. */
+export const largeGroupsLevel = 4
+
+/** The same as in layouts.ts, which imports this file. */
+const uid = text(64)
+const title = text(groupLimits.titleBytes)
+const description = text(groupLimits.descriptionBytes)
+export const inviteCode = text(groupLimits.inviteBytes)
+
+/** A group has exactly one owner. */
+export const groupRoles = ['member', 'admin', 'owner'] as const
+export type GroupRole = (typeof groupRoles)[number]
+export const groupRole = oneOf(groupRoles, 'member')
+
+/** The relation of a user to a group. `requested`: a request to join waits for approval. */
+export const memberStates = ['none', 'member', 'left', 'removed', 'requested'] as const
+export type MemberState = (typeof memberStates)[number]
+export const memberState = oneOf(memberStates, 'none')
+
+/** The settings that change. */
+export type SettingsPatch = { [K in keyof GroupSettings]?: GroupSettings[K] | undefined }
+
+const allowedTo = oneOf(['members', 'admins'])
+
+/** The first settings. All others are written with their names (ADR 163). */
+const positional = {
+  title,
+  description,
+  joining: oneOf(groupChoices.joining),
+  history: oneOf(groupChoices.history),
+  posting: allowedTo,
+  adding: allowedTo
+}
+
+export const isPositional = (name: string): boolean => Object.hasOwn(positional, name)
+
+const namedList = added(list(struct({ name: text(32), value: text(32) }), 32), [])
+/** An empty list has no bytes, so all versions store the same for a group without such settings. */
+const named: typeof namedList = {
+  ...namedList,
+  write: (writer, items) => items.length > 0 && namedList.write(writer, items)
+}
+
+function namedIn(settings: SettingsPatch, defaults: SettingsPatch = {}): ValueOf<typeof named> {
+  return Object.entries(settings).flatMap(([name, value]) =>
+    isPositional(name) || value === undefined || value === defaults[name as GroupChoice]
+      ? []
+      : { name, value }
+  )
+}
+
+/** Keeps the settings that this version does not know, so that they reach the leader. */
+function settingsRecord<T extends SettingsPatch>(
+  fields: object,
+  name: string,
+  defaults: T
+): Field<T> {
+  return converted(
+    record({ ...fields, named }, name),
+    (settings: T) => ({ ...settings, named: namedIn(settings, defaults) }),
+    ({ named, ...rest }) => ({
+      ...defaults,
+      ...Object.fromEntries(named.map(({ name, value }) => [name, value])),
+      ...rest
+    })
+  )
+}
+
+export const groupSettings = settingsRecord(positional, 'groupSettings', defaultGroupSettings)
+
+export const settingsPatch = settingsRecord<SettingsPatch>(
+  Object.fromEntries(
+    Object.entries(positional).map(([name, field]) => [name, optional<string>(field)])
+  ),
+  'settingsPatch',
+  {}
+)
+
+/**
+ * | action | fields | effect |
+ * |---|---|---|
+ * | `create` | `uids`, `settings` | the caller is the owner; for a back end, the first of `uids` |
+ * | `update` | `settings` | |
+ * | `add` | `uids` | also approves their requests |
+ * | `join` | `invite`, or none | in a group with approval and without an invitation: `request` |
+ * | `leave` | | also withdraws a request, as `decline` |
+ * | `remove` | `uids` | |
+ * | `role` | `uids`, `role` | `owner` transfers the group; the former owner becomes an admin |
+ * | `mute` | `uids`, `untilMs` | 0 ends it |
+ * | `dissolve` | | |
+ * | `decline` | `uids` | refuses their requests |
+ * | `invite` | `invite`, `untilMs` | replaces the invitation; an empty code revokes it. No event |
+ * | `request` | | only in events |
+ */
+export const groupActions = [
+  'create',
+  'update',
+  'add',
+  'join',
+  'leave',
+  'remove',
+  'role',
+  'mute',
+  'dissolve',
+  'decline',
+  'invite',
+  'request'
+] as const
+
+const changeFields = {
+  uids: list(uid, groupLimits.changeUsers + 1),
+  settings: settingsPatch,
+  role: groupRole,
+  /** Wall clock. For `invite`, 0 means no expiry. */
+  untilMs: uint()
+}
+
+/** Version 1.1.0 adds a `+` to an action with named settings. A new action follows these words. */
+const sentChange = record(
+  {
+    action: oneOf<string[]>([...groupActions, 'create+', 'update+']),
+    ...changeFields,
+    invite: inviteCode
+  },
+  'groupChange'
+)
+
+/** A change that a user or a back end requests. */
+export type GroupChange = ValueOf<typeof sentChange> & { action: (typeof groupActions)[number] }
+
+export const groupChange = converted(
+  sentChange,
+  (change: GroupChange) => change,
+  sent => ({ ...sent, action: sent.action.replace('+', '') }) as GroupChange
+)
+
+/** The fields that an action does not use. */
+export const blankChange: Omit<GroupChange, 'action'> = {
+  uids: [],
+  settings: {},
+  role: 'member',
+  untilMs: 0,
+  invite: ''
+}
+
+/**
+ * The body of a message of the kind `membership`. Its sender made the change; the sender is empty
+ * for a back end. `uids` and `settings` have only what has changed. `owner` and `title` are those
+ * after the change: the group passes to another member when its owner leaves, and has no owner
+ * after it is dissolved.
+ */
+export const groupEvent = record(
+  { action: oneOf(groupActions, 'update'), ...changeFields, owner: uid, title },
+  'groupEvent'
+)
+export type GroupEvent = ValueOf<typeof groupEvent>
+
+/** @param isLarge the group is large after the event. One byte after the record says so. */
+export function encodeGroupEvent(event: GroupEvent, isLarge = false): Buffer {
+  const writer = new ByteWriter(256)
+  groupEvent.write(writer, event)
+  if (isLarge) writer.u8(1)
+  return writer.finish()
+}
+
+export function isEventOfLargeGroup(body: Buffer): boolean {
+  const reader = new ByteReader(body)
+  reader.endSized(reader.beginSized())
+  return reader.remaining > 0 && reader.u8() === 1
+}
+
+/** Throws BAD_PACKET. */
+export function decodeGroupEvent(body: Buffer): GroupEvent {
+  return groupEvent.read(new ByteReader(body))
+}
+
+/** The number of members after an event, minus the number before it. */
+export function memberCountChange(event: {
+  readonly action: GroupEvent['action']
+  readonly uids: readonly string[]
+}): number {
+  const { action, uids } = event
+  if (action === 'create' || action === 'add' || action === 'join') return uids.length
+  return action === 'leave' || action === 'remove' ? -uids.length : 0
+}
+
+/**
+ * What a connection wants of a large group. `all`: each message. The others are for passive
+ * devices, depending on whether they show the group.
+ */
+export const interest = oneOf(['all', 'shown', 'hidden'], 'all')
+export type Interest = ValueOf<typeof interest>
+
+/** `sinceMs`: time of the join. `mutedUntilMs`: wall clock; 0 or past if the member may write. */
+export const groupMember = record(
+  { uid, role: groupRole, sinceMs: uint(), mutedUntilMs: uint() },
+  'groupMember'
+)
+export type GroupMember = ValueOf<typeof groupMember>
+
+/** `admins` includes the owner. */
+export const memberClasses = ['all', 'admins', 'bots'] as const
+
+/** Selects members. `prefix`: of the uid, in any case. `uids`: only these, unless it is empty. */
+export const memberFilter = record(
+  { prefix: uid, uids: list(uid, groupLimits.changeUsers), only: oneOf(memberClasses) },
+  'memberFilter'
+)
+export type MemberFilter = ValueOf<typeof memberFilter>
+
+export const anyMember: MemberFilter = { prefix: '', uids: [], only: 'all' }
+
+/**
+ * A group as one user sees it. `version`: msgid of its newest event. Users who are not members get
+ * only the settings and the number of members. `requests` are only for admins, and `invite` only
+ * for those who may add users.
+ */
+export const groupInfo = record(
+  {
+    settings: groupSettings,
+    owner: uid,
+    memberCount: uint(),
+    createdAtMs: uint(),
+    dissolved: bool(),
+    version: uint(),
+    state: memberState,
+    role: groupRole,
+    mutedUntilMs: uint(),
+    requests: list(uid, groupLimits.requests),
+    invite: inviteCode,
+    inviteUntilMs: uint()
+  },
+  'groupInfo'
+)
+export type GroupInfo = ValueOf<typeof groupInfo>
+
+/** A group in the conversation list. A former member gets the last title, and no count. */
+export const groupSummary = record(
+  { title, memberCount: uint(), dissolved: bool(), state: memberState, role: groupRole },
+  'groupSummary'
+)
+export type GroupSummary = ValueOf<typeof groupSummary>
+
+/** Messages `from` to `to`, both included. */
+export const msgidRange = record({ from: uint(), to: uint() }, 'msgidRange')
+export type MsgidRange = ValueOf<typeof msgidRange>

@@ -1,0 +1,38 @@
+import { errorCodeOf, errorCodes } from '#base/error-codes/error-codes.ts'
+import { type Field, optional, struct, text, uint, type ValueOf } from '#base/fields.ts'
+import { leaderHint } from './layouts.ts'
+
+/* Payloads that need more than their fields to be understood by an older version. */
+
+const errorFields = struct({
+  code: uint(),
+  text: text(1_000),
+  retryAfterMs: uint(),
+  hint: optional(leaderHint)
+})
+
+/**
+ * ERROR. On the wire it begins with a general code that has the same outcome and the same rule for
+ * retries. A receiver that does not know `code` reads that one instead.
+ */
+export const errorPayload: Field<ValueOf<typeof errorFields>> = {
+  ...errorFields,
+  minBytes: 1 + errorFields.minBytes,
+  parts: ['fallback: uint', ...errorFields.parts],
+  write: (w, error) => {
+    w.varint(fallbackOf(error.code))
+    errorFields.write(w, error)
+  },
+  read: r => {
+    const fallback = r.varint()
+    const error = errorFields.read(r)
+    const isKnown = errorCodes[errorCodeOf(error.code)].number === error.code
+    return isKnown ? error : { ...error, code: fallback }
+  }
+}
+
+function fallbackOf(number: number): number {
+  const { outcome, retry } = errorCodes[errorCodeOf(number)]
+  if (outcome === 'unknown') return errorCodes[retry ? 'TIMEOUT' : 'INTERNAL'].number
+  return errorCodes[retry ? 'OVERLOADED' : 'UNSUPPORTED'].number
+}

@@ -1,0 +1,180 @@
+import {
+  blob,
+  bool,
+  id48,
+  list,
+  optional,
+  record,
+  struct,
+  text,
+  uint,
+  uintTo,
+  type ValueOf
+} from '#base/fields.ts'
+import { request } from './kind.ts'
+import { hardLimits, message, session } from './layouts.ts'
+
+/** Limits of records: see docs/reference/limits.md. */
+export const recordLimits = {
+  ownerBytes: 256,
+  /** With the name of the collection, and after `recordKey` has escaped it. */
+  keyBytes: 1_024,
+  valueBytes: 4_096,
+  /** The default quota: records of one user in one collection. */
+  ofUser: 10_000,
+  /** Changes in one write. */
+  changes: 64,
+  /** Records in one answer. */
+  page: 200
+} as const
+
+/**
+ * Whether the records of a collection are deleted when their owner, a user, is erased (`user`), or
+ * not (`shared`).
+ */
+export type RecordScope = 'user' | 'shared'
+
+/** The part that all keys of a scope begin with. */
+export const scopePrefix = (scope: RecordScope): string => `${scope[0]}/`
+
+/**
+ * The key of a record in packets and rows. It has only printable ASCII, so that all stores agree on
+ * the order. A prefix of `key` gives a prefix of the result.
+ */
+export function recordKey(scope: RecordScope, collection: string, key: string): string {
+  const escaped = key
+    .toWellFormed()
+    .replace(/[^ -}]/gu, char => `~${char.codePointAt(0)!.toString(36).padStart(4, '0')}`)
+  return `${scopePrefix(scope)}${collection}/${escaped}`
+}
+
+/** The collection and the key that `recordKey` was given. */
+export function parseRecordKey(stored: string): { collection: string; key: string } {
+  const at = stored.indexOf('/', 2)
+  const key = stored
+    .slice(at + 1)
+    .replace(/~(.{4})/g, (_, digits) => String.fromCodePoint(Number.parseInt(digits, 36)))
+  return { collection: stored.slice(2, at), key }
+}
+
+/** Whether the set of a record also finds it without its owner: see RECORDS_FIND. */
+export const isLocalKey = (stored: string): boolean => stored.startsWith('local-', 2)
+
+/** The task that a finished erasure leaves for the entry points. Its owner is the user. */
+export const erasureTask = 'erasure'
+
+export const recordOwner = text(recordLimits.ownerBytes)
+const key = text(recordLimits.keyBytes)
+const limit = uintTo(recordLimits.page)
+
+/**
+ * `dueAtMs`: a time of the wall clock, or 0 for never. A due record is deleted; if it `isTask`, an
+ * entry point first runs the handler of its collection.
+ */
+const content = { value: blob(recordLimits.valueBytes), dueAtMs: uint(), isTask: bool() }
+export const recordContent = struct(content)
+export type RecordContent = ValueOf<typeof recordContent>
+
+/** `version` changes with each write. It has no order. */
+const stored = record({ owner: recordOwner, key, version: id48(), ...content })
+export type StoredRecord = ValueOf<typeof stored>
+
+/**
+ * `version`: the one that the record must have; 0 if it must not exist; none for any.
+ * `content`: none deletes the record.
+ */
+const change = record({ key, version: optional(id48()), content: optional(record(content)) })
+export type RecordChange = ValueOf<typeof change>
+
+/** The fields of a write. `id` is random, and becomes the version of the written records. */
+export const recordWrite = {
+  owner: recordOwner,
+  id: id48(),
+  changes: list(change, recordLimits.changes)
+}
+
+export const importedBatch = {
+  session,
+  latest: uint(),
+  messages: list(message, hardLimits.listItems),
+  id: recordWrite.id,
+  changes: recordWrite.changes
+}
+
+const records = list(stored, recordLimits.page)
+const fromServices = { clients: true, gateways: false, users: false, waits: true } as const
+
+/** The store of the services: see docs/internals/records.md. */
+export const recordKinds = {
+  /**
+   * With `limit` 0, the record with this key. Otherwise the records whose keys begin with `key` and
+   * follow `after`, ascending. `more`: further ones may follow.
+   */
+  ...request(
+    'RECORDS_READ',
+    138,
+    struct({ owner: recordOwner, key, after: key, limit }),
+    struct({ records, more: bool() }),
+    fromServices
+  ),
+  /**
+   * Like a list of RECORDS_READ, over all owners in a set, for keys with `isLocalKey`. `next`:
+   * `after` of the next request; empty at the end.
+   */
+  ...request(
+    'RECORDS_FIND',
+    236,
+    struct({ key, after: key, limit }),
+    struct({ records, next: key }),
+    {
+      ...fromServices,
+      clients: false
+    }
+  ),
+  /** Applies all changes, or none if a version differs. */
+  ...request(
+    'RECORDS_WRITE',
+    140,
+    struct(recordWrite),
+    struct({ isApplied: bool() }),
+    fromServices
+  ),
+  /**
+   * Examines the next records of a set, and returns those whose keys begin with `key`, of any
+   * owner. It has no index, so it is only for rare checks. `next`: as in RECORDS_DUE.
+   */
+  ...request(
+    'RECORDS_SCAN',
+    234,
+    struct({ key, after: text(hardLimits.rowKeyBytes) }),
+    struct({ records, next: text(hardLimits.rowKeyBytes) }),
+    { ...fromServices, clients: false }
+  ),
+  /**
+   * The due records of a set, the earliest first. `next`: `after` of the next request; empty at the
+   * end.
+   */
+  ...request(
+    'RECORDS_DUE',
+    142,
+    struct({ after: text(hardLimits.rowKeyBytes) }),
+    struct({ records, next: text(hardLimits.rowKeyBytes) }),
+    { ...fromServices, clients: false }
+  ),
+  /**
+   * Stores messages with their own times, and writes records of the session's routing key, in one
+   * step (ADR 200). Nothing happens unless the messages follow `latest` and the records have their
+   * versions. `refused`: stored as a placeholder, or for a reply, outside its thread.
+   */
+  ...request(
+    'IMPORT',
+    198,
+    struct(importedBatch),
+    struct({
+      isApplied: bool(),
+      latest: uint(),
+      refused: list(record({ msgid: uint(), code: text(64) }), hardLimits.listItems)
+    }),
+    { clients: false, gateways: false, users: false, waits: true }
+  )
+} as const

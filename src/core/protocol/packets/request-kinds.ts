@@ -1,0 +1,241 @@
+import {
+  added,
+  bool,
+  id48,
+  list,
+  oneOf,
+  optional,
+  record,
+  struct,
+  text,
+  u8,
+  uint,
+  uintTo
+} from '#base/fields.ts'
+import { appendOrder } from '../message-order.ts'
+import { shareMax } from '../share.ts'
+import { request } from './kind.ts'
+import {
+  body,
+  changeFields,
+  conversation,
+  cursor,
+  deviceId,
+  hardLimits,
+  highWaterMark,
+  isRolledBack,
+  messageHeader,
+  name,
+  page,
+  position,
+  readState,
+  rewrittenBody,
+  route,
+  routerPage,
+  session,
+  shown,
+  signInIds,
+  signInLimits,
+  stagedBase,
+  startMs,
+  uid,
+  userChanges,
+  visibility
+} from './layouts.ts'
+import { appendCodec } from './message-codecs.ts'
+
+const fromClients = { clients: true, gateways: false, users: false, waits: true } as const
+const fromGateways = { ...fromClients, gateways: true } as const
+const fromUsers = { ...fromGateways, users: true } as const
+
+/** A time and a session. */
+const place = text(hardLimits.sessionBytes + 20)
+const users = list(
+  record({
+    uid,
+    routes: list(route, 1_000),
+    bannedSinceMs: uint(),
+    notBeforeMs: uint(),
+    changes: uint(),
+    /** Both only if the request names one user. `routeSignIns`: of each route. */
+    endedSignIns: added(optional(list(uint(), signInLimits.ended)), undefined),
+    routeSignIns: added(optional(list(uint(), 1_000)), undefined)
+  }),
+  1_000
+)
+const connection = struct({ uid, route })
+/** `issuedAtMs`: of the connect token. */
+const registration = struct({ uid, route, issuedAtMs: uint(), highWaterMark })
+const cursors = list(cursor, hardLimits.listItems)
+const watched = list(uid, hardLimits.watchedUsers)
+const counted = added(optional(bool()), undefined)
+const append = struct(
+  {
+    session,
+    uid,
+    deviceId,
+    clientMsgId: uint(),
+    type: u8(),
+    header: messageHeader,
+    body,
+    order: appendOrder,
+    /** Set by a logic after QUOTA. */
+    counted
+  },
+  undefined,
+  appendCodec(hardLimits, messageHeader, counted)
+)
+/**
+ * `newerConnSeq`: above 0 nothing was registered, because the device has a connection with this
+ * higher connSeq. `position`: of the log entry.
+ */
+const registered = struct({ newerConnSeq: uint(), position, isRolledBack })
+/** Set by a logic if a hook has changed the message. */
+export const rewritten = added(optional(rewrittenBody), undefined)
+const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint(), rewritten })
+/** Routers of a lower feature level ignore `received`. */
+export const receivedHistoryLevel = 4
+/**
+ * `copy`: read the copy in the set of `uid`; otherwise the session's home. `received`: read only
+ * the periods of membership, as SYNC does.
+ */
+const historyRange = struct({
+  uid,
+  session,
+  from: uint(),
+  limit: uint(),
+  copy: bool(),
+  received: added(optional(bool()), undefined),
+  staged: stagedBase
+})
+/** See PING. `skip`: the number of sessions that earlier parts have examined. */
+const syncRequest = struct({
+  uid,
+  share: uintTo(shareMax),
+  cursors,
+  fromNewest: bool(),
+  position: optional(position),
+  skip: uint(),
+  startMs,
+  shown
+})
+/**
+ * Only the first part has the changes since the position. `next`: `skip` of the next part; 0 = all
+ * sessions were examined, or the pages are full. `costBytes`: the work of this part, for gateways
+ * before version 2.1.0. Later ones use `workOf`.
+ */
+const syncAnswer = struct({
+  pages: list(page, hardLimits.listItems),
+  more: bool(),
+  ...changeFields,
+  next: uint(),
+  costBytes: uint(),
+  startMs
+})
+
+/** Requests to the router group that owns a slot. */
+export const requestKinds = {
+  // Client → gateway → logic → router
+  /** Moves the read cursor of a user forward. The answer has the cursor that is stored now. */
+  ...request('READ', 46, struct({ uid, session, msgid: uint() }), readState, fromUsers),
+  /**
+   * The sessions of a user, the one with the newest message first. `after`, `next`: where the page
+   * begins and where the next one does, empty at the beginning and the end. `total`: the number of
+   * all sessions of the user.
+   */
+  ...request(
+    'CONVERSATIONS',
+    48,
+    struct({ uid, limit: uint(), after: place }),
+    struct({ conversations: list(conversation, hardLimits.listItems), next: place, total: uint() }),
+    fromUsers
+  ),
+  /**
+   * Changes whether contacts see the user online. Without effect if `changes` is not the current
+   * number. The answer has the state that is stored now.
+   */
+  ...request(
+    'VISIBILITY',
+    52,
+    struct({ uid, visible: bool(), changes: uint() }),
+    visibility,
+    fromUsers
+  ),
+
+  // Gateway → logic → router. Logic clients send the same to routers.
+  ...request('APPEND', 64, append, appended, fromGateways),
+  ...request('REGISTER', 66, registration, registered, fromGateways),
+  ...request('UNREGISTER', 68, connection, struct({ removed: bool() }), fromGateways),
+  /**
+   * `bannedSinceMs`: wall clock; 0 for a user who may connect. `changes`: how often operators have
+   * changed the access of the user.
+   */
+  ...request('LOOKUP', 70, struct({ uids: list(uid, 1_000) }), struct({ users }), fromClients),
+  ...request(
+    'LATEST',
+    72,
+    struct({ sessions: list(session, 1_000) }),
+    struct({ cursors }),
+    fromClients
+  ),
+  ...request('HISTORY_READ', 74, historyRange, routerPage, fromGateways),
+  ...request('SYNC', 76, syncRequest, syncAnswer, fromGateways),
+  ...request(
+    'SEQUENCE',
+    78,
+    struct({ name, count: uint() }),
+    struct({ first: uint(), count: uint() }),
+    fromClients
+  ),
+  /**
+   * `contacts`: those of `uids` who have ever written to the user. `excluded`: those who have
+   * blocked the user, and do not become contacts by a message.
+   */
+  ...request(
+    'CONTACTS',
+    84,
+    struct({ uid, uids: watched }),
+    struct({
+      contacts: watched,
+      visible: bool(),
+      changes: uint(),
+      excluded: added(optional(watched), undefined)
+    }),
+    fromGateways
+  ),
+  /** Which of `uid` and `others`, all of one set, are online and visible to their contacts. */
+  ...request(
+    'ONLINE',
+    86,
+    struct({ uid, others: list(uid, hardLimits.onlineUsers - 1) }),
+    struct({ online: list(uid, hardLimits.onlineUsers) }),
+    fromGateways
+  ),
+  /**
+   * Changes the access of a user. `changed`: false if the access was already so. `connections`: the
+   * number of ended connections.
+   */
+  ...request(
+    'USER_CHANGE',
+    82,
+    struct({ uid, change: oneOf(userChanges), after: uint() }),
+    struct({ changed: bool(), connections: uint() }),
+    fromClients
+  ),
+  /** Revokes the tokens of some sign-ins of a user, and ends their connections. */
+  ...request(
+    'END_SIGN_INS',
+    146,
+    struct({ uid, ids: signInIds }),
+    struct({ connections: uint() }),
+    fromClients
+  ),
+  /** A gateway's lease; kept in the leader's memory, not logged. */
+  ...request(
+    'RENEW',
+    80,
+    struct({ transferId: name, transferBootId: id48(), connections: uint() }),
+    struct({ leaseMs: uint() }),
+    { clients: false, gateways: false, users: false, waits: false }
+  )
+} as const

@@ -1,0 +1,98 @@
+import { ByteReader } from '#base/bytes.ts'
+import { oneOf, optional, record, struct, uint, uintTo, type ValueOf } from '#base/fields.ts'
+import { kind, request } from './kind.ts'
+import { type Message, session, uid } from './layouts.ts'
+import { messageKinds } from './message-header.ts'
+
+/** Limits of a retention policy: see docs/reference/limits.md. */
+export const retentionLimits = { minAgeMs: 1_000, maxAgeMs: 3_153_600_000_000 } as const
+
+/** Messages expire at this age, or when this many newer content messages exist. 0 = no limit. */
+export const retentionPolicy = record(
+  { maxAgeMs: uintTo(retentionLimits.maxAgeMs), maxCount: uint() },
+  'retentionPolicy'
+)
+export type RetentionPolicy = ValueOf<typeof retentionPolicy>
+
+/**
+ * What has happened to expired messages.
+ * - `deleted`: by the policy of the cluster or the tenant, without an archive.
+ * - `archived`: by the same policy. The history still has them.
+ * - `disappeared`: by the policy of the conversation. The archive deletes them too.
+ */
+export const expiryOutcome = oneOf(['deleted', 'archived', 'disappeared'])
+
+/** The body of a message of the kind `expiry`: the routers keep no message before `first`. */
+export const expiry = record({ first: uint(), outcome: expiryOutcome }, 'expiry')
+export type Expiry = ValueOf<typeof expiry>
+
+/** Undefined for a message of another kind. */
+export function expiryIn({ header, body }: Message): Expiry | undefined {
+  return header?.kind === messageKinds.expiry ? expiry.read(new ByteReader(body)) : undefined
+}
+
+/**
+ * The body of a message of the kind `disappearance`: the content messages from `first` to `last`
+ * have disappeared, with their edits. All notices of one timer have the same `first`, so the newest
+ * one includes the others (ADR 135).
+ * - `stepFirst`: earlier notices cover the messages before this one.
+ * - `emptyFrom`: from this msgid to `last` there is no event or break, so readers may skip them.
+ */
+export const disappearance = record(
+  { first: uint(), last: uint(), stepFirst: uint(), emptyFrom: uint() },
+  'disappearance'
+)
+export type Disappearance = ValueOf<typeof disappearance>
+
+/** Undefined for a message of another kind. */
+export function disappearanceIn({ header, body }: Message): Disappearance | undefined {
+  const isNotice = header?.kind === messageKinds.disappearance
+  return isNotice ? disappearance.read(new ByteReader(body)) : undefined
+}
+
+/** Whether a stored message is the stub of one that has disappeared. No amendment has erased it. */
+export const hasDisappeared = ({ header }: Message): boolean => header?.status?.asOf === 0
+
+const sessionExtent = struct({ first: uint(), sharedTo: uint() })
+export type SessionExtent = ValueOf<typeof sessionExtent>
+
+const fromNodes = { clients: false, gateways: false, users: false, waits: true } as const
+const fromAll = { clients: true, gateways: true, users: true, waits: true } as const
+
+/** Requests about retention: see docs/operate/retention.md. */
+export const retentionKinds = {
+  /**
+   * Reads the policy of a conversation, and replaces it by `policy` if `version` is the current
+   * one. `inherited`: the policy of the cluster or the tenant. `uid` is empty for a back end.
+   */
+  ...request(
+    'RETENTION',
+    230,
+    struct({ uid, session, version: uint(), policy: optional(retentionPolicy) }),
+    struct({ version: uint(), policy: retentionPolicy, inherited: retentionPolicy }),
+    fromAll
+  ),
+  /** A leader asks another replica of its set for the time, before it deletes by age. */
+  CLOCK: kind(154, struct({})),
+  CLOCK_OK: kind(155, struct({ wallMs: uint() })),
+  /**
+   * The home of a session has all its messages from `first` to `sharedTo`, which is the last one
+   * before a break. Those before `first` have expired.
+   */
+  ...request('EXTENT', 212, struct({ session }), sessionExtent, fromNodes),
+  /** The size of the stored messages of a user, and its limit; 0 = none. */
+  ...request(
+    'STORAGE',
+    232,
+    struct({ uid }),
+    struct({ usedBytes: uint(), quotaBytes: uint() }),
+    fromAll
+  )
+} as const
+
+/** The policy that a message of the kind `retention` announces. */
+export function policyIn({ header, body }: Message): RetentionPolicy | undefined {
+  return header?.kind === messageKinds.retention
+    ? retentionPolicy.read(new ByteReader(body))
+    : undefined
+}

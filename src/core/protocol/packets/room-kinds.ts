@@ -1,0 +1,116 @@
+import {
+  blob,
+  bool,
+  id48,
+  list,
+  optional,
+  record,
+  struct,
+  text,
+  u8,
+  u16,
+  uint,
+  uintTo,
+  type ValueOf
+} from '#base/fields.ts'
+import { kind, request } from './kind.ts'
+import { body, hardLimits, uid } from './layouts.ts'
+
+/** Limits of rooms that several roles apply. */
+export const roomLimits = {
+  bodyBytes: 4 * 1024,
+  /** Messages that a room can keep. */
+  keptMessages: 100,
+  /** A joining client receives the newest kept messages up to this size. */
+  keptBytes: 128 * 1024,
+  bannedUsers: 1_000
+} as const
+
+export const roomName = text(hardLimits.uidBytes)
+
+/** `id` rises with each message of the room, in steps of any size. */
+export const roomMessage = record(
+  { id: uint(), from: uid, type: u8(), atMs: uint(), body: blob(roomLimits.bodyBytes) },
+  'roomMessage'
+)
+export type RoomMessage = ValueOf<typeof roomMessage>
+
+const users = list(uid, roomLimits.bannedUsers)
+const keep = uintTo(roomLimits.keptMessages)
+
+/** `id` identifies the last change; 0 stands for the default settings. */
+export const roomSettings = record(
+  { id: uint(), keep, readOnly: bool(), banned: users },
+  'roomSettings'
+)
+export type RoomSettings = ValueOf<typeof roomSettings>
+
+/** `nonce` is random, and the same in each attempt of a request. */
+const identity = { room: roomName, nonce: id48() }
+/** Larger bodies are refused with BODY_TOO_LARGE, not as malformed packets. */
+const content = { ...identity, type: u8(), body }
+export const roomPublication = { ...content, uid }
+/** Absent values stay as they are. */
+export const roomChange = {
+  ...identity,
+  keep: optional(keep),
+  readOnly: optional(bool()),
+  ban: users,
+  unban: users
+}
+
+const room = struct({ room: roomName })
+const messages = list(roomMessage, hardLimits.listItems)
+const accepted = struct({ id: uint(), atMs: uint() })
+const update = struct({ room: roomName, listeners: uint(), readOnly: bool(), messages })
+const fromBackends = { clients: true, gateways: false, users: false, waits: true } as const
+
+/** The packets of rooms; see docs/reference/rules.md. */
+export const roomKinds = {
+  // Client and gateway
+  /** The answer has the kept messages with an id above `after`. */
+  ROOM_JOIN: kind(180, struct({ room: roomName, after: uint() })),
+  ROOM_JOIN_OK: kind(181, update),
+  /** Not answered. */
+  ROOM_LEAVE: kind(182, room),
+  /** The connection is no longer in the room. `code`: the number of an error. */
+  ROOM_LEFT: kind(183, struct({ room: roomName, code: u16() })),
+  ROOM_SEND: kind(184, struct(content)),
+  ROOM_SEND_OK: kind(185, accepted),
+  /** Not acknowledged, and dropped for a connection that reads slowly. */
+  ROOM_PUSH: kind(186, update),
+
+  // Gateway and the leader of the room's home set
+  /** `banned`: empty unless the settings have just changed. */
+  ROOM_BROADCAST: kind(
+    187,
+    struct({ room: roomName, listeners: uint(), settingsId: uint(), banned: users, messages })
+  ),
+  /**
+   * Subscribes a gateway to a room, or ends the subscription if it has no `listeners`. The answer
+   * has the listeners of all gateways and the kept messages above `after`. If `settingsId` is not
+   * current, it has the settings and all kept messages. `leaseId` changes when the leader has lost
+   * the subscriptions of the gateway.
+   */
+  ...request(
+    'ROOM_LEASE',
+    188,
+    struct({ room: roomName, listeners: uint(), settingsId: uint(), after: uint() }),
+    struct({ leaseId: id48(), listeners: uint(), settings: optional(roomSettings), messages }),
+    { ...fromBackends, clients: false }
+  ),
+
+  // Gateway → logic → router, and logic client → router
+  ...request('ROOM_PUBLISH', 190, struct(roomPublication), accepted, {
+    ...fromBackends,
+    gateways: true
+  }),
+  ...request('ROOM_CHANGE', 192, struct(roomChange), roomSettings, fromBackends),
+  ...request(
+    'ROOM_READ',
+    194,
+    room,
+    struct({ listeners: uint(), gateways: uint(), settings: roomSettings, messages }),
+    fromBackends
+  )
+} as const

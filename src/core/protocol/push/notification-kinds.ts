@@ -1,0 +1,78 @@
+import {
+  added,
+  blob,
+  bool,
+  list,
+  oneOf,
+  optional,
+  record,
+  struct,
+  text,
+  u8,
+  uint,
+  type ValueOf
+} from '#base/fields.ts'
+import { kind, request } from '../packets/kind.ts'
+import { deviceId, session, uid } from '../packets/layouts.ts'
+
+/** Limits of push notifications: see docs/reference/limits.md. */
+export const notificationLimits = {
+  /** A request to a push service, including its encryption. */
+  payloadBytes: 4_096,
+  /** Notifications in one WEB_PUSH, and sessions in one UNACKNOWLEDGED. */
+  items: 1_000
+} as const
+
+/** A device, and the message of which it is notified. */
+export const notificationFields = { uid, deviceId, session, msgid: uint() }
+const notificationRef = struct(notificationFields)
+export type NotificationRef = ValueOf<typeof notificationRef>
+
+/**
+ * What a device is to show for a conversation.
+ * - `subscription`: the JSON of its `Subscription`.
+ * - `title`: of a group.
+ * - `unread`: of the conversation and its followed threads, as far as its level includes them.
+ * - `isWithdrawn`: the message was recalled, or has disappeared.
+ * - `content`: the beginning of a text, or a whole body of another type. None if it is not shown.
+ */
+export const notification = record(
+  {
+    ...notificationFields,
+    subscription: text(4_096),
+    from: uid,
+    atMs: uint(),
+    title: text(256),
+    unread: uint(),
+    isMention: bool(),
+    isWithdrawn: bool(),
+    content: optional(record({ type: u8(), body: blob(notificationLimits.payloadBytes) })),
+    /** The root, if only its thread shows the message. */
+    thread: added(optional(uint()), undefined),
+    /** Of an invitation to a call. */
+    call: added(optional(oneOf(['ringing', 'over'] as const, 'over')), undefined)
+  },
+  'notification'
+)
+export type Notification = ValueOf<typeof notification>
+
+/** See docs/reference/rules.md. */
+export const notificationKinds = {
+  /** From a leader to a sender of push notifications, which answers when it has queued them. */
+  WEB_PUSH: kind(202, struct({ items: list(notification, notificationLimits.items) })),
+  /** `backlog`: the notifications that wait for push services that work. */
+  WEB_PUSH_OK: kind(203, struct({ backlog: added(uint(), 0) })),
+  /** The present form of a notification that has waited; none if it is no longer wanted. */
+  ...request(
+    'NOTIFICATION_READ',
+    204,
+    notificationRef,
+    struct({ notification: optional(notification) }),
+    { clients: false, gateways: false, users: false, waits: true }
+  ),
+  /** From a gateway: these devices have not acknowledged the messages from `msgid` on. */
+  UNACKNOWLEDGED: kind(
+    206,
+    struct({ items: list(record(notificationFields), notificationLimits.items) })
+  )
+} as const

@@ -1,0 +1,105 @@
+import { platformBytes } from '#base/platform-bytes.ts'
+import { type RecordScope, recordKey, recordLimits } from '../packets/record-kinds.ts'
+
+/** How the records of a collection are stored. */
+export interface CollectionFormat<T> {
+  /**
+   * Unique in the cluster: lower-case letters and hyphens. It is part of the stored keys. If it
+   * begins with `local-`, the collection has `find`.
+   */
+  readonly name: string
+  readonly scope: RecordScope
+  /** Checks stored values. It should accept unknown fields, which a later version may add. */
+  readonly schema: { parse(value: unknown): T }
+  /**
+   * The due records are tasks for a handler (`Records.onDue`), and can be read until it succeeds.
+   * Otherwise `dueAtMs` is an expiry: a due record is no longer returned.
+   */
+  readonly hasTasks?: boolean
+}
+
+/** The records of the exported user in one collection, ascending by key. */
+export type ExportedRecords<T> = readonly { readonly key: string; readonly value: T }[]
+
+/** All rules of a collection: see docs/internals/records.md. */
+export interface Declaration<T> extends CollectionFormat<T> {
+  /**
+   * What the erasure of a user does.
+   * - `owner`: the owner is a user, and the records are deleted with that user.
+   * - `service`: the service removes those that refer to the user, or they expire.
+   * - `kept`: nothing.
+   */
+  readonly erasure: 'owner' | 'service' | 'kept'
+  /**
+   * The most records that one owner may have (ADR 254). If the owner is a user, the default is
+   * `recordLimits.ofUser`. Other owners are shared by users, and have no quota by default.
+   */
+  readonly quota?: number
+  /** Who may use it besides the nodes, by the role in the certificate. By default, no one. */
+  readonly access?: {
+    readonly read: readonly string[]
+    readonly write?: readonly string[]
+    /** If set, these readers get only these fields. */
+    readonly fields?: readonly string[]
+  }
+  /**
+   * The field of `user` in the export of a user's data. It needs read access for `exporters`. Or
+   * the reason why there is none:
+   * - `secret`: it would allow to act as the user, or to reach the user's devices.
+   * - `derived`: the export has the same information elsewhere.
+   * - `operational`: it is the state of a service.
+   */
+  readonly export:
+    | 'secret'
+    | 'derived'
+    | 'operational'
+    | { readonly field: string; json(records: ExportedRecords<T>, tools: ExportTools): unknown }
+}
+
+export interface ExportTools {
+  /** ISO 8601, or null for 0. */
+  timeOf(atMs: number): string | null
+  /** The user's records in another collection that `exporters` may read. */
+  recordsOf<T>(collection: Declaration<T>): ExportedRecords<T>
+}
+
+export type ValueOfCollection<C> = C extends CollectionFormat<infer T> ? T : never
+
+/** The `quota` of a collection whose number of records another limit bounds. */
+export const noQuota = 0
+
+/** The roles that may export the data of a user. */
+export const exporters = ['backend', 'admin']
+
+/** Declares a collection. The name, and whether `erasure` is `owner`, must never change. */
+export function collection<T>(rules: Omit<Declaration<T>, 'scope'>): Declaration<T> {
+  if (rules.erasure !== 'owner') return { ...rules, scope: 'shared' }
+  return { quota: recordLimits.ofUser, ...rules, scope: 'user' }
+}
+
+/** The stored key of a record. Without `key`, also the prefix of all keys of the collection. */
+export const keyIn = ({ scope, name }: CollectionFormat<unknown>, key = ''): string =>
+  recordKey(scope, name, key)
+
+export const encodeValue = (value: unknown): Buffer => platformBytes.encode(JSON.stringify(value))
+
+/** Undefined if the value does not match the schema. */
+export function decodeValue<T>({ schema }: CollectionFormat<T>, value: Buffer): T | undefined {
+  try {
+    return schema.parse(JSON.parse(value.toString()))
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * The fields of a value, without the check of the schema. Commands use this: schemas differ between
+ * versions, but all replicas must apply a command alike. Undefined if the value is not JSON.
+ */
+export function recordFields<T>(_: CollectionFormat<T>, value: Buffer): Partial<T> | undefined {
+  try {
+    return { ...JSON.parse(value.toString()) }
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,81 @@
+import type { Clock, Log, Metrics, Random } from '#base/ports.ts'
+import type { EndpointId } from './endpoint.ts'
+import type { Packet } from './packets/packet.ts'
+import type { TableView } from './table/table-view.ts'
+
+/**
+ * The services that the driver (the host, or the simulator) provides to each role. All calls are
+ * synchronous and never call back into the role before they return.
+ */
+export interface RoleEnv extends Clock {
+  readonly self: EndpointId
+  /** The time at which the driver has begun the present event, or a few events together. */
+  nowMs(): number
+  /** The same clock, read anew. For work that ends after a time slice. */
+  runningMs(): number
+  /** Random at each start of the process; all roles of one process share it. */
+  readonly bootId: number
+  readonly random: Random
+  readonly log: Log
+  readonly metrics: Metrics
+  /**
+   * Sends without waiting. False when the packet was certainly dropped (no known address, or the
+   * link's bounded queue is full). True guarantees nothing: a caller that needs an answer waits for
+   * it with a deadline. The link fills in epoch and clusterTag.
+   */
+  send(to: EndpointId, packet: Packet): boolean
+  /** The process's newest routing table; `epoch` 0 while none is known. */
+  table(): TableView
+  /** Flushes the role again after `delayMs`, which may be less than a tick, even without input. */
+  flushIn(delayMs: number): void
+  /**
+   * How scarce processor time is on this machine: the share, 0 to 1, of its runnable time in which
+   * this process waited for a processor.
+   */
+  processorWait(): number
+  /**
+   * How many bytes a transfer may have in flight to `to`, so that other packets on that link do not
+   * wait long: see `LinkWindow`. Infinity without a link, and within this process.
+   */
+  windowBytes(to: EndpointId): number
+  /** The longer `RecurringLag` of this process and that of `peer`. */
+  lagMs(peer: EndpointId): number
+}
+
+/**
+ * A role: a synchronous state machine. The driver calls one method at a time and, after one or more
+ * of them, `flush()` once at the end of the turn, where a role does its batched work. An exception
+ * is a broken invariant and stops the process, so roles answer invalid input with ERROR packets
+ * instead.
+ */
+export interface Role {
+  /** Called once, before all other methods. */
+  start(): void
+  /**
+   * Each tick of the host (20 ms by default), late after stalls, never twice at the same time. A
+   * process without work skips ticks: see `TickPlan`.
+   */
+  tick(): void
+  /** The part of `tick` that elections depend on. An idle process mostly calls only this one. */
+  tickRaft?(): void
+  /**
+   * The number of ticks until the next one that the role needs, if there is no input until then. A
+   * role without this method tolerates skipped ticks.
+   */
+  ticksToNext?(): number
+  onPacket(from: EndpointId, packet: Packet): void
+  /**
+   * The process of `peer` became reachable or unreachable. `refused`: the connection closed and an
+   * immediate reconnect was refused, so the process has certainly stopped (evidence for a fast
+   * failover).
+   */
+  onPeer(peer: EndpointId, up: boolean, refused: boolean): void
+  /** A newer table was adopted; already visible in `env.table()`. */
+  onTable(): void
+  flush(): void
+  /**
+   * Begins to stop: hand over leadership, accept no more work. Returns true once nothing is left to
+   * do (called in each tick).
+   */
+  stopping(): boolean
+}

@@ -1,0 +1,47 @@
+import { RingsetError } from '#base/errors.ts'
+import { checkContent } from './content/message-check.ts'
+import { type RoomMessage, roomLimits } from './packets/room-kinds.ts'
+import { isUid } from './session.ts'
+
+/** A smaller message is charged to rate limits as if its body had this size. */
+export const leastCostBytes = 512
+/** Estimated size of a message without its body. */
+const overheadBytes = 64
+
+/** Throws BAD_ROOM unless the name is a valid uid. Its slot is the home of the room. */
+export function checkRoom(room: string): void {
+  if (!isUid(room)) throw new RingsetError('BAD_ROOM', undefined, { room: room.slice(0, 80) })
+}
+
+/** Throws BAD_ROOM, BODY_TOO_LARGE, BAD_PACKET. */
+export function checkRoomMessage(message: { room: string; type: number; body: Buffer }): void {
+  const { room, type, body } = message
+  checkRoom(room)
+  if (body.length > roomLimits.bodyBytes) {
+    const text = `the body has ${body.length} bytes; the limit in rooms is ${roomLimits.bodyBytes}`
+    throw new RingsetError('BODY_TOO_LARGE', text, { bytes: body.length })
+  }
+  checkContent(type, body)
+}
+
+export function sizeBytesOf(messages: readonly RoomMessage[]): number {
+  let sizeBytes = 0
+  for (const { body } of messages) sizeBytes += body.length + overheadBytes
+  return sizeBytes
+}
+
+/** The newest messages that are within both limits. */
+export function newestWithin(
+  messages: readonly RoomMessage[],
+  countMax: number,
+  limitBytes: number
+): RoomMessage[] {
+  let first = messages.length
+  let sizeBytes = 0
+  while (first > 0 && messages.length - first < countMax) {
+    sizeBytes += messages[first - 1]!.body.length + overheadBytes
+    if (sizeBytes > limitBytes) break
+    first--
+  }
+  return messages.slice(first)
+}

@@ -1,0 +1,25 @@
+import { RingsetError } from '#base/errors.ts'
+
+/** A place in the results of a search. */
+export interface SearchPosition {
+  readonly atMs: number
+  readonly session: string
+  readonly msgid: number
+}
+
+/** The order of results: the newest first. */
+export function compare(a: SearchPosition, b: SearchPosition): number {
+  if (a.atMs !== b.atMs) return b.atMs - a.atMs
+  return a.session === b.session ? b.msgid - a.msgid : a.session < b.session ? -1 : 1
+}
+
+export const placeText = ({ atMs, msgid, session }: SearchPosition): string =>
+  `${atMs}/${msgid}/${session}`
+
+/** Undefined for the empty text, which is the beginning. Throws BAD_SEARCH. */
+export function parsePlace(text: string): SearchPosition | undefined {
+  if (text === '') return undefined
+  const found = /^(\d{1,14})\/(\d{1,16})\/([^\0]+)$/s.exec(text)
+  if (found === null) throw new RingsetError('BAD_SEARCH', 'the position is not from a search')
+  return { atMs: Number(found[1]), msgid: Number(found[2]), session: found[3]! }
+}

@@ -1,0 +1,207 @@
+import { RingsetError } from '#base/errors.ts'
+import { platformBytes } from '#base/platform-bytes.ts'
+import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
+import { messageTypes } from '../content/message-check.ts'
+import { fileLimits } from '../files.ts'
+import type { Message } from '../packets/layouts.ts'
+import { searchLimits } from '../packets/user-data-kinds.ts'
+import { normalized } from './normal-form.ts'
+import { stringAtKey, stringsInList } from './pack-tokens.ts'
+
+/*
+ * What a search matches (ADR 201). Archives store the results of `messageKeys`, and the directory
+ * those of `nameWords`, so a change of these rules needs a migration that computes them again.
+ */
+
+/** Scripts that do not separate all words by spaces. */
+const unspacedScripts = ['Han', 'Hiragana', 'Katakana', 'Hangul', 'Thai', 'Lao', 'Khmer', 'Myanmar']
+const unspaced = `[${unspacedScripts.map(script => `\\p{sc=${script}}`).join('')}ー]`
+const letter = '[\\p{L}\\p{N}\\p{M}]'
+const termPattern = new RegExp(`(?:(?=${letter})${unspaced})+|(?:(?!${unspaced})${letter})+`, 'gu')
+const runPattern = new RegExp(`^${unspaced}`, 'u')
+const nonAscii = /[^\0-\x7f]/
+/**
+ * Accents, optional vowel marks, variation selectors, and the stroke that stretches Arabic words.
+ */
+const ignoredMarks = /(?=[\0-\u074f\u1aad-\u1aff\u1dbf-\u1e00\ufdff-\ufe30])\p{Mn}|\u0640/gu
+/** Letters that Unicode does not decompose, each with the letters that people type for it. */
+const plainLetters = new Map(
+  'ßss ςσ ıi ȷj łl øo đd ðd ħh ŧt ǥg ɨi ʉu ŋn þth æae œoe ɓb ɗd ɖd ƒf ƙk ƴy əe ɛe ɔo ґг'
+    .split(' ')
+    .map(entry => [entry[0]!, entry.slice(1)])
+)
+const specialLetters = new RegExp(`[${[...plainLetters.keys()].join('')}]`, 'g')
+/**
+ * The beginnings of a word that are indexed. A shorter word of a search matches only as a whole.
+ */
+const prefixLengths = [3, 4, 6, 8, 12, 16]
+/** A letter decomposes into at most four characters, but some signs expand to whole phrases. */
+const decomposedLength = 4 * searchLimits.textLength
+
+/** The text without case, accents and differences of width. */
+function folded(text: string): string {
+  if (!nonAscii.test(text)) return text.toLowerCase()
+  const plain = normalized(text, 'NFKD')
+    .slice(0, decomposedLength)
+    .toLowerCase()
+    .replace(ignoredMarks, '')
+  const composed = plain.replace(specialLetters, one => plainLetters.get(one)!).normalize('NFC')
+  return composed.slice(0, searchLimits.textLength)
+}
+
+/** Words, and runs of the characters of an unspaced script. */
+const termsOf = (foldedText: string): string[] => foldedText.match(termPattern) ?? []
+
+/** The words of a name in the directory. Each character of a run is one. */
+export function nameWords(name: string): string[] {
+  return termsOf(folded(name)).flatMap(term => (runPattern.test(term) ? [...term] : term))
+}
+
+type Body = Pick<Message, 'type' | 'body'>
+type Searched = Body & Pick<Message, 'from'>
+
+const decoded = (bytes: Uint8Array, bytesMax: number): string =>
+  platformBytes.decode(platformBytes.view(bytes.subarray(0, bytesMax)))
+
+function fileNames({ type, body }: Body): string[] {
+  if (type !== messageTypes.structured) return []
+  const names = stringsInList(body, 'files', 'name', fileLimits.filesPerMessage)
+  return names.map(name => decoded(name, fileLimits.nameBytes))
+}
+
+/** The part of a body that is searched: the names of its files, and its text. Empty for bytes. */
+export function searchedText({ type, body }: Body): string {
+  const isText = type === messageTypes.text || type === messageTypes.url
+  const bytes = isText ? body : type === messageTypes.structured && stringAtKey(body, 'text')
+  // `SalesReport2026.pdf` is also found by `report` and by `2026`.
+  const names = fileNames({ type, body }).map(
+    name => `${name} ${name.replace(innerWordStart, ' ')} `
+  )
+  const text = bytes ? decoded(bytes, 3 * searchLimits.textLength) : ''
+  return (names.join('') + text).slice(0, searchLimits.textLength)
+}
+
+const innerWordStart = /(?<=\p{Ll})(?=\p{Lu})|(?<=\p{L})(?=\d)|(?<=\d)(?=\p{L})/gu
+
+const prefixesOf = (word: string): string[] =>
+  prefixLengths.filter(length => length <= word.length).map(length => word.slice(0, length))
+
+/** All pairs of neighbours in a run. */
+function pairsOf(run: string): string[] {
+  const characters = [...run]
+  return characters.slice(1).map((next, i) => characters[i] + next)
+}
+
+const keyOf = (token: string, before = emptyHash): number =>
+  hashValue(extendHash(before, token)) | 0
+const keysOf = (tokens: readonly string[]): number[] => [
+  ...new Set(tokens.map(token => keyOf(token)))
+]
+
+/** No word has a space. */
+const filterTokens = (from: string, hasFiles: boolean): string[] => [
+  ...(from === '' ? [] : [`from ${from}`]),
+  ...(hasFiles ? ['has files'] : [])
+]
+
+/** The keys under which an archive finds a message. None if it has nothing to search. */
+export function messageKeys(message: Searched): number[] {
+  const text = searchedText(message)
+  if (text === '') return []
+  return [...indexKeys(text), ...keysOf(filterTokens(message.from, fileNames(message).length > 0))]
+}
+
+/** Signed 32-bit hashes of words and their beginnings, and of the characters and pairs of runs. */
+export function indexKeys(text: string): number[] {
+  const keys: number[] = []
+  for (const term of new Set(termsOf(folded(text)))) {
+    if (!runPattern.test(term)) {
+      keys.push(keyOf(term), ...prefixesOf(term).map(prefix => keyOf(prefix)))
+      continue
+    }
+    let previous: number | undefined
+    for (const token of term) {
+      const state = extendHash(emptyHash, token)
+      keys.push(keyOf('', state))
+      if (previous !== undefined) keys.push(keyOf(token, previous))
+      previous = state
+    }
+  }
+  return [...new Set(keys)]
+}
+
+interface Filters {
+  readonly from?: string | undefined
+  readonly hasFiles?: boolean | undefined
+}
+
+/**
+ * The work for one character or byte in each step of a comparison. A unit takes at most about 5 ns,
+ * also for the slowest texts.
+ */
+const workOf = { scan: 1, unpack: 12, foldUnicode: 16, splitAscii: 8, splitUnicode: 40 } as const
+
+/** A search. A text matches if each word begins one of its words, and it has each run anywhere. */
+export class SearchQuery {
+  readonly #terms: readonly string[]
+  readonly #words: readonly string[]
+  readonly #from: string
+  readonly #hasFiles: boolean
+  #work = 0
+
+  /** Throws BAD_SEARCH. */
+  constructor(words: string, { from = '', hasFiles = false }: Filters = {}) {
+    this.#from = from
+    this.#hasFiles = hasFiles
+    this.#terms = [...new Set(termsOf(folded(words)))]
+    const hasOnlyFilters = words === '' && (from !== '' || hasFiles)
+    if (this.#terms.length === 0 && !hasOnlyFilters) throw new RingsetError('BAD_SEARCH')
+    this.#words = this.#terms.filter(term => !runPattern.test(term))
+  }
+
+  /** The `messageKeys` of each matching message include these. Others may have them too. */
+  keys(): number[] {
+    const tokens = this.#terms.flatMap(term => {
+      const pairs = runPattern.test(term) ? pairsOf(term) : []
+      return pairs.length > 0 ? pairs : (prefixesOf(term).at(-1) ?? term)
+    })
+    return keysOf([...tokens, ...filterTokens(this.#from, this.#hasFiles)])
+  }
+
+  /** Whether a message passes the filters, and `matches`. */
+  finds(message: Searched): boolean {
+    if (this.#from !== '' && message.from !== this.#from) return false
+    if (message.type === messageTypes.structured) this.#work += message.body.length * workOf.unpack
+    if (this.#hasFiles && fileNames(message).length === 0) return false
+    const text = searchedText(message)
+    return text !== '' && this.matches(text)
+  }
+
+  /** The work of the comparisons since the last call: see `workOf`. */
+  takeWork(): number {
+    const work = this.#work
+    this.#work = 0
+    return work
+  }
+
+  matches(text: string): boolean {
+    this.#work += text.length * workOf.scan
+    if (this.#terms.length === 0) return true
+    const isAscii = !nonAscii.test(text)
+    const plain = folded(text)
+    const length = Math.max(text.length, plain.length)
+    if (!isAscii) this.#work += length * workOf.foldUnicode
+    if (!this.#terms.every(term => this.#includes(plain, term))) return false
+    if (this.#words.length === 0) return true
+    this.#work += length * (isAscii ? workOf.splitAscii : workOf.splitUnicode)
+    const spaced = ` ${termsOf(plain).join(' ')} `
+    return this.#words.every(word =>
+      this.#includes(spaced, word.length < prefixLengths[0]! ? ` ${word} ` : ` ${word}`)
+    )
+  }
+
+  #includes(text: string, part: string): boolean {
+    this.#work += text.length * workOf.scan
+    return text.includes(part)
+  }
+}

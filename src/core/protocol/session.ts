@@ -1,0 +1,153 @@
+import { crc32OfString } from '#base/crc32.ts'
+import { RingsetError } from '#base/errors.ts'
+import { platformBytes } from '#base/platform-bytes.ts'
+import { hardLimits } from './packets/layouts.ts'
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: refusing control characters is the point.
+const controlCharacters = /[\u0000-\u001f\u007f-\u009f]/
+
+/**
+ * Throws BAD_UID unless `uid` is 1 to 64 bytes of UTF-8 without control characters. Half of a
+ * surrogate pair has no UTF-8 form: it would be replaced, and two uids would become equal.
+ */
+export function checkUid(uid: string): void {
+  if (!isUid(uid)) throw new RingsetError('BAD_UID', undefined, { uid: String(uid).slice(0, 80) })
+}
+
+export function isUid(uid: string): boolean {
+  return (
+    // Applications in plain JavaScript may pass any type.
+    typeof uid === 'string' &&
+    uid !== '' &&
+    uid.length <= hardLimits.uidBytes &&
+    !controlCharacters.test(uid) &&
+    uid.isWellFormed() &&
+    platformBytes.encodedLength(uid) <= hardLimits.uidBytes
+  )
+}
+
+/**
+ * The content of a session id. The slot of `routingKey`, a uid or group id, is the session's home.
+ * For two users it is one of them, selected by a hash of the pair, so that a user with many
+ * sessions does not bring them all to one set.
+ */
+export type SessionParts = { readonly routingKey: string } & (
+  | { readonly type: 'p2p'; readonly members: readonly [string, string] }
+  | { readonly type: 'group' }
+)
+
+const p2pPrefix = 'p2p/'
+const groupPrefix = 'group/'
+/** Two uids of printable ASCII without `%` and `/`. They need no further check of their content. */
+const plainPair = /^p2p\/[ -$&-.0-~]{1,64}\/[ -$&-.0-~]{1,64}$/
+
+/**
+ * The id of the conversation of two users, in any order: `p2p/` + both uids, sorted by UTF-16 code
+ * units, `%` and `/` escaped.
+ */
+export function p2pSession(a: string, b: string): string {
+  checkUid(a)
+  checkUid(b)
+  return a < b ? `p2p/${escapeUid(a)}/${escapeUid(b)}` : `p2p/${escapeUid(b)}/${escapeUid(a)}`
+}
+
+/**
+ * The id of the conversation of a group: `group/` + its name, `%` and `/` escaped. A name has the
+ * form of a uid. Throws BAD_SESSION.
+ */
+export function groupSession(name: string): string {
+  if (isUid(name)) return groupPrefix + escapeUid(name)
+  const text = 'the name of a group has 1 to 64 bytes, without control characters'
+  throw new RingsetError('BAD_SESSION', text, { group: String(name).slice(0, 80) })
+}
+
+/** Whether a valid session id is that of a group. */
+export function isGroup(session: string): boolean {
+  return session.startsWith(groupPrefix)
+}
+
+/** Throws BAD_SESSION unless `session` is exactly what `p2pSession` or `groupSession` builds. */
+export function parseSession(session: string): SessionParts {
+  const parts = readSession(session)
+  if (parts !== undefined) return parts
+  throw new RingsetError('BAD_SESSION', undefined, { session: session.slice(0, 100) })
+}
+
+/**
+ * Like `parseSession`, but undefined for a malformed id: thousands of exceptions are slow. The
+ * result is not cached, because a look-up in a large cache costs as much as parsing a plain id.
+ */
+export function readSession(session: string): SessionParts | undefined {
+  if (!plainPair.test(session)) return readEscapedSession(session)
+  const slash = session.indexOf('/', p2pPrefix.length)
+  return pairOf(session, session.slice(p2pPrefix.length, slash), session.slice(slash + 1))
+}
+
+/** The `routingKey` of `readSession`. */
+export function routingKeyOf(session: string): string | undefined {
+  if (!plainPair.test(session)) return readEscapedSession(session)?.routingKey
+  const slash = session.indexOf('/', p2pPrefix.length)
+  return homeOfPair(session, session.slice(p2pPrefix.length, slash), session.slice(slash + 1))
+}
+
+/** The position of a user among the two members of a valid session id; −1 for others. */
+export function positionOf(session: string, uid: string): number {
+  if (!session.startsWith(p2pPrefix)) return -1
+  const name = uid.includes('%') || uid.includes('/') ? escapeUid(uid) : uid
+  const slash = session.indexOf('/', p2pPrefix.length)
+  if (name.length === slash - p2pPrefix.length && session.startsWith(name, p2pPrefix.length))
+    return 0
+  return name.length === session.length - slash - 1 && session.endsWith(name) ? 1 : -1
+}
+
+/** The other member of a p2p session. Undefined if the user is not a member. */
+export function peerOf(parts: SessionParts, uid: string): string | undefined {
+  if (parts.type !== 'p2p' || !parts.members.includes(uid)) return undefined
+  return parts.members[parts.members[0] === uid ? 1 : 0]
+}
+
+function readEscapedSession(session: string): SessionParts | undefined {
+  if (isGroup(session)) {
+    const escaped = session.slice(groupPrefix.length)
+    const name = unescapeUid(escaped)
+    return isUid(name) && escapeUid(name) === escaped
+      ? { type: 'group', routingKey: name }
+      : undefined
+  }
+  const [type, first = '', second = '', ...others] = session.split('/')
+  if (type !== 'p2p' || others.length > 0) return undefined
+  const a = unescapeUid(first)
+  const b = unescapeUid(second)
+  const isCanonical = escapeUid(a) === first && escapeUid(b) === second
+  return isCanonical && isUid(a) && isUid(b) ? pairOf(session, a, b) : undefined
+}
+
+function pairOf(session: string, a: string, b: string): SessionParts | undefined {
+  const routingKey = homeOfPair(session, a, b)
+  return routingKey === undefined ? undefined : { type: 'p2p', routingKey, members: [a, b] }
+}
+
+function homeOfPair(session: string, a: string, b: string): string | undefined {
+  if (a > b) return undefined
+  return crc32OfString(session) % 2 === 0 ? a : b
+}
+
+/** Escapes `%` and `/`, so that the result can be a part of a path. */
+export function escapeUid(uid: string): string {
+  return uid.replaceAll('%', '%25').replaceAll('/', '%2F')
+}
+
+export function unescapeUid(text: string): string {
+  return text.replaceAll('%2F', '/').replaceAll('%25', '%')
+}
+
+/** The two users of a conversation, or its group. Throws BAD_SESSION. */
+export function namesOfSession(session: string): readonly string[] {
+  const parts = parseSession(session)
+  return parts.type === 'p2p' ? parts.members : [parts.routingKey]
+}
+
+/** Ends the uid of each bot. No built-in account can have such a uid. */
+export const botSuffix = ':bot'
+
+export const isBotUid = (uid: string): boolean => uid.endsWith(botSuffix)

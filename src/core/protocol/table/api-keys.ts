@@ -1,0 +1,75 @@
+import { list, struct, text, uint } from '#base/fields.ts'
+
+/** A key of the server API. The cluster does not know the key itself. */
+export interface ApiKey {
+  readonly name: string
+  /** SHA-256 of the key, as 64 hex digits. */
+  readonly hash: string
+  readonly scopes: readonly string[]
+  /** The id of a tenant; empty if the key may use all names. */
+  readonly tenant: string
+  /** Milliseconds since 1970. */
+  readonly createdAtMs: number
+  /** 0: never. */
+  readonly expiresAtMs: number
+  /** 0: as configured. */
+  readonly callsPerSecond: number
+}
+
+/** The scopes of this release, and what they allow. api.proto names that of each method. */
+export const apiScopes = {
+  tokens: 'issue connect tokens, and so act as any user',
+  'messages:read': 'read and search histories, and list conversations',
+  'messages:write': 'send, edit and recall messages and notices, and react',
+  'users:read': 'list users, and see online states, devices and profiles',
+  'users:write': 'kick, sign out and ban users, and change profiles',
+  'users:export': 'export all data of users',
+  'users:erase': 'erase users',
+  'accounts:read': 'list accounts',
+  'accounts:write': 'invite and reset accounts, and so act as users without a role',
+  'accounts:roles': 'give roles, and so control the cluster; not part of `all`',
+  import: 'import people, groups and messages of any sender and time',
+  bots: 'create, change and delete bots, and so act as any bot',
+  'calls:read': 'list running calls and their members',
+  'calls:write': 'end calls, and test their servers',
+  'sms:send': 'send text messages to phones; not part of `all`',
+  'groups:read': 'see groups and their members',
+  'groups:write': 'create, change and dissolve groups',
+  'rooms:read': 'see rooms and their kept messages',
+  'rooms:write': 'send to rooms, and change them'
+} as const
+
+/** It makes its holder an administrator, so an operator must name it. */
+export const rolesScope: keyof typeof apiScopes = 'accounts:roles'
+
+export const smsScope: keyof typeof apiScopes = 'sms:send'
+
+/** The scopes of `--scope all`. */
+export const usualScopes = Object.keys(apiScopes).filter(
+  scope => scope !== rolesScope && scope !== smsScope
+)
+
+export const apiKeyLimits = { keys: 256, scopes: 64 } as const
+
+const word = text(64)
+export const apiKeyField = struct({
+  name: word,
+  hash: word,
+  scopes: list(word, apiKeyLimits.scopes),
+  tenant: word,
+  createdAtMs: uint(),
+  expiresAtMs: uint(),
+  callsPerSecond: uint()
+})
+
+const wordPattern = /^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/
+
+/** Checks the form only: replicas of different releases know different scopes. */
+export function validApiKey({ name, hash, scopes, tenant, ...numbers }: ApiKey): boolean {
+  return (
+    [name, ...scopes, tenant || name].every(one => wordPattern.test(one)) &&
+    /^[0-9a-f]{64}$/.test(hash) &&
+    scopes.length <= apiKeyLimits.scopes &&
+    Object.values(numbers).every(number => Number.isSafeInteger(number) && number >= 0)
+  )
+}

@@ -1,0 +1,140 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import { RingsetError } from '#base/errors.ts'
+import { compileTable, emptyTableView } from './compile-table.ts'
+import { decodeTable, peekTable, type TableLabel } from './table-codec.ts'
+import { applyDelta, isDelta, makeDelta, peekDelta } from './table-delta.ts'
+import type { Adoption, TableKeeper } from './table-keeper.ts'
+import type { TableView } from './table-view.ts'
+
+export interface TableKeeperOptions {
+  /**
+   * Called for a violation of E-3: `refused` has the epoch of the present table but different
+   * content. The present table stays.
+   */
+  readonly onConflict?: (inForce: TableView, refused: TableLabel) => void
+  /** Default: no sharing between keepers. */
+  readonly work?: TableWork
+}
+
+/** Decoding of tables. Keepers of one process may share it. */
+export interface TableWork {
+  /** Decodes and compiles a table. The view must not refer to `encoded`. Throws BAD_PACKET. */
+  compile(encoded: Buffer, earlier?: TableView): TableView
+  /** Like `applyDelta`. Neither `base` nor the result may be modified. */
+  expand(base: Buffer, delta: Buffer): Buffer | undefined
+}
+
+/** Number of earlier tables that are kept, to create and apply deltas. */
+const formerMax = 8
+
+/** Throws BAD_PACKET. */
+export function compileEncoded(encoded: Buffer, earlier?: TableView): TableView {
+  return compileTable(decodeTable(encoded, earlier?.table), Buffer.from(encoded))
+}
+
+/**
+ * A keeper without a table. Implements rules E-2, E-3, E-7 and E-8 of
+ * docs/internals/routing-table.md: only a strictly newer epoch is adopted.
+ */
+export function createTableKeeper(options: TableKeeperOptions = {}): TableKeeper {
+  return new Keeper(options)
+}
+
+const ownWork: TableWork = { compile: compileEncoded, expand: applyDelta }
+
+class Keeper implements TableKeeper {
+  readonly #options: TableKeeperOptions
+  readonly #work: TableWork
+  readonly #listeners: ((view: TableView) => void)[] = []
+  #view = emptyTableView
+  /** Newest last. Only their bytes are kept. */
+  readonly #former: { readonly epoch: number; readonly encoded: Buffer }[] = []
+  /** Earlier epoch → update to the present table. */
+  readonly #updates = new Map<number, Buffer>()
+
+  constructor(options: TableKeeperOptions) {
+    this.#options = options
+    this.#work = options.work ?? ownWork
+  }
+
+  view(): TableView {
+    return this.#view
+  }
+
+  onAdopted(listener: (view: TableView) => void): void {
+    this.#listeners.push(listener)
+  }
+
+  updateFrom(epoch: number): Buffer {
+    const { encoded, table } = this.#view
+    const base = this.#former.find(table => table.epoch === epoch)
+    if (base === undefined || table === undefined) return encoded
+    return getOrInsert(this.#updates, epoch, () => {
+      const delta = makeDelta(base, { encoded, epoch: table.epoch, clusterId: table.clusterId })
+      return delta.length < encoded.length ? delta : encoded
+    })
+  }
+
+  adopt(bytes: Buffer): Adoption {
+    const encoded = isDelta(bytes) ? this.#expanded(bytes) : bytes
+    if (typeof encoded === 'string') return encoded
+    const label = unlessMalformed(() => peekTable(encoded))
+    if (label === undefined) return 'malformed'
+    const clusterId = this.#view.table?.clusterId
+    if (clusterId !== undefined && label.clusterId !== clusterId) return 'foreign'
+    if (label.epoch < this.#view.epoch) return 'older'
+    if (label.epoch === this.#view.epoch && label.contentHash === this.#view.contentHash) {
+      return 'same'
+    }
+    // The content is decoded only now, because most tables are not newer. It must be valid before
+    // the table is adopted or reported as a conflict.
+    const view = unlessMalformed(() => this.#work.compile(encoded, this.#view))
+    if (view === undefined) return 'malformed'
+    if (label.epoch === this.#view.epoch) {
+      this.#options.onConflict?.(this.#view, label)
+      return 'conflict'
+    }
+    this.#adopt(view, isDelta(bytes) ? Buffer.from(bytes) : undefined)
+    return 'adopted'
+  }
+
+  /** The table that results from a delta, or the reason why there is none. */
+  #expanded(delta: Buffer): Buffer | Adoption {
+    const label = unlessMalformed(() => peekDelta(delta))
+    if (label === undefined) return 'malformed'
+    const { table, epoch } = this.#view
+    if (table === undefined) return 'gap'
+    if (label.clusterId !== Number.parseInt(table.clusterId, 16)) return 'foreign'
+    if (label.epoch < epoch) return 'older'
+    const base = [this.#view, ...this.#former].find(held => held.epoch === label.baseEpoch)
+    if (base === undefined) return 'gap'
+    const next = unlessMalformed(() => ({ bytes: this.#work.expand(base.encoded, delta) }))
+    if (next === undefined) return 'malformed'
+    return next.bytes ?? 'gap'
+  }
+
+  /** @param delta from which the table was made. It is passed on as it is. */
+  #adopt(view: TableView, delta: Buffer | undefined): void {
+    const { epoch, encoded } = this.#view
+    if (epoch > 0) this.#former.push({ epoch, encoded })
+    if (this.#former.length > formerMax) this.#former.shift()
+    this.#updates.clear()
+    if (delta !== undefined) this.#updates.set(peekDelta(delta).baseEpoch, delta)
+    this.#view = view
+    for (const listener of this.#listeners) {
+      // A listener has adopted a newer table, and all listeners have received it. They must not
+      // receive this one afterwards.
+      if (this.#view !== view) return
+      listener(view)
+    }
+  }
+}
+
+function unlessMalformed<T>(parse: () => T): T | undefined {
+  try {
+    return parse()
+  } catch (error) {
+    if (error instanceof RingsetError && error.code === 'BAD_PACKET') return undefined
+    throw error
+  }
+}

@@ -1,0 +1,75 @@
+import { RingsetError } from '#base/errors.ts'
+import { type GreyMatch, GreyRules } from './grey-rules.ts'
+import { pinName, pinnedSlots, pinnersOf, pinsOf } from './pins.ts'
+import { tenantOf } from './slot-of.ts'
+import type { Pin, ProcessEntry, Tenant } from './table.ts'
+import type { TableView } from './table-view.ts'
+
+export interface RouteExplanation {
+  readonly slot: number
+  readonly slotCount: number
+  /** Ownership epoch of the slot. */
+  readonly slotEpoch: number
+  /** The present owner of the slot. */
+  readonly setId: string
+  /** The set of the slot's pin; undefined without a pin. */
+  readonly pinnedTo: string | undefined
+  /** The uids whose pins hold the slot. */
+  readonly pinnedBy: readonly string[]
+  /** The tenant whose prefix the uid has; undefined without a tenant. */
+  readonly tenant: Tenant | undefined
+  /** Whether a pin of that tenant holds the slot. */
+  readonly tenantPinned: boolean
+  /** The target of a move in progress; undefined if there is none. */
+  readonly movingTo: string | undefined
+  /** The matching rule of a grey release; undefined if there is none. */
+  readonly grey: GreyMatch | undefined
+  /** Logic services of the set that are up and serve the uid. */
+  readonly logics: readonly ProcessEntry[]
+  /** False when no logic service of the version in the rule is up, and others serve the user. */
+  readonly asRuled: boolean
+  /** The explanation, as one or two sentences without a full stop. */
+  readonly why: string
+}
+
+/** The set and the logic services of a uid, with the reasons. Throws NO_TABLE without a table. */
+export function explainRoute(view: TableView, uid: string): RouteExplanation {
+  const slot = view.slotOf(uid)
+  const owner = view.owner(slot)
+  const { table } = view
+  if (table === undefined || owner === undefined) throw new RingsetError('NO_TABLE')
+  const { setId, slotEpoch } = owner
+  const rules = new GreyRules(table.grey)
+  const grey = rules.of(uid)
+  const up = (view.set(setId)?.logics ?? []).filter(({ state }) => state === 'up')
+  const fitting = up.filter(({ version }) => rules.fits(version, grey))
+  const tenant = tenantOf(uid, table.tenants)
+  const pins = pinsOf(table, slot)
+  const route = {
+    slot,
+    slotCount: table.slotCount,
+    slotEpoch,
+    setId,
+    pinnedTo: pinnedSlots(table).get(slot),
+    pinnedBy: pinnersOf(table, slot),
+    tenant,
+    tenantPinned: pins.some(({ match }) => match === 'tenant'),
+    movingTo: view.move(slot)?.to,
+    grey,
+    logics: fitting.length > 0 ? fitting : up,
+    asRuled: rules.none || fitting.length > 0
+  }
+  return { ...route, why: whyOf(route, pins) }
+}
+
+function whyOf(route: Omit<RouteExplanation, 'why'>, pins: readonly Pin[]): string {
+  const { slot, slotEpoch, setId, pinnedTo, tenant, movingTo } = route
+  const whose = tenant === undefined ? '' : `, 1 of ${tenant.count} of tenant ${tenant.id},`
+  const parts = [`slot ${slot}${whose} belongs to set ${setId} since epoch ${slotEpoch}`]
+  if (pins[0] !== undefined) {
+    const others = pins.length > 1 ? ` and ${pins.length - 1} more` : ''
+    parts.push(`it is pinned to set ${pinnedTo} by ${pinName(pins[0])}${others}`)
+  }
+  if (movingTo !== undefined) parts.push(`it is moving to set ${movingTo}`)
+  return parts.join('; ')
+}

@@ -1,0 +1,60 @@
+import { RingsetError } from '#base/errors.ts'
+import { list, oneOf, optional, struct, text, uint } from '#base/fields.ts'
+import type { ClusterMode, RoutingTable } from './table.ts'
+
+/** More restores than the ids of events have eras for. */
+export const ancestorsMax = 1_024
+
+export const lineageField = struct({
+  mode: oneOf(['production', 'trial', 'replaced']),
+  ancestors: list(text(12), ancestorsMax),
+  takeoverEpoch: optional(uint())
+})
+
+export function modeOf(table: Pick<RoutingTable, 'lineage'>): ClusterMode {
+  return table.lineage?.mode ?? 'production'
+}
+
+/** Whether the cluster may change other systems. False while the table is unknown. */
+export function isProduction(table: Pick<RoutingTable, 'lineage'> | undefined): boolean {
+  return table !== undefined && modeOf(table) === 'production'
+}
+
+/** The ids of the clusters from which this one descends by restores, the oldest first. */
+export function ancestorsOf(table: Pick<RoutingTable, 'lineage'>): readonly string[] {
+  return table.lineage?.ancestors ?? []
+}
+
+/** What operators are told about a cluster that is not in production. */
+export const modeTexts = {
+  trial: 'this cluster is a trial restore',
+  replaced: 'another cluster has taken over from this one'
+} as const
+
+/** Throws NOT_IN_PRODUCTION or NO_TABLE unless the cluster may change other systems. */
+export function mustBeProduction(table: Pick<RoutingTable, 'lineage'> | undefined): void {
+  if (table === undefined) throw new RingsetError('NO_TABLE')
+  const mode = modeOf(table)
+  if (mode !== 'production') throw new RingsetError('NOT_IN_PRODUCTION', modeTexts[mode], { mode })
+}
+
+/** The ids of a cluster's ancestors, and its own. Clusters that share one of them are related. */
+export function familyOf(table: Pick<RoutingTable, 'lineage' | 'clusterId'>): string[] {
+  return [...ancestorsOf(table), table.clusterId]
+}
+
+/** Also changes a cluster that is in production, so that all earlier reports become stale. */
+export function withTakeover(table: RoutingTable, takeoverEpoch: number): RoutingTable {
+  return { ...table, lineage: { mode: 'production', ancestors: ancestorsOf(table), takeoverEpoch } }
+}
+
+/**
+ * A node has found another owner in a store. A takeover changes the stores before the table, so the
+ * report counts only if the node knew of the last takeover before it read the store.
+ * @param knownEpoch of the node's table before that read.
+ */
+export function withReplacement(table: RoutingTable, knownEpoch: number): RoutingTable {
+  const { lineage } = table
+  if (!isProduction(table) || knownEpoch < (lineage?.takeoverEpoch ?? 0)) return table
+  return { ...table, lineage: { ...lineage, mode: 'replaced', ancestors: ancestorsOf(table) } }
+}

@@ -1,0 +1,37 @@
+import HashRing from 'hashring'
+import { RingsetError } from '#base/errors.ts'
+import type { SetEntry } from '../table.ts'
+
+/** The fields of a set that determine its place in the ring; see `SetEntry`. */
+export type RingSet = Pick<SetEntry, 'id' | 'weight'>
+
+/**
+ * For weight 1. hashring places four points for each. With 400 points, the shares differ by about
+ * 10 % from the ideal.
+ */
+const virtualNodes = 100
+
+/**
+ * The target set of each slot (index = slot), by a weighted consistent-hash ring with ketama
+ * points. The points of a set depend only on its id and weight. A new set therefore receives its
+ * share of the slots, and no other slots move. The order of `sets` does not matter. Used only for
+ * planning; requests are routed by the table. Throws CONFIG_INVALID without sets.
+ */
+export function targetOwners(slotCount: number, sets: readonly RingSet[]): string[] {
+  if (sets.length === 0) throw new RingsetError('CONFIG_INVALID', 'a ring needs at least one set')
+  const sorted = [...sets].sort((a, b) => (a.id < b.id ? -1 : 1))
+  const servers: Record<string, { vnodes: number }> = {}
+  for (const set of sorted) {
+    // Without the prefix, ids such as "7" would be sorted as array indexes. A colon would be parsed
+    // as a port.
+    servers[`set/${set.id}`] = { vnodes: Math.max(1, Math.round(set.weight * virtualNodes)) }
+  }
+  // Without a default count, hashring uses the count of each server. Its own weights would change
+  // the points of all servers.
+  const ring = new HashRing(servers, 'md5', { 'vnode count': 0, 'max cache size': 1 })
+  const owners: string[] = []
+  for (let slot = 0; slot < slotCount; slot++) {
+    owners.push(ring.get(`slot/${slot}`)!.slice('set/'.length))
+  }
+  return owners
+}

@@ -1,0 +1,318 @@
+import { ByteReader, ByteWriter } from '#base/bytes.ts'
+import { assert, RingsetError } from '#base/errors.ts'
+import {
+  type Field,
+  hundredths,
+  id48,
+  list,
+  oneOf,
+  optional,
+  struct,
+  text,
+  u8,
+  uint
+} from '#base/fields.ts'
+import { apiKeyField, apiKeyLimits } from './api-keys.ts'
+import { highestLevel, oldestLevel } from './feature-level.ts'
+import { lineageField } from './lineage.ts'
+import type { RoutingTable, SlotRun } from './table.ts'
+import { tableFault, tableLimits } from './table-rules.ts'
+
+/** A set, the runs or the pins of a decoded table. */
+interface TablePart {
+  readonly name: string
+  readonly bytes: Buffer
+  /** The texts that occur here for the first time. */
+  readonly texts: readonly string[]
+  readonly value: unknown
+}
+
+const partsOf = new WeakMap<RoutingTable, readonly TablePart[]>()
+
+/**
+ * The texts of one table. Each distinct text is written once: 0 and the text the first time, then
+ * its number (1 = the first text). Node ids, addresses and versions repeat for the processes of a
+ * node.
+ */
+class StringPool {
+  readonly #numbers = new Map<string, number>()
+  readonly #texts: string[] = []
+  /** The large parts that were read, in their order. */
+  readonly parts: TablePart[] = []
+  /** Those of an earlier table, while both tables have numbered the same texts. */
+  #earlier: readonly TablePart[]
+  readonly #reused = new Map<unknown, TablePart>()
+  readonly #encoded: Buffer
+
+  /** The arguments are only for reading. */
+  constructor(encoded: Buffer = Buffer.alloc(0), earlier: readonly TablePart[] = []) {
+    this.#encoded = encoded
+    this.#earlier = earlier
+  }
+
+  /** A field that is neither decoded nor encoded again if the earlier table had the same bytes. */
+  part<T>(name: string, field: Field<T>): Field<T> {
+    return {
+      ...field,
+      read: reader => {
+        const part = this.#reuse(reader, name) ?? this.#decode(reader, name, field)
+        this.parts.push(part)
+        return part.value as T
+      },
+      write: (writer, value) => {
+        const part = this.#reused.get(value)
+        if (part === undefined) return field.write(writer, value)
+        for (const text of part.texts) this.#numbers.set(text, this.#numbers.size + 1)
+        writer.raw(part.bytes)
+      }
+    }
+  }
+
+  #reuse(reader: ByteReader, name: string): TablePart | undefined {
+    const part = this.#earlier[this.parts.length]
+    const at = reader.position
+    if (part?.name !== name) return undefined
+    if (!part.bytes.equals(this.#encoded.subarray(at, at + part.bytes.length))) return undefined
+    reader.skip(part.bytes.length)
+    for (const text of part.texts) this.#texts.push(text)
+    this.#reused.set(part.value, part)
+    return part
+  }
+
+  #decode<T>(reader: ByteReader, name: string, field: Field<T>): TablePart {
+    const start = reader.position
+    const known = this.#texts.length
+    const value = field.read(reader)
+    const texts = this.#texts.slice(known)
+    const earlier = this.#earlier[this.parts.length]?.texts
+    if (earlier?.length !== texts.length || texts.some((text, i) => text !== earlier[i]))
+      this.#earlier = []
+    return { name, bytes: Buffer.from(reader.since(start)), texts, value }
+  }
+
+  /**
+   * @param limitBytes a longer new text causes BAD_PACKET. A repeated text was checked when it was
+   * first read.
+   */
+  text(limitBytes: number): Field<string> {
+    const plain = text(limitBytes)
+    return {
+      ...plain,
+      write: (writer, value) => {
+        const number = this.#numbers.get(value)
+        writer.varint(number ?? 0)
+        if (number !== undefined) return
+        this.#numbers.set(value, this.#numbers.size + 1)
+        plain.write(writer, value)
+      },
+      read: reader => {
+        const number = reader.varint()
+        if (number === 0) this.#texts.push(plain.read(reader))
+        const value = number === 0 ? this.#texts.at(-1) : this.#texts[number - 1]
+        if (value === undefined) throw new RingsetError('BAD_PACKET', 'an unknown string number')
+        return value
+      }
+    }
+  }
+}
+
+/** First byte of an encoded table. Others are rejected. */
+const format = 2
+const hashBytes = 8
+
+/** The header of an encoded table; see `peekTable`. */
+export interface TableLabel {
+  readonly clusterId: string
+  readonly epoch: number
+  readonly contentHash: number
+}
+
+/**
+ * The lists of a table. A later feature level may add fields after the last one. It writes them
+ * only in tables of that level, because all arbiters must create the same bytes.
+ */
+function layoutOf(pool: StringPool, level: number) {
+  const id = pool.text(tableLimits.idBytes)
+  const address = pool.text(tableLimits.addressBytes)
+  const version = pool.text(tableLimits.versionBytes)
+  const name = pool.text(tableLimits.pinBytes)
+  const names = list(name, tableLimits.greyNames)
+  const place = { nodeId: pool.text(tableLimits.nodeIdBytes), bootId: id48(), address }
+  const state = oneOf(['up', 'down', 'draining'])
+  const process = { id, ...place, state, version, weight: uint() }
+  const clientAddresses = list(address, tableLimits.clientAddresses)
+  const replica = { replicaId: u8(), nodeId: place.nodeId, address }
+  const router = {
+    ...replica,
+    role: oneOf(['voter', 'learner']),
+    bootId: id48(),
+    state: oneOf(['up', 'down'])
+  }
+  const set = struct({
+    id,
+    zone: pool.text(tableLimits.zoneBytes),
+    state: oneOf(['active', 'draining', 'lost']),
+    weight: hundredths(),
+    transfers: list(struct({ ...process, clientAddresses }), tableLimits.processes),
+    logics: list(struct(process), tableLimits.processes),
+    routers: list(struct(router), tableLimits.processes)
+  })
+  const pin = struct({ match: oneOf(['uid', 'prefix', 'tenant']), value: name, setId: id })
+  const rule = struct({ version, percent: hundredths(), uids: names, prefixes: names })
+  const prefix = pool.text(tableLimits.tenantPrefixBytes)
+  const tenant = struct({ id, prefix, first: uint(), count: uint() })
+  const common = {
+    sets: list(pool.part('set', set), tableLimits.sets),
+    runs: pool.part(
+      'runs',
+      runsField(list(struct({ count: uint(), setId: id, slotEpoch: uint() })))
+    ),
+    pins: pool.part('pins', list(pin, tableLimits.pins)),
+    arbiters: list(struct(replica), tableLimits.arbiters),
+    moves: list(struct({ slot: uint(), to: id, epoch: uint() }), tableLimits.moves),
+    grey: list(rule, tableLimits.greyRules),
+    tenants: list(tenant, tableLimits.tenants),
+    origin: optional(struct({ clusterId: text(12), backupAtMs: uint(), era: uint() })),
+    settings: optional(struct({ version: uint(), values: settingsField }))
+  }
+  // Such a table is read only to name its level in the refusal.
+  if (level < oldestLevel) return struct(common)
+  const apiKeys = optional(list(apiKeyField, apiKeyLimits.keys))
+  return struct({ ...common, apiKeys, lineage: optional(lineageField) } as typeof common)
+}
+
+const settingText = text(tableLimits.settingsBytes)
+export const settingsField = list(
+  struct({ name: settingText, json: settingText }),
+  tableLimits.settingsBytes
+)
+
+/** The first slot of a run is not written: it follows the previous run. */
+function runsField(field: Field<Omit<SlotRun, 'first'>[]>): Field<SlotRun[]> {
+  return {
+    ...field,
+    read: reader => {
+      let next = 0
+      return field.read(reader).map(({ count, setId, slotEpoch }) => {
+        const first = next
+        next += count
+        return { first, count, setId, slotEpoch }
+      })
+    }
+  }
+}
+
+/**
+ * The canonical bytes of a table: equal content has equal bytes. The last 8 bytes are the hash of
+ * all previous bytes. The table must satisfy the rules of `tableFault`.
+ */
+export function encodeTable(table: RoutingTable): Buffer {
+  const fault = tableFault(table)
+  assert(fault === undefined, 'only a sound table is encoded', { fault })
+  const writer = write(table)
+  const hash = contentHash(writer.finish())
+  writer.u32(Math.floor(hash / 0x1_0000_0000))
+  writer.u32(hash % 0x1_0000_0000)
+  return writer.copy()
+}
+
+/**
+ * Throws BAD_PACKET unless `encoded` is the canonical form of a valid table. Keeps no reference to
+ * `encoded`. The fields of unknown feature levels are skipped: forward the received bytes.
+ *
+ * @param earlier a result of this function. The new one shares its unchanged sets, runs and pins.
+ */
+export function decodeTable(encoded: Buffer, earlier?: RoutingTable): RoutingTable {
+  const label = peekTable(encoded)
+  if (contentHash(encoded.subarray(0, -hashBytes)) !== label.contentHash) {
+    throw new RingsetError('BAD_PACKET', 'a routing table does not match its hash')
+  }
+  const reader = new ByteReader(encoded, 0, encoded.length - hashBytes)
+  const pool = new StringPool(encoded, earlier && partsOf.get(earlier))
+  const table = read(reader, pool)
+  if (table.level >= oldestLevel && table.level <= highestLevel) reader.end()
+  const fault = tableFault(table, earlier)
+  if (fault !== undefined) throw new RingsetError('BAD_PACKET', `a bad routing table: ${fault}`)
+  if (!write(table, pool).finish().equals(encoded.subarray(0, reader.position))) {
+    throw new RingsetError('BAD_PACKET', 'a routing table is not in canonical form')
+  }
+  partsOf.set(table, pool.parts)
+  return table
+}
+
+/**
+ * Reads only the header, to drop tables that are not newer. The content is not verified; that needs
+ * `decodeTable`. Throws BAD_PACKET without a valid header.
+ */
+export function peekTable(encoded: Buffer): TableLabel {
+  if (encoded.length > tableLimits.encodedBytes) {
+    throw new RingsetError('BAD_PACKET', 'a routing table is over its limit', {
+      sizeBytes: encoded.length
+    })
+  }
+  const reader = new ByteReader(encoded)
+  const head = readHead(reader)
+  if (reader.remaining < hashBytes) throw new RingsetError('BAD_PACKET', 'a table is cut short')
+  const at = encoded.length - hashBytes
+  const hash = encoded.readUInt32BE(at) * 0x1_0000_0000 + encoded.readUInt32BE(at + 4)
+  return { ...head, contentHash: hash }
+}
+
+function readHead(reader: ByteReader): Pick<RoutingTable, 'clusterId' | 'epoch'> {
+  const found = reader.u8()
+  if (found !== format) throw new RingsetError('BAD_PACKET', 'an unknown table format', { found })
+  return { clusterId: reader.u48().toString(16).padStart(12, '0'), epoch: reader.varint() }
+}
+
+/** All bytes except the hash. */
+function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
+  const writer = new ByteWriter(4_096)
+  writer.u8(format)
+  writer.u48(Number.parseInt(table.clusterId, 16))
+  writer.varint(table.epoch)
+  writer.u8(Math.log2(table.slotCount))
+  writer.varint(table.level)
+  layoutOf(pool, table.level).write(writer, table as Mutable<Required<RoutingTable>>)
+  return writer
+}
+
+/** Fields have mutable values, but writing does not change them. */
+type Mutable<T> = T extends object ? { -readonly [K in keyof T]: Mutable<T[K]> } : T
+
+function read(reader: ByteReader, pool: StringPool): RoutingTable {
+  const head = readHead(reader)
+  const exponent = reader.u8()
+  if (exponent > Math.log2(tableLimits.slotCount)) {
+    throw new RingsetError('BAD_PACKET', 'too many slots')
+  }
+  const slotCount = 2 ** exponent
+  const level = reader.varint()
+  return { ...head, slotCount, level, ...layoutOf(pool, level).read(reader) }
+}
+
+/**
+ * A 53-bit hash of a table's canonical bytes: two multiplicative hashes (the scheme of FNV-1a by
+ * Fowler, Noll and Vo, with two multipliers), finished with MurmurHash3's mixer (Appleby) and
+ * combined. Detects accidental differences; it does not protect against forgery. Two CRC-32 with
+ * different seeds are not sufficient: if one of them collides, both do.
+ */
+export function contentHash(bytes: Uint8Array): number {
+  let a = 0x811c9dc5
+  let b = 0x9e3779b9
+  for (let i = 0; i < bytes.length; i++) {
+    const byte = bytes[i]!
+    a = Math.imul(a ^ byte, 0x01000193)
+    b = Math.imul(b ^ byte, 0x5bd1e995)
+    b ^= b >>> 15
+  }
+  const high = mix(a ^ bytes.length) ^ Math.imul(mix(b), 3)
+  const low = mix(b ^ high)
+  return (high & 0x1fffff) * 0x1_0000_0000 + (low >>> 0)
+}
+
+function mix(value: number): number {
+  let x = value
+  x = Math.imul(x ^ (x >>> 16), 0x85ebca6b)
+  x = Math.imul(x ^ (x >>> 13), 0xc2b2ae35)
+  return (x ^ (x >>> 16)) >>> 0
+}

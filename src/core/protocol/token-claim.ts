@@ -1,0 +1,27 @@
+import { platformBytes } from '#base/platform-bytes.ts'
+import { isUid } from './session.ts'
+
+/**
+ * First part of each token in this format: `rs1.<uid>.<issued>.<expiry>.<mac>`, with uid and mac in
+ * base64url, and times in ms.
+ */
+export const tokenLayout = 'rs1'
+
+/** The unverified uid of a token, also of a later format (`rs2` …); otherwise undefined. */
+export function claimedUid(token: string): string | undefined {
+  const parts = token.split('.')
+  return parts.length >= 4 && /^rs\d+$/.test(parts[0]!) ? readUid(parts[1]!) : undefined
+}
+
+/** Undefined unless the base64url text contains a valid uid. */
+export function readUid(part: string): string | undefined {
+  let binary: string
+  try {
+    binary = atob(part.replaceAll('-', '+').replaceAll('_', '/'))
+  } catch {
+    return undefined
+  }
+  const bytes = Uint8Array.from(binary, character => character.charCodeAt(0))
+  const uid = platformBytes.decode(platformBytes.view(bytes))
+  return platformBytes.isUtf8(bytes) && isUid(uid) ? uid : undefined
+}

@@ -1,0 +1,285 @@
+import { assert } from '#base/errors.ts'
+import { jointVote } from './quorum.ts'
+import { appendOwn, countOwnDisk } from './replication.ts'
+import type { RaftState } from './state.ts'
+import { entryKinds, type RaftMessage, type ReplicaId, type VoteRequest } from './types.ts'
+
+type VoteAnswer = Extract<RaftMessage, { type: 'preVoteAnswer' | 'voteAnswer' }>
+
+const noData = Buffer.alloc(0)
+const scanBytes = 1 << 20
+
+/** Starts an election, because of the election timer or an explicit call. */
+export function campaign(state: RaftState): void {
+  if (!mayCampaign(state)) {
+    // `elapsed` stays: there was no message from a leader, so the leader's protection is not
+    // renewed.
+    state.timeoutTicks = state.elapsed + state.config.recampaignTicks
+    return
+  }
+  startRound(state, state.config.preVote ? 'preVote' : 'vote', false)
+}
+
+/**
+ * The leader asks this replica to take over: no pre-vote, and voters grant the vote although they
+ * have a leader.
+ */
+export function handleTimeoutNow(state: RaftState): void {
+  if (state.role === 'leader') return
+  // The change may be the one that makes this replica a voter.
+  if (hasUnappliedChange(state)) state.campaignWhenApplied = true
+  else if (state.promotable()) startRound(state, 'vote', true)
+}
+
+/**
+ * After entries were applied: continues a hand-over that waited for a membership to take effect.
+ */
+export function resumeCampaign(state: RaftState): void {
+  if (!state.campaignWhenApplied || hasUnappliedChange(state)) return
+  state.campaignWhenApplied = false
+  if (state.role === 'follower' && state.promotable()) startRound(state, 'vote', true)
+}
+
+function mayCampaign(state: RaftState): boolean {
+  return state.role !== 'leader' && state.promotable() && !hasUnappliedChange(state)
+}
+
+/** A replica must not count votes by a membership that it knows to be replaced. */
+function hasUnappliedChange(state: RaftState): boolean {
+  const { log } = state
+  let index = log.applied + 1
+  while (index <= log.commit) {
+    const entries = log.entries(index, scanBytes)
+    for (const entry of entries) {
+      if (entry.index > log.commit) return false
+      if (entry.kind === entryKinds.config) return true
+    }
+    if (entries.length === 0) return true
+    index += entries.length
+  }
+  return false
+}
+
+function startRound(state: RaftState, type: 'preVote' | 'vote', force: boolean): void {
+  const termVotes = state.role === 'candidate' ? new Map(state.votes) : state.termVotes
+  state.clearRole()
+  state.leader = 0
+  if (type === 'vote') state.elections++
+  state.restartLostRoundTimer()
+  let term = state.term + 1
+  if (type === 'preVote') {
+    state.role = 'preCandidate'
+    state.termVotes = termVotes
+    state.votes.set(state.id, true)
+  } else {
+    state.role = 'candidate'
+    state.enterTerm(term)
+    state.answerTo = 0
+    // An unsent grant would wait for the disk, and then make a rival campaign in the same term.
+    state.outbox = state.outbox.filter(message => message.type !== 'preVoteAnswer')
+    state.voteFor(state.id)
+    term = state.term
+    // Its own vote counts once it is on disk, with the write that the next Ready contains.
+    state.voteSequence = state.log.sequence + 1
+  }
+  for (const member of state.progress.values()) {
+    if (member.id !== state.id && state.isVoter(member.id)) {
+      askForVote(state, type, member.id, term, force)
+    }
+  }
+  decide(state)
+}
+
+function askForVote(
+  state: RaftState,
+  type: 'preVote' | 'vote',
+  to: ReplicaId,
+  term: number,
+  force: boolean
+): void {
+  const { lastIndex, lastTerm, commit } = state.log
+  const request: RaftMessage = {
+    type,
+    from: state.id,
+    to,
+    term,
+    lastIndex,
+    lastTerm,
+    force,
+    commit,
+    commitTerm: state.log.term(commit) ?? 0
+  }
+  if (type === 'vote') state.sendDurable(request)
+  else state.send(request)
+}
+
+/** The writes up to `acknowledged` are durable, perhaps with the vote of this replica. */
+export function voteStored(state: RaftState, acknowledged: number): void {
+  if (state.voteSequence === 0 || acknowledged < state.voteSequence) return
+  state.voteSequence = 0
+  // The vote, or the request for votes, is sent only now, so the timeout starts now.
+  state.elapsed = 0
+  if (state.role !== 'candidate') return
+  state.votes.set(state.id, true)
+  decide(state)
+}
+
+function decide(state: RaftState): void {
+  const { voters, outgoing } = state.membership
+  const result = jointVote(voters, outgoing, state.votes)
+  if (result === 'pending') return
+  if (result === 'lost') state.becomeFollower(state.term, 0)
+  else if (state.role === 'preCandidate') startRound(state, 'vote', false)
+  else becomeLeader(state)
+}
+
+function becomeLeader(state: RaftState): void {
+  assert(
+    state.role !== 'follower' && state.vote === state.id,
+    'only an elected candidate becomes leader'
+  )
+  state.role = 'leader'
+  state.leader = state.id
+  state.clearRole()
+  state.elections = 0
+  state.elapsed = 0
+  state.heartbeatElapsed = 0
+  const { lastIndex } = state.log
+  for (const member of state.progress.values()) {
+    member.reset(lastIndex + 1)
+    if (member.id === state.id) {
+      member.becomeReplicate()
+      member.active = true
+    }
+  }
+  // Some entry of the log may be a membership change that is not applied yet.
+  state.pendingChange = lastIndex
+  state.termStart = appendOwn(state, entryKinds.noop, noData)
+  countOwnDisk(state)
+}
+
+/**
+ * Whether there was a message from the leader within the election timeout. Such a leader is
+ * protected from candidates (§4.2.3).
+ */
+function hasActiveLeader(state: RaftState): boolean {
+  if (!state.config.checkQuorum || state.leader === 0) return false
+  return state.role === 'leader' || state.elapsed < state.config.electionTicks
+}
+
+/** Vote requests to ignore completely, so that they cannot raise the term. */
+export function ignoresCandidate(state: RaftState, request: VoteRequest): boolean {
+  return request.term > state.term && !request.force && hasActiveLeader(state)
+}
+
+/** @returns whether the vote was granted. */
+export function handleVoteRequest(state: RaftState, request: VoteRequest): boolean {
+  learnCommit(state, request)
+  const isPreVote = request.type === 'preVote'
+  const free =
+    state.vote === request.from ||
+    (state.vote === 0 && state.leader === 0) ||
+    (isPreVote && request.term > state.term)
+  // A learner or an unknown replica votes too: it may be a voter and not know it yet (etcd #10998).
+  const granted =
+    free &&
+    state.quarantine === undefined &&
+    request.term >= state.term &&
+    state.log.isUpToDate(request.lastIndex, request.lastTerm)
+  // A grant has the candidate's term; a pre-vote does not change the own term. A refusal has the
+  // own term, so that the candidate learns it.
+  const term = granted ? request.term : state.term
+  const from = state.id
+  const to = request.from
+  const { commit } = state.log
+  const commitTerm = state.log.term(commit) ?? 0
+  if (isPreVote) {
+    const answer = { type: 'preVoteAnswer', from, to, term, granted, commit, commitTerm } as const
+    // It must not overtake a vote that makes another term unnecessary.
+    if (state.voteSequence === 0) state.send(answer)
+    else state.sendDurable(answer)
+    if (granted) yieldPreVote(state, request)
+    else if (replacesCandidate(state, request)) campaign(state)
+    return granted
+  }
+  const answer: RaftMessage = { type: 'voteAnswer', from, to, term, granted, commit, commitTerm }
+  if (granted) {
+    if (state.vote === 0) state.voteSequence = state.log.sequence + 1
+    state.voteFor(to)
+    state.restartElectionTimer()
+    state.sendDurable(answer)
+  } else {
+    state.send(answer)
+  }
+  return granted
+}
+
+/**
+ * The candidate lacks entries, as a spare follower usually does, and this replica has no leader
+ * either. Waiting for the own timeout would only delay the election.
+ */
+function replacesCandidate({ config, role, term }: RaftState, request: VoteRequest): boolean {
+  return config.thrifty === true && config.preVote && role === 'follower' && request.term > term
+}
+
+/**
+ * Two pre-candidates that grant each other's request would split the vote, so the one with the
+ * higher id ends its round. It does so once per term: the other one may be unable to win.
+ */
+function yieldPreVote(state: RaftState, { from, term }: VoteRequest): void {
+  if (state.role !== 'preCandidate' || from > state.id || term <= state.yieldedTerm) return
+  state.yieldedTerm = term
+  state.becomeFollower(state.term, 0)
+  state.restartElectionTimer()
+}
+
+/**
+ * Elections carry the commit index (as in raft-rs). Without it a membership change could block
+ * elections: replicas with a log that is new enough to win still count votes by the old membership,
+ * and replicas that know the change is committed have logs that are too short to win.
+ */
+function learnCommit(state: RaftState, { commit, commitTerm }: VoteRequest | VoteAnswer): void {
+  if (state.role === 'leader' || commitTerm === 0) return
+  if (state.log.term(commit) !== commitTerm || !state.log.commitTo(commit)) return
+  if (state.role !== 'follower' && hasUnappliedChange(state)) state.becomeFollower(state.term, 0)
+}
+
+export function handlePreVoteAnswer(state: RaftState, answer: VoteAnswer): void {
+  learnCommit(state, answer)
+  if (state.role !== 'preCandidate') return
+  // A grant from an earlier round has an earlier term.
+  if (answer.granted && answer.term !== state.term + 1) return
+  if (!state.votes.has(answer.from)) state.votes.set(answer.from, answer.granted)
+  decide(state)
+}
+
+export function handleVoteAnswer(state: RaftState, answer: VoteAnswer): void {
+  learnCommit(state, answer)
+  const { termVotes, membership } = state
+  if (state.role === 'candidate') {
+    if (!state.votes.has(answer.from)) state.votes.set(answer.from, answer.granted)
+    decide(state)
+  } else if (termVotes !== undefined && answer.granted) {
+    // A pre-vote has changed neither the term nor the log, so a vote from a slow disk still counts.
+    termVotes.set(answer.from, true)
+    if (jointVote(membership.voters, membership.outgoing, termVotes) === 'won') becomeLeader(state)
+  }
+}
+
+/**
+ * The leader is known to have stopped: vote for others immediately, and campaign after
+ * `afterTicks`. A message from the leader reverses this. A replica that detected it earlier may
+ * have sent its pre-vote already; it gets the answer now, and time to use it.
+ */
+export function forgetLeader(state: RaftState, afterTicks: number): void {
+  if (state.role !== 'follower') return
+  state.leader = 0
+  const held = state.heldPreVote
+  state.heldPreVote = undefined
+  const helped = held !== undefined && handleVoteRequest(state, held)
+  if (state.role !== 'follower') return
+  const waitTicks = helped ? state.config.recampaignTicks : afterTicks
+  const nowTicks = state.elapsed + state.lateTicks
+  state.timeoutTicks = Math.min(state.timeoutTicks, nowTicks + waitTicks)
+  if (waitTicks === 0) campaign(state)
+}

@@ -1,0 +1,113 @@
+import { assert } from '#base/errors.ts'
+import type { RaftState } from './state.ts'
+import type { LogEntry, MessageOf, ReplicaId } from './types.ts'
+
+export function handleAppend(state: RaftState, message: MessageOf<'append'>): void {
+  const { log } = state
+  if (message.prevIndex < log.commit) {
+    acceptedTo(state, message.from, log.commit)
+    return
+  }
+  if (log.term(message.prevIndex) !== message.prevTerm) {
+    rejectAppend(state, message)
+    return
+  }
+  const { entries } = message
+  if (entries.length > 0) log.merge(checked(message))
+  const lastNew = message.prevIndex + entries.length
+  log.commitTo(Math.min(message.commit, lastNew))
+  acceptedTo(state, message.from, lastNew)
+}
+
+function checked(message: MessageOf<'append'>): readonly LogEntry[] {
+  const first = message.entries[0]!
+  const last = message.entries[message.entries.length - 1]!
+  assert(
+    first.index === message.prevIndex + 1 &&
+      last.index === message.prevIndex + message.entries.length &&
+      last.term <= message.term,
+    'an append follows its previous entry',
+    { prevIndex: message.prevIndex, first: first.index, last: last.index }
+  )
+  return message.entries
+}
+
+/** Remembers the answer. All appends of one turn get one answer, with the last index. */
+function acceptedTo(state: RaftState, to: ReplicaId, index: number): void {
+  state.verifiedIndex = Math.max(state.verifiedIndex, index)
+  state.answerIndex = state.answerTo === to ? Math.max(state.answerIndex, index) : index
+  state.answerTo = to
+}
+
+/**
+ * Queues the remembered answer. It is an acknowledgement, so it waits for the disk. An answer that
+ * repeats one that still waits does not cause another write.
+ */
+export function flushAnswer(state: RaftState): void {
+  if (state.answerTo === 0) return
+  const answer: MessageOf<'appendAnswer'> = {
+    type: 'appendAnswer',
+    from: state.id,
+    to: state.answerTo,
+    term: state.term,
+    rejected: false,
+    index: state.answerIndex,
+    hintIndex: 0,
+    hintTerm: 0,
+    quarantined: state.quarantine !== undefined
+  }
+  state.answerTo = 0
+  if (answer.index <= state.log.stableIndex) state.send(answer)
+  else if (!isGated(state, answer)) {
+    state.gatedAnswer = answer
+    state.sendDurable(answer)
+  }
+}
+
+function isGated({ gatedAnswer, log }: RaftState, answer: MessageOf<'appendAnswer'>): boolean {
+  return (
+    gatedAnswer !== undefined &&
+    !log.replaces &&
+    gatedAnswer.to === answer.to &&
+    gatedAnswer.index >= answer.index &&
+    gatedAnswer.quarantined === answer.quarantined
+  )
+}
+
+function rejectAppend(state: RaftState, message: MessageOf<'append'>): void {
+  const { log } = state
+  const hintIndex = log.lastIndexAtTerm(
+    Math.min(message.prevIndex, log.lastIndex),
+    message.prevTerm
+  )
+  const hintTerm = log.term(hintIndex) ?? 0
+  sendRejection(state, message.from, { index: message.prevIndex, hintIndex, hintTerm })
+}
+
+export function sendRejection(
+  state: RaftState,
+  to: ReplicaId,
+  what: Pick<MessageOf<'appendAnswer'>, 'index' | 'hintIndex' | 'hintTerm'>
+): void {
+  const quarantined = state.quarantine !== undefined
+  const { id: from, term } = state
+  state.send({ type: 'appendAnswer', from, to, term, rejected: true, ...what, quarantined })
+}
+
+export function handleHeartbeat(state: RaftState, message: MessageOf<'heartbeat'>): void {
+  // After damage, the log may lack entries that this leader saw acknowledged, or have other entries
+  // in their place.
+  state.log.commitTo(Math.min(message.commit, state.verifiedIndex))
+  state.mayRepair = message.mayRepair === true
+  state.send({
+    type: 'heartbeatAnswer',
+    from: state.id,
+    to: message.from,
+    term: state.term,
+    // An amnesiac replica may have forgotten a promise to another leader, so it confirms no round.
+    round: state.quarantine?.amnesiac === true ? 0 : message.round,
+    quarantined: state.quarantine !== undefined,
+    reluctant: state.reluctant,
+    damaged: state.damaged
+  })
+}

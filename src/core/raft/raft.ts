@@ -1,0 +1,424 @@
+import { assert } from '#base/errors.ts'
+import type { Random } from '#base/ports.ts'
+import {
+  campaign,
+  forgetLeader,
+  handlePreVoteAnswer,
+  handleTimeoutNow,
+  handleVoteAnswer,
+  handleVoteRequest,
+  ignoresCandidate,
+  resumeCampaign,
+  voteStored
+} from './election.ts'
+import { handleAppend, handleHeartbeat, sendRejection } from './following.ts'
+import { leaveHungDisk, startHandOver, stepDown, tickHandOver } from './hand-over.ts'
+import { leaveJoint, membershipApplied, proposeMembership } from './membership.ts'
+import { askForCommit, handleReadIndexAnswer, leaveQuarantine } from './quarantine.ts'
+import type {
+  AppendAck,
+  LogReader,
+  RaftConfig,
+  RaftCore,
+  RaftStatus,
+  Ready,
+  Refusal
+} from './raft-api.ts'
+import { ReadyBuilder } from './ready-builder.ts'
+import { tickRepairs } from './replica/repair-turns.ts'
+import {
+  appendOwn,
+  broadcastHeartbeat,
+  countOwnDisk,
+  handleAppendAnswer,
+  handleHeartbeatAnswer,
+  quorumHeard,
+  readForPeer,
+  reportSnapshot,
+  reportUnreachable,
+  sendBatch,
+  sendToAll
+} from './replication.ts'
+import { type RaftInitial, RaftState } from './state.ts'
+import type { MembershipTarget } from './types.ts'
+import {
+  entryKinds,
+  type Membership,
+  type RaftMessage,
+  type ReplicaId,
+  type SnapshotMeta
+} from './types.ts'
+
+/** A replica that misses this many heartbeats in a row needs every tick. */
+const heartbeatsMissed = 2
+
+/**
+ * The number of ticks until the next action that may be due, if no message arrives until then. The
+ * host may skip the ticks before, and process them afterwards.
+ */
+function ticksToNext(state: RaftState): number {
+  const { config, membership, others } = state
+  const changing = membership.outgoing.length > 0 || state.handOverTo !== 0
+  if (state.quarantine !== undefined || changing) return 1
+  const silentTicks = heartbeatsMissed * config.heartbeatTicks
+  if (state.role === 'follower') {
+    return state.leader === 0 ? 1 : Math.min(silentTicks, state.timeoutTicks) - state.elapsed
+  }
+  if (state.role !== 'leader') return 1
+  for (const member of others) if (member.silentTicks > silentTicks) return 1
+  return config.heartbeatTicks
+}
+
+/**
+ * The Raft core of one replica (Ongaro's dissertation; the interface follows etcd's). Synchronous
+ * and without I/O: it takes messages and ticks, and `ready()` returns what to write, send and
+ * apply. All input of a turn therefore shares one append per follower, one answer and one write.
+ */
+export class Raft implements RaftCore {
+  readonly #state: RaftState
+  readonly #readyBuilder: ReadyBuilder
+
+  /** @param log includes entries as soon as `ready()` has returned them. */
+  constructor(config: RaftConfig, initial: RaftInitial, log: LogReader, random: Random) {
+    this.#state = new RaftState(config, initial, log, random)
+    this.#readyBuilder = new ReadyBuilder(this.#state, initial.hardState)
+  }
+
+  tick(heartbeatDue?: boolean): void {
+    const state = this.#state
+    state.elapsed++
+    if (state.quarantine !== undefined) state.quarantine.ticks++
+    if (state.role === 'leader') this.#tickLeader(state, heartbeatDue)
+    // Until its vote is durable, a replica has sent nothing that could be answered.
+    else if (state.elapsed >= state.timeoutTicks && state.voteSequence === 0) campaign(state)
+  }
+
+  #tickLeader(state: RaftState, heartbeatDue: boolean | undefined): void {
+    const { config } = state
+    if (state.elapsed >= state.checkQuorumTicks) {
+      state.elapsed = 0
+      leaveHungDisk(state)
+      // A spare follower may have become the faster one.
+      sendToAll(state)
+    }
+    const { checkQuorumTicks } = state
+    let isAnySilent = false
+    for (const member of state.others) {
+      member.countSilentTick(checkQuorumTicks)
+      isAnySilent ||= member.silentTicks >= checkQuorumTicks
+    }
+    if (config.checkQuorum && isAnySilent && !quorumHeard(state)) {
+      stepDown(state)
+      return
+    }
+    tickHandOver(state)
+    tickRepairs(state)
+    leaveJoint(state)
+    state.heartbeatElapsed++
+    if (heartbeatDue ?? state.heartbeatElapsed >= config.heartbeatTicks) {
+      broadcastHeartbeat(state)
+      sendBatch(state)
+    }
+  }
+
+  step(message: RaftMessage): void {
+    const state = this.#state
+    if (message.to !== state.id || message.from === state.id) return
+    if (message.term > state.term) {
+      if (!this.#learnTerm(state, message)) return
+    } else if (message.term < state.term) {
+      this.#answerOldTerm(state, message)
+      return
+    }
+    this.#dispatch(state, message)
+  }
+
+  /** @returns false when the message must be ignored. */
+  #learnTerm(state: RaftState, message: RaftMessage): boolean {
+    switch (message.type) {
+      case 'preVote':
+        if (!ignoresCandidate(state, message)) return true
+        state.heldPreVote = message
+        return false
+      case 'vote':
+        if (ignoresCandidate(state, message)) return false
+        break
+      case 'preVoteAnswer':
+        // A grant has a term that no replica has entered yet.
+        if (message.granted) return true
+        break
+      default:
+    }
+    state.becomeFollower(message.term, isFromLeader(message) ? message.from : 0)
+    return true
+  }
+
+  /**
+   * A sender with an old term must learn the current term, or it could neither lead nor follow
+   * (etcd's stuck candidate).
+   */
+  #answerOldTerm(state: RaftState, message: RaftMessage): void {
+    if (isFromLeader(message)) {
+      sendRejection(state, message.from, { index: 0, hintIndex: 0, hintTerm: 0 })
+    } else if (message.type === 'preVote' || message.type === 'vote') {
+      handleVoteRequest(state, message)
+    }
+  }
+
+  #dispatch(state: RaftState, message: RaftMessage): void {
+    switch (message.type) {
+      case 'preVote':
+      case 'vote':
+        handleVoteRequest(state, message)
+        return
+      case 'preVoteAnswer':
+        handlePreVoteAnswer(state, message)
+        return
+      case 'voteAnswer':
+        handleVoteAnswer(state, message)
+        return
+      case 'append':
+        this.#follow(state, message.from)
+        handleAppend(state, message)
+        leaveQuarantine(state)
+        return
+      case 'heartbeat':
+        this.#follow(state, message.from)
+        handleHeartbeat(state, message)
+        leaveQuarantine(state)
+        return
+      case 'snapshot':
+        this.#follow(state, message.from)
+        return
+      case 'timeoutNow':
+        handleTimeoutNow(state)
+        return
+      case 'readIndexAnswer':
+        handleReadIndexAnswer(state, message)
+        return
+      default:
+        if (state.role === 'leader') this.#dispatchToLeader(state, message)
+    }
+  }
+
+  #dispatchToLeader(state: RaftState, message: RaftMessage): void {
+    switch (message.type) {
+      case 'appendAnswer':
+        handleAppendAnswer(state, message)
+        return
+      case 'heartbeatAnswer':
+        handleHeartbeatAnswer(state, message)
+        return
+      case 'snapshotAnswer': {
+        const member = state.progress.get(message.from)
+        member?.markActive()
+        return
+      }
+      case 'readIndex':
+        readForPeer(state, message)
+        return
+      default:
+    }
+  }
+
+  /** There was a message from `leader` in the current term. */
+  #follow(state: RaftState, leader: ReplicaId): void {
+    assert(
+      state.role !== 'leader' && (state.leader === 0 || state.leader === leader),
+      'a term has at most one leader',
+      { term: state.term, leader, other: state.leader }
+    )
+    state.heldPreVote = undefined
+    if (state.role === 'follower' && state.leader === leader) state.elapsed = 0 - state.lateTicks
+    else state.becomeFollower(state.term, leader)
+    askForCommit(state)
+  }
+
+  propose(data: readonly Buffer[]): { readonly index: number; readonly term: number } | Refusal {
+    const state = this.#state
+    if (state.role !== 'leader') return 'notLeader'
+    if (state.handOverTo !== 0) return 'handingOver'
+    let bytes = 0
+    for (let i = 0; i < data.length; i++) bytes += data[i]!.length
+    // One proposal of any size is always allowed, otherwise a large one could never pass.
+    const total = state.uncommittedBytes + bytes
+    if (state.uncommittedBytes > 0 && total > state.config.maxUncommittedBytes) return 'overloaded'
+    state.uncommittedBytes = total
+    const index = state.log.lastIndex + 1
+    for (let i = 0; i < data.length; i++) appendOwn(state, entryKinds.normal, data[i]!)
+    return { index, term: state.term }
+  }
+
+  proposeMembership(target: MembershipTarget): Refusal | undefined {
+    return proposeMembership(this.#state, target)
+  }
+
+  readIndex(token: number): Refusal | undefined {
+    if (this.#state.role !== 'leader') return 'notLeader'
+    return this.#state.reads.add(token, 0) ? undefined : 'overloaded'
+  }
+
+  handOverLeadership(to: ReplicaId): Refusal | undefined {
+    return startHandOver(this.#state, to)
+  }
+
+  campaign(): void {
+    campaign(this.#state)
+  }
+
+  ticksToNext(): number {
+    return ticksToNext(this.#state)
+  }
+
+  set lateTicks(lateTicks: number) {
+    this.#state.lateTicks = lateTicks
+  }
+
+  set timeoutFactor(factor: number) {
+    const state = this.#state
+    if (factor === state.timeoutFactor) return
+    state.timeoutTicks = Math.ceil((state.timeoutTicks * factor) / state.timeoutFactor)
+    state.timeoutFactor = factor
+  }
+
+  set reluctant(reluctant: boolean) {
+    this.#state.reluctant = reluctant
+  }
+
+  set damaged(damaged: boolean) {
+    this.#state.damaged = damaged
+  }
+
+  forgetLeader(afterTicks: number): void {
+    forgetLeader(this.#state, afterTicks)
+  }
+
+  sendToAll(): void {
+    sendToAll(this.#state)
+  }
+
+  reportUnreachable(peer: ReplicaId): void {
+    reportUnreachable(this.#state, peer)
+  }
+
+  setWindows(windowBytes: (peer: ReplicaId) => number): void {
+    for (const { id, inflight } of this.#state.others) inflight.windowBytes = windowBytes(id)
+  }
+
+  abandon(): void {
+    const state = this.#state
+    if (state.role !== 'follower' || state.leader !== 0) state.becomeFollower(state.term, 0)
+    state.log.commitTo(state.log.lastIndex)
+  }
+
+  acknowledged(peer: ReplicaId): number {
+    const state = this.#state
+    return state.role === 'leader' ? (state.progress.get(peer)?.acknowledged ?? 0) : 0
+  }
+
+  trust(): void {
+    this.#state.quarantine = undefined
+  }
+
+  distrust(): void {
+    const state = this.#state
+    if (state.role !== 'follower') state.becomeFollower(state.term, 0)
+    state.beginQuarantine(true)
+  }
+
+  reportSnapshot(peer: ReplicaId, ok: boolean, index: number): void {
+    reportSnapshot(this.#state, peer, ok, index)
+  }
+
+  needsSnapshot(meta: SnapshotMeta): boolean {
+    const { log } = this.#state
+    if (meta.index <= log.commit) return false
+    if (log.term(meta.index) !== meta.term) return true
+    log.commitTo(meta.index)
+    return false
+  }
+
+  restored(meta: SnapshotMeta): void {
+    const state = this.#state
+    assert(state.role !== 'leader', 'a leader does not install snapshots')
+    state.log.restore(meta.index, meta.term)
+    state.answerTo = 0
+    state.gatedAnswer = undefined
+    membershipApplied(state, meta.membership)
+    if (state.leader !== 0) {
+      // Committed entries are equal to the leader's log, so this is a normal acknowledgement.
+      state.answerTo = state.leader
+      state.answerIndex = meta.index
+      state.verifiedIndex = meta.index
+    }
+    leaveQuarantine(state)
+  }
+
+  applied(index: number, membership?: Membership): void {
+    const state = this.#state
+    state.log.appliedTo(index)
+    if (membership !== undefined) membershipApplied(state, membership)
+    leaveJoint(state)
+    resumeCampaign(state)
+  }
+
+  compacted(index: number): void {
+    assert(index <= this.#state.log.applied + 1, 'only applied entries are compacted', {
+      index
+    })
+  }
+
+  appended(ack: AppendAck): void {
+    const state = this.#state
+    state.log.stableTo(ack)
+    voteStored(state, this.#readyBuilder.acknowledge(ack.sequence))
+    if (state.role === 'leader') countOwnDisk(state)
+    leaveQuarantine(state)
+  }
+
+  hasReady(): boolean {
+    return this.#readyBuilder.hasReady()
+  }
+
+  ready(): Ready {
+    return this.#readyBuilder.ready()
+  }
+
+  status(): RaftStatus {
+    const state = this.#state
+    const members = state.role === 'leader' ? [...state.progress.values()] : []
+    return {
+      id: state.id,
+      role: state.role,
+      term: state.term,
+      vote: state.vote,
+      leader: state.leader,
+      commit: state.log.commit,
+      applied: state.log.applied,
+      lastIndex: state.log.lastIndex,
+      lastTerm: state.log.lastTerm,
+      stableIndex: state.log.stableIndex,
+      membership: state.membership,
+      quarantined: state.quarantine !== undefined,
+      mayRepair: state.mayRepair,
+      handingOverTo: state.handOverTo,
+      changing:
+        state.membership.outgoing.length > 0 ||
+        (state.role === 'leader' && state.pendingChange > state.log.applied),
+      progress: members.map(member => ({
+        id: member.id,
+        match: member.match,
+        next: member.next,
+        state: member.state,
+        active: member.active,
+        reachable: member.silentTicks < state.checkQuorumTicks,
+        quarantined: member.quarantined,
+        willing: member.willing
+      }))
+    }
+  }
+}
+
+function isFromLeader(message: RaftMessage): boolean {
+  return message.type === 'append' || message.type === 'heartbeat' || message.type === 'snapshot'
+}

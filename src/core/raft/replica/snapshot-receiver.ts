@@ -1,0 +1,177 @@
+import { crc32 } from '#base/crc32.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { Log } from '#base/ports.ts'
+import type { HardState, RaftMessage, ReplicaId, SnapshotMeta } from '../types.ts'
+import { streamsPerTerm } from './snapshot-sender.ts'
+import type { GroupStore } from './store.ts'
+
+interface ReceiverPorts {
+  readonly id: ReplicaId
+  readonly store: GroupStore
+  readonly log: Log
+  hardState(): HardState
+  /**
+   * False when the log has everything up to the snapshot: the entries after it, already
+   * acknowledged, would be lost.
+   */
+  needed(meta: SnapshotMeta): boolean
+  send(message: RaftMessage): void
+  wake(): void
+  onInstalled(meta: SnapshotMeta): void
+  /** Disk space that may be used, in bytes, without the reserve; unlimited by default. */
+  readonly spareBytes?: (() => number) | undefined
+}
+
+type Chunk = RaftMessage & { type: 'snapshot' }
+
+/**
+ * Receives one snapshot at a time beside the live state, and switches to it when it is complete.
+ */
+export class SnapshotReceiver {
+  readonly #ports: ReceiverPorts
+  #snapshotId = -1
+  #nextChunk = 0
+  #crc = 0
+  #crcKnown = false
+  /** Bytes received of the current snapshot since this replica started. */
+  #receivedBytes = 0
+  /** Free disk space when the snapshot began. */
+  #roomBytes = 0
+  /**
+   * Free disk space that the next snapshot needs, because there was too little for an earlier one.
+   */
+  #neededBytes = 0
+  #waitsForRoom = false
+  /** The snapshot whose chunk waits for the disk. The answer to that chunk also serves queries. */
+  #storing: number | undefined
+  /** The switch is being written to the disk and is not durable yet. */
+  finishing = false
+
+  constructor(ports: ReceiverPorts) {
+    this.#ports = ports
+  }
+
+  onChunk(message: Chunk, commit: number): void {
+    if (this.finishing) return
+    if (message.meta.index <= commit) {
+      this.#answer(message, message.chunk + 1, true, commit)
+      return
+    }
+    if (this.#isOlder(message) || !this.#hasRoom()) return
+    if (message.snapshotId !== this.#snapshotId) this.#begin(message)
+    if (message.chunk === this.#nextChunk) this.#store(message)
+    // All chunks survived a crash, but the switch did not.
+    else if (message.last && message.chunk === this.#nextChunk - 1) this.#finish(message)
+    else if (this.#storing !== message.snapshotId) this.#answer(message, this.#nextChunk, false, 0)
+  }
+
+  /** A late chunk of a cancelled snapshot must not end the current one. */
+  #isOlder({ snapshotId }: Chunk): boolean {
+    const ahead = this.#snapshotId - snapshotId
+    return ahead > 0 && ahead < streamsPerTerm / 2
+  }
+
+  /**
+   * The rows of a snapshot are stored beside the live ones until it is complete. If the disk would
+   * become full, which would end the process, the snapshot is cancelled. There is no answer then:
+   * the leader retries every few seconds.
+   */
+  #hasRoom(): boolean {
+    const { spareBytes, store, log } = this.#ports
+    const neededBytes = this.#snapshotId === -1 ? this.#neededBytes : 0
+    if (spareBytes === undefined || spareBytes() > neededBytes) {
+      this.#waitsForRoom = false
+      return true
+    }
+    if (this.#waitsForRoom) return false
+    this.#waitsForRoom = true
+    // The remaining size is unknown. Space that LevelDB used in addition to the rows counts, space
+    // that other writers used does not.
+    const usedBytes = Math.max(
+      this.#receivedBytes,
+      Math.min(this.#roomBytes, 2 * this.#receivedBytes)
+    )
+    this.#neededBytes = Math.max(this.#neededBytes, Math.ceil(1.1 * usedBytes))
+    this.#snapshotId = -1
+    store.dropInstall()
+    log.error('snapshot_has_no_room', { neededBytes: this.#neededBytes })
+    return false
+  }
+
+  #begin(message: Chunk): void {
+    this.#nextChunk = this.#ports.store.beginInstall(message.meta, message.snapshotId)
+    this.#snapshotId = message.snapshotId
+    this.#storing = undefined
+    this.#receivedBytes = 0
+    this.#roomBytes = this.#ports.spareBytes?.() ?? 0
+    this.#crc = 0
+    // After a restart the checksum of the earlier chunks is unknown. Each chunk has its own check.
+    this.#crcKnown = this.#nextChunk === 0
+    this.#ports.log.info('snapshot_receive_started', {
+      from: message.from,
+      index: message.meta.index,
+      held: this.#nextChunk
+    })
+  }
+
+  #store(message: Chunk): void {
+    const crc = crc32(message.data, this.#crc)
+    const sound = !this.#crcKnown || crc === message.crc
+    try {
+      if (!sound) throw new RingsetError('DATA_DAMAGED', 'a snapshot chunk fails its checksum')
+      this.#storing = message.snapshotId
+      this.#ports.store.installChunk(message.chunk, message.data, () => this.#stored(message))
+    } catch (error) {
+      this.#storing = undefined
+      this.#ports.log.warn('snapshot_chunk_refused', { from: message.from, error: String(error) })
+      return
+    }
+    this.#crc = message.crc
+    this.#crcKnown = true
+    this.#receivedBytes += message.data.length
+    this.#nextChunk += 1
+    if (message.last) this.#finish(message)
+  }
+
+  /** Answered only now, so that at most one chunk waits for the disk. */
+  #stored(message: Chunk): void {
+    if (message.snapshotId !== this.#snapshotId) return
+    this.#storing = undefined
+    if (message.last) return
+    this.#answer(message, message.chunk + 1, false, 0)
+    this.#ports.wake()
+  }
+
+  #finish(message: Chunk): void {
+    this.#neededBytes = 0
+    if (!this.#ports.needed(message.meta)) {
+      this.#snapshotId = -1
+      this.#ports.store.dropInstall()
+      this.#answer(message, message.chunk + 1, true, message.meta.index)
+      return
+    }
+    this.finishing = true
+    const hardState = { ...this.#ports.hardState(), commit: message.meta.index }
+    this.#ports.store.finishInstall(hardState, () => {
+      this.finishing = false
+      this.#snapshotId = -1
+      this.#ports.log.info('snapshot_installed', { index: message.meta.index })
+      this.#ports.onInstalled(message.meta)
+      this.#answer(message, message.chunk + 1, true, message.meta.index)
+      this.#ports.wake()
+    })
+  }
+
+  #answer(message: Chunk, nextChunk: number, installed: boolean, index: number): void {
+    this.#ports.send({
+      type: 'snapshotAnswer',
+      from: this.#ports.id,
+      to: message.from,
+      term: message.term,
+      snapshotId: message.snapshotId,
+      nextChunk,
+      installed,
+      index
+    })
+  }
+}

@@ -1,0 +1,337 @@
+import { assert } from '#base/errors.ts'
+import { continueHandOver } from './hand-over.ts'
+import { entryBytes } from './log.ts'
+import type { Progress } from './progress.ts'
+import { jointValue } from './quorum.ts'
+import { mayRepair } from './replica/repair-turns.ts'
+import type { RaftState } from './state.ts'
+import { type EntryKind, entryKinds, type MessageOf, type ReplicaId } from './types.ts'
+
+const countedMatch = (member: Progress): number => (member.quarantined ? 0 : member.match)
+const roundOf = (member: Progress): number => member.round
+const noData = Buffer.alloc(0)
+
+/** Adds one entry to the leader's own log; the next `pump` sends it. */
+export function appendOwn(state: RaftState, kind: EntryKind, data: Buffer): number {
+  const index = state.log.lastIndex + 1
+  state.log.push({ index, term: state.term, kind, data })
+  state.pumpDue = true
+  return index
+}
+
+/**
+ * Sends each follower what is due: entries while its window has room, else the commit index if it
+ * does not know it.
+ */
+export function pump(state: RaftState): void {
+  state.pumpDue = false
+  for (let i = 0; i < state.others.length; i++) pumpTo(state, state.others[i]!)
+}
+
+function pumpTo(state: RaftState, member: Progress): void {
+  if (member.state === 'snapshot') return
+  if (member.state === 'probe') {
+    if (member.probeSent && member.verify) sendAppend(state, member, false)
+    else if (!member.probeSent && sendAppend(state, member)) member.probeSent = true
+    return
+  }
+  const { log } = state
+  const mayWait = isRoutine(state, member)
+  const dueIndex = mayWait && member.spare ? state.batchIndex : log.lastIndex
+  while (member.next <= dueIndex && !member.inflight.full()) {
+    if (!sendAppend(state, member)) return
+  }
+  const owed = Math.min(log.commit, member.next - 1)
+  if (member.verify || (!mayWait && owed > member.sentCommit && !member.inflight.full())) {
+    sendAppend(state, member)
+  }
+}
+
+/** Nothing waits at the start of a term, during a change of members or leader, or for a learner. */
+function isRoutine(state: RaftState, member: Progress): boolean {
+  return (
+    state.config.thrifty === true &&
+    state.handOverTo === 0 &&
+    member.sentCommit >= Math.max(state.termStart, state.pendingChange) &&
+    !member.quarantined &&
+    state.isVoter(member.id)
+  )
+}
+
+/** Sends the waiting entries of spare followers. */
+export function sendBatch(state: RaftState): void {
+  if (state.config.thrifty !== true || state.batchIndex === state.log.lastIndex) return
+  state.batchIndex = state.log.lastIndex
+  state.pumpDue = true
+}
+
+/** Until the next commit shows which followers are the fastest, none of them is spare. */
+export function sendToAll(state: RaftState): void {
+  if (state.role !== 'leader') return
+  for (const member of state.progress.values()) {
+    if (member.spare) state.pumpDue = true
+    member.spare = false
+  }
+}
+
+/**
+ * @param full with as many entries as one message and the window allow, else without entries.
+ * @returns false when nothing was sent: the follower needs a snapshot, or is unreachable.
+ */
+function sendAppend(state: RaftState, member: Progress, full = true): boolean {
+  const { log, config } = state
+  const prevIndex = member.next - 1
+  const prevTerm = log.term(prevIndex)
+  if (prevTerm === undefined || (member.next < log.firstIndex() && member.next <= log.lastIndex)) {
+    wantSnapshot(state, member)
+    return false
+  }
+  const window = member.state === 'replicate' && member.inflight.full()
+  const maxBytes = Math.min(config.maxMessageBytes, member.inflight.roomBytes)
+  const entries = window || !full ? [] : log.entries(member.next, maxBytes)
+  member.verify = false
+  member.sentCommit = Math.max(member.sentCommit, Math.min(log.commit, prevIndex + entries.length))
+  if (entries.length > 0 && member.state === 'replicate') {
+    let bytes = 0
+    for (let i = 0; i < entries.length; i++) bytes += entryBytes(entries[i]!)
+    member.next += entries.length
+    member.inflight.add(member.next - 1, bytes)
+  }
+  state.send({
+    type: 'append',
+    from: state.id,
+    to: member.id,
+    term: state.term,
+    prevIndex,
+    prevTerm,
+    commit: log.commit,
+    entries
+  })
+  return true
+}
+
+function wantSnapshot(state: RaftState, member: Progress): void {
+  // A snapshot for an unreachable follower would be built in vain.
+  if (!member.active) return
+  member.becomeSnapshot()
+  state.snapshotsWanted.push(member.id)
+}
+
+export function broadcastHeartbeat(state: RaftState): void {
+  const { log } = state
+  const round = state.reads.round
+  state.heartbeatElapsed = 0
+  for (const member of state.others) {
+    // Never beyond the verified index: the rest of its log may come from another leader.
+    const commit = Math.min(member.match, log.commit)
+    member.sentCommit = Math.max(member.sentCommit, commit)
+    member.sentBeforeHeartbeat = member.next - 1
+    state.send({
+      type: 'heartbeat',
+      from: state.id,
+      to: member.id,
+      term: state.term,
+      commit,
+      round,
+      mayRepair: mayRepair(state, member)
+    })
+  }
+}
+
+/**
+ * Commits what a majority has on disk, but counts only entries of the current term (§3.6.2, Figure
+ * 3.7).
+ */
+export function advanceCommit(state: RaftState): void {
+  const index = jointValue(state.voters, state.outgoing, countedMatch)
+  if (index < state.termStart || index > state.log.lastIndex) return
+  if (!state.log.commitTo(index)) return
+  state.pumpDue = true
+  for (let i = 0; i < state.others.length; i++) {
+    const member = state.others[i]!
+    member.spare = state.config.thrifty === true && member.match < index
+    if (member.healToken !== 0 && member.healIndex <= index) answerAmnesiac(state, member)
+  }
+}
+
+/** Durable entries of the leader count like a follower's acknowledgement. */
+export function countOwnDisk(state: RaftState): void {
+  const own = state.progress.get(state.id)
+  if (own === undefined) return
+  if (own.accepted(state.log.stableIndex)) advanceCommit(state)
+}
+
+/** Confirms the reads of every round that a majority of each half has answered. */
+export function confirmReads(state: RaftState): void {
+  if (!state.reads.pending) return
+  const own = state.progress.get(state.id)
+  if (own !== undefined) own.round = state.reads.round
+  state.reads.confirm(jointValue(state.voters, state.outgoing, roundOf), state.confirmed)
+}
+
+/**
+ * Whether there were messages from a majority of each half, including this leader, within the
+ * check-quorum interval.
+ */
+export function quorumHeard(state: RaftState): boolean {
+  const { checkQuorumTicks } = state
+  const heardOf = ({ silentTicks }: Progress): number => (silentTicks < checkQuorumTicks ? 1 : 0)
+  return jointValue(state.voters, state.outgoing, heardOf) >= 1
+}
+
+function distrust(state: RaftState, member: Progress): void {
+  sendToAll(state)
+  member.quarantine()
+  member.becomeProbe(state.log.lastIndex + 1)
+  state.pumpDue = true
+}
+
+/**
+ * Any answer proves that the member is alive; its flag tells whether its acknowledgements count.
+ */
+function recordAnswer(state: RaftState, member: Progress, quarantined: boolean): void {
+  member.markActive()
+  if (quarantined && !member.quarantined) {
+    distrust(state, member)
+  } else if (!quarantined) {
+    endQuarantine(state, member)
+  }
+}
+
+/**
+ * The member reports that it is not quarantined. If it may have lost all data, it counts once it
+ * has the entries up to `healIndex`.
+ */
+function endQuarantine(state: RaftState, member: Progress): void {
+  if (!member.quarantined || member.match < member.healIndex) return
+  member.quarantined = false
+  member.healIndex = 0
+  member.healToken = 0
+  advanceCommit(state)
+}
+
+/**
+ * Only a damaged replica sends this request, at least once after each start. From now on its
+ * earlier acknowledgements are void, so that no entry after the returned index is committed through
+ * them.
+ *
+ * An amnesiac replica may also have voted for a candidate of a later term. So it gets the index of
+ * an entry that is appended now and that a majority without it has to commit. A candidate that is
+ * elected with the forgotten vote needs a vote from this majority, and lacks the entry.
+ */
+export function readForPeer(state: RaftState, request: MessageOf<'readIndex'>): void {
+  const member = state.progress.get(request.from)
+  if (member === undefined) return
+  distrust(state, member)
+  if (!request.amnesiac) {
+    state.reads.add(request.token, request.from)
+    return
+  }
+  // An uncommitted entry was appended after this member stopped counting.
+  if (member.healIndex <= state.log.commit) {
+    member.healIndex = appendOwn(state, entryKinds.noop, noData)
+  }
+  member.healToken = request.token
+}
+
+function answerAmnesiac(state: RaftState, member: Progress): void {
+  const { healToken: token, healIndex: index } = member
+  member.healToken = 0
+  state.send({
+    type: 'readIndexAnswer',
+    from: state.id,
+    to: member.id,
+    term: state.term,
+    token,
+    index
+  })
+}
+
+export function handleAppendAnswer(state: RaftState, answer: MessageOf<'appendAnswer'>): void {
+  const member = state.progress.get(answer.from)
+  if (member === undefined) return
+  recordAnswer(state, member, answer.quarantined)
+  state.pumpDue = true
+  if (answer.rejected) {
+    // Acknowledgements from before a restart may arrive late. While the member counts for no
+    // majority, its latest answer is valid.
+    if (member.quarantined && answer.index <= member.match) member.match = 0
+    const hint =
+      answer.hintTerm > 0
+        ? state.log.lastIndexAtTerm(answer.hintIndex, answer.hintTerm)
+        : answer.hintIndex
+    member.rejectedAt(answer.index, hint)
+    return
+  }
+  if (answer.index > state.log.lastIndex) {
+    const { from, index } = answer
+    assert(false, 'followers acknowledge only entries that were sent', { from, index })
+  }
+  const moved = member.accepted(answer.index)
+  if (!moved && !(member.match === answer.index && member.state === 'probe')) return
+  if (member.state === 'replicate') {
+    member.inflight.freeTo(answer.index)
+  } else if (member.state === 'probe' || member.match + 1 >= state.log.firstIndex()) {
+    member.becomeReplicate()
+  }
+  if (!answer.quarantined) {
+    member.acknowledged = Math.max(member.acknowledged, answer.index)
+    endQuarantine(state, member)
+  }
+  if (moved) advanceCommit(state)
+  continueHandOver(state, member)
+}
+
+export function handleHeartbeatAnswer(
+  state: RaftState,
+  answer: MessageOf<'heartbeatAnswer'>
+): void {
+  const member = state.progress.get(answer.from)
+  if (member === undefined) return
+  recordAnswer(state, member, answer.quarantined)
+  member.willing = !answer.reluctant
+  member.damaged = answer.damaged === true
+  const expected = state.config.thrifty ? member.sentBeforeHeartbeat : state.log.lastIndex
+  if (member.state !== 'snapshot' && (member.match < expected || member.state === 'probe')) {
+    // An append or its answer was lost, or is still in transit: an empty append behind it finds
+    // out. Appends with entries would pile up on a slow link, because heartbeats overtake them.
+    member.verify = true
+    state.pumpDue = true
+  }
+  if (answer.round > member.round) {
+    assert(answer.round <= state.reads.round, 'answers refer to rounds that have begun', {
+      from: answer.from,
+      round: answer.round
+    })
+    member.round = answer.round
+    confirmReads(state)
+  }
+}
+
+export function reportUnreachable(state: RaftState, peer: ReplicaId): void {
+  const member = state.progress.get(peer)
+  if (state.role !== 'leader' || member === undefined || member.state !== 'replicate') return
+  sendToAll(state)
+  member.becomeProbe(member.match + 1)
+  member.probeSent = true
+}
+
+export function reportSnapshot(
+  state: RaftState,
+  peer: ReplicaId,
+  ok: boolean,
+  index: number
+): void {
+  const member = state.progress.get(peer)
+  if (state.role !== 'leader' || member?.state !== 'snapshot') return
+  if (ok && index <= state.log.lastIndex) {
+    // Only the answer to an append, which waits for the member's disk, changes `match`.
+    member.becomeProbe(index + 1)
+    state.pumpDue = true
+  } else {
+    member.becomeProbe(member.match + 1)
+    // The next heartbeat answer triggers a retry: an immediate one would loop on a link that has
+    // just failed.
+    member.probeSent = true
+  }
+}

@@ -1,0 +1,35 @@
+import { type ApiKey, apiKeyLimits, validApiKey } from '#protocol/table/api-keys.ts'
+import type { RoutingTable } from '#protocol/table/table.ts'
+
+export type KeyRefusal = 'malformed' | 'unknownTenant' | 'usedKey' | 'tooManyKeys'
+
+/** The table with a new key of the server API; the same object if it has the key. */
+export function withKey(table: RoutingTable, key: ApiKey): RoutingTable | KeyRefusal {
+  const { apiKeys = [], tenants } = table
+  if (!validApiKey(key)) return 'malformed'
+  const known = apiKeys.find(({ name, hash }) => name === key.name || hash === key.hash)
+  if (known !== undefined) {
+    return known.name === key.name && known.hash === key.hash ? table : 'usedKey'
+  }
+  if (key.tenant !== '' && !tenants.some(({ id }) => id === key.tenant)) return 'unknownTenant'
+  if (apiKeys.length >= apiKeyLimits.keys) return 'tooManyKeys'
+  return { ...table, apiKeys: [...apiKeys, key].sort((a, b) => (a.name < b.name ? -1 : 1)) }
+}
+
+/** By its hash, so that a late repetition does not revoke a later key with the same name. */
+export function withoutKey(table: RoutingTable, hash: string): RoutingTable {
+  const { apiKeys = [] } = table
+  const others = apiKeys.filter(key => key.hash !== hash)
+  if (others.length === apiKeys.length) return table
+  return { ...table, apiKeys: others.length === 0 ? undefined : others }
+}
+
+/** Has no effect on a key that was revoked. */
+export function withScopes(
+  table: RoutingTable,
+  { hash, scopes }: Pick<ApiKey, 'hash' | 'scopes'>
+): RoutingTable | KeyRefusal {
+  const known = table.apiKeys?.find(key => key.hash === hash)
+  if (known === undefined || `${known.scopes}` === `${scopes}`) return table
+  return withKey(withoutKey(table, hash), { ...known, scopes })
+}

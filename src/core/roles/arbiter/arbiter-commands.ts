@@ -1,0 +1,134 @@
+import { ByteReader, ByteWriter } from '#base/bytes.ts'
+import { assert } from '#base/errors.ts'
+import {
+  blob,
+  bool,
+  id48,
+  list,
+  oneOf,
+  struct,
+  text,
+  u8,
+  uint,
+  type ValueOf,
+  variant
+} from '#base/fields.ts'
+import { apiKeyField, apiKeyLimits } from '#protocol/table/api-keys.ts'
+import { tableLimits } from '#protocol/table/table-rules.ts'
+import { orderField } from './orders.ts'
+import { settingsRevision } from './settings.ts'
+
+const { idBytes, nodeIdBytes, addressBytes, versionBytes, clientAddresses } = tableLimits
+const endpointBytes = 2 * idBytes
+
+/**
+ * A process as it announced itself. `id` of a router: `setId/replicaId`. An arbiter has its number
+ * as `id`, and no set.
+ */
+const announcedProcess = struct({
+  role: oneOf(['transfer', 'logic', 'router', 'arbiter']),
+  id: text(endpointBytes),
+  setId: text(idBytes),
+  nodeId: text(nodeIdBytes),
+  bootId: id48(),
+  address: text(addressBytes),
+  clientAddresses: list(text(addressBytes), clientAddresses),
+  version: text(versionBytes),
+  stopping: bool()
+})
+export type AnnouncedProcess = ValueOf<typeof announcedProcess>
+
+/**
+ * The position of a replica in the table; `none` removes it. Node and address are used only for a
+ * new one. With an empty `setId` it is an arbiter.
+ */
+const placedReplica = struct({
+  setId: text(idBytes),
+  replicaId: u8(),
+  role: oneOf(['learner', 'voter', 'none']),
+  nodeId: text(nodeIdBytes),
+  address: text(addressBytes)
+})
+export type PlacedReplica = ValueOf<typeof placedReplica>
+
+const replicas = list(
+  struct({ replicaId: u8(), nodeId: text(nodeIdBytes), address: text(addressBytes) }),
+  255
+)
+
+/**
+ * A change of a set; see sets.ts. `clean`: its routers reported that the set is empty according to
+ * the table of `epoch`. Zone, weight (in hundredths) and the voters of its router group are used
+ * only for `add`; for `lose`, `routers` is the replica with the remaining data.
+ */
+const setChange = struct({
+  step: oneOf(['add', 'drain', 'clean', 'remove', 'lose']),
+  setId: text(idBytes),
+  epoch: uint(),
+  zone: text(tableLimits.zoneBytes),
+  weight: uint(),
+  routers: replicas
+})
+export type SetChange = ValueOf<typeof setChange>
+
+/** Commands in the arbiters' log. A released layout never changes; new commands go to the end. */
+const layouts = {
+  /** The complete first table, encoded, with epoch 1. Has no effect if a table exists. */
+  bootstrap: struct({ table: blob(tableLimits.encodedBytes) }),
+  announce: struct({ process: announcedProcess }),
+  /** Has no effect unless the process still has that boot id. */
+  down: struct({ endpoint: text(endpointBytes), bootId: id48() }),
+  place: struct({ router: placedReplica }),
+  move: struct({ slot: uint(), to: text(idBytes) }),
+  /** With `done` the new set owns the slot. */
+  endMove: struct({ slot: uint(), epoch: uint(), done: bool() }),
+  set: struct({ change: setChange }),
+  order: struct({ order: orderField }),
+  /** Has no effect unless it raises the feature level. */
+  level: struct({ level: uint() }),
+  /** Continues after a loss of the majority, from the newest known table; see recovery.ts. */
+  recover: struct({ table: blob(tableLimits.encodedBytes), arbiters: replicas }),
+  /** Has no effect unless it is the next version. */
+  settings: struct({ revision: settingsRevision }),
+  addKey: struct({ key: apiKeyField }),
+  revokeKey: struct({ hash: text(64) }),
+  takeOver: struct({}),
+  /** Another cluster has taken over; see `withReplacement`. */
+  replaced: struct({ knownEpoch: uint() }),
+  keyScopes: struct({ hash: text(64), scopes: list(text(64), apiKeyLimits.scopes) })
+}
+const numbers = {
+  settings: 40,
+  addKey: 41,
+  revokeKey: 42,
+  keyScopes: 43,
+  takeOver: 50,
+  replaced: 51
+}
+const commands = list(variant(layouts, numbers))
+export const commandTypes = Object.keys(layouts)
+export type ArbiterCommand = ValueOf<typeof commands>[number]
+
+/** The feature levels of the commands that version 1.1.0 does not know. */
+export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {}
+
+/** First byte of every entry. */
+const formatVersion = 1
+
+/** Encodes `given` as one log entry. */
+export function encodeCommands(given: readonly ArbiterCommand[]): Buffer {
+  const writer = new ByteWriter(1_024)
+  writer.u8(formatVersion)
+  commands.write(writer, [...given])
+  return writer.copy()
+}
+
+/** Throws for an entry that `encodeCommands` cannot have written. */
+export function decodeCommands(data: Buffer): ArbiterCommand[] {
+  const reader = new ByteReader(data)
+  const version = reader.u8()
+  assert(version === formatVersion, 'an arbiter entry has a known format', { version })
+  const found = commands.read(reader)
+  reader.end()
+  return found
+}

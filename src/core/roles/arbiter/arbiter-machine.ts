@@ -1,0 +1,243 @@
+import { assert } from '#base/errors.ts'
+import { id48, list, u8 } from '#base/fields.ts'
+import { highestLevel, levelFault } from '#protocol/table/feature-level.ts'
+import { withReplacement, withTakeover } from '#protocol/table/lineage.ts'
+import type { RoutingTable } from '#protocol/table/table.ts'
+import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
+import { tableFault } from '#protocol/table/table-rules.ts'
+import {
+  decodeRow,
+  encodeRow,
+  type RowFormat,
+  rowContent,
+  storedRow
+} from '#raft/replica/row-format.ts'
+import type { Rows, StateMachine } from '#raft/replica/state-machine.ts'
+import { type KeyRefusal, withKey, withoutKey, withScopes } from './api-keys.ts'
+import {
+  type AnnouncedProcess,
+  type ArbiterCommand,
+  decodeCommands,
+  type PlacedReplica
+} from './arbiter-commands.ts'
+import { type MoveRefusal, withMove, withMoveEnded } from './moves.ts'
+import { type OrderRefusal, withOrder } from './orders.ts'
+import { type AnnounceRefusal, bootIdOf, endpointOf, withAnnounced, withDown } from './processes.ts'
+import { recoveredTable } from './recovery.ts'
+import { arbiterGroupId, highestReplica, type PlaceRefusal, withPlaced } from './replicas.ts'
+import { applySet, restoreNotes, type SetRefusal } from './sets.ts'
+import { applySettings, type SettingsRefusal } from './settings.ts'
+
+/**
+ * `done`: the table is as the command requires (with or without a change). `replaced`: a newer
+ * start of that process is known.
+ */
+export type ArbiterResult =
+  | 'done'
+  | 'noTable'
+  | 'replaced'
+  | AnnounceRefusal
+  | PlaceRefusal
+  | MoveRefusal
+  | SetRefusal
+  | OrderRefusal
+  | SettingsRefusal
+  | KeyRefusal
+
+/** Row with the encoded routing table. */
+export const tableRow = 'table'
+export const tableFormat: RowFormat = { name: tableRow, version: 1 }
+
+/** The encoded routing table; undefined while there is none. */
+export function storedTable(getRow: GetRow): Buffer | undefined {
+  const row = getRow(tableRow)
+  return row && rowContent(tableFormat, row)
+}
+
+/** Row with the former boot ids of a process, newest first. */
+const bootsRow = (process: AnnouncedProcess): string => `${bootsFormat.name}/${endpointOf(process)}`
+const bootsFormat = { name: 'boots', version: 1, codec: list(id48()) } as const
+const bootsKept = 8
+
+/**
+ * Row with the highest replica number that a group has ever had; missing while its replicas are
+ * those of the beginning.
+ */
+const highestRow = (setId: string): string => `${highestFormat.name}/${setId}`
+const highestFormat = { name: 'replicas', version: 1, codec: u8() } as const
+
+export type GetRow = (key: string) => Buffer | undefined
+
+/**
+ * The arbiters' state machine: the routing table and former boot ids. All changes of one entry form
+ * one new epoch, assigned here (E-1); an entry without a change creates none. An announcement never
+ * changes the ownership of slots.
+ */
+export class ArbiterMachine implements StateMachine {
+  /** Undefined = not read from the rows yet; null = the rows have none. */
+  #table: RoutingTable | null | undefined
+  readonly #knownLevel: number
+
+  constructor(knownLevel = highestLevel) {
+    this.#knownLevel = knownLevel
+  }
+
+  /** The table as of the last applied entry. @param getRow reads rows that are at least as new. */
+  table(getRow: GetRow): RoutingTable | undefined {
+    if (this.#table === undefined) {
+      const encoded = storedTable(getRow)
+      this.#table = encoded === undefined ? null : this.#checked(decodeTable(encoded))
+    }
+    return this.#table ?? undefined
+  }
+
+  /** Throws its `levelFault`: this replica would encode such a table with other fields (I-6). */
+  #checked(table: RoutingTable): RoutingTable {
+    const fault = levelFault(table.level, this.#knownLevel)
+    if (fault !== undefined) throw fault
+    return table
+  }
+
+  reset(): void {
+    this.#table = undefined
+  }
+
+  apply(_index: number, data: Buffer, rows: Rows): ArbiterResult[] {
+    const before = this.table(key => rows.get(key))
+    let table = before
+    const epoch = (before?.epoch ?? 0) + 1
+    const results: ArbiterResult[] = []
+    for (const command of decodeCommands(data)) {
+      const outcome = applyCommand(table, command, rows, epoch)
+      if (typeof outcome === 'string') {
+        results.push(outcome)
+      } else {
+        table = this.#checked(outcome)
+        results.push('done')
+      }
+    }
+    if (table !== undefined && table !== before && !this.#inForce(table, rows)) {
+      this.#table = { ...table, epoch: Math.max(epoch, table.epoch) }
+      rows.put(tableRow, storedRow(tableFormat, encodeTable(this.#table)))
+    }
+    return results
+  }
+
+  /**
+   * Whether `table`, still with the current epoch, is equal to the stored one: commands of one
+   * entry may cancel each other.
+   */
+  #inForce(table: RoutingTable, rows: Rows): boolean {
+    // A move that this entry started belongs to the next epoch.
+    if (tableFault(table) !== undefined) return false
+    return storedTable(key => rows.get(key))?.equals(encodeTable(table)) ?? false
+  }
+}
+
+/** The effect of an announcement: a new table, the same object (no change), or a refusal. */
+export function judgeAnnounce(
+  table: RoutingTable,
+  process: AnnouncedProcess,
+  getRow: GetRow
+): RoutingTable | 'replaced' | AnnounceRefusal {
+  const next = withAnnounced(table, process)
+  if (next === table || typeof next === 'string') return next
+  return replacedBoots(process, getRow).includes(process.bootId) ? 'replaced' : next
+}
+
+function applyCommand(
+  table: RoutingTable | undefined,
+  command: ArbiterCommand,
+  rows: Rows,
+  epoch: number
+): RoutingTable | ArbiterResult {
+  if (command.type === 'bootstrap') {
+    if (table !== undefined) return table
+    const first = decodeTable(command.table)
+    assert(first.epoch === 1, 'the first table has epoch 1', { epoch: first.epoch })
+    return first
+  }
+  if (command.type === 'recover') return applyRecovery(table, command, rows)
+  if (table === undefined) return 'noTable'
+  if (command.type === 'down') return withDown(table, command.endpoint, command.bootId)
+  if (command.type === 'place') return applyPlace(table, command.router, rows)
+  if (command.type === 'set') return applySet(table, command.change, epoch, rows)
+  if (command.type === 'move') return withMove(table, command.slot, command.to, epoch)
+  if (command.type === 'endMove') return withMoveEnded(table, command, command.done, epoch)
+  if (command.type === 'order') return withOrder(table, command.order, epoch)
+  if (command.type === 'settings') return applySettings(table, command.revision, rows)
+  if (command.type === 'addKey') return withKey(table, command.key)
+  if (command.type === 'revokeKey') return withoutKey(table, command.hash)
+  if (command.type === 'keyScopes') return withScopes(table, command)
+  if (command.type === 'takeOver') return withTakeover(table, epoch)
+  if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
+  if (command.type === 'level') {
+    return command.level > table.level ? { ...table, level: command.level } : table
+  }
+  const { process } = command
+  const next = judgeAnnounce(table, process, key => rows.get(key))
+  if (typeof next !== 'string' && next !== table) rememberBoot(table, process, rows)
+  return next
+}
+
+/** The effect of a placement, as for `judgeAnnounce`. */
+export function judgePlace(
+  table: RoutingTable,
+  router: PlacedReplica,
+  getRow: GetRow
+): RoutingTable | PlaceRefusal {
+  return withPlaced(table, router, highestEver(router.setId, getRow))
+}
+
+function highestEver(setId: string, getRow: GetRow): number {
+  const row = getRow(highestRow(setId))
+  return row === undefined ? 0 : decodeRow(highestFormat, row)
+}
+
+/**
+ * Replica numbers are never re-used, even after the replica with the highest number has left the
+ * table.
+ */
+function applyPlace(
+  table: RoutingTable,
+  router: PlacedReplica,
+  rows: Rows
+): RoutingTable | PlaceRefusal {
+  const next = judgePlace(table, router, key => rows.get(key))
+  if (typeof next === 'string' || next === table) return next
+  rememberHighest([table, next], router.setId, rows)
+  return next
+}
+
+function rememberHighest(tables: readonly RoutingTable[], setId: string, rows: Rows): void {
+  const known = highestEver(setId, key => rows.get(key))
+  const highest = Math.max(...tables.map(table => highestReplica(table, setId)))
+  if (highest > known) rows.put(highestRow(setId), encodeRow(highestFormat, highest))
+}
+
+function applyRecovery(
+  stored: RoutingTable | undefined,
+  { table, arbiters }: Extract<ArbiterCommand, { type: 'recover' }>,
+  rows: Rows
+): RoutingTable {
+  const given = decodeTable(table)
+  const newest = stored !== undefined && stored.epoch > given.epoch ? stored : given
+  const next = recoveredTable(newest, arbiters)
+  restoreNotes(stored, next, rows)
+  const tables = [stored ?? given, given, next]
+  for (const { id } of next.sets) rememberHighest(tables, id, rows)
+  rememberHighest(tables, arbiterGroupId, rows)
+  return next
+}
+
+function rememberBoot(table: RoutingTable, process: AnnouncedProcess, rows: Rows): void {
+  const bootId = bootIdOf(table, process)
+  if (bootId === 0 || bootId === process.bootId) return
+  const boots = [bootId, ...replacedBoots(process, key => rows.get(key))].slice(0, bootsKept)
+  rows.put(bootsRow(process), encodeRow(bootsFormat, boots))
+}
+
+function replacedBoots(process: AnnouncedProcess, getRow: GetRow): number[] {
+  const row = getRow(bootsRow(process))
+  return row === undefined ? [] : decodeRow(bootsFormat, row)
+}

@@ -1,0 +1,525 @@
+import { RingsetError } from '#base/errors.ts'
+import { Announcer, arbitersOf } from '#protocol/announcer.ts'
+import { arbiterEndpoint, type EndpointId } from '#protocol/endpoint.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import {
+  answer,
+  type Packet,
+  type PacketHeader,
+  packet,
+  priorities
+} from '#protocol/packets/packet.ts'
+import type { Role, RoleEnv } from '#protocol/role.ts'
+import { hasLevel, highestLevel, oldestLevel } from '#protocol/table/feature-level.ts'
+import type { ReplicaEntry, RoutingTable } from '#protocol/table/table.ts'
+import { encodeTable } from '#protocol/table/table-codec.ts'
+import type { TableKeeper } from '#protocol/table/table-keeper.ts'
+import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '#raft/codec.ts'
+import type { ProposeOutcome, ReplicaApi } from '#raft/replica/replica-api.ts'
+import type { StateMachine } from '#raft/replica/state-machine.ts'
+import type { RaftMessage } from '#raft/types.ts'
+import { type AnnouncedProcess, commandLevels, encodeCommands } from './arbiter-commands.ts'
+import {
+  ArbiterMachine,
+  type ArbiterResult,
+  judgeAnnounce,
+  storedTable
+} from './arbiter-machine.ts'
+import {
+  type Caller,
+  Callers,
+  type Change,
+  codeOfRefusal,
+  type Refused,
+  refused
+} from './callers.ts'
+import { type BootstrapPlan, firstTable } from './first-table.ts'
+import { IndirectProbes } from './indirect-probes.ts'
+import { LevelPoll } from './level-poll.ts'
+import { Liveness } from './liveness.ts'
+import { LostState } from './lost-state.ts'
+import { OperatorChanges } from './operator-changes.ts'
+import { endpointOf, knownProcesses } from './processes.ts'
+import { hasLeader, judgeRecovery, type Recovery } from './recovery.ts'
+
+/**
+ * Creates this arbiter's replica with its state machine. `onLeadership` must be called when
+ * `leading()` changes.
+ */
+export type ReplicaFactory = (
+  send: (message: RaftMessage) => void,
+  machine: StateMachine,
+  onLeadership: (leading: boolean) => void
+) => ReplicaApi
+
+export interface ArbiterOptions {
+  readonly replica: ReplicaFactory
+  readonly replicaId: number
+  /** The node of this arbiter, and the present address of its peer port. */
+  readonly identity: Pick<ReplicaEntry, 'nodeId' | 'address'>
+  /** The arbiters of a new cluster. Later the table lists the arbiters. */
+  readonly founders: readonly ReplicaEntry[]
+  /**
+   * Only for a cluster that has never run: after a loss of state, an old cluster id must not be
+   * used again (E-2).
+   */
+  readonly bootstrap?: BootstrapPlan | undefined
+  /** Interval of the announcements of each process. */
+  readonly announceMs: number
+  /**
+   * A process without messages for this time is marked down, unless other nodes can reach it. At
+   * least 2 × `announceMs`.
+   */
+  readonly downAfterMs: number
+  /** The process's table keeper; it gets each applied table. */
+  readonly keeper: TableKeeper
+  /** The highest feature level that the node knows. Default: that of this program. */
+  readonly knownLevel?: number | undefined
+  /** Nodes that must know a level before the cluster gets it, besides those of the table. */
+  readonly nodes?: readonly string[] | undefined
+}
+
+const changesPerEntry = 1_024
+const changesWaiting = 4_096
+const soonMs = 100
+/** How long `stopping` tries to hand over leadership. */
+const handOverMs = 2_000
+const arbiterPrefix = 'arbiter/'
+
+/**
+ * A replica of the cluster's arbiter group. The leader receives announcements and logs changes of
+ * the table. Each replica passes the applied tables to its process. An arbiter never accesses
+ * messages, and none of its timers moves a slot.
+ */
+export class Arbiter implements Role {
+  readonly #env: RoleEnv
+  readonly #options: ArbiterOptions
+  readonly #machine: ArbiterMachine
+  readonly #replica: ReplicaApi
+  readonly #callers: Callers
+  readonly #liveness: Liveness
+  readonly #probes: IndirectProbes
+  readonly #levelPoll: LevelPoll
+  readonly #lostState: LostState
+  readonly #announcer: Announcer
+  /** Changes that operators and routers request, apart from announcements. */
+  readonly changes: OperatorChanges
+  readonly #waiting = new Map<string, Change>()
+  #inFlight = false
+  /** The first table of a new cluster; undefined once the group has a table. */
+  #firstTable: RoutingTable | undefined
+  #publishedEpoch = 0
+  #removalLogged = false
+  #lastTickMs: number
+  #checkedMs = Number.NEGATIVE_INFINITY
+  #stoppingSinceMs: number | undefined
+
+  constructor(env: RoleEnv, options: ArbiterOptions) {
+    this.#env = env
+    this.#options = options
+    const {
+      bootstrap,
+      founders,
+      identity,
+      replicaId,
+      knownLevel = highestLevel,
+      nodes = []
+    } = options
+    this.#machine = new ArbiterMachine(knownLevel)
+    this.#levelPoll = new LevelPoll(env, { knownLevel, nodes, roundMs: options.announceMs })
+    if (bootstrap !== undefined) {
+      const clusterId = env.random.id48().toString(16).padStart(12, '0')
+      this.#firstTable = firstTable({ clusterId, ...bootstrap }, founders)
+    }
+    this.#lastTickMs = env.nowMs()
+    const { downAfterMs } = options
+    this.#liveness = new Liveness(downAfterMs)
+    this.#probes = new IndirectProbes(env, identity.nodeId, downAfterMs)
+    const announcement = () => announcementOf(options, env.bootId)
+    this.#announcer = new Announcer(env, () => this.#arbiters(), announcement, options.announceMs)
+    this.#callers = new Callers(env, replicaId, () => this.#replica)
+    this.#lostState = new LostState(env, downAfterMs)
+    this.changes = new OperatorChanges({
+      callers: this.#callers,
+      leading: () => this.#replica.leading(),
+      frozen: () => this.#lostState.lost,
+      table: () => this.#table(),
+      getRow: this.#getRow,
+      enqueue: change => {
+        this.#callers.refuse(this.#waiting.get(change.endpoint)?.caller, 'CANCELLED')
+        return this.#enqueue(change)
+      }
+    })
+    this.#replica = options.replica(
+      message => this.#sendRaft(message),
+      this.#machine,
+      leading => this.#onLeadership(leading)
+    )
+  }
+
+  start(): void {
+    this.#publish()
+  }
+
+  tickRaft(): void {
+    // A leader that has left the table must tick to notice that it has no quorum.
+    if (this.#replica.leader() === this.#options.replicaId || this.listed()) this.#replica.tick()
+  }
+
+  tick(): void {
+    this.tickRaft()
+    if (!this.listed()) {
+      this.#noticeRemoval()
+      return
+    }
+    if (this.#moved()) this.#announcer.tick()
+    const nowMs = this.#env.nowMs()
+    const { downAfterMs } = this.#options
+    if (nowMs - this.#lastTickMs > downAfterMs / 4) this.#liveness.grace(nowMs)
+    this.#lastTickMs = nowMs
+    if (!this.#replica.leading() || nowMs - this.#checkedMs < downAfterMs / 20) return
+    this.#checkedMs = nowMs
+    this.#lostState.check(this.#table()?.epoch ?? 0, this.#options.keeper.view().epoch)
+    this.#proposeFirstTable()
+    this.#findDown(nowMs)
+    this.#raiseLevel(nowMs)
+  }
+
+  ticksToNext(): number {
+    return this.#replica.ticksToNext()
+  }
+
+  onPacket(from: EndpointId, packet: Packet): void {
+    switch (packet.kind) {
+      case 'RAFT':
+        this.#onRaft(from, packet.payload.data)
+        break
+      case 'ANNOUNCE':
+        this.#onAnnounce(from, packet, packet.payload)
+        break
+      case 'MOVE_REPORT':
+        this.changes.onReport(from, packet)
+        break
+      case 'TAKEOVER_REPORT':
+        this.changes.onReplaced(from, packet.payload.knownEpoch)
+        break
+      case 'OBSERVE_OK':
+        this.#probes.onAnswer(from, packet)
+        this.#checkedMs = Number.NEGATIVE_INFINITY
+        break
+      case 'PROBE_OK':
+        this.#levelPoll.onAnswer(from, packet)
+        break
+      case 'NEWEST_EPOCH': {
+        const epoch = this.#replica.leading() && this.#table()?.epoch
+        if (epoch) this.#env.send(from, answer(packet, 'NEWEST_EPOCH_OK', { epoch }))
+        break
+      }
+      case 'TABLE_PULL':
+        this.#env.send(from, answer(packet, 'TABLE', {}))
+        break
+      case 'ANNOUNCE_OK':
+      case 'ERROR':
+        this.#announcer.onPacket(packet)
+        break
+      default:
+        if (packet.sequence !== 0)
+          this.#callers.refuse({ from, request: packet, ok: 'ANNOUNCE_OK' }, 'UNEXPECTED_PACKET')
+    }
+  }
+
+  onPeer(peer: EndpointId, up: boolean, refused: boolean): void {
+    if (peer.startsWith(arbiterPrefix)) {
+      this.#replica.peer(Number(peer.slice(arbiterPrefix.length)), up, refused && this.listed())
+    }
+    const table = this.#table()
+    if (up || !refused || table === undefined || !this.#replica.leading()) return
+    if (knownProcesses(table).some(known => known.endpoint === peer)) {
+      this.#liveness.gone(peer)
+      this.#checkedMs = Number.NEGATIVE_INFINITY
+    }
+  }
+
+  onTable(): void {}
+
+  flush(): void {
+    this.#propose()
+    this.#replica.flush()
+    // Changes that waited for the last entry are proposed now, not with the next packet.
+    if (!this.#inFlight && this.#waiting.size > 0) {
+      this.#propose()
+      this.#replica.flush()
+    }
+    this.#publish()
+  }
+
+  stopping(): boolean {
+    if (!this.#replica.leading() || this.#arbiters().length === 1) return true
+    this.#stoppingSinceMs ??= this.#env.nowMs()
+    if (this.#replica.handOverLeadership() === 'unsafe') return true
+    return this.#env.nowMs() - this.#stoppingSinceMs >= handOverMs
+  }
+
+  /** The newest table that the group has committed, encoded; undefined while there is none. */
+  issuedTable(): Buffer | undefined {
+    return storedTable(this.#getRow)
+  }
+
+  /** Whether the routing table lists this arbiter; true while no table is known. */
+  listed(): boolean {
+    return this.#lists(this.#options.replicaId)
+  }
+
+  /** This arbiter leads, but nodes have a newer table than its log. It makes no changes. */
+  get stateLost(): boolean {
+    return this.#lostState.lost
+  }
+
+  /**
+   * Continues the group with this replica as its only voter, after the permanent loss of its
+   * majority or its state. `done` is called when that is durable. The caller must then flush the
+   * arbiter. Throws ARBITERS_ALIVE, CHANGE_PENDING, and the errors of `judgeRecovery`.
+   */
+  recover(recovery: Recovery, done: () => void): void {
+    const { replicaId, identity, keeper } = this.#options
+    if (this.listed() && hasLeader(this.#replica.status()) && !this.stateLost) {
+      const text = `arbiter ${this.#replica.leader()} leads the arbiters`
+      throw new RingsetError('ARBITERS_ALIVE', text)
+    }
+    if (!this.listed() && this.#replica.status().lastIndex > 0) {
+      throw new RingsetError('REPLICA_USED', `arbiter ${replicaId} was removed`)
+    }
+    const own = { replicaId, nodeId: identity.nodeId, address: identity.address }
+    const { newest, arbiters } = judgeRecovery(recovery, own, keeper.view().table)
+    const data = encodeCommands([{ type: 'recover', table: encodeTable(newest), arbiters }])
+    if (!this.#replica.refound({ learners: recovery.kept, term: recovery.term, data }, done)) {
+      throw new RingsetError('CHANGE_PENDING', 'the arbiter is replacing its log')
+    }
+    this.#env.log.warn('arbiter.recovering', { epoch: newest.epoch, kept: recovery.kept.join(' ') })
+  }
+
+  #arbiters(): readonly EndpointId[] {
+    const founders = this.#options.founders.map(({ replicaId }) => arbiterEndpoint(replicaId))
+    return arbitersOf(this.#env.table(), founders)
+  }
+
+  #lists(replicaId: number): boolean {
+    const { table } = this.#env.table()
+    return table?.arbiters.some(entry => entry.replicaId === replicaId) ?? true
+  }
+
+  /** Whether the table has another node or address for this arbiter. */
+  #moved(): boolean {
+    const { replicaId, identity } = this.#options
+    const entry = this.#env.table().table?.arbiters.find(arbiter => arbiter.replicaId === replicaId)
+    if (entry === undefined) return false
+    return entry.nodeId !== identity.nodeId || entry.address !== identity.address
+  }
+
+  /** An arbiter that knows a term was a member once. Others wait to be added. */
+  #noticeRemoval(): void {
+    const term = this.#replica.term()
+    if (this.#removalLogged || term === 0) return
+    this.#removalLogged = true
+    this.#env.log.warn('replica_removed', { replicaId: this.#options.replicaId, term })
+  }
+
+  #table(): RoutingTable | undefined {
+    return this.#machine.table(this.#getRow)
+  }
+
+  readonly #getRow = (key: string): Buffer | undefined => this.#replica.getRow(key)
+
+  #sendRaft(message: RaftMessage): void {
+    if (!this.listed()) return
+    const data = encodeRaftMessage(message)
+    const { to, term } = message
+    const priority = mayOvertake(message) ? priorities.urgent : priorities.normal
+    this.#env.send(arbiterEndpoint(to), packet('RAFT', { data }, { priority, term }))
+  }
+
+  #onRaft(from: EndpointId, data: Buffer): void {
+    let message: RaftMessage
+    try {
+      message = decodeRaftMessage(data)
+    } catch (error) {
+      if (!(error instanceof RingsetError)) throw error
+      this.#env.metrics.count('arbiter_bad_raft_messages_total')
+      this.#env.log.warn('arbiter.bad_raft_message', { from, code: error.code })
+      return
+    }
+    const { replicaId } = this.#options
+    if (message.to !== replicaId || from !== arbiterEndpoint(message.from)) {
+      this.#env.metrics.count('arbiter_bad_raft_messages_total')
+      this.#env.log.warn('arbiter.misaddressed_raft_message', { from, to: message.to })
+      return
+    }
+    // An arbiter enters the table before the group, and leaves it afterwards. One that a recovery
+    // has left out may have a log that contradicts the present one.
+    if (this.listed() && this.#lists(message.from)) this.#replica.step(message)
+  }
+
+  #onLeadership(leading: boolean): void {
+    this.#env.log.info('arbiter.leadership', { leading, term: this.#replica.term() })
+    const nowMs = this.#env.nowMs()
+    if (leading) this.#liveness.begin(nowMs)
+    this.#probes.reset()
+    this.#levelPoll.reset()
+    this.#checkedMs = Number.NEGATIVE_INFINITY
+    this.#lostState.reset()
+    const waiting = [...this.#waiting.values()]
+    this.#waiting.clear()
+    for (const change of waiting) this.#callers.refuse(change.caller, 'NOT_LEADER')
+  }
+
+  #onAnnounce(from: EndpointId, request: PacketHeader, process: PayloadOf<'ANNOUNCE'>): void {
+    const caller: Caller = { from, request, ok: 'ANNOUNCE_OK' }
+    const refusal =
+      from === endpointOf(process) ? this.#announced(process, caller) : refused('FORBIDDEN')
+    if (refusal !== undefined) this.#callers.refuse(caller, refusal.code, refusal.retryAfterMs)
+  }
+
+  #announced(process: AnnouncedProcess, caller: Caller): Refused | undefined {
+    if (!this.#replica.leading()) return refused('NOT_LEADER')
+    const table = this.#table()
+    if (table === undefined) return refused('NO_TABLE', soonMs)
+    const next = judgeAnnounce(table, process, this.#getRow)
+    if (typeof next === 'string') return refused(codeOfRefusal[next], soonMs)
+    const nowMs = this.#env.nowMs()
+    const endpoint = endpointOf(process)
+    this.#liveness.heard(endpoint, nowMs)
+    if (next === table) {
+      if (this.#waiting.get(endpoint)?.command.type === 'down') this.#waiting.delete(endpoint)
+      this.#callers.accept(caller)
+      return undefined
+    }
+    if (this.#lostState.lost) return refused('EPOCH_CONFLICT')
+    const waitMs = this.#liveness.changeWaitMs(endpoint, nowMs)
+    if (waitMs > 0 && !process.stopping) {
+      this.#env.metrics.count('arbiter_flaps_damped_total')
+      return refused('RATE_LIMITED', waitMs)
+    }
+    return this.#enqueue({ endpoint, command: { type: 'announce', process }, caller })
+  }
+
+  #enqueue(change: Change): Refused | undefined {
+    const { endpoint, command } = change
+    const level = commandLevels[command.type] ?? oldestLevel
+    if (!hasLevel(this.#table(), level)) return refused('FEATURE_DISABLED')
+    if (this.#waiting.size >= changesWaiting && !this.#waiting.has(endpoint)) {
+      return refused('OVERLOADED', soonMs)
+    }
+    // Only the newest change of a process counts; its earlier request times out.
+    this.#waiting.set(endpoint, change)
+    return undefined
+  }
+
+  /** One entry at a time: changes that arrive meanwhile share the next one, and so one epoch. */
+  #propose(): void {
+    const table = this.#table()
+    if (this.#inFlight || this.#waiting.size === 0 || table === undefined) return
+    const batch: Change[] = []
+    for (const [endpoint, change] of this.#waiting) {
+      if (batch.length === changesPerEntry) break
+      this.#waiting.delete(endpoint)
+      const { command } = change
+      const settled =
+        command.type === 'announce' && judgeAnnounce(table, command.process, this.#getRow) === table
+      if (settled) this.#callers.accept(change.caller)
+      else batch.push(change)
+    }
+    if (batch.length > 0) this.#proposeBatch(batch)
+  }
+
+  #proposeBatch(batch: readonly Change[]): void {
+    const data = encodeCommands(batch.map(change => change.command))
+    const refusal = this.#replica.propose(data, outcome => this.#onOutcome(batch, outcome))
+    if (refusal === undefined) {
+      this.#inFlight = true
+      this.#env.metrics.observe('arbiter_changes_per_entry', batch.length)
+      return
+    }
+    const code = refusal === 'overloaded' ? 'OVERLOADED' : 'NOT_LEADER'
+    for (const change of batch) this.#callers.refuse(change.caller, code, soonMs)
+  }
+
+  #onOutcome(batch: readonly Change[], outcome: ProposeOutcome): void {
+    this.#inFlight = false
+    this.#publish()
+    const nowMs = this.#env.nowMs()
+    for (const [i, { endpoint, caller }] of batch.entries()) {
+      if (outcome === 'lost') {
+        this.#callers.refuse(caller, 'PROPOSAL_DROPPED', soonMs)
+        continue
+      }
+      const result = outcome.results[i] as ArbiterResult
+      if (result !== 'done') {
+        this.#callers.refuse(caller, codeOfRefusal[result], soonMs)
+        continue
+      }
+      this.#liveness.changed(endpoint, nowMs)
+      this.#callers.accept(caller)
+    }
+  }
+
+  /** Passes the applied table to the process, which sends it with its packets. */
+  #publish(): void {
+    const table = this.#table()
+    if (table === undefined || table.epoch === this.#publishedEpoch) return
+    this.#publishedEpoch = table.epoch
+    this.#env.metrics.gauge('arbiter_epoch', table.epoch)
+    const adoption = this.#options.keeper.adopt(storedTable(this.#getRow)!)
+    if (adoption === 'conflict' || adoption === 'foreign' || adoption === 'malformed') {
+      this.#env.metrics.count('arbiter_tables_refused_total')
+      this.#env.log.error('arbiter.table_refused', { adoption, epoch: table.epoch })
+    }
+  }
+
+  #proposeFirstTable(): void {
+    const first = this.#firstTable
+    if (first === undefined || this.#inFlight || this.#lostState.behind) return
+    if (this.#table() !== undefined) {
+      this.#firstTable = undefined
+      return
+    }
+    const data = encodeCommands([{ type: 'bootstrap', table: encodeTable(first) }])
+    const refusal = this.#replica.propose(data, () => {
+      this.#inFlight = false
+    })
+    this.#inFlight = refusal === undefined
+  }
+
+  #raiseLevel(nowMs: number): void {
+    const table = this.#table()
+    if (table === undefined || this.#lostState.lost) return
+    const level = this.#levelPoll.poll(table, nowMs)
+    if (level === undefined) return
+    this.#env.log.info('arbiter.raising_level', { from: table.level, to: level })
+    this.#enqueue({ endpoint: 'level', command: { type: 'level', level }, caller: undefined })
+  }
+
+  #findDown(nowMs: number): void {
+    const table = this.#table()
+    if (table === undefined || this.#lostState.lost) return
+    const suspected = knownProcesses(table).filter(
+      ({ endpoint, state }) => state !== 'down' && this.#liveness.suspect(endpoint, nowMs)
+    )
+    this.#probes.attend(table, suspected, nowMs)
+    for (const process of suspected) {
+      const { endpoint, bootId } = process
+      if (!this.#liveness.overdue(endpoint, nowMs)) continue
+      if (this.#waiting.has(endpoint) || this.#liveness.changeWaitMs(endpoint, nowMs) > 0) continue
+      if (!this.#probes.agree(process, nowMs)) continue
+      this.#env.log.warn('arbiter.process_down', { endpoint, bootId })
+      this.#enqueue({ endpoint, command: { type: 'down', endpoint, bootId }, caller: undefined })
+    }
+  }
+}
+
+function announcementOf(
+  { replicaId, identity: { nodeId, address } }: ArbiterOptions,
+  bootId: number
+): PayloadOf<'ANNOUNCE'> {
+  const unused = { setId: '', clientAddresses: [], version: '', stopping: false }
+  return { role: 'arbiter', id: `${replicaId}`, nodeId, bootId, address, ...unused }
+}

@@ -1,0 +1,75 @@
+import { type EndpointId, observerEndpoint } from '#protocol/endpoint.ts'
+import { type Packet, packet } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { nodesInUse, type RoutingTable } from '#protocol/table/table.ts'
+
+interface LevelPollOptions {
+  /** The highest feature level that this process knows. */
+  readonly knownLevel: number
+  /** Nodes of the configuration. */
+  readonly nodes: readonly string[]
+  readonly roundMs: number
+}
+
+/** Far above the sequences of the other requests of an arbiter. */
+const firstSequence = 2 ** 46
+
+/**
+ * Finds the feature level that all nodes know. While the leader knows a higher level than the
+ * cluster has, it asks every node in each round. Otherwise it sends nothing. Only the answers of
+ * one round count, because a node may have been downgraded since an earlier one.
+ */
+export class LevelPoll {
+  readonly #env: RoleEnv
+  readonly #options: LevelPollOptions
+  /** Observer of a node → its answer in this round. */
+  readonly #levels = new Map<EndpointId, number>()
+  #sequence = firstSequence
+  #askedMs = Number.NEGATIVE_INFINITY
+  #loggedNodes = ''
+
+  constructor(env: RoleEnv, options: LevelPollOptions) {
+    this.#env = env
+    this.#options = options
+  }
+
+  /** Leadership has changed. */
+  reset(): void {
+    this.#levels.clear()
+    this.#sequence++
+    this.#askedMs = Number.NEGATIVE_INFINITY
+    this.#loggedNodes = ''
+  }
+
+  /** Starts a round if one is due. Returns the level to which the cluster can be raised, if any. */
+  poll(table: RoutingTable, nowMs: number): number | undefined {
+    const { knownLevel, roundMs } = this.#options
+    if (table.level >= knownLevel) return undefined
+    const nodes = [...new Set([...this.#options.nodes, ...nodesInUse(table).keys()])]
+    const levelOf = (node: string): number => this.#levels.get(observerEndpoint(node)) ?? 0
+    const level = Math.min(knownLevel, ...nodes.map(levelOf))
+    if (level > table.level) {
+      this.#levels.clear()
+      return level
+    }
+    if (nowMs - this.#askedMs < roundMs) return undefined
+    if (this.#levels.size > 0) this.#log(nodes.filter(node => levelOf(node) <= table.level))
+    this.#levels.clear()
+    this.#askedMs = nowMs
+    const header = { bootId: this.#env.bootId, sequence: ++this.#sequence }
+    for (const node of nodes) this.#env.send(observerEndpoint(node), packet('PROBE', {}, header))
+    return undefined
+  }
+
+  onAnswer(from: EndpointId, { bootId, sequence, payload }: Packet<'PROBE_OK'>): void {
+    if (bootId !== this.#env.bootId || sequence !== this.#sequence) return
+    this.#levels.set(from, payload.level)
+  }
+
+  #log(missing: readonly string[]): void {
+    const nodes = missing.join(' ')
+    if (nodes === this.#loggedNodes) return
+    this.#loggedNodes = nodes
+    this.#env.log.info('arbiter.level_waits', { nodes })
+  }
+}

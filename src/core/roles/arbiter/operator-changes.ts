@@ -1,0 +1,210 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { isFrom } from '#protocol/endpoint.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import type { ApiKey } from '#protocol/table/api-keys.ts'
+import { withReplacement } from '#protocol/table/lineage.ts'
+import { ownersOf } from '#protocol/table/runs.ts'
+import {
+  noSettings,
+  type RoutingTable,
+  type Settings,
+  type SlotMove
+} from '#protocol/table/table.ts'
+import { withKey, withoutKey, withScopes } from './api-keys.ts'
+import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
+import { type GetRow, judgePlace } from './arbiter-machine.ts'
+import {
+  type Caller,
+  type Callers,
+  type Change,
+  codeOfRefusal,
+  type Refused,
+  refused
+} from './callers.ts'
+import { moveOf, withMove } from './moves.ts'
+import { type Order, subjectOf, withOrder } from './orders.ts'
+import { judgeSet } from './sets.ts'
+import { type SettingsRevision, settingsHistory, withSettings } from './settings.ts'
+
+interface ChangePorts {
+  readonly callers: Callers
+  readonly getRow: GetRow
+  leading(): boolean
+  /** The group has lost its state: no changes are allowed. */
+  frozen(): boolean
+  table(): RoutingTable | undefined
+  /** Replaces an earlier change of the same subject that still waits. */
+  enqueue(change: Change): Refused | undefined
+}
+
+type Done = (refusal: ErrorCode | undefined) => void
+
+/**
+ * Changes of the table on request of operators, and of routers with moving slots. `done` is called
+ * once, with the code of the refusal, or undefined when the table is as requested. The caller must
+ * then flush the arbiter.
+ */
+export class OperatorChanges {
+  readonly #ports: ChangePorts
+
+  constructor(ports: ChangePorts) {
+    this.#ports = ports
+  }
+
+  /** Places a router replica or an arbiter in the table. */
+  place(router: PlacedReplica, done: Done): void {
+    // A separate key, so that an announcement of the replica does not replace this change.
+    const endpoint = `place/${router.setId}/${router.replicaId}`
+    const change = { endpoint, command: { type: 'place', router }, caller: done } as const
+    this.#apply(change, table => judgePlace(table, router, this.#ports.getRow))
+  }
+
+  /** Starts the move of a slot to another set; the table shows when it is complete. */
+  move(slot: number, to: string, done: Done): void {
+    const command = { type: 'move', slot, to } as const
+    const change = { endpoint: `move/${slot}`, command, caller: done }
+    this.#apply(change, table => withMove(table, slot, to, table.epoch + 1))
+  }
+
+  /** Pins, and rules for grey releases. */
+  order(order: Order, done: Done): void {
+    const command = { type: 'order', order } as const
+    const change = { endpoint: `order/${subjectOf(order)}`, command, caller: done }
+    this.#apply(change, table => withOrder(table, order, table.epoch + 1))
+  }
+
+  /** Adds the next version of the cluster-wide settings. */
+  changeSettings(revision: SettingsRevision, done: Done): void {
+    const command = { type: 'settings', revision } as const
+    const change = { endpoint: 'settings', command, caller: done }
+    this.#apply(change, table => withSettings(table, revision))
+  }
+
+  /** Adds a key of the server API. */
+  addKey(key: ApiKey, done: Done): void {
+    const command: Change['command'] = { type: 'addKey', key: { ...key, scopes: [...key.scopes] } }
+    const change = { endpoint: `add-key/${key.hash}`, command, caller: done }
+    this.#apply(change, table => withKey(table, key))
+  }
+
+  setKeyScopes({ hash, scopes }: Pick<ApiKey, 'hash' | 'scopes'>, done: Done): void {
+    const command = { type: 'keyScopes' as const, hash, scopes: [...scopes] }
+    this.#apply({ endpoint: `key-scopes/${hash}`, command, caller: done }, table =>
+      withScopes(table, command)
+    )
+  }
+
+  revokeKey(hash: string, done: Done): void {
+    const command = { type: 'revokeKey', hash } as const
+    const change = { endpoint: `revoke-key/${hash}`, command, caller: done }
+    this.#apply(change, table => withoutKey(table, hash))
+  }
+
+  /** Puts the cluster into production. Its stores must name it as their owner already. */
+  takeOver(done: Done): void {
+    const change = { endpoint: 'take-over', command: { type: 'takeOver' }, caller: done } as const
+    this.#request(done, () => change)
+  }
+
+  /** The node repeats its report until the table shows the result. */
+  onReplaced(from: EndpointId, knownEpoch: number): void {
+    if (!isFrom(from, 'control')) return
+    const command = { type: 'replaced', knownEpoch } as const
+    const change = { endpoint: 'replaced', command, caller: () => {} }
+    this.#apply(change, table => withReplacement(table, knownEpoch))
+  }
+
+  /** The settings and their history, newest first; version 0 if there are none. Leader only. */
+  settings(): { settings: Settings; history: SettingsRevision[] } | ErrorCode {
+    const table = this.#ports.table()
+    if (!this.#ports.leading()) return 'NOT_LEADER'
+    if (table === undefined) return 'NO_TABLE'
+    const { settings = noSettings } = table
+    return { settings, history: settingsHistory(table, this.#ports.getRow) }
+  }
+
+  /** Cancels the move of a slot, if it is not complete yet; the table shows the result. */
+  abort(slot: number, done: Done): void {
+    this.#request(done, table => {
+      const move = moveOf(table, slot)
+      return move && ended(move, false, done)
+    })
+  }
+
+  /** Adds, drains or removes a set. */
+  changeSet(change: SetChange, caller: Caller): void {
+    this.#request(caller, table => {
+      const judged = judgeSet(table, change, table.epoch + 1, this.#ports.getRow)
+      if (typeof judged === 'string') return refused(codeOfRefusal[judged])
+      if (judged.table === table && judged.note === undefined) return undefined
+      const endpoint = `set/${change.setId}/${change.step}`
+      return { endpoint, command: { type: 'set', change }, caller }
+    })
+  }
+
+  /**
+   * A router's report about a moving slot. Only the new set may report that the data has arrived,
+   * only the old one that the move is stuck.
+   */
+  onReport(from: EndpointId, request: Packet<'MOVE_REPORT'>): void {
+    const caller: Caller = { from, request, ok: 'MOVE_REPORT_OK' }
+    const { slot, epoch, outcome } = request.payload
+    if (outcome === 'clean') {
+      const [role, setId = ''] = from.split('/')
+      if (role !== 'router') this.#refuse(caller, refused('FORBIDDEN'))
+      else {
+        this.changeSet({ step: outcome, setId, epoch, zone: '', weight: 0, routers: [] }, caller)
+      }
+      return
+    }
+    this.#request(caller, table => {
+      const move = moveOf(table, slot)
+      if (move === undefined || move.epoch !== epoch) return undefined
+      const done = outcome === 'imported'
+      const entitled = done ? move.to : ownersOf(table.runs)[slot]
+      if (!from.startsWith(`router/${entitled}/`)) return refused('FORBIDDEN')
+      return ended(move, done, caller)
+    })
+  }
+
+  /** @param next the table with the change; the same object if it already has it. */
+  #apply(
+    change: Change & { readonly caller: Caller },
+    next: (table: RoutingTable) => RoutingTable | keyof typeof codeOfRefusal
+  ): void {
+    this.#request(change.caller, table => {
+      const changed = next(table)
+      if (typeof changed === 'string') return refused(codeOfRefusal[changed])
+      return changed === table ? undefined : change
+    })
+  }
+
+  /** @param judge returns the change, undefined when there is none, or a refusal. */
+  #request(caller: Caller, judge: (table: RoutingTable) => Change | Refused | undefined): void {
+    const { callers, leading, frozen, table, enqueue } = this.#ports
+    const known = table()
+    if (!leading()) this.#refuse(caller, refused('NOT_LEADER'))
+    else if (known === undefined) this.#refuse(caller, refused('NO_TABLE'))
+    else {
+      const change = judge(known)
+      if (change === undefined) callers.accept(caller)
+      else if ('code' in change) this.#refuse(caller, change)
+      else this.#refuse(caller, frozen() ? refused('EPOCH_CONFLICT') : enqueue(change))
+    }
+  }
+
+  #refuse(caller: Caller, refusal: Refused | undefined): void {
+    if (refusal !== undefined) {
+      this.#ports.callers.refuse(caller, refusal.code, refusal.retryAfterMs)
+    }
+  }
+}
+
+/**
+ * A cancellation and a completion have the same key: the later request is proposed, and the log
+ * decides.
+ */
+function ended({ slot, epoch }: SlotMove, done: boolean, caller: Caller): Change {
+  return { endpoint: `move/${slot}`, command: { type: 'endMove', slot, epoch, done }, caller }
+}

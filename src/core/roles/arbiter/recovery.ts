@@ -1,0 +1,64 @@
+import { RingsetError } from '#base/errors.ts'
+import type { ReplicaEntry, RoutingTable } from '#protocol/table/table.ts'
+import { tableFault } from '#protocol/table/table-rules.ts'
+import type { RaftStatus } from '#raft/raft-api.ts'
+
+/**
+ * The lost arbiters may have issued tables that no reachable node has. A recovery skips their
+ * epochs, so that no epoch gets a second content (E-3).
+ */
+export const skippedEpochs = 1_000_000
+
+/** An operator's order to continue the arbiter group from one replica. */
+export interface Recovery {
+  /** The newest table of any node. */
+  readonly table: RoutingTable
+  /** Other arbiters of that table that stay in the group, as learners. */
+  readonly kept: readonly number[]
+  /** The highest term of these arbiters. */
+  readonly term: number
+}
+
+/** The first table after a recovery. */
+export function recoveredTable(
+  newest: RoutingTable,
+  arbiters: readonly ReplicaEntry[]
+): RoutingTable {
+  return { ...newest, epoch: newest.epoch + skippedEpochs, arbiters }
+}
+
+/**
+ * The content of the command for a recovery at the replica `own`. Throws WRONG_CLUSTER,
+ * REPLICA_USED, REPLICA_UNKNOWN, USAGE.
+ * @param known the table of the process, if it has one.
+ */
+export function judgeRecovery(
+  { table, kept }: Recovery,
+  own: ReplicaEntry,
+  known: RoutingTable = table
+): { newest: RoutingTable; arbiters: ReplicaEntry[] } {
+  if (known.clusterId !== table.clusterId) {
+    const text = `node ${own.nodeId} belongs to cluster ${known.clusterId}, not ${table.clusterId}`
+    throw new RingsetError('WRONG_CLUSTER', text)
+  }
+  const newest = known.epoch > table.epoch ? known : table
+  const numbers = newest.arbiters.map(({ replicaId }) => replicaId)
+  if (!numbers.includes(own.replicaId) && own.replicaId < Math.max(...numbers)) {
+    throw new RingsetError('REPLICA_USED', `the cluster has had arbiter ${Math.max(...numbers)}`)
+  }
+  const others = newest.arbiters.filter(({ replicaId }) => {
+    return replicaId !== own.replicaId && kept.includes(replicaId)
+  })
+  if (others.length !== kept.length) {
+    throw new RingsetError('REPLICA_UNKNOWN', 'only other arbiters of the table can be kept')
+  }
+  const arbiters = [...others, own].sort((a, b) => a.replicaId - b.replicaId)
+  const fault = tableFault(recoveredTable(newest, arbiters))
+  if (fault !== undefined) throw new RingsetError('USAGE', `no routing table: ${fault}`)
+  return { newest, arbiters }
+}
+
+/** Whether a replica leads, or is a voter that has heard from its leader recently. */
+export function hasLeader({ id, leader, quarantined, membership }: RaftStatus): boolean {
+  return leader !== 0 && !quarantined && membership.voters.includes(id)
+}

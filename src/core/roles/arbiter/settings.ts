@@ -1,0 +1,68 @@
+import { struct, text, uint, type ValueOf } from '#base/fields.ts'
+import type { RoutingTable } from '#protocol/table/table.ts'
+import { settingsField } from '#protocol/table/table-codec.ts'
+import { validSettings } from '#protocol/table/table-rules.ts'
+import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+
+export const commentBytes = 256
+/** Number of versions in the history. */
+export const versionsKept = 100
+
+/**
+ * One version of the cluster-wide settings, with all its values. Arbiters do not interpret them:
+ * replicas of different releases would disagree about what is valid.
+ */
+export const settingsRevision = struct({
+  version: uint(),
+  values: settingsField,
+  /** Wall clock of the leader, in milliseconds since 1970. */
+  atMs: uint(),
+  comment: text(commentBytes)
+})
+export type SettingsRevision = ValueOf<typeof settingsRevision>
+
+/** `staleSettings`: the revision was derived from another version than the present one. */
+export type SettingsRefusal = 'malformed' | 'staleSettings'
+
+const revisionFormat = { name: 'settings', version: 1, codec: settingsRevision } as const
+/** A new version replaces the oldest one. */
+const revisionRow = (version: number): string => `${revisionFormat.name}/${version % versionsKept}`
+
+/** The table with the next version of the settings. */
+export function withSettings(
+  table: RoutingTable,
+  { version, values }: SettingsRevision
+): RoutingTable | SettingsRefusal {
+  if (version !== (table.settings?.version ?? 0) + 1) return 'staleSettings'
+  const settings = { version, values }
+  return validSettings(settings) ? { ...table, settings } : 'malformed'
+}
+
+/** Like `withSettings`, and adds the revision to the history. */
+export function applySettings(
+  table: RoutingTable,
+  revision: SettingsRevision,
+  rows: Rows
+): RoutingTable | SettingsRefusal {
+  const next = withSettings(table, revision)
+  if (typeof next !== 'string') {
+    rows.put(revisionRow(revision.version), encodeRow(revisionFormat, revision))
+  }
+  return next
+}
+
+/** Newest first. Arbiters that were created from an existing table lack its earlier versions. */
+export function settingsHistory(
+  { settings }: RoutingTable,
+  getRow: (key: string) => Buffer | undefined
+): SettingsRevision[] {
+  const history: SettingsRevision[] = []
+  for (let version = settings?.version ?? 0; version > 0; version--) {
+    const row = getRow(revisionRow(version))
+    const revision = row && decodeRow(revisionFormat, row)
+    if (revision?.version !== version) break
+    history.push(revision)
+  }
+  return history
+}

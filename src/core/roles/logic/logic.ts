@@ -1,0 +1,323 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import { Announcer, arbitersOf } from '#protocol/announcer.ts'
+import { checkMessage } from '#protocol/content/message-check.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { isFrom } from '#protocol/endpoint.ts'
+import type { Hook } from '#protocol/hook.ts'
+import { type PayloadOf, type RequestWith, requestsWith } from '#protocol/packets/kinds.ts'
+import { plainHeader } from '#protocol/packets/message-header.ts'
+import { answer, errorPayload, type Packet, packet } from '#protocol/packets/packet.ts'
+import type { Role, RoleEnv } from '#protocol/role.ts'
+import { isGroup, parseSession, positionOf, routingKeyOf } from '#protocol/session.ts'
+import type { WorkMeter } from '#protocol/work/work.ts'
+import { findReaders } from '../route/group-readers.ts'
+import { HistoryReads } from '../route/history-reads.ts'
+import { forwardedRefusal } from '../route/message-refusal.ts'
+import { postSignal } from '../route/post-once.ts'
+import { RouteClient } from '../route/route-client.ts'
+import type { RequestOptions } from '../route/route-types.ts'
+import { outageError } from '../route/set-outages.ts'
+import {
+  beginConversation,
+  CompoundRequest,
+  changeGroup,
+  changeSettings
+} from './compound-requests.ts'
+import { HookedSends } from './hooked-sends.ts'
+import type { LogicOptions } from './logic-options.ts'
+
+/** Requests that gateways send. */
+type ForwardedKind = RequestWith<'gateways'>
+const forwarded = requestsWith('gateways')
+
+/**
+ * The rules of messaging, without state. A logic checks the requests that a gateway forwards, runs
+ * the hooks, sends a request to the router group that owns the slot, and returns the answer. Each
+ * logic of the set can handle any request and any retry of it.
+ */
+export class Logic implements Role {
+  readonly #env: RoleEnv
+  readonly #options: LogicOptions
+  readonly #route: RouteClient
+  readonly #history: HistoryReads
+  readonly #announcer: Announcer
+  readonly #hooked: HookedSends | undefined
+  /** Undefined while the logic is not stopping. */
+  #stopByMs: number | undefined
+
+  constructor(env: RoleEnv, options: LogicOptions, hook?: Hook) {
+    this.#env = env
+    this.#options = options
+    this.#route = new RouteClient(env, { maxPending: options.maxPending })
+    this.#history = new HistoryReads(env, this.#route)
+    this.#hooked = hook && new HookedSends(hook, options)
+    this.#announcer = new Announcer(
+      env,
+      () => arbitersOf(env.table(), options.arbiters),
+      () => this.#announcement(),
+      options.announceMs
+    )
+  }
+
+  start(): void {}
+
+  tick(): void {
+    this.#route.tick()
+    this.#announcer.tick()
+    this.#env.metrics.gauge('logic_route_pending', this.#route.pending)
+  }
+
+  onPacket(from: EndpointId, received: Packet): void {
+    if (forwarded.has(received.kind)) this.#take(from, received as Packet<ForwardedKind>)
+    else if (received.kind === 'SIGNAL') this.#signal(received)
+    else if (!this.#announcer.onPacket(received) && !this.#route.onPacket(from, received)) {
+      this.#env.metrics.count('logic_stray_packets_total')
+    }
+  }
+
+  onPeer(peer: EndpointId, up: boolean): void {
+    this.#route.onPeer(peer, up)
+  }
+
+  onTable(): void {
+    this.#route.onTable()
+  }
+
+  flush(): void {}
+
+  stopping(): boolean {
+    const now = this.#env.nowMs()
+    if (this.#stopByMs === undefined) {
+      this.#stopByMs = now + this.#options.stopMs
+      this.#announcer.announceNow()
+    }
+    const isIdle = this.#route.pending === 0 && this.#hooked?.isIdle !== false
+    return isIdle || now >= this.#stopByMs
+  }
+
+  #signal({ payload }: Packet<'SIGNAL'>): void {
+    const sent = postSignal(this.#env, this.#route, payload)
+    this.#env.metrics.count(sent ? 'logic_signals_total' : 'logic_signals_dropped_total')
+  }
+
+  #take(from: EndpointId, request: Packet<ForwardedKind>): void {
+    this.#env.metrics.count('logic_requests_total')
+    if (this.#stopByMs !== undefined) {
+      this.#refuse(from, request, 'UNREACHABLE')
+      return
+    }
+    const view = this.#env.table()
+    if (view.epoch === 0) {
+      this.#refuse(from, request, 'NO_TABLE', 100)
+      return
+    }
+    try {
+      if (request.kind === 'HISTORY_READ') this.#readHistory(from, request)
+      else if (request.kind === 'APPEND') this.#append(from, request)
+      else if (request.kind === 'SEARCH_OPEN') this.#searchOpenGroups(from, request)
+      else if (request.kind === 'READ_BY') this.#findReaders(from, request)
+      else if (request.kind === 'GROUP_INFO' || request.kind === 'GROUP_MEMBERS') {
+        this.#readGroup(from, request)
+      } else if (request.kind === 'SETTINGS') {
+        changeSettings(this.#compound(this.#answering(from, request)), request.payload)
+      } else if (request.kind === 'GROUP_CHANGE') {
+        const compound = this.#compound<'GROUP_CHANGE'>(this.#answering(from, request))
+        if (this.#hooked !== undefined) this.#hooked.changeGroup(compound, request.payload)
+        else changeGroup(compound, request.payload)
+      } else if (request.kind === 'ROOM_PUBLISH' && this.#hooked !== undefined) {
+        this.#hooked.publish(this.#compound(this.#answering(from, request)), request.payload)
+      } else {
+        const slot = view.slotOf(this.#checkedKey(request))
+        const options = this.#answering<ForwardedKind>(from, request)
+        this.#route.request({ slot }, request.kind, request.payload, options)
+      }
+    } catch (error) {
+      if (!(error instanceof RingsetError) || error.code === 'INTERNAL') throw error
+      this.#refuse(from, request, error.code)
+    }
+  }
+
+  /** The key whose slot the request is for. Throws the error for an invalid request. */
+  #checkedKey(request: Packet<ForwardedKind>): string {
+    switch (request.kind) {
+      case 'ROOM_PUBLISH':
+        return request.payload.room
+      case 'RETENTION':
+        return parseSession(request.payload.session).routingKey
+      case 'REGISTER': {
+        const { uid } = request.payload
+        const view = this.#env.table()
+        // A gateway serves only users of its own set; this one used another table.
+        if (view.owner(view.slotOf(uid))?.setId === this.#options.setId) return uid
+        throw new RingsetError('MOVED')
+      }
+      default:
+        // SYNC may have thousands of cursors. The router ignores those of other users' sessions.
+        return request.payload.uid
+    }
+  }
+
+  #append(from: EndpointId, request: Packet<'APPEND'>): void {
+    const { payload } = request
+    const routingKey = this.#checkedMessage(from, payload)
+    const options = this.#answering<'APPEND'>(from, request)
+    const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
+    if (this.#hooked === undefined) this.#store(routingKey, payload, deadlineAtMs, options)
+    else {
+      this.#hooked.append(this.#compound(options), payload, (message, onDone) =>
+        this.#store(routingKey, message, deadlineAtMs, { ...options, onDone })
+      )
+    }
+  }
+
+  #store(
+    routingKey: string,
+    payload: PayloadOf<'APPEND'>,
+    deadlineAtMs: number,
+    { meter, onDone }: RequestOptions<'APPEND'>
+  ): void {
+    const slot = this.#env.table().slotOf(routingKey)
+    this.#route.request({ slot }, 'APPEND', payload, {
+      deadlineMs: Math.max(deadlineAtMs - this.#env.nowMs(), 1),
+      meter,
+      onDone: result => {
+        // After an attempt without an answer, the route client reports each refusal as CANCELLED.
+        const isError = result instanceof RingsetError
+        if (!isError || (result.facts.reason ?? result.code) !== 'QUOTA_NEEDED') {
+          onDone(result)
+          return
+        }
+        const maybeDone = result.outcome === 'unknown'
+        const rest = this.#compound<'APPEND'>({
+          deadlineMs: deadlineAtMs - this.#env.nowMs(),
+          meter,
+          onDone: last =>
+            onDone(last instanceof RingsetError ? forwardedRefusal(last, maybeDone) : last)
+        })
+        beginConversation(rest, payload, this.#options.refusesUnknownUsers)
+      }
+    })
+  }
+
+  #compound<K extends ForwardedKind>(options: RequestOptions<K>): CompoundRequest<K> {
+    return new CompoundRequest(this.#env, this.#route, options)
+  }
+
+  #checkedMessage(from: EndpointId, message: PayloadOf<'APPEND'>): string {
+    const { session, uid, body } = message
+    const routingKey = checkedKeyOf(session, uid)
+    if (body.length > this.#options.bodyLimitBytes) throw new RingsetError('BODY_TOO_LARGE')
+    checkMessage(message)
+    const { notice, rewritten, previewOf, onBehalfOf } = message.header ?? plainHeader
+    if (notice || rewritten) throw new RingsetError('UNSUPPORTED_MESSAGE')
+    // A device could change a text without the mark of an edit, or use the quota of another user.
+    if ((previewOf ?? onBehalfOf) && !isFrom(from, 'control')) throw new RingsetError('FORBIDDEN')
+    return routingKey
+  }
+
+  #readHistory(from: EndpointId, request: Packet<'HISTORY_READ'>): void {
+    const { uid, session, limit } = request.payload
+    checkedKeyOf(session, uid)
+    const range = { ...request.payload, limit: Math.min(limit, this.#options.historyMessages) }
+    this.#history.read(range, this.#answering(from, request))
+  }
+
+  /** While the home is down, the copy in the user's set answers, but it cannot refuse. */
+  #readGroup(from: EndpointId, request: Packet<'GROUP_INFO' | 'GROUP_MEMBERS'>): void {
+    const { kind, payload } = request
+    const view = this.#env.table()
+    const home = view.slotOf(parseSession(payload.session).routingKey)
+    const setId = view.owner(home)?.setId ?? ''
+    const asksCopy = this.#route.isDown(setId)
+    const { onDone, ...options } = this.#answering<typeof kind>(from, request)
+    this.#route.request({ slot: asksCopy ? view.slotOf(payload.uid) : home }, kind, payload, {
+      ...options,
+      onDone: result =>
+        onDone(asksCopy && result instanceof RingsetError ? outageError(setId) : result)
+    })
+  }
+
+  /** Asks the first of the groups' homes that is not down. */
+  #searchOpenGroups(from: EndpointId, request: Packet<'SEARCH_OPEN'>): void {
+    const { payload } = request
+    const view = this.#env.table()
+    const slot = payload.sessions
+      .map(session => view.slotOf(parseSession(session).routingKey))
+      .find(home => !this.#route.isDown(view.owner(home)?.setId ?? ''))
+    if (slot !== undefined) {
+      this.#route.request({ slot }, 'SEARCH_OPEN', payload, this.#answering(from, request))
+      return
+    }
+    const isPartial = payload.sessions.length > 0
+    const nothing = { results: [], next: '', isPartial, costBytes: 0, others: [] }
+    this.#env.send(from, answer(request, 'SEARCH_OPEN_OK', nothing))
+  }
+
+  #findReaders(from: EndpointId, request: Packet<'READ_BY'>): void {
+    const options = this.#answering<'READ_BY'>(from, request)
+    findReaders(this.#env, this.#route, request.payload, options, result =>
+      options.onDone(result instanceof RingsetError ? result : packet('READ_BY_OK', result))
+    )
+  }
+
+  /** Returns the router's answer to the gateway, with the work of all requests for it. */
+  #answering<K extends ForwardedKind>(from: EndpointId, request: Packet): RequestOptions<K> {
+    const meter = { bytes: 0 }
+    return {
+      deadlineMs: this.#budgetMs(request),
+      meter,
+      onDone: result => this.#answer(from, request, result as Packet | RingsetError, meter)
+    }
+  }
+
+  #answer(from: EndpointId, request: Packet, result: Packet | RingsetError, work: WorkMeter): void {
+    if (!(result instanceof RingsetError)) {
+      this.#env.send(from, answer(request, result.kind, result.payload, result.term, work.bytes))
+      return
+    }
+    const refusal = errorPayload(
+      result.code,
+      result.message,
+      Number(result.facts.retryAfterMs ?? 0)
+    )
+    this.#env.metrics.count('logic_refused_total')
+    this.#env.send(from, answer(request, 'ERROR', refusal, 0, work.bytes))
+  }
+
+  /**
+   * Slightly less than the caller's timeout, so that it gets an answer before it tries another
+   * logic.
+   */
+  #budgetMs(request: Packet): number {
+    return request.deadlineMs === 0 ? this.#options.defaultDeadlineMs : request.deadlineMs * 0.9
+  }
+
+  #refuse(from: EndpointId, request: Packet, code: ErrorCode, waitMs = 0): void {
+    this.#env.metrics.count('logic_refused_total')
+    this.#env.send(from, answer(request, 'ERROR', errorPayload(code, undefined, waitMs)))
+  }
+
+  #announcement(): PayloadOf<'ANNOUNCE'> {
+    const { id, setId, nodeId, address, version } = this.#options
+    return {
+      role: 'logic',
+      id,
+      setId,
+      nodeId,
+      bootId: this.#env.bootId,
+      address,
+      clientAddresses: [],
+      version,
+      stopping: this.#stopByMs !== undefined
+    }
+  }
+}
+
+/** The routing key of a session of the user. Only the routers know the members of a group. */
+function checkedKeyOf(session: string, uid: string): string {
+  const routingKey = routingKeyOf(session)
+  if (routingKey === undefined) throw new RingsetError('BAD_SESSION')
+  if (positionOf(session, uid) < 0 && !isGroup(session)) throw new RingsetError('FORBIDDEN')
+  return routingKey
+}

@@ -1,0 +1,38 @@
+import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { KindName } from '#protocol/packets/kinds.ts'
+
+export function carriesMessage(kind: KindName): boolean {
+  return kind === 'APPEND' || kind === 'ROOM_PUBLISH'
+}
+
+/**
+ * Whether a process that forwards a request repeats it after this error. After OUT_OF_ORDER only
+ * the sender of the message can: it knows whether the predecessor is still open.
+ */
+export function isRetriedInTransit(code: ErrorCode): boolean {
+  return errorCodes[code].retry && code !== 'OUT_OF_ORDER'
+}
+
+/**
+ * The final error of a message.
+ * @param maybeDone an earlier attempt had no answer. If the caller then assumed that the message
+ * was not stored, it would send it again under a new id, and the session would have it twice.
+ */
+export function refusal(error: RingsetError, maybeDone: boolean): RingsetError {
+  if (!maybeDone || error.outcome === 'unknown') return error
+  const text = `cancelled, but it may have taken effect: ${error.message}`
+  return new RingsetError('CANCELLED', text, { reason: error.code }, error)
+}
+
+/** Like `refusal`, in the answer to a sender. After a temporary error it repeats the message. */
+export function forwardedRefusal(error: RingsetError, maybeDone: boolean): RingsetError {
+  const isTemporary = maybeDone && error.outcome === 'not-done' && errorCodes[error.code].retry
+  if (!isTemporary) return refusal(error, maybeDone)
+  return new RingsetError('TIMEOUT', error.message, error.facts, error)
+}
+
+/** Whether an error says that a set is known to be down. Only then it has a delay (ADR 175). */
+export function isOutage(code: ErrorCode, retryAfterMs: number): boolean {
+  return code === 'SET_UNAVAILABLE' && retryAfterMs > 0
+}

@@ -1,0 +1,33 @@
+import { routerEndpoint } from '#protocol/endpoint.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { packet, priorities } from '#protocol/packets/packet.ts'
+import { peerOf, readSession } from '#protocol/session.ts'
+import type { RouteClient } from './route-client.ts'
+import type { RouteEnv } from './route-types.ts'
+
+/**
+ * Sends a packet without an answer to a router of the set: the leader, or any other one while no
+ * leader is known. False when the packet was certainly dropped.
+ */
+export function postOnce(env: RouteEnv, route: RouteClient, setId: string, sent: Packet): boolean {
+  const voters = (env.table().set(setId)?.routers ?? []).filter(({ role }) => role === 'voter')
+  if (voters.length === 0) return false
+  const any = voters[env.random.below(voters.length)]!
+  return env.send(routerEndpoint(setId, route.leaderOf(setId) || any.replicaId), sent)
+}
+
+/** Any router of the other member's set can deliver a signal; in a group, of the sender's set. */
+export function postSignal(
+  env: RouteEnv,
+  route: RouteClient,
+  payload: PayloadOf<'SIGNAL'>
+): boolean {
+  const parts = readSession(payload.session)
+  const peer = parts?.type === 'group' ? payload.uid : parts && peerOf(parts, payload.uid)
+  const view = env.table()
+  if (peer === undefined || view.epoch === 0) return false
+  const setId = view.owner(view.slotOf(peer))?.setId
+  const signal = packet('SIGNAL', payload, { priority: priorities.low })
+  return setId !== undefined && postOnce(env, route, setId, signal)
+}

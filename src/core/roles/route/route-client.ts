@@ -1,0 +1,501 @@
+import { type ErrorCode, errorCodeOf, errorCodes } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import { PendingTable } from '#base/pending-table.ts'
+import { backoffMs, withJitter } from '#base/retry/backoff.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { isFrom } from '#protocol/endpoint.ts'
+import { answerTo, type PayloadOf, type RequestKind } from '#protocol/packets/kinds.ts'
+import type { LeaderHint } from '#protocol/packets/layouts.ts'
+import { type Packet, workOf } from '#protocol/packets/packet.ts'
+import { prices } from '#protocol/work/work.ts'
+import { carriesMessage, isRetriedInTransit, refusal } from './message-refusal.ts'
+import {
+  defaultRouteOptions,
+  type RequestOptions,
+  type RouteCounters,
+  type RouteEnv,
+  type RouteOptions,
+  type RouteResult,
+  type RouteTarget
+} from './route-types.ts'
+import { Pending, type SetFlow, SetFlows } from './set-flow.ts'
+import { outageError, SetOutages } from './set-outages.ts'
+import { SetQuotas } from './set-quotas.ts'
+
+/** Failures that a new leader resolves, so it wakes the requests that wait after them. */
+const waitsForLeader = new Set<ErrorCode>([
+  'NOT_LEADER',
+  'NO_LEADER',
+  'PROPOSAL_DROPPED',
+  'TIMEOUT',
+  'UNREACHABLE'
+])
+
+/** They have no effect, so their callers learn of an outage also after an unanswered attempt. */
+const serviceReads = new Set<RequestKind>(['RECORDS_READ', 'NAMES', 'LOOKUP'])
+
+/** Failures that a newer table may resolve. */
+const waitsForTable = new Set<ErrorCode>([
+  'NO_TABLE',
+  'SET_UNAVAILABLE',
+  'UNREACHABLE',
+  'STALE_SLOT',
+  'MOVED'
+])
+
+/**
+ * Routes requests directly to the router that can answer them, by the embedded table and cached
+ * leader hints, without a proxy or a look-up call. Requests to one set share a window and, while
+ * its leader is unknown, wait for a few probes (`SetFlow`). Retries carry one idempotency id and
+ * are limited by the deadline and a budget; see docs/reference/limits.md. Synchronous and free of
+ * I/O: the driver calls it for packets, ticks (every ~10 ms), link events and tables.
+ */
+export class RouteClient {
+  readonly #env: RouteEnv
+  readonly #options: RouteOptions
+  readonly #pending: PendingTable<Pending>
+  readonly #flows: SetFlows
+  readonly #quotas: SetQuotas
+  readonly #outages: SetOutages
+  #sequence = 0
+  #requests = 0
+  #sends = 0
+  #extraHops = 0
+
+  constructor(env: RouteEnv, options: Partial<RouteOptions> = {}) {
+    this.#env = env
+    this.#options = { ...defaultRouteOptions, ...options }
+    this.#pending = new PendingTable<Pending>(env.nowMs(), this.#options.firstAttemptMs)
+    this.#quotas = new SetQuotas(this.#options)
+    this.#flows = new SetFlows(this.#options, () => env.table())
+    this.#outages = new SetOutages(env, {
+      probe: (slot, payload, how) => this.request({ slot }, 'LOOKUP', payload, how),
+      onDown: setId => {
+        for (const pending of this.#pending.values()) {
+          if (pending.flow?.setId === setId && this.#isRefused(pending)) this.#refuse(pending)
+        }
+      }
+    })
+  }
+
+  /** Number of requests without a result. */
+  get pending(): number {
+    return this.#pending.size - this.#outages.probes.size
+  }
+
+  get counters(): RouteCounters {
+    return {
+      requests: this.#requests,
+      sends: this.#sends,
+      extraHops: this.#extraHops,
+      pending: this.pending
+    }
+  }
+
+  /**
+   * Sends `payload` to the leader of the target's set and retries until an answer, a final error or
+   * the deadline. A request for a slot of a set that is down ends with the next tick.
+   */
+  request<K extends RequestKind>(
+    target: RouteTarget,
+    kind: K,
+    payload: PayloadOf<K>,
+    options: RequestOptions<K>
+  ): void {
+    this.#requests++
+    const nowMs = this.#env.nowMs()
+    const { maxPending, maxPendingPerSet } = this.#options
+    const setId =
+      'setId' in target ? target.setId : (this.#env.table().owner(target.slot)?.setId ?? '')
+    const quota = this.#quotas.of(setId, nowMs)
+    if (this.#pending.size >= maxPending || quota.pending >= maxPendingPerSet) {
+      options.onDone(new RingsetError('OVERLOADED', undefined, { retryAfterMs: 100 }))
+      return
+    }
+    const pending = new Pending(
+      ++this.#sequence,
+      target,
+      quota,
+      kind,
+      payload,
+      options.priority ?? 8,
+      nowMs + options.deadlineMs,
+      options.onDone as (result: RouteResult<RequestKind>) => void
+    )
+    pending.meter = options.meter
+    this.#pending.add(pending)
+    quota.pending++
+    quota.budget.sent()
+    this.#attempt(pending, nowMs)
+  }
+
+  /** Handles an answer (or a WELCOME with leader hints). False when it is not for this client. */
+  onPacket(from: EndpointId, received: Packet): boolean {
+    if (received.kind === 'WELCOME') {
+      for (const hint of received.payload.hints) this.learn(hint)
+      return true
+    }
+    if (received.bootId !== this.#env.bootId) return false
+    const pending = this.#pending.get(received.sequence)
+    if (!pending) return false
+    const { flow, meter } = pending
+    if (meter !== undefined) meter.bytes += prices.request + workOf(received)
+    if (received.kind === 'ERROR') this.#onError(pending, from, received)
+    else if (received.kind === answerTo[pending.kind]) this.#onAnswer(pending, from, received)
+    else return false
+    if (flow !== undefined) this.#pump(flow)
+    return true
+  }
+
+  /**
+   * Handles a leader hint from any source; the newest term wins. True when it was new: requests
+   * that wait for a leader were sent to it immediately.
+   */
+  learn(hint: LeaderHint): boolean {
+    const flow = this.#flows.learn(hint)
+    if (flow === undefined) return false
+    this.#guide(flow)
+    return true
+  }
+
+  /** The replica that leads `setId` as far as known; 0 = unknown. */
+  leaderOf(setId: string): number {
+    return this.#flows.leaderOf(setId)
+  }
+
+  /** See `SetOutages`. */
+  isDown(setId: string): boolean {
+    return this.#outages.isDown(setId)
+  }
+
+  onPeer(peer: EndpointId, up: boolean): void {
+    if (!isFrom(peer, 'router')) return
+    this.#flows.onPeer(peer, up)
+    for (const pending of up ? [] : this.#pending.values()) {
+      if (pending.phase !== 'sent' || pending.sentTo !== peer) continue
+      pending.flow!.forget(pending.sentReplica)
+      pending.maybeDone = true
+      pending.avoid = pending.sentReplica
+      this.#backOff(pending, 'TIMEOUT', 0)
+      this.#hop(pending)
+    }
+    for (const flow of this.#flows.all()) this.#pump(flow)
+  }
+
+  /** Call after a newer table was adopted. */
+  onTable(): void {
+    this.#outages.update()
+    const view = this.#env.table()
+    for (const pending of this.#pending.values()) {
+      if (pending.phase === 'sent' || pending.sentEpoch >= view.epoch) continue
+      const moved =
+        pending.setId === undefined && view.owner(pending.slot)?.setId !== pending.flow?.setId
+      const cured = pending.phase === 'waiting' && waitsForTable.has(pending.code)
+      if (moved || cured) this.#attempt(pending)
+    }
+    for (const flow of this.#flows.all()) this.#pump(flow)
+  }
+
+  tick(): void {
+    this.#outages.update()
+    if (this.#pending.size === 0) return
+    this.#pending.advance(this.#env.nowMs(), this.#due)
+    for (const flow of this.#flows.all()) this.#pump(flow)
+  }
+
+  /** Ends all requests with CANCELLED (outcome unknown). */
+  cancelAll(): void {
+    for (const pending of this.#pending.values()) {
+      this.#finish(pending, new RingsetError('CANCELLED'))
+    }
+  }
+
+  /** Ends all requests with this error, or with CANCELLED if they may have taken effect. */
+  refuseAll(error: RingsetError): void {
+    for (const pending of this.#pending.values()) {
+      this.#finish(pending, refusal(error, pending.maybeDone || pending.phase === 'sent'))
+    }
+  }
+
+  readonly #due = (pending: Pending): void => {
+    if (this.#isRefused(pending)) {
+      this.#refuse(pending)
+      return
+    }
+    const now = this.#env.nowMs()
+    if (pending.phase === 'sent' && now < pending.deadlineAtMs) {
+      // The round trip may have grown since the request was sent.
+      const overdueAtMs = pending.sentAtMs + pending.flow!.timeoutMs
+      if (now < overdueAtMs || this.#stays(pending, now)) {
+        this.#wake(pending, now < overdueAtMs ? overdueAtMs : now + this.#options.firstAttemptMs)
+        return
+      }
+    }
+    if (now < pending.deadlineAtMs && !pending.quota.budget.take(now)) {
+      this.#wake(pending, now + this.#jitter(2_000 / this.#options.retryFloorPerSecond))
+      return
+    }
+    if (pending.phase === 'sent') {
+      pending.maybeDone = true
+      pending.code = 'TIMEOUT'
+      pending.failures++
+    }
+    pending.hops = 0
+    this.#attempt(pending)
+  }
+
+  /**
+   * Whether an unanswered request stays at its replica. A leader that answers other requests has it
+   * in a queue, unless it has answered later ones. When the leader does not answer, a few requests
+   * search for another one, and the others follow them.
+   */
+  #stays(pending: Pending, now: number): boolean {
+    const flow = pending.flow!
+    if (flow.leader === pending.sentReplica) {
+      const answers = now - flow.lastAnswerMs < flow.timeoutMs
+      if (answers) return flow.answeredSentMs <= pending.sentAtMs
+      flow.forget(pending.sentReplica)
+      flow.absence = 'TIMEOUT'
+    }
+    pending.avoid = pending.sentReplica
+    return flow.leader === 0 && !flow.admits(pending, this.#flows.probes(flow))
+  }
+
+  /** Sends a request, or adds it to the queue of its set. */
+  #attempt(pending: Pending, nowMs = this.#env.nowMs()): void {
+    if (nowMs >= pending.deadlineAtMs) {
+      this.#expire(pending)
+      return
+    }
+    if (pending.phase !== 'waiting') this.#settle(pending)
+    const view = this.#env.table()
+    const setId = pending.setId ?? view.owner(pending.slot)?.setId
+    pending.sentEpoch = view.epoch
+    if (setId === undefined || view.epoch === 0) {
+      this.#backOff(pending, 'NO_TABLE', 0)
+      return
+    }
+    const flow = this.#flows.of(setId)
+    if (pending.flow !== flow) pending.flow?.drop(pending)
+    pending.flow = flow
+    if (!view.set(setId)?.routers.length) this.#backOff(pending, 'SET_UNAVAILABLE', 0)
+    else if (this.#isRefused(pending)) {
+      // Not within this call: a caller that repeats the request would block the process.
+      pending.code = 'SET_UNAVAILABLE'
+      this.#wake(pending, this.#env.nowMs())
+    } else if (flow.admits(pending, this.#flows.probes(flow))) this.#dispatch(pending, flow)
+    else this.#queue(pending, flow)
+  }
+
+  /** Requests for a whole set, such as leases, are background work and continue to wait. */
+  #isRefused({ setId, flow, payload }: Pending): boolean {
+    if (setId !== undefined || flow === undefined) return false
+    return this.isDown(flow.setId) && !this.#outages.probes.has(payload)
+  }
+
+  #refuse(pending: Pending): void {
+    const isInDoubt =
+      (pending.maybeDone || pending.phase === 'sent') && !serviceReads.has(pending.kind)
+    this.#finish(
+      pending,
+      isInDoubt ? new RingsetError('TIMEOUT') : outageError(pending.flow!.setId)
+    )
+  }
+
+  #queue(pending: Pending, flow: SetFlow): void {
+    pending.phase = 'queued'
+    flow.queue(pending)
+    this.#wake(pending, pending.deadlineAtMs)
+  }
+
+  /** Sends the queued requests that the window allows now. */
+  #pump(flow: SetFlow): void {
+    if (!flow.waiting) return
+    const probes = this.#flows.probes(flow)
+    for (let next = flow.next(probes); next !== undefined; next = flow.next(probes)) {
+      if (probes === undefined && this.#isTooLate(next, flow)) this.#shed(next, flow)
+      else this.#dispatch(next, flow)
+    }
+  }
+
+  /**
+   * Under overload the oldest request of a queue is close to its deadline. If such requests were
+   * sent, the set would work only for callers that have given up.
+   */
+  #isTooLate(pending: Pending, flow: SetFlow): boolean {
+    const leftMs = pending.deadlineAtMs - this.#env.nowMs()
+    return pending.sends === 0 && flow.waiting && leftMs < 2 * flow.roundTrip.meanMs
+  }
+
+  #shed(pending: Pending, flow: SetFlow): void {
+    this.#env.metrics?.count('route_shed_total')
+    const retryAfterMs = Math.round(flow.timeoutMs)
+    this.#finish(pending, new RingsetError('OVERLOADED', undefined, { retryAfterMs }))
+  }
+
+  /** Sends to the known leader, else to the voters in turn, those that seem to be down last. */
+  #dispatch(pending: Pending, flow: SetFlow): void {
+    const { avoid } = pending
+    pending.avoid = 0
+    const { leader } = flow
+    if (leader !== 0 && leader !== avoid && this.#flows.isUp(flow, leader)) {
+      if (this.#post(pending, flow, leader)) return
+      if (flow.full()) {
+        this.#queue(pending, flow)
+        return
+      }
+    }
+    for (const replicaId of this.#flows.turn(flow, avoid)) {
+      if (this.#post(pending, flow, replicaId)) return
+    }
+    this.#backOff(pending, 'UNREACHABLE', 0)
+  }
+
+  #post(pending: Pending, flow: SetFlow, replicaId: number): boolean {
+    const now = this.#env.nowMs()
+    const to = flow.endpoint(replicaId)
+    const owner = pending.setId === undefined ? this.#env.table().owner(pending.slot) : undefined
+    const sent = pending.packet(this.#env.bootId, now, owner?.slotEpoch ?? 0, flow.term)
+    if (!this.#env.send(to, sent)) return false
+    this.#sends++
+    if (pending.sends > 0) {
+      this.#extraHops++
+      this.#env.metrics?.count('route_extra_hops_total')
+    }
+    flow.inFlight++
+    pending.sent(to, replicaId, now, flow.term)
+    const { firstAttemptMs, maxAttemptMs } = this.#options
+    const young = pending.failures === 0 && pending.deadlineAtMs - now > firstAttemptMs
+    if (young) this.#pending.wakeFirst(pending, now)
+    else this.#wake(pending, now + backoffMs(pending.failures, firstAttemptMs, maxAttemptMs))
+    return true
+  }
+
+  #onAnswer(pending: Pending, from: EndpointId, received: Packet): void {
+    this.#noteLeader(pending, from, received)
+    this.#finish(pending, received as RouteResult<RequestKind>)
+  }
+
+  /** Only leaders answer, also to reads. */
+  #noteLeader(pending: Pending, from: EndpointId, received: Packet): void {
+    if (pending.phase !== 'sent' || from !== pending.sentTo) return
+    const replicaId = pending.sentReplica
+    const flow = pending.flow!
+    if (flow.leader === replicaId) flow.term = Math.max(flow.term, received.term)
+    else this.learn({ setId: flow.setId, replicaId, term: received.term || flow.term })
+    flow.answered(this.#env.nowMs(), pending)
+  }
+
+  #onError(pending: Pending, from: EndpointId, received: Packet<'ERROR'>): void {
+    const { code: number, text, retryAfterMs, hint } = received.payload
+    const code = errorCodeOf(number)
+    if (!isRetriedInTransit(code)) {
+      if (code === 'OUT_OF_ORDER') this.#noteLeader(pending, from, received)
+      const doubtful = carriesMessage(pending.kind) && pending.maybeDone
+      this.#finish(pending, refusal(new RingsetError(code, text, { retryAfterMs }), doubtful))
+      return
+    }
+    if (pending.phase !== 'sent' || from !== pending.sentTo) {
+      // This attempt had timed out before the answer arrived.
+      if (hint) this.learn(hint)
+      return
+    }
+    const flow = pending.flow!
+    if (errorCodes[code].outcome === 'unknown') pending.maybeDone = true
+    if (code === 'OVERLOADED') flow.overloaded(this.#env.nowMs(), pending.sentAtMs)
+    if (code === 'NOT_LEADER' || code === 'NO_LEADER') {
+      flow.forget(pending.sentReplica)
+      pending.avoid = pending.sentReplica
+    }
+    this.#backOff(pending, code, retryAfterMs)
+    const guided = hint !== undefined && this.learn(hint)
+    const moved = code === 'STALE_SLOT' || code === 'MOVED'
+    if (moved && this.#env.table().epoch > pending.sentEpoch) this.#attempt(pending)
+    else if (code === 'NOT_LEADER' && !guided) this.#hop(pending)
+  }
+
+  /**
+   * Tries another replica immediately, until each was tried. The first hop of a round is not
+   * charged to the budget, because the refusal gave new information.
+   */
+  #hop(pending: Pending): void {
+    const voters = this.#flows.voters(pending.flow!.setId).length
+    if (pending.phase !== 'waiting' || pending.hops >= voters) return
+    if (pending.hops++ === 0 || pending.quota.budget.take(this.#env.nowMs())) this.#attempt(pending)
+  }
+
+  /**
+   * A new leader is known: requests that wait for one or were sent to an older one are sent to it,
+   * once per term, without a charge to the budget.
+   */
+  #guide(flow: SetFlow): void {
+    for (const pending of this.#pending.values()) {
+      if (pending.flow !== flow) continue
+      // The replica that has failed a request may be the leader after all.
+      pending.avoid = 0
+      if (pending.phase === 'queued') continue
+      if (pending.phase === 'waiting') {
+        if (!waitsForLeader.has(pending.code)) continue
+      } else {
+        if (pending.sentReplica === flow.leader || pending.sentTerm >= flow.term) continue
+        pending.maybeDone = true
+        pending.code = 'TIMEOUT'
+      }
+      this.#attempt(pending)
+    }
+    this.#pump(flow)
+  }
+
+  /** Retries after a pause, or when probes have found the leader. */
+  #backOff(pending: Pending, code: ErrorCode, retryAfterMs: number): void {
+    const { minBackoffMs, maxBackoffMs, maxProbeMs } = this.#options
+    const { flow } = pending
+    this.#settle(pending)
+    pending.code = code
+    let limitMs = maxBackoffMs
+    if (flow !== undefined && flow.leader === 0 && waitsForLeader.has(code)) {
+      flow.absence = code
+      if (!flow.admits(pending, this.#flows.probes(flow))) {
+        this.#queue(pending, flow)
+        return
+      }
+      limitMs = maxProbeMs
+    }
+    const ownMs = backoffMs(pending.failures++, minBackoffMs, limitMs)
+    // The jitter halves the delay at most, so `retryAfterMs` is respected. The deadline limits the
+    // delay that a faulty peer may request.
+    const delayMs = Math.max(ownMs, retryAfterMs * 2)
+    this.#wake(pending, this.#env.nowMs() + this.#jitter(delayMs))
+  }
+
+  #jitter(delayMs: number): number {
+    return withJitter(delayMs, this.#env.random.float())
+  }
+
+  #wake(pending: Pending, atMs: number): void {
+    this.#pending.wake(pending, Math.min(atMs, pending.deadlineAtMs))
+  }
+
+  /** Releases the place in flight or in the queue. */
+  #settle(pending: Pending): void {
+    if (pending.phase === 'sent') pending.flow!.inFlight--
+    else if (pending.phase === 'queued') pending.flow!.unqueue(pending)
+    pending.phase = 'waiting'
+  }
+
+  #expire(pending: Pending): void {
+    const { flow } = pending
+    const reason = flow?.reason(pending, this.#flows.probes(flow)) ?? pending.code
+    const code = pending.maybeDone ? 'TIMEOUT' : reason
+    const facts = { sends: pending.sends, lastCode: pending.code }
+    this.#finish(pending, new RingsetError(code, undefined, facts))
+  }
+
+  #finish(pending: Pending, result: RouteResult<RequestKind>): void {
+    if (!this.#pending.delete(pending)) return
+    this.#settle(pending)
+    pending.flow?.drop(pending)
+    pending.quota.pending--
+    pending.onDone(result)
+  }
+}

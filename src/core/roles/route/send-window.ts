@@ -1,0 +1,110 @@
+import { firstKeyId } from '#protocol/message-key.ts'
+import { type MessageOrder, windowMax } from '#protocol/message-order.ts'
+
+/** Size of the window after a failure. It then grows by one with each stored message. */
+const restartWindow = 8
+/**
+ * Limit of the window up to a message with an idempotency key. Half of the keys that a router
+ * remembers, so that the next run of a sender can repeat all open messages.
+ */
+const keyedWindow = 128
+
+/** A message in a `SendWindow`, which maintains these fields. */
+export class OrderedMessage {
+  /** 0 while the message is not in a window. */
+  position = 0
+  /** `sent`: waits for its answer · `due`: must be sent · `backoff`: becomes due later. */
+  phase: 'sent' | 'due' | 'backoff' = 'due'
+  /** Number of its last transmission among those of the window; 0 = none. */
+  transmission = 0
+  /** `after` of its last transmission. */
+  after = 0
+}
+
+/**
+ * The open messages of one sender to one session, oldest first. The router enforces their order
+ * (ADR 70). The window decides when they are sent, so that few arrive too early: it repeats them in
+ * order, and limits them after a failure like the slow start of TCP (RFC 5681).
+ */
+export class SendWindow<T extends OrderedMessage> {
+  readonly #stream: number
+  readonly #messages: T[] = []
+  #lastPosition: number
+  #transmissions = 0
+  #limit = windowMax
+
+  /** @param lastPosition at least the highest one that the stream has used in this session. */
+  constructor(stream: number, lastPosition: number) {
+    this.#stream = stream
+    this.#lastPosition = lastPosition
+  }
+
+  get messages(): readonly T[] {
+    return this.#messages
+  }
+
+  /** Whether a new message with this id may be added and sent now. */
+  admits(clientMsgId: number): boolean {
+    const messages = this.#messages
+    if (messages.length === 0) return true
+    const span = this.#lastPosition + 1 - messages[0]!.position
+    if (span >= (clientMsgId < firstKeyId ? windowMax : keyedWindow)) return false
+    return messages.length < this.#limit && messages.every(({ phase }) => phase === 'sent')
+  }
+
+  add(message: T): void {
+    message.position = ++this.#lastPosition
+    this.#messages.push(message)
+  }
+
+  /** The order for a transmission of the message now. */
+  orderOf(message: T): MessageOrder {
+    const messages = this.#messages
+    const { position } = message
+    const after = messages[messages.lastIndexOf(message) - 1]?.position ?? 0
+    return { stream: this.#stream, position, after, window: position - messages[0]!.position + 1 }
+  }
+
+  sent(message: T, { after }: MessageOrder): void {
+    message.phase = 'sent'
+    message.transmission = ++this.#transmissions
+    message.after = after
+  }
+
+  /** The message was refused or not answered, and has to be sent again. */
+  failed(message: T, phase: 'due' | 'backoff'): void {
+    message.phase = phase
+    this.#limit = restartWindow
+  }
+
+  /** All messages have to be sent again on a new connection. */
+  restart(): void {
+    for (const message of this.#messages) message.phase = 'due'
+    this.#limit = windowMax
+  }
+
+  /**
+   * The next due message that can succeed: it is the oldest, or its predecessor was sent after it
+   * and is therefore ahead of it now.
+   */
+  nextDue(): T | undefined {
+    const messages = this.#messages
+    const count = Math.min(messages.length, this.#limit)
+    for (let i = 0; i < count; i++) {
+      const message = messages[i]!
+      if (message.phase !== 'due') continue
+      if (i === 0) return message
+      const { phase, transmission } = messages[i - 1]!
+      if (phase === 'sent' && transmission > message.transmission) return message
+    }
+    return undefined
+  }
+
+  /** The message has its result, or is given up. Later ones no longer wait for it. */
+  remove(message: T, isStored: boolean): void {
+    const at = this.#messages.indexOf(message)
+    if (at === 0) this.#messages.shift()
+    else this.#messages.splice(at, 1)
+    if (isStored) this.#limit = Math.min(this.#limit + 1, windowMax)
+  }
+}

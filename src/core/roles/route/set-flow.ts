@@ -1,0 +1,342 @@
+import { FairQueue, type Queued } from '#base/collections/fair-queue.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { PendingEntry } from '#base/pending-table.ts'
+import { RoundTrip } from '#base/retry/round-trip.ts'
+import { type EndpointId, routerEndpoint } from '#protocol/endpoint.ts'
+import type { PayloadOf, RequestKind } from '#protocol/packets/kinds.ts'
+import type { LeaderHint } from '#protocol/packets/layouts.ts'
+import { noSlot, type Packet, packet } from '#protocol/packets/packet.ts'
+import type { TableView } from '#protocol/table/table-view.ts'
+import type { WorkMeter } from '#protocol/work/work.ts'
+import type { RouteOptions, RouteResult } from './route-types.ts'
+import type { SetQuota } from './set-quotas.ts'
+
+/** One request of a route client, from `request` to `onDone`. */
+export class Pending implements PendingEntry {
+  wakeAtMs = 0
+  wakeTick = -1
+  readonly sequence: number
+  readonly slot: number
+  /** Set for a request to a set's group instead of a slot's owner. */
+  readonly setId: string | undefined
+  /** Limits of the set that the request was for when it was created. */
+  readonly quota: SetQuota
+  readonly kind: RequestKind
+  readonly payload: Packet['payload']
+  readonly priority: number
+  readonly deadlineAtMs: number
+  readonly onDone: (result: RouteResult<RequestKind>) => void
+
+  meter: WorkMeter | undefined
+  /** Flow of the set that owns the slot now. */
+  flow: SetFlow | undefined
+  /** `queued`: waits for the window. `sent`: an answer may arrive. `waiting`: in a backoff. */
+  phase: 'queued' | 'sent' | 'waiting' = 'waiting'
+  /** Its place among the requests that wait for their first send. */
+  queued: Queued<Pending> | undefined
+  sends = 0
+  /** Number of attempts without an answer; determines timeouts and backoff. */
+  failures = 0
+  /** Hops since the last backoff. */
+  hops = 0
+  sentTo: EndpointId = ''
+  sentReplica = 0
+  sentAtMs = 0
+  sentEpoch = 0
+  sentTerm = 0
+  /** A replica that just failed this request; 0 = none. */
+  avoid = 0
+  /** The outcome of an attempt is unknown, and therefore that of the request. */
+  maybeDone = false
+  /** The last failure. */
+  code: ErrorCode = 'NO_TABLE'
+
+  constructor(
+    sequence: number,
+    target: { readonly slot?: number; readonly setId?: string },
+    quota: SetQuota,
+    kind: RequestKind,
+    payload: Packet['payload'],
+    priority: number,
+    deadlineAtMs: number,
+    onDone: (result: RouteResult<RequestKind>) => void
+  ) {
+    this.sequence = sequence
+    this.slot = target.slot ?? noSlot
+    this.setId = target.setId
+    this.quota = quota
+    this.kind = kind
+    this.payload = payload
+    this.priority = priority
+    this.deadlineAtMs = deadlineAtMs
+    this.onDone = onDone
+  }
+  /** The packet of one attempt; all attempts carry the same ids. */
+  packet(bootId: number, nowMs: number, slotEpoch: number, term: number): Packet {
+    const sent = packet(this.kind, this.payload as PayloadOf<RequestKind>)
+    sent.priority = this.priority
+    sent.bootId = bootId
+    sent.sequence = this.sequence
+    sent.deadlineMs = Math.min(Math.max(Math.floor(this.deadlineAtMs - nowMs), 1), 0xffff)
+    sent.slot = this.slot
+    sent.slotEpoch = slotEpoch
+    sent.term = term
+    return sent
+  }
+
+  sent(to: EndpointId, replicaId: number, nowMs: number, term: number): void {
+    this.phase = 'sent'
+    this.sends++
+    this.sentTo = to
+    this.sentReplica = replicaId
+    this.sentAtMs = nowMs
+    this.sentTerm = term
+  }
+}
+
+/** With a longer round trip, further requests in flight would only wait in the router. */
+const roundTripMaxMs = 200
+
+/** Limit of sets that are known only from leader hints; further hints are dropped. */
+const maxHintedSets = 1_000
+
+/** The flows of all sets, and the available routers according to the table and the links. */
+export class SetFlows {
+  readonly #bySet = new Map<string, SetFlow>()
+  readonly #down = new Set<EndpointId>()
+  readonly #options: RouteOptions
+  readonly #table: () => TableView
+
+  constructor(options: RouteOptions, table: () => TableView) {
+    this.#options = options
+    this.#table = table
+  }
+
+  all(): Iterable<SetFlow> {
+    return this.#bySet.values()
+  }
+
+  of(setId: string): SetFlow {
+    return this.#bySet.get(setId) ?? this.#add(setId)
+  }
+
+  #add(setId: string): SetFlow {
+    const flow = new SetFlow(setId, this.#options)
+    this.#bySet.set(setId, flow)
+    return flow
+  }
+
+  leaderOf(setId: string): number {
+    return this.#bySet.get(setId)?.leader ?? 0
+  }
+
+  /** The set's flow when the hint is new. */
+  learn(hint: LeaderHint): SetFlow | undefined {
+    const { setId, replicaId, term } = hint
+    if (!this.#bySet.has(setId) && this.#bySet.size >= maxHintedSets) return undefined
+    const flow = this.of(setId)
+    if (!this.isUp(flow, replicaId) && term <= flow.term) return undefined
+    return flow.learn(hint) ? flow : undefined
+  }
+
+  /** The link to a router was lost or restored. */
+  onPeer(peer: EndpointId, up: boolean): void {
+    if (up) this.#down.delete(peer)
+    else this.#down.add(peer)
+  }
+
+  /** False when the link to the replica was lost; true also when there never was one. */
+  isUp(flow: SetFlow, replicaId: number): boolean {
+    return this.#down.size === 0 || !this.#down.has(flow.endpoint(replicaId))
+  }
+
+  voters(setId: string): number[] {
+    const routers = this.#table().set(setId)?.routers ?? []
+    return routers.filter(({ role }) => role === 'voter').map(({ replicaId }) => replicaId)
+  }
+
+  /** How many requests may search for the set's leader at a time; undefined when it is known. */
+  probes(flow: SetFlow): number | undefined {
+    const known = flow.leader !== 0 && this.isUp(flow, flow.leader)
+    return known ? undefined : this.voters(flow.setId).length
+  }
+
+  /**
+   * The voters in the order in which a probe tries them: each probe begins with another one. The
+   * replica to avoid comes late, and those without a link last.
+   */
+  turn(flow: SetFlow, avoid: number): number[] {
+    const voters = this.voters(flow.setId)
+    const start = flow.probed++ % Math.max(voters.length, 1)
+    const rank = (replicaId: number): number => {
+      if (!this.isUp(flow, replicaId)) return 2
+      return replicaId === avoid ? 1 : 0
+    }
+    return [...voters.slice(start), ...voters.slice(0, start)].sort((a, b) => rank(a) - rank(b))
+  }
+}
+
+/**
+ * The state of the leader of one set in a route client, and the requests that wait for a place in
+ * flight.
+ *
+ * While no leader is known, only probes are in flight: one request per voter. With a leader, a
+ * window that adapts as in TCP limits the number in flight. While requests wait it doubles per
+ * round trip up to the first overload, which halves it, and then grows by one per round trip.
+ * While answers are slow, it returns to its first size.
+ */
+export class SetFlow {
+  readonly setId: string
+  /** 0 while unknown. */
+  leader = 0
+  /** Newest known term; kept when the leader is reset, so that an older hint cannot restore it. */
+  term = 0
+  /** When the leader last answered a request … */
+  lastAnswerMs = 0
+  /** … and when the newest request that it answered was sent. */
+  answeredSentMs = 0
+  /** Number of probes; each begins its round at another voter. */
+  probed = 0
+  /** Unanswered requests that were sent to this set. */
+  inFlight = 0
+  /** Why no leader is known. */
+  absence: ErrorCode = 'NO_LEADER'
+  readonly roundTrip = new RoundTrip()
+  readonly #options: RouteOptions
+  #window: number
+  #halvedAtMs = 0
+  readonly #probes = new Set<Pending>()
+  /** Waiting requests that were sent before. They come first. */
+  readonly #again = new Set<Pending>()
+  /** The others. Their users take turns. */
+  readonly #fresh = new FairQueue<Pending>(1)
+  /** Endpoint names by replicaId, built once. */
+  readonly #endpoints: EndpointId[] = []
+
+  constructor(setId: string, options: RouteOptions) {
+    this.setId = setId
+    this.#options = options
+    this.#window = options.firstWindow
+  }
+
+  endpoint(replicaId: number): EndpointId {
+    this.#endpoints[replicaId] ??= routerEndpoint(this.setId, replicaId)
+    return this.#endpoints[replicaId]
+  }
+
+  /**
+   * True when the hint is new: a newer term, or the leader of the newest term while none was known.
+   */
+  learn({ replicaId, term }: LeaderHint): boolean {
+    if (replicaId === 0 || term < this.term) return false
+    if (term === this.term && this.leader !== 0) return false
+    this.term = term
+    this.leader = replicaId
+    this.#probes.clear()
+    return true
+  }
+
+  /** `replicaId` does not lead, or does not answer. */
+  forget(replicaId: number): void {
+    if (this.leader === replicaId) this.leader = 0
+  }
+
+  /**
+   * The error of a request that had certainly no effect before its deadline.
+   * @param probes as in `admits`. A leader whose link is lost counts as unknown.
+   */
+  reason(pending: Pending, probes: number | undefined): ErrorCode {
+    if (pending.phase !== 'queued') return certain(pending.code)
+    return probes === undefined ? 'OVERLOADED' : certain(this.absence)
+  }
+
+  /** Whether requests wait for a place in flight. */
+  get waiting(): boolean {
+    return this.#again.size > 0 || this.#fresh.size > 0
+  }
+
+  /**
+   * Whether the request may be sent now.
+   * @param probes how many may search for the leader; undefined when it is known.
+   */
+  admits(pending: Pending, probes: number | undefined): boolean {
+    if (probes === undefined) return !this.waiting && this.inFlight < this.#window
+    if (this.#probes.has(pending)) return true
+    if (this.#probes.size >= probes) return false
+    this.#probes.add(pending)
+    return true
+  }
+
+  queue(pending: Pending): void {
+    if (pending.sends > 0) this.#again.add(pending)
+    else pending.queued = this.#fresh.add(userOf(pending), pending, 1)
+  }
+
+  /** The request, which is not queued, is complete or now belongs to another set. */
+  drop(pending: Pending): void {
+    this.#probes.delete(pending)
+  }
+
+  unqueue(pending: Pending): void {
+    this.#again.delete(pending)
+    if (pending.queued !== undefined) this.#fresh.remove(pending.queued)
+    pending.queued = undefined
+  }
+
+  /** Removes the next request that may be sent from the queue. `probes` as in `admits`. */
+  next(probes: number | undefined): Pending | undefined {
+    const busy = probes === undefined ? this.inFlight >= this.#window : this.#probes.size >= probes
+    if (busy) return undefined
+    const [again] = this.#again
+    const first = again ?? this.#fresh.take()
+    if (first === undefined) return undefined
+    this.#again.delete(first)
+    if (probes !== undefined) this.#probes.add(first)
+    return first
+  }
+
+  /** Timeout of a first attempt. */
+  get timeoutMs(): number {
+    return this.roundTrip.timeoutMs(this.#options.firstAttemptMs, this.#options.maxAttemptMs)
+  }
+
+  /** The leader answered a request. */
+  answered(nowMs: number, { sentAtMs, maybeDone }: Pending): void {
+    this.lastAnswerMs = nowMs
+    // The answer may belong to an earlier attempt (Karn's algorithm).
+    if (maybeDone) return
+    this.roundTrip.sample(nowMs - sentAtMs)
+    this.answeredSentMs = Math.max(this.answeredSentMs, sentAtMs)
+    const { firstWindow, maxWindow } = this.#options
+    if (this.roundTrip.meanMs > roundTripMaxMs) {
+      if (this.#window > firstWindow) this.#window -= 1 / 2
+    } else if (this.waiting && this.#window < maxWindow) {
+      this.#window += this.#halvedAtMs > 0 ? 1 / this.#window : 1
+    }
+  }
+
+  /** The leader refused a request of `sentAtMs`. One overload halves the window once. */
+  overloaded(nowMs: number, sentAtMs: number): void {
+    if (sentAtMs <= this.#halvedAtMs) return
+    this.#halvedAtMs = nowMs
+    this.#window = Math.max(this.#options.minWindow, Math.floor(this.inFlight / 2))
+  }
+
+  /** The link to the leader is full. False when there is no request in flight to wait for. */
+  full(): boolean {
+    if (this.inFlight === 0) return false
+    this.#window = this.inFlight
+    return true
+  }
+}
+
+/** Empty for a request that concerns no user or several ones. */
+function userOf({ payload }: Pending): string {
+  return 'uid' in payload ? payload.uid : ''
+}
+
+/** Replaces codes that are useless to a caller by one about the set. */
+function certain(code: ErrorCode): ErrorCode {
+  if (code === 'NOT_LEADER') return 'NO_LEADER'
+  return code === 'TIMEOUT' || code === 'PROPOSAL_DROPPED' ? 'SET_UNAVAILABLE' : code
+}

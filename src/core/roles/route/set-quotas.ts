@@ -1,0 +1,61 @@
+import { TokenBucket } from '#base/token-bucket.ts'
+
+/**
+ * Limits blind retries to a share of the sends, so that a fault causes no retry storm. A small
+ * constant refill allows retries for a client that sends little.
+ */
+class RetryBudget {
+  readonly #share: number
+  readonly #bucket: TokenBucket
+
+  constructor({ retryShare, retryFloorPerSecond, retryBurst }: LaneOptions, nowMs: number) {
+    this.#share = retryShare
+    this.#bucket = new TokenBucket({ perSecond: retryFloorPerSecond, capacity: retryBurst }, nowMs)
+  }
+
+  sent(): void {
+    this.#bucket.add(this.#share)
+  }
+
+  /** False when the retry has to wait. */
+  take(nowMs: number): boolean {
+    return this.#bucket.take(nowMs) > 0
+  }
+}
+
+/** Limits of the requests to one set. */
+export interface SetQuota {
+  /** Requests in flight or waiting. */
+  pending: number
+  /** Size of the messages among them, if there is a limit. */
+  heldBytes: number
+  readonly budget: RetryBudget
+}
+
+export interface LaneOptions {
+  /** Blind retries allowed per first send, see `RetryBudget`. */
+  readonly retryShare: number
+  readonly retryFloorPerSecond: number
+  readonly retryBurst: number
+}
+
+/**
+ * Separate limits per set: an unavailable set uses up only its own share and its own retries (I-5).
+ */
+export class SetQuotas {
+  readonly #options: LaneOptions
+  readonly #quotas = new Map<string, SetQuota>()
+
+  constructor(options: LaneOptions) {
+    this.#options = options
+  }
+
+  /** @param setId empty for requests whose set is not known yet. */
+  of(setId: string, nowMs: number): SetQuota {
+    const known = this.#quotas.get(setId)
+    if (known !== undefined) return known
+    const quota = { pending: 0, heldBytes: 0, budget: new RetryBudget(this.#options, nowMs) }
+    this.#quotas.set(setId, quota)
+    return quota
+  }
+}

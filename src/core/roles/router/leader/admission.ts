@@ -1,0 +1,146 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { actorOf } from '#protocol/endpoint.ts'
+import type { LeaderHint } from '#protocol/packets/layouts.ts'
+import type { PacketHeader } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import type { ReplicaApi } from '#raft/replica/replica-api.ts'
+import type { RouterState } from '../state/router-state.ts'
+import type { RowReader } from '../state/rows/row-table.ts'
+import type { RowWork } from '../state/rows/row-work.ts'
+import type { LeaderHints } from './leader-hints.ts'
+import type { Archive } from './retention/archive.ts'
+import type { BaseReaders } from './retention/base-readers.ts'
+import type { SetCalls } from './set-calls.ts'
+
+/** The section `push` of the configuration. The values may change while the router runs. */
+export interface NotificationOptions {
+  readonly enabled: boolean
+  readonly showsText: boolean
+  readonly delayMs: number
+  readonly pauseMs: number
+  /** What the senders deliver besides Web Push. Notifications for other services become events. */
+  readonly services?: readonly string[]
+  /** The endpoints that send to push services. */
+  readonly senders: readonly EndpointId[]
+}
+
+/** Shared dependencies of the parts of a router role. */
+export interface RouterParts {
+  readonly env: RoleEnv
+  readonly setId: string
+  readonly replicaId: number
+  readonly replica: ReplicaApi
+  readonly machine: RouterState
+  readonly rows: RowReader
+  readonly work: RowWork
+  readonly hints: LeaderHints
+  readonly calls: SetCalls
+  readonly baseReaders: BaseReaders
+  readonly archive?: Archive | undefined
+  /** There is no archive, and the operator has not given up the messages of a former one. */
+  lacksArchive(): boolean
+  readonly notifications?: NotificationOptions | undefined
+  diskLow(): boolean
+}
+
+/**
+ * Whether the group has acted on a later table than the one that this process has. By its own table
+ * the process would route to a set that a user has left.
+ */
+export function isBehind({ env, machine, rows }: RouterParts): boolean {
+  return env.table().epoch < machine.ownership.routeEpoch(rows)
+}
+
+/**
+ * Decides whether a request for a slot is proposed or refused: see the status matrix in
+ * docs/internals/routing-table.md. Commands are checked again when they are applied.
+ */
+export class Admission {
+  readonly #parts: RouterParts
+
+  constructor(parts: RouterParts) {
+    this.#parts = parts
+  }
+
+  /** Undefined: execute. @param slot as computed here from the request's key. */
+  refusal(request: PacketHeader, slot: number): ErrorCode | undefined {
+    const { replica, machine, rows } = this.#parts
+    if (request.slot !== slot) return 'BAD_PACKET'
+    const asked = request.slotEpoch
+    if (!replica.leading()) {
+      return asked > this.#knownEpoch(slot) ? 'ROUTER_BEHIND' : this.leadership()
+    }
+    const { ownership } = machine
+    const own = ownership.slotEpoch(rows, slot)
+    switch (ownership.state(rows, slot)) {
+      case 'owned':
+        if (asked === own) return isBehind(this.#parts) ? 'ROUTER_BEHIND' : undefined
+        return asked < own ? 'STALE_SLOT' : 'ROUTER_BEHIND'
+      case 'sealed':
+        return 'SLOT_SEALED'
+      case 'importing':
+        return asked > own ? 'ROUTER_BEHIND' : 'MOVED'
+      default:
+        return this.#notOurs(asked, slot)
+    }
+  }
+
+  /**
+   * Whether a client asks on behalf of a banned user: its connection may not be closed yet, and a
+   * gateway may repeat an earlier request. Back ends may act for the user. Only the user's own set
+   * has this information; elsewhere the result is false.
+   */
+  isBanned(from: EndpointId, uid: string): boolean {
+    if (actorOf(from) !== 'user') return false
+    const { env, machine, rows } = this.#parts
+    const slot = env.table().slotOf(uid)
+    if (machine.ownership.state(rows, slot) !== 'owned') return false
+    return machine.access.bannedSinceMs(rows, slot, uid) > 0
+  }
+
+  /** Why no command that needs much disk space may be accepted now. */
+  room(): ErrorCode | undefined {
+    return this.#parts.diskLow() ? 'DISK_NEARLY_FULL' : undefined
+  }
+
+  /**
+   * Why this replica cannot serve requests: it is a follower, or there is no leader. Undefined: it
+   * leads.
+   */
+  leadership(): ErrorCode | undefined {
+    const { replica, replicaId } = this.#parts
+    if (replica.leading()) return undefined
+    const leader = replica.leader()
+    return leader === 0 || leader === replicaId ? 'NO_LEADER' : 'NOT_LEADER'
+  }
+
+  /** The leader hint that an error carries. */
+  hint(code: ErrorCode, slot: number): LeaderHint | undefined {
+    const { env, setId, replica, hints } = this.#parts
+    if (code === 'NOT_LEADER') {
+      return { setId, replicaId: replica.leader(), term: replica.term() }
+    }
+    if (code !== 'MOVED' && code !== 'STALE_SLOT') return undefined
+    const owner = env.table().owner(slot)
+    return owner === undefined ? undefined : hints.get(owner.setId)
+  }
+
+  #notOurs(asked: number, slot: number): ErrorCode {
+    const { env, setId } = this.#parts
+    const known = this.#knownEpoch(slot)
+    if (asked > known) return 'ROUTER_BEHIND'
+    if (asked < known) return 'MOVED'
+    // The table assigns the slot to this set; the log does not yet.
+    if (env.table().owner(slot)?.setId === setId) return 'ROUTER_BEHIND'
+    env.log.error('slot_routed_to_wrong_set', { slot, slotEpoch: asked, setId })
+    env.metrics.count('router_misrouted_total')
+    return 'MOVED'
+  }
+
+  #knownEpoch(slot: number): number {
+    const { env, machine, rows } = this.#parts
+    const own = machine.ownership.slotEpoch(rows, slot)
+    return Math.max(own, env.table().owner(slot)?.slotEpoch ?? 0)
+  }
+}

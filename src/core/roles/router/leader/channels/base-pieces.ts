@@ -1,0 +1,49 @@
+import type { BaseCursor } from '#protocol/packets/layouts.ts'
+import { isGroup } from '#protocol/session.ts'
+import { encodeBase, hasLargeBase } from '../../state/retention/bases.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import type { SessionRef } from '../../state/sessions/timelines.ts'
+import type { RouterParts } from '../admission.ts'
+
+const firstPieceBytes = 32 * 1024
+export const pieceBytesMax = 256 * 1024
+
+/**
+ * The base for a copy that needs the messages from `from` on, or its next piece. See `encodeBase`.
+ * @param limitBytes of a piece, whatever the cursor asks for.
+ */
+export function readBase(
+  parts: RouterParts,
+  row: SessionRow,
+  { from, staged }: { readonly from: number; readonly staged?: BaseCursor | undefined },
+  limitBytes: number
+): Buffer | undefined {
+  const { machine, rows } = parts
+  const sizeBytes = Math.min(staged?.sizeBytes ?? firstPieceBytes, limitBytes)
+  const base = encodeBase(machine, rows, row, from, { first: 0, next: 0, ...staged, sizeBytes })
+  if (base !== undefined) holdExpiry(parts, row)
+  return base
+}
+
+/** Makes the home of a large group postpone its expiry: see `BaseReaders`. */
+export function holdExpiry(parts: RouterParts, row: SessionRow): void {
+  const { env, machine, rows, replica, calls, baseReaders } = parts
+  const { slot, session } = row
+  if (!hasLargeBase(machine, rows, row)) return
+  baseReaders.note(session)
+  const home = env.table().owner(slot)
+  if (home === undefined || home.setId === parts.setId || !replica.leading()) return
+  const staged = { first: 0, next: 0, sizeBytes: 0 }
+  const smallest = { uid: '', session, from: 1, limit: 1, copy: false, staged }
+  calls.send(home.setId, 'HISTORY_READ', smallest, { slot, slotEpoch: home.slotEpoch }, () => {})
+}
+
+/**
+ * Asks for the next piece of a base. The answering set chooses a size that its link carries in
+ * time. Undefined unless the copy has some pieces.
+ */
+export function cursorOf({ machine, rows }: RouterParts, copy: SessionRef): BaseCursor | undefined {
+  if (!isGroup(copy.session)) return undefined
+  const { first, next } = machine.groups.staged(rows, copy)
+  return first === 0 ? undefined : { first, next, sizeBytes: pieceBytesMax }
+}

@@ -1,0 +1,176 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { type Packet, type PacketHeader, packet } from '#protocol/packets/packet.ts'
+import { isGroup } from '#protocol/session.ts'
+import type { ImportResult } from '../../state/commands/channel-commands.ts'
+import { type ImportItem, plannedItem, writeImport } from '../../state/commands/channel-commands.ts'
+import { isCommandError } from '../../state/commands/command.ts'
+import { isState } from '../../state/sessions/session-state.ts'
+import { isBehind } from '../admission.ts'
+import { headerOf } from '../replies.ts'
+import type { MessagePlans } from '../requests/message-plans.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+
+type ChannelPacket = Packet<'CHANNEL'>
+
+interface IncomingChannel {
+  /** The leader has applied or proposed everything up to this position. */
+  proposed: number
+  /** Repeated batches that are already proposed. */
+  waiting: { from: EndpointId; header: PacketHeader }[]
+}
+
+/** Limits of a batch, independent of the frame limit. */
+const batchItemsMax = 2_048
+const batchBytesMax = 4 * 1024 * 1024
+const channelsMax = 4_096
+const waitingMax = 16
+
+/**
+ * Receives the channels from other sets: proposes the next items, and answers with the position
+ * that is applied.
+ */
+export class ChannelReceiver {
+  readonly #ports: SharedPorts
+  readonly #plans: MessagePlans
+  readonly #channels = new Map<string, IncomingChannel>()
+
+  constructor(ports: SharedPorts, plans: MessagePlans) {
+    this.#ports = ports
+    this.#plans = plans
+  }
+
+  onLeadership(): void {
+    for (const channel of this.#channels.values()) this.#refuseWaiting(channel, 'NO_LEADER')
+    this.#channels.clear()
+  }
+
+  /** Throws RingsetError for a malformed batch. */
+  onChannel(from: EndpointId, request: ChannelPacket): void {
+    const { env, setId } = this.#ports.parts
+    const { sourceSet, targetSet, firstPosition, items } = request.payload
+    if (targetSet !== setId || sourceSet === setId) {
+      throw new RingsetError('BAD_PACKET', 'the channel belongs to another set')
+    }
+    if (!from.startsWith(`router/${sourceSet}/`)) throw new RingsetError('FORBIDDEN')
+    checkSize(request)
+    const code = this.#ports.admission.leadership() ?? this.#ports.admission.room()
+    if (code !== undefined) {
+      this.#ports.replies.error(from, request, code, this.#ports.admission.hint(code, request.slot))
+      return
+    }
+    // With an older table this replica could miss that a member lives in this set now, and omit the
+    // session from that user's index.
+    if (request.epoch > env.table().epoch || isBehind(this.#ports.parts)) {
+      this.#ports.replies.error(from, request, 'ROUTER_BEHIND')
+      env.send(from, packet('TABLE_PULL', {}))
+      return
+    }
+    if (request.payload.routeEpoch < env.table().epoch && this.#hasItemsWithoutMember(request)) {
+      // The sender must learn first that it has to send these items to another set.
+      this.#ports.replies.error(from, request, 'STALE_SLOT')
+      return
+    }
+    const channel = this.#channel(sourceSet)
+    if (channel === undefined) {
+      this.#ports.replies.error(from, request, 'OVERLOADED')
+      return
+    }
+    const applied = this.#applied(sourceSet)
+    channel.proposed = Math.max(channel.proposed, applied)
+    const last = firstPosition + items.length - 1
+    if (last <= applied || firstPosition > channel.proposed + 1) {
+      this.#ports.replies.ok(from, request, 'CHANNEL_OK', { position: applied })
+      return
+    }
+    if (last <= channel.proposed) {
+      if (channel.waiting.length < waitingMax)
+        channel.waiting.push({ from, header: headerOf(request) })
+      return
+    }
+    this.#propose(channel, from, request)
+  }
+
+  /** Whether the batch has items without a member in this set. */
+  #hasItemsWithoutMember(request: ChannelPacket): boolean {
+    return request.payload.items.some(
+      ({ session }) => this.#ports.routes.ofItem(session).localMembers === 0
+    )
+  }
+
+  #propose(channel: IncomingChannel, from: EndpointId, request: ChannelPacket): void {
+    const { sourceSet, firstPosition, items } = request.payload
+    const { parts, routes } = this.#ports
+    const fresh: ImportItem[] = []
+    const known = channel.proposed + 1 - firstPosition
+    for (let i = known; i < items.length; i++) {
+      const { session, message } = items[i]!
+      // The command itself finds out whether the copy of a group is needed.
+      const isOfGroup = isGroup(session) && !isState(message)
+      const route = isOfGroup ? routes.byTable(session) : routes.ofItem(session)
+      const item = { slot: route.slot, localMembers: route.localMembers, session, message }
+      const planned = plannedItem(parts.machine, item)
+      if (planned) parts.replica.readBeforeApply(this.#plans.ofMessage(planned, route))
+      fresh.push(item)
+    }
+    const writer = this.#ports.proposals.open()
+    if (writer === undefined) {
+      this.#ports.replies.error(from, request, 'OVERLOADED')
+      return
+    }
+    writeImport(writer, sourceSet, channel.proposed + 1, fresh)
+    const last = firstPosition + items.length - 1
+    channel.proposed = last
+    this.#ports.proposals.own(result => {
+      if (isCommandError(result)) {
+        channel.proposed = this.#applied(sourceSet)
+        this.#ports.replies.error(from, request, result.error)
+        this.#refuseWaiting(channel, result.error)
+        return
+      }
+      const { applied } = result as ImportResult
+      if (applied < last) channel.proposed = applied
+      this.#ports.replies.ok(from, request, 'CHANNEL_OK', { position: applied })
+      this.#answerWaiting(channel, applied)
+    })
+  }
+
+  #channel(sourceSet: string): IncomingChannel | undefined {
+    const known = this.#channels.get(sourceSet)
+    if (known !== undefined) return known
+    if (this.#channels.size >= channelsMax) return undefined
+    const fresh: IncomingChannel = { proposed: 0, waiting: [] }
+    this.#channels.set(sourceSet, fresh)
+    return fresh
+  }
+
+  #answerWaiting(channel: IncomingChannel, position: number): void {
+    const { waiting } = channel
+    if (waiting.length === 0) return
+    channel.waiting = []
+    for (const { from, header } of waiting) {
+      this.#ports.replies.ok(from, header, 'CHANNEL_OK', { position })
+    }
+  }
+
+  #refuseWaiting(channel: IncomingChannel, code: ErrorCode): void {
+    const { waiting } = channel
+    channel.waiting = []
+    for (const { from, header } of waiting) this.#ports.replies.error(from, header, code)
+  }
+
+  #applied(sourceSet: string): number {
+    return this.#ports.parts.machine.channels.applied(this.#ports.parts.rows, sourceSet)
+  }
+}
+
+function checkSize(request: ChannelPacket): void {
+  const { firstPosition, items } = request.payload
+  if (firstPosition < 1 || items.length === 0 || items.length > batchItemsMax) {
+    throw new RingsetError('BAD_PACKET', 'a channel batch has an invalid size')
+  }
+  let bytes = 0
+  for (const { message } of items) bytes += message.length
+  if (bytes > batchBytesMax) throw new RingsetError('BAD_PACKET', 'a channel batch is too large')
+}

@@ -1,0 +1,236 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import { decodeMessage } from '#protocol/content/stored-message.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { priorities } from '#protocol/packets/packet.ts'
+import { isGroup } from '#protocol/session.ts'
+import { commandError, isCommandError } from '../../state/commands/command.ts'
+import { type CommandOf, writeCommand } from '../../state/commands.ts'
+import { isState } from '../../state/sessions/session-state.ts'
+import { isBehind } from '../admission.ts'
+import type { CallResult, SetCall } from '../set-calls.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+import { OutgoingChannel } from './outgoing-channel.ts'
+
+/** The outbox is trimmed after this many acknowledged items, or after this time. */
+const trimItems = 4_096
+const trimMs = 1_000
+/** Longer than a leader that has lost its majority can answer. */
+const behindMaxMs = 15_000
+
+type Batch = Pick<PayloadOf<'CHANNEL'>, 'firstPosition' | 'items'>
+
+interface TargetSet {
+  readonly channel: OutgoingChannel
+  trimmedAtMs: number
+  trimming: boolean
+  /** Since this time the target lacks items that it has acknowledged before. */
+  behindSinceMs?: number | undefined
+}
+
+/** The leader's senders of the channels to all other sets. */
+export class ChannelSender {
+  hasWork = false
+  readonly #ports: SharedPorts
+  readonly #targets = new Map<string, TargetSet>()
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(leading: boolean): void {
+    this.#targets.clear()
+    this.hasWork = false
+    if (!leading) return
+    const { machine, rows } = this.#ports.parts
+    for (const targetSet of machine.channels.targetSets(rows)) this.#target(targetSet)
+  }
+
+  queued(targetSet: string, position: number, session: string, message: Buffer): void {
+    this.#target(targetSet).channel.queued(position, session, message)
+  }
+
+  flush(leading: boolean): void {
+    if (!leading || isBehind(this.#ports.parts)) return
+    for (const { channel } of this.#targets.values()) this.#pump(channel)
+  }
+
+  tick(nowMs: number): number {
+    for (const target of this.#targets.values()) this.#trim(target, nowMs)
+    return restMs - (nowMs % restMs)
+  }
+
+  /** Unacknowledged items per target set. */
+  depths(): { targetSet: string; items: number }[] {
+    const { machine, rows } = this.#ports.parts
+    return machine.channels.targetSets(rows).map(targetSet => {
+      const outbox = machine.channels.outbox(rows, targetSet)
+      const acked = this.#targets.get(targetSet)?.channel.acked ?? 0
+      return { targetSet, items: outbox.last - Math.max(acked, outbox.acked) }
+    })
+  }
+
+  #target(targetSet: string): TargetSet {
+    const known = this.#targets.get(targetSet)
+    if (known !== undefined) return known
+    const channel = new OutgoingChannel(this.#ports.parts, this.#ports.limits, targetSet)
+    const target = { channel, trimmedAtMs: this.#ports.parts.env.nowMs(), trimming: false }
+    this.#targets.set(targetSet, target)
+    this.hasWork = true
+    return target
+  }
+
+  #pump(channel: OutgoingChannel): void {
+    const { env, calls, setId: sourceSet } = this.#ports.parts
+    const { targetSet } = channel
+    const routeEpoch = env.table().epoch
+    for (;;) {
+      const nowMs = env.nowMs()
+      const batch = channel.nextBatch(nowMs)
+      if (batch === undefined || this.#redirect(channel, batch)) return
+      if (this.#targetGone(channel)) {
+        this.#settle(channel, batch, nowMs)
+        continue
+      }
+      const payload = { sourceSet, targetSet, routeEpoch, ...batch }
+      const priority = channel.needsAnswer ? priorities.normal : priorities.unhurried
+      const call = calls.send(targetSet, 'CHANNEL', payload, { priority }, (result, call) =>
+        this.#answered(channel, call, result)
+      )
+      if (call === undefined) {
+        channel.failed(nowMs)
+        return
+      }
+      channel.launched(call, batch.items.length)
+    }
+  }
+
+  /** The target set was removed from the cluster. A set name is never used again. */
+  #targetGone({ targetSet }: OutgoingChannel): boolean {
+    const { table } = this.#ports.parts.env.table()
+    return table !== undefined && !table.sets.some(({ id }) => id === targetSet)
+  }
+
+  /**
+   * The remaining items for a removed set have been redirected. No other process can acknowledge
+   * them.
+   */
+  #settle(channel: OutgoingChannel, { firstPosition, items }: Batch, nowMs: number): void {
+    if (channel.flights.length > 0) channel.rewind(nowMs)
+    else channel.answered(undefined, firstPosition + items.length - 1, nowMs)
+  }
+
+  /**
+   * Redirects messages whose members have left the target set since the messages were queued. Only
+   * then may the target, which does not need them, acknowledge them. True: the batch has to wait.
+   */
+  #redirect(channel: OutgoingChannel, { firstPosition, items }: Batch): boolean {
+    if (channel.redirecting) return true
+    const { env } = this.#ports.parts
+    const redirections: { position: number; redirection: CommandOf<'redirect'> }[] = []
+    for (const [i, { session, message }] of items.entries()) {
+      const position = firstPosition + i
+      // A slot that arrives in a set pulls the messages of its groups.
+      if (channel.redirected.has(position) || isGroup(session)) continue
+      const route = this.#ports.routes.ofItem(session)
+      const { slot, localMembers } = route
+      const targetSets = route.targetSets.filter(setId => setId !== channel.targetSet)
+      const wanted = targetSets.length < route.targetSets.length
+      // The target set is now the home of the session, but the member for whose copy the message
+      // was queued may have left it.
+      const home = !isState(message) && env.table().owner(slot)?.setId === channel.targetSet
+      if (wanted && !(home && (targetSets.length > 0 || localMembers !== 0))) continue
+      const { msgid } = decodeMessage(message)
+      const redirection = { slot, session, msgid, localMembers, targetSets }
+      redirections.push({ position, redirection })
+      // A set that had no message of the session yet has dropped the read cursors that came first.
+      if (msgid === 1 && targetSets.length > 0) {
+        redirections.push({ position, redirection: { ...redirection, msgid: 0 } })
+      }
+    }
+    let open = redirections.length
+    channel.redirecting = open > 0
+    for (const { position, redirection } of redirections) {
+      const writer = this.#ports.proposals.open()
+      const settled = (result: unknown): void => {
+        const done = !isCommandError(result) && (result as { done: boolean }).done
+        if (done) channel.redirected.add(position)
+        channel.redirecting = --open > 0
+      }
+      if (writer === undefined) {
+        settled(commandError('OVERLOADED'))
+        continue
+      }
+      writeCommand(writer, 'redirect', redirection)
+      this.#ports.proposals.own(settled)
+    }
+    return redirections.length > 0
+  }
+
+  #answered(channel: OutgoingChannel, call: SetCall, result: CallResult<'CHANNEL'>): void {
+    const nowMs = this.#ports.parts.env.nowMs()
+    if (result === 'redirected') channel.rewind(nowMs)
+    else if (result === 'failed') channel.failed(nowMs)
+    else if (this.#isInOutbox(channel, result.position)) {
+      this.#checkTarget(channel, result.position, nowMs)
+      channel.answered(call, result.position, nowMs)
+    } else {
+      this.#ports.parts.calls.avoid(call)
+      channel.failed(nowMs)
+      this.#reportPosition(channel, result.position)
+    }
+  }
+
+  #isInOutbox({ targetSet }: OutgoingChannel, position: number): boolean {
+    const { machine, rows } = this.#ports.parts
+    return position <= machine.channels.outbox(rows, targetSet).last
+  }
+
+  /**
+   * The target has items that this replica does not have. That is normal if a newer leader has sent
+   * them, so it is an error only if a majority confirms this one.
+   */
+  #reportPosition(channel: OutgoingChannel, position: number): void {
+    const { replica, setId } = this.#ports.parts
+    replica.read(confirmed => {
+      if (!confirmed || this.#isInOutbox(channel, position)) return
+      this.#reportRollback(setId, channel, position)
+    })
+  }
+
+  /** A former leader of the target may state an old position, but only for a short time. */
+  #checkTarget(channel: OutgoingChannel, position: number, nowMs: number): void {
+    const target = this.#targets.get(channel.targetSet)
+    if (target === undefined) return
+    target.behindSinceMs = position < channel.acked ? (target.behindSinceMs ?? nowMs) : undefined
+    if (nowMs - (target.behindSinceMs ?? nowMs) < behindMaxMs) return
+    target.behindSinceMs = nowMs
+    this.#reportRollback(channel.targetSet, channel, position)
+  }
+
+  /** One end of a channel has lost committed entries: all its replicas have older folders. */
+  #reportRollback(olderSet: string, { targetSet }: OutgoingChannel, position: number): void {
+    const { env } = this.#ports.parts
+    env.metrics.count('router_rolled_back_total')
+    env.log.error('set_rolled_back', { olderSet, targetSet, position })
+  }
+
+  #trim(target: TargetSet, nowMs: number): void {
+    const { machine, rows } = this.#ports.parts
+    const { channel } = target
+    const { acked } = machine.channels.outbox(rows, channel.targetSet)
+    const items = channel.acked - acked
+    if (target.trimming || items === 0) return
+    // At whole seconds, so that all channels and the receipts share one entry.
+    const isDue = Math.floor(nowMs / trimMs) > Math.floor(target.trimmedAtMs / trimMs)
+    if (items < trimItems && !isDue) return
+    const writer = this.#ports.proposals.open()
+    if (writer === undefined) return
+    target.trimming = true
+    target.trimmedAtMs = nowMs
+    const { targetSet, acked: position } = channel
+    writeCommand(writer, 'channelAcked', { targetSet, position })
+    this.#ports.proposals.own(() => {
+      target.trimming = false
+    })
+  }
+}

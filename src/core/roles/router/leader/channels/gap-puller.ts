@@ -1,0 +1,254 @@
+import { encodeMessage } from '#protocol/content/stored-message.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { isGroup } from '#protocol/session.ts'
+import { type CommandOf, writeCommand } from '../../state/commands.ts'
+import type { Gap } from '../../state/sessions/gaps.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Proposals } from '../proposals.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+import type { SetCall } from '../set-calls.ts'
+import { cursorOf } from './base-pieces.ts'
+
+type Copy = Pick<Gap, 'slot' | 'session'>
+
+/** Requests that copies are brought up to date with their home set. */
+export interface RenewalCaller {
+  /** One of the requested copies is up to date. Not called after leadership is lost. */
+  renewed(): void
+}
+
+interface Renewal extends Copy {
+  /** A caller that requested the copy several times is listed several times. */
+  readonly callers: readonly RenewalCaller[]
+}
+
+interface Pull {
+  readonly session: string
+  readonly homeSet: string
+  call: SetCall | undefined
+  /** What was waiting when the request was sent: see `Gap.renewal` and `renew`. */
+  readonly gapRenewal: number | undefined
+  readonly renewal: Renewal | undefined
+  /** After a failure: time of the retry. */
+  retryAtMs: number
+  state: 'requested' | 'filling' | 'resting'
+}
+
+const pullsMax = 32
+/** Limit per home set, so that a set that does not answer leaves room for the others. */
+const pullsPerHomeMax = 16
+const restMs = 200
+const pullMessages = 500
+
+/**
+ * Pulls missing messages of session copies from their home sets. Pushed messages are fast but may
+ * be lost; pulls guarantee completeness.
+ */
+export class GapPuller {
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+  readonly #proposals: Proposals
+  readonly #pulls = new Map<string, Pull>()
+  /** Copies to bring up to date, whether they have a gap or not. */
+  readonly #renewals = new Map<string, Renewal>()
+  /** Sessions to pull, in turn: after a request the session moves to the end. */
+  readonly #queue = new Set<string>()
+
+  constructor(parts: RouterParts, routes: SessionRoutes, proposals: Proposals) {
+    this.#parts = parts
+    this.#routes = routes
+    this.#proposals = proposals
+  }
+
+  onLeadership(): void {
+    this.#pulls.clear()
+    this.#renewals.clear()
+    this.#queue.clear()
+  }
+
+  /** Brings a copy up to date with the state of its home set at the time of the call. */
+  renew(slot: number, session: string, caller: RenewalCaller): void {
+    const callers = [...(this.#renewals.get(session)?.callers ?? []), caller]
+    this.#renewals.set(session, { slot, session, callers })
+    this.#queue.add(session)
+    // The home set may answer an earlier request by an older table.
+    const pull = this.#pulls.get(session)
+    if (pull?.state !== 'requested') return
+    this.#parts.calls.cancel(pull.call)
+    this.#pulls.delete(session)
+  }
+
+  /** Cancels all requests of `caller`. */
+  withdraw(caller: RenewalCaller): void {
+    for (const [session, renewal] of this.#renewals) {
+      const callers = renewal.callers.filter(other => other !== caller)
+      if (callers.length === 0) this.#renewals.delete(session)
+      else this.#renewals.set(session, { ...renewal, callers })
+    }
+  }
+
+  /** Gaps arise in the state machine, and users wait for their messages: it needs each tick. */
+  tick(): number {
+    if (this.#gaps().size + this.#queue.size + this.#pulls.size > 0) this.#beginPulls()
+    return 0
+  }
+
+  #beginPulls(): void {
+    const { env, replica } = this.#parts
+    if (!replica.leading()) return
+    const nowMs = env.nowMs()
+    this.#expire(nowMs)
+    const places = this.#places()
+    for (const session of this.#gaps().keys()) this.#queue.add(session)
+    for (const session of this.#queue) {
+      if (places.all >= pullsMax) return
+      const copy = this.#wanted(session)
+      if (copy === undefined) this.#queue.delete(session)
+      else if (this.#pulls.has(session)) continue
+      else if (this.#needsNoPull(copy)) this.#renewed(session)
+      else this.#begin(copy, places)
+    }
+  }
+
+  #gaps(): ReadonlyMap<string, Gap> {
+    return this.#parts.machine.gaps.all(this.#parts.rows)
+  }
+
+  #wanted(session: string): Copy | undefined {
+    return this.#gaps().get(session) ?? this.#renewals.get(session)
+  }
+
+  /**
+   * Whether there is nothing to request: this set is the session's home, or no member in this set
+   * needs the copy. A gap is recorded in the log, and is closed there.
+   */
+  #needsNoPull({ slot, session }: Copy): boolean {
+    const { env, setId } = this.#parts
+    const owner = env.table().owner(slot)
+    if (owner === undefined) return false
+    if (owner.setId === setId) return true
+    return !this.#gaps().has(session) && this.#routes.route(session).localMembers === 0
+  }
+
+  #expire(nowMs: number): void {
+    for (const pull of this.#pulls.values()) {
+      if (pull.state === 'resting' && pull.retryAtMs <= nowMs) this.#pulls.delete(pull.session)
+    }
+  }
+
+  /** Pulls in progress. */
+  #places(): Places {
+    const places: Places = { all: 0, byHome: new Map() }
+    for (const { state, homeSet } of this.#pulls.values()) {
+      if (state !== 'resting') takePlace(places, homeSet)
+    }
+    return places
+  }
+
+  /**
+   * Sends a request to the session's home set, if the limits allow it. An immediate failure also
+   * counts against the limits of this tick.
+   */
+  #begin(copy: Copy, places: Places): void {
+    const { env } = this.#parts
+    const { session, slot } = copy
+    const owner = env.table().owner(slot)
+    if (owner === undefined || (places.byHome.get(owner.setId) ?? 0) >= pullsPerHomeMax) return
+    takePlace(places, owner.setId)
+    this.#queue.delete(session)
+    this.#queue.add(session)
+    this.#ask(copy, owner.setId, owner.slotEpoch)
+  }
+
+  #ask({ slot, session }: Copy, homeSet: string, slotEpoch: number): void {
+    const { machine, rows, calls } = this.#parts
+    const pull: Pull = {
+      session,
+      homeSet,
+      call: undefined,
+      gapRenewal: this.#gaps().get(session)?.renewal,
+      renewal: this.#renewals.get(session),
+      retryAtMs: 0,
+      state: 'requested'
+    }
+    this.#pulls.set(session, pull)
+    const uid = this.#routes.route(session).members[0] ?? ''
+    const from = machine.sessions.get(rows, slot, session).latest + 1
+    const staged = cursorOf(this.#parts, { slot, session })
+    const range = { uid, session, from, limit: pullMessages, copy: false, staged }
+    pull.call = calls.send(homeSet, 'HISTORY_READ', range, { slot, slotEpoch }, result => {
+      if (typeof result === 'string') this.#rest(pull)
+      else this.#fill(pull, result)
+    })
+    if (pull.call === undefined) this.#rest(pull)
+  }
+
+  #fill(pull: Pull, { session, messages, latest, base }: PayloadOf<'HISTORY_READ_OK'>): void {
+    const wanted = this.#wanted(pull.session)
+    if (session === pull.session && wanted !== undefined) this.#confirm(pull, wanted.slot, latest)
+    const isCurrent = messages.length === 0 || (wanted !== undefined && this.#needsNoPull(wanted))
+    if (isCurrent) this.#renewed(pull.session)
+    if (session !== pull.session || wanted === undefined || isCurrent) {
+      this.#rest(pull)
+      return
+    }
+    const { localMembers } = this.#routes.route(session)
+    if (base !== undefined) this.#takeBase({ slot: wanted.slot, session, localMembers, base })
+    const writer = this.#proposals.open()
+    if (writer === undefined) {
+      this.#rest(pull)
+      return
+    }
+    pull.state = 'filling'
+    // Any message closes a gap that no member needs filled.
+    const taken = localMembers === 0 ? messages.slice(0, 1) : messages
+    const fill = { slot: wanted.slot, localMembers, session, messages: taken.map(encodeMessage) }
+    writeCommand(writer, 'fill', fill)
+    this.#proposals.own(() => {
+      if (this.#pulls.get(session) !== pull) return
+      this.#pulls.delete(session)
+      // The home of a busy session always has further messages.
+      const { machine, rows } = this.#parts
+      const isComplete = machine.sessions.get(rows, wanted.slot, session).latest >= latest
+      if (isComplete && this.#renewals.get(session) === pull.renewal) this.#renewed(session)
+    })
+  }
+
+  /** If this fails, the messages after the base leave a gap, and the pull is repeated. */
+  #takeBase(command: CommandOf<'pullBase'>): void {
+    const writer = this.#proposals.open()
+    if (writer === undefined) return
+    writeCommand(writer, 'pullBase', command)
+    this.#proposals.own(() => {})
+  }
+
+  /** Logs the newest msgid of the home, if the gap of a group waits for it. */
+  #confirm({ session, gapRenewal: renewal }: Pull, slot: number, latest: number): void {
+    if (renewal === undefined || !isGroup(session) || (renewal === 0 && latest > 0)) return
+    const writer = this.#proposals.open()
+    if (writer === undefined) return
+    writeCommand(writer, 'gapRenewed', { slot, session, renewal, latest })
+    this.#proposals.own(() => {})
+  }
+
+  #renewed(session: string): void {
+    const renewal = this.#renewals.get(session)
+    this.#renewals.delete(session)
+    for (const caller of renewal?.callers ?? []) caller.renewed()
+  }
+
+  #rest(pull: Pull): void {
+    pull.state = 'resting'
+    pull.retryAtMs = this.#parts.env.nowMs() + restMs
+  }
+}
+
+interface Places {
+  all: number
+  readonly byHome: Map<string, number>
+}
+
+function takePlace(places: Places, homeSet: string): void {
+  places.all++
+  places.byHome.set(homeSet, (places.byHome.get(homeSet) ?? 0) + 1)
+}

@@ -1,0 +1,111 @@
+import { ByteWriter } from '#base/bytes.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { isRecalled } from '#protocol/content/stored-message.ts'
+import { isBreak } from '#protocol/eras.ts'
+import { firstKeyId } from '#protocol/message-key.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import { isAmendment, messageKinds } from '#protocol/packets/message-header.ts'
+import { isGroup } from '#protocol/session.ts'
+import { type ArchivedTarget, judgeAmendment } from '../../state/conversations/amendment-rules.ts'
+import { isTooSoon } from '../../state/groups/group-rules.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
+import { readMessage } from '../../state/sessions/timelines.ts'
+import { contentRefusal } from '../../state/threads/thread-rules.ts'
+import type { RouterParts } from '../admission.ts'
+import type { SessionRoute } from '../session-routes.ts'
+
+type Sent = PayloadOf<'APPEND_CHECK'>
+type Answer = PayloadOf<'APPEND_CHECK_OK'> | ErrorCode
+
+const noBlocks = [false, false] as const
+
+/**
+ * Whether `uid` has blocked the other member, and the reverse. The home is the slot of one of them,
+ * and has the blocks of both. A block is acknowledged after it is applied, so the leader can decide
+ * this.
+ */
+export function blocksAtHome(
+  { machine, rows }: RouterParts,
+  { slot, members, memberSlots }: SessionRoute,
+  { session, uid }: Pick<Sent, 'session' | 'uid'>
+): readonly [boolean, boolean] {
+  const position = memberSlots.indexOf(slot)
+  if (position < 0) return noBlocks
+  const user = { slot, uid: members[position]! }
+  const peer = members[1 - position]!
+  const own = machine.settings.blocks(rows, user, peer)
+  const other = machine.settings.isBlocked(rows, user, session, peer)
+  if (!own && !other) return noBlocks
+  return user.uid === uid ? [own, other] : [other, own]
+}
+
+export function hasDeactivated({ machine, rows }: RouterParts, uids: readonly string[]): boolean {
+  for (let i = 0; i < uids.length; i++) {
+    if (machine.records.deactivated.includes(rows, uids[i]!)) return true
+  }
+  return false
+}
+
+/** What the command `append` would decide now about a message of a user, apart from its order. */
+export function checkAppend(
+  parts: RouterParts,
+  route: SessionRoute,
+  sent: Sent,
+  editWindowMs: number,
+  archived?: ArchivedTarget
+): Answer {
+  const { machine, rows, env } = parts
+  const { session, uid, clientMsgId, header } = sent
+  const row = machine.sessions.get(rows, route.slot, session)
+  const msgid = machine.dedup.find(machine.dedup.get(rows, row, senderOf(sent)), clientMsgId)
+  if (msgid < 0) return 'DUPLICATE_EXPIRED'
+  if (msgid > 0) return repetition(msgid, readMessage(rows, row, msgid), sent)
+
+  const kind = header?.kind ?? messageKinds.content
+  const atMs = env.wallMs()
+  const at = { groups: machine.groups, rows, group: row }
+  const refusal = rulesOf(session).postRefusal(at, uid, kind, atMs)
+  if (refusal !== undefined) return refusal
+  if (isGroup(session) && isTooSoon(at, uid, kind, atMs)) return 'SLOW_MODE'
+  if (blocksAtHome(parts, route, sent)[0]) return 'USER_BLOCKED'
+  if (kind !== messageKinds.recall && hasDeactivated(parts, route.members))
+    return 'USER_DEACTIVATED'
+  const message = { ...sent, msgid: 0, from: uid, atMs }
+  if (!isAmendment(kind))
+    return (header && contentRefusal(at, message, false, archived?.target)) ?? {}
+  const verdict = judgeAmendment(
+    machine,
+    rows,
+    row,
+    message,
+    { isBackEnd: false, editWindowMs },
+    archived
+  )
+  return typeof verdict === 'string' ? verdict : {}
+}
+
+/** See `Dedup.get`. */
+export function senderOf({
+  uid,
+  deviceId,
+  clientMsgId
+}: Pick<Sent, 'uid' | 'deviceId' | 'clientMsgId'>): string {
+  const writer = new ByteWriter(256)
+  writer.string(uid)
+  writer.string(clientMsgId < firstKeyId ? deviceId : '')
+  return writer.finish().toString('latin1')
+}
+
+function repetition(msgid: number, first: Message | undefined, sent: Sent): Answer {
+  if (first === undefined || isBreak(first)) return { stored: { msgid, atMs: 0 } }
+  const { atMs, type, body, header } = first
+  if (isRecalled(first) || header?.kind === messageKinds.hidden) return { stored: { msgid, atMs } }
+  if (header?.rewritten === true) return { stored: { msgid, atMs, rewritten: { type, body } } }
+  const isSame =
+    type === sent.type &&
+    body.equals(sent.body) &&
+    (header?.kind ?? 0) === (sent.header?.kind ?? 0) &&
+    (header?.target ?? 0) === (sent.header?.target ?? 0)
+  return isSame ? { stored: { msgid, atMs } } : 'MESSAGE_ID_REUSED'
+}

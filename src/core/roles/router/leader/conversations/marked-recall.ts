@@ -1,0 +1,20 @@
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { isContent, messageKinds } from '#protocol/packets/message-header.ts'
+import { isGroup } from '#protocol/session.ts'
+import { readMessage } from '../../state/sessions/timelines.ts'
+import type { RouterParts } from '../admission.ts'
+
+/** Replicas apply only a marked recall to a message without a sender, or in a dissolved group. */
+export function withMarkedRecall(
+  { machine, rows }: RouterParts,
+  slot: number,
+  sent: PayloadOf<'APPEND'>
+): PayloadOf<'APPEND'> {
+  const { session, header } = sent
+  if (header?.kind !== messageKinds.recall || !isGroup(session)) return sent
+  const target = readMessage(rows, { slot, session }, header.target)
+  const isNotice = target?.from === '' && isContent(target)
+  const needsMark =
+    isNotice || target === undefined || machine.groups.info(rows, { slot, session }).dissolved
+  return needsMark ? { ...sent, header: { ...header, notice: true } } : sent
+}

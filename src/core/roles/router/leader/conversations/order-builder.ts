@@ -1,0 +1,58 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import { isCommandError } from '../../state/commands/command.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { UserRef } from '../../state/conversations/user-settings.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+
+/** Conversations that one command adds. */
+const stepSessions = 128
+
+/** Builds the stored orders of users with many conversations, with at most one command per tick. */
+export class OrderBuilder {
+  readonly #ports: SharedPorts
+  /** uid → slot. */
+  readonly #wanted = new Map<string, number>()
+  #isProposing = false
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#wanted.clear()
+    this.#isProposing = false
+  }
+
+  /** Whether the user has a complete stored order. If the user needs one, it will be built. */
+  examine(user: UserRef): boolean {
+    const { machine, rows } = this.#ports.parts
+    const { sessionCount, groupCount } = machine.users.counts(rows, user.slot, user.uid)
+    if (sessionCount + groupCount <= this.#ports.limits.unorderedSessions) return false
+    if (machine.orders.of(rows, user).isComplete) return true
+    this.#wanted.set(user.uid, user.slot)
+    return false
+  }
+
+  tick(): number {
+    this.#buildNext()
+    return this.#wanted.size > 0 ? 0 : restMs
+  }
+
+  #buildNext(): void {
+    const [next] = this.#wanted
+    if (next === undefined || this.#isProposing) return
+    const { machine, rows } = this.#ports.parts
+    const [uid, slot] = next
+    const writer = this.#ports.proposals.open()
+    if (writer === undefined) return
+    const slotEpoch = machine.ownership.slotEpoch(rows, slot)
+    const count = Math.min(stepSessions, this.#ports.limits.unorderedSessions)
+    writeCommand(writer, 'buildOrder', { slot, slotEpoch, uid, count })
+    this.#isProposing = true
+    this.#ports.proposals.own(result => {
+      this.#isProposing = false
+      this.#wanted.delete(uid)
+      if (!isCommandError(result)) this.examine({ slot, uid })
+    })
+  }
+}

@@ -1,0 +1,133 @@
+import { LRUCache } from 'lru-cache'
+import { isGroup } from '#protocol/session.ts'
+import type { RouterLimits } from '../../limits.ts'
+import type { UserRef } from '../../state/conversations/user-settings.ts'
+import { listTimeOf } from '../../state/users/stored-orders.ts'
+import type { RouterParts } from '../admission.ts'
+import type { LeftGroups } from '../groups/left-groups.ts'
+import type { ChangeIndex } from '../sync/change-index.ts'
+import { ConversationOrder } from './conversation-order.ts'
+import { listedParticipant } from './user-views.ts'
+
+/** The conversations in all orders of a leader. A larger order is kept alone. */
+const orderedSessionsMax = 250_000
+
+/** Requests of one user share the work on it, and continue that of a request that has timed out. */
+interface CachedOrder {
+  readonly order: ConversationOrder
+  readonly slotEpoch: number
+  readonly onlyPresentGroups: boolean
+  /** The changes up to this index of the log are in `order` or in `outdated`. */
+  index: number
+  readonly outdated: Set<string>
+  /** How much of the user's index was examined. */
+  readonly examined: { pairs: number; groups: number }
+}
+
+/**
+ * The order of the conversations of users who have many. A message does not touch it: the next
+ * request of the list updates it from the change log (ADR 164).
+ */
+export class OrderCache {
+  readonly #parts: RouterParts
+  readonly #limits: RouterLimits
+  readonly #changes: ChangeIndex
+  readonly #leftGroups: LeftGroups
+  readonly #cached = new LRUCache<string, CachedOrder>({ maxSize: orderedSessionsMax })
+
+  constructor(
+    parts: RouterParts,
+    limits: RouterLimits,
+    changes: ChangeIndex,
+    leftGroups: LeftGroups
+  ) {
+    this.#parts = parts
+    this.#limits = limits
+    this.#changes = changes
+    this.#leftGroups = leftGroups
+  }
+
+  onLeadership(): void {
+    this.#cached.clear()
+  }
+
+  /**
+   * Includes all entries that were applied before the call. Examines one conversation per step.
+   * @param onlyPresentGroups the other conversations are in a stored order.
+   */
+  *of(user: UserRef, onlyPresentGroups: boolean): Generator<void, ConversationOrder> {
+    const { machine, rows } = this.#parts
+    const { slot, uid } = user
+    const { order, outdated, examined } = yield* this.#withChanges(user, onlyPresentGroups)
+    for (const type of ['pairs', 'groups'] as const) {
+      while (type === 'groups' || !onlyPresentGroups) {
+        if (onlyPresentGroups)
+          examined.groups = machine.users.skipLeft(rows, slot, uid, examined.groups)
+        const [session] = machine.users.ofType(rows, slot, uid, type === 'groups', examined[type])
+        if (session === undefined) break
+        examined[type]++
+        outdated.delete(session)
+        order.set(session, this.#timeOf(user, session, onlyPresentGroups))
+        yield
+      }
+    }
+    for (const session of outdated) {
+      outdated.delete(session)
+      if (order.has(session) || isGroup(session))
+        order.set(session, this.#timeOf(user, session, onlyPresentGroups))
+      yield
+    }
+    return order
+  }
+
+  /** Begins anew if the changes since the last request are not known. */
+  *#withChanges(user: UserRef, onlyPresentGroups: boolean): Generator<void, CachedOrder> {
+    const { machine, replica, rows } = this.#parts
+    const { slot, uid } = user
+    const slotEpoch = machine.ownership.slotEpoch(rows, slot)
+    let cached = this.#cached.get(uid)
+    if (
+      cached?.slotEpoch !== slotEpoch ||
+      cached.onlyPresentGroups !== onlyPresentGroups ||
+      !(yield* this.#addChanges(user, cached))
+    ) {
+      cached = {
+        order: new ConversationOrder(),
+        slotEpoch,
+        onlyPresentGroups,
+        index: replica.status().applied,
+        outdated: new Set(),
+        examined: { pairs: 0, groups: 0 }
+      }
+    }
+    const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
+    const size = Math.min((onlyPresentGroups ? 0 : sessionCount) + groupCount, orderedSessionsMax)
+    // The cache ignores a new size for the same value.
+    this.#cached.delete(uid)
+    if (size > this.#limits.scannedSessions) this.#cached.set(uid, cached, { size })
+    return cached
+  }
+
+  *#addChanges({ slot, uid }: UserRef, cached: CachedOrder): Generator<void, boolean> {
+    const { machine, rows } = this.#parts
+    const { index, sessions, groups } = yield* this.#changes.changesOf(
+      uid,
+      cached.index,
+      Number.POSITIVE_INFINITY,
+      machine.users.groups(rows, slot, uid),
+      { size: cached.examined.groups, has: session => cached.order.has(session) }
+    )
+    if (sessions === undefined) return false
+    for (const session of [...sessions, ...groups]) cached.outdated.add(session)
+    cached.index = index
+    return true
+  }
+
+  #timeOf(user: UserRef, session: string, onlyPresent: boolean): number | undefined {
+    const { machine, rows } = this.#parts
+    const participant = listedParticipant(this.#parts, user.uid, session)
+    if (!participant?.isPresent) this.#leftGroups.note(user.uid, session)
+    if (participant === undefined || (onlyPresent && !participant.isPresent)) return undefined
+    return listTimeOf(machine, rows, user, participant)
+  }
+}

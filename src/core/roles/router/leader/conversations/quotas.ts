@@ -1,0 +1,74 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { isGroup } from '#protocol/session.ts'
+import type { RouterLimits } from '../../limits.ts'
+
+const hourMs = 3_600_000
+/** Above it, the oldest new conversation is forgotten before its hour is over. */
+export const countedMax = 200_000
+/** Each call forgets at most this many, so that its work is bounded. */
+const expiredPerCall = 2_048
+
+interface Counted {
+  /** The key in `#counts`. */
+  readonly account: string
+  readonly atMs: number
+}
+
+/**
+ * The conversations and groups that the users of this set have begun in the last hour. They are
+ * only in memory: a user gets a new allowance from a new leader, but cannot cause that.
+ */
+export class Quotas {
+  readonly #env: RoleEnv
+  readonly #limits: RouterLimits
+  /** By user and session, oldest first. */
+  readonly #counted = new Map<string, Counted>()
+  readonly #counts = new Map<string, number>()
+
+  constructor(env: RoleEnv, limits: RouterLimits) {
+    this.#env = env
+    this.#limits = limits
+  }
+
+  onLeadership(): void {
+    this.#counted.clear()
+    this.#counts.clear()
+  }
+
+  /**
+   * Counts one group or some conversations, all or none. A session counts once, also for retries.
+   * @returns the refusal, if the user would exceed the limit.
+   */
+  take(uid: string, sessions: readonly string[]): ErrorCode | undefined {
+    const ofGroup = sessions.some(isGroup)
+    const limit = ofGroup ? this.#limits.newGroupsPerHour : this.#limits.newConversationsPerHour
+    if (limit === 0) return undefined
+    const atMs = this.#env.nowMs()
+    this.#expire(atMs)
+    const keys = [...new Set(sessions)]
+      .map(session => `${uid}\n${session}`)
+      .filter(key => !this.#counted.has(key))
+    if (keys.length === 0) return undefined
+    const account = `${uid}\n${ofGroup}`
+    const count = (this.#counts.get(account) ?? 0) + keys.length
+    if (count > limit) {
+      this.#env.metrics.count('router_quota_refusals_total')
+      return ofGroup ? 'TOO_MANY_NEW_GROUPS' : 'TOO_MANY_NEW_CONVERSATIONS'
+    }
+    this.#counts.set(account, count)
+    for (const key of keys) this.#counted.set(key, { account, atMs })
+    return undefined
+  }
+
+  #expire(nowMs: number): void {
+    let left = expiredPerCall
+    for (const [key, { account, atMs }] of this.#counted) {
+      if (left-- === 0 || (nowMs - atMs < hourMs && this.#counted.size < countedMax)) return
+      this.#counted.delete(key)
+      const count = this.#counts.get(account)! - 1
+      if (count === 0) this.#counts.delete(account)
+      else this.#counts.set(account, count)
+    }
+  }
+}

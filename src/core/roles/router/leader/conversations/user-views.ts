@@ -1,0 +1,211 @@
+import { decodeMessage, isRecalled } from '#protocol/content/stored-message.ts'
+import type { Privacy } from '#protocol/packets/conversation-layouts.ts'
+import type { ReadState } from '#protocol/packets/layouts.ts'
+import { isGroup, parseSession, peerOf, positionOf, routingKeyOf } from '#protocol/session.ts'
+import { viewerBit } from '../../state/conversations/amendments.ts'
+import { MessageView } from '../../state/conversations/message-view.ts'
+import type { UserRef } from '../../state/conversations/user-settings.ts'
+import { countErased, type ErasedRun } from '../../state/erasure/erased-runs.ts'
+import type { Member } from '../../state/groups/member.ts'
+import type { Participant } from '../../state/participants/participant.ts'
+import { readStateOf } from '../../state/participants/participant.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
+import { ordinalAt } from '../../state/sessions/ordinals.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
+import { FollowedThreads } from '../../state/threads/followed-threads.ts'
+import { mayHaveReplies, pairMember } from '../../state/threads/pair-threads.ts'
+import type { RouterParts } from '../admission.ts'
+
+/* What one user sees of a conversation, given the user's settings. */
+
+export function userOf({ env }: RouterParts, uid: string): UserRef {
+  return { slot: env.table().slotOf(uid), uid }
+}
+
+export function sessionRowOf({ env, machine, rows }: RouterParts, session: string): SessionRow {
+  return machine.sessions.get(rows, env.table().slotOf(parseSession(session).routingKey), session)
+}
+
+/** Whether a user of this set has blocked `peer`. */
+export function blocks(parts: RouterParts, uid: string, peer: string): boolean {
+  return parts.machine.settings.blocks(parts.rows, userOf(parts, uid), peer)
+}
+
+/** Whether `peer`, the other member of the session, has blocked a user of this set. */
+export function isBlocked(parts: RouterParts, uid: string, session: string, peer: string): boolean {
+  return parts.machine.settings.isBlocked(parts.rows, userOf(parts, uid), session, peer)
+}
+
+export function privacyOf(parts: RouterParts, uid: string): Privacy {
+  const row = parts.machine.settings.privacy(parts.rows, userOf(parts, uid))
+  const { version, firstMessage, groupAdds, blocked, userLevel } = row
+  return { version, firstMessage, groupAdds, blocked, ...(userLevel && { userLevel }) }
+}
+
+/** Works in the set of the user, and in the home of the session. */
+export function participantOf(
+  parts: RouterParts,
+  row: SessionRow,
+  uid: string
+): Participant | undefined {
+  return rulesOf(row.session).participant(parts.machine, parts.rows, row, userOf(parts, uid))
+}
+
+/** A user of this set in one of the user's conversations. Keeps the row of the session uncached. */
+export function listedParticipant(
+  parts: RouterParts,
+  uid: string,
+  session: string
+): Participant | undefined {
+  const { env, machine, rows } = parts
+  let row = machine.sessions.ifCached(session)
+  if (row === undefined) {
+    const routingKey = routingKeyOf(session)
+    if (routingKey === undefined) return undefined
+    row = machine.sessions.peek(rows, env.table().slotOf(routingKey), session)
+  }
+  const participant = participantOf(parts, row, uid)
+  return participant?.isListed ? participant : undefined
+}
+
+/** Of a user of this set. Undefined for a conversation of two that has had no reply. */
+export function threadsOf(
+  parts: RouterParts,
+  { row, member }: Participant,
+  uid: string
+): FollowedThreads | undefined {
+  if (!member && !mayHaveReplies(row)) return undefined
+  const { slot } = userOf(parts, uid)
+  return new FollowedThreads(parts.machine, parts.rows, row, member ?? pairMember(uid), slot)
+}
+
+/** The read state of a user of this set; undefined if the conversation is not one of the user's. */
+export function readStateFor(
+  parts: RouterParts,
+  uid: string,
+  session: string
+): ReadState | undefined {
+  const participant = listedParticipant(parts, uid, session)
+  return participant && shownState(parts, uid, participant)
+}
+
+/**
+ * The read state with the settings of a user of this set, and their effects. Its counts omit the
+ * messages of erased users, those that have disappeared, and broadcasts that were read in threads.
+ */
+export function shownState(parts: RouterParts, uid: string, participant: Participant): ReadState {
+  const { machine, rows } = parts
+  const { row } = participant
+  const threads = threadsOf(parts, participant, uid)
+  const threadsVersion = threads?.version
+  const stored = readStateOf(participant)
+  if (threadsVersion) stored.threadsVersion = threadsVersion
+  const read =
+    threadsVersion && stored.unread > 0 ? threads.readBroadcasts(stored.readTo) : undefined
+  if (read && participant.isPresent) stored.unread = Math.max(stored.unread - read.size, 0)
+  const state = stored.unread === 0 ? stored : withoutErased(parts, row, uid, stored)
+  const user = userOf(parts, uid)
+  const privacy = machine.settings.privacy(rows, user)
+  const { settingsCount, firstMessage, requestsSinceMs, blocked, userLevel } = privacy
+  if (userLevel) state.userLevel = userLevel
+  const hasMentions = (state.mentions ?? 0) > 0
+  if (settingsCount === 0 && firstMessage === 'allow' && !hasMentions) return state
+  const settings = machine.settings.of(rows, user, state.session)
+  const mayBeRequest = firstMessage === 'request' && settings?.accepted !== true
+  const mentions = hasMentions && participant.mentions()!.filter(msgid => !read?.has(msgid))
+  const isRead =
+    settings !== undefined && (settings.blocked || settings.clearedTo >= row.state.preview)
+  return {
+    ...state,
+    ...(isRead && { unread: 0 }),
+    ...(mentions && { mentions: countMentions(parts, row, mentions, blocked) }),
+    ...(settings && { settings }),
+    ...(mayBeRequest &&
+      isUnanswered(parts, row, uid, requestsSinceMs) && {
+        isRequest: true,
+        threadsVersion: undefined
+      })
+  }
+}
+
+function withoutErased(
+  parts: RouterParts,
+  row: SessionRow,
+  uid: string,
+  state: ReadState
+): ReadState {
+  const { machine, rows } = parts
+  // A recall and a `disappearance` each take a msgid without an ordinal.
+  if (row.latest === row.state.ordinal) return state
+  const { readTo, latest } = state
+  const isOwn = ({ viewers }: ErasedRun): boolean => (viewers & viewerBit(row.session, uid)) !== 0
+  const erased = machine.amendments.ofSession(rows, row).erased.filter(isOwn)
+  let count = countErased(erased, Math.max(readTo + 1, row.first), latest)
+  const stubs = machine.retention.timers.stubs(rows, row)
+  if (stubs.length > 0) {
+    const read = ordinalAt(rows, row, readTo)
+    const last = ordinalAt(rows, row, latest)
+    count += countErased(stubs.filter(isOwn), read + 1, last)
+  }
+  return count === 0 ? state : { ...state, unread: Math.max(state.unread - count, 0) }
+}
+
+/** The unread mentions, without recalled ones and those by blocked users. */
+function countMentions(
+  { machine, rows }: RouterParts,
+  row: SessionRow,
+  mentions: readonly number[],
+  blocked: readonly string[]
+): number {
+  const hasStubs = machine.retention.timers.stubs(rows, row).length > 0
+  const isAmended = (msgid: number): boolean =>
+    machine.amendments.ofMessage(rows, row, msgid).asOf > 0
+  return mentions.filter(msgid => {
+    const mayBeVoid = hasStubs || blocked.length > 0 || isAmended(msgid)
+    const message = mayBeVoid ? readMessage(rows, row, msgid) : undefined
+    return message === undefined || !(isRecalled(message) || blocked.includes(message.from))
+  }).length
+}
+
+/** Whether only the other member has written, and has begun at `sinceMs` or later. */
+function isUnanswered(
+  { rows }: RouterParts,
+  { slot, session, first, latest, state }: SessionRow,
+  uid: string,
+  sinceMs: number
+): boolean {
+  const position = positionOf(session, uid)
+  if (position < 0 || peerOf(parseSession(session), uid) === uid) return false
+  if (state.members[position]!.sent > 0 || state.members[1 - position]!.sent === 0) return false
+  const oldest = firstMessage(rows, slot, session, first, latest)
+  return oldest !== undefined && decodeMessage(oldest.row).atMs >= sinceMs
+}
+
+/**
+ * Works in the set of the user, and in the home of the session.
+ * @param visitor replaces the user's entry in the roster.
+ */
+export function messageViewOf(
+  parts: RouterParts,
+  row: SessionRow,
+  uid: string,
+  visitor?: Member
+): MessageView {
+  const { machine, rows } = parts
+  const { session } = row
+  const user = userOf(parts, uid)
+  const restriction =
+    machine.ownership.state(rows, user.slot) === 'owned'
+      ? machine.settings.of(rows, user, session)
+      : machine.settings.restriction(rows, row.slot, session, uid)
+  const member =
+    visitor ?? rulesOf(session).member({ groups: machine.groups, rows, group: row }, uid)
+  const reader = { uid, member, clearedTo: restriction?.clearedTo ?? 0 }
+  const { threads } = machine.groups
+  const hasThreads = (isGroup(session) || mayHaveReplies(row)) && threads.hasAny(rows, row)
+  const repliesTo = hasThreads
+    ? (root: number) => threads.repliesFor(rows, row, root, uid)
+    : undefined
+  return new MessageView(machine.amendments, rows, row, reader, repliesTo)
+}

@@ -1,0 +1,226 @@
+import { SmallMap } from '#base/collections/small-map.ts'
+import { type EndpointId, transferEndpoint } from '#protocol/endpoint.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Message, Page } from '#protocol/packets/layouts.ts'
+import { hardLimits, type Route } from '#protocol/packets/layouts.ts'
+import { messageBytes } from '#protocol/packets/message-header.ts'
+import { packet } from '#protocol/packets/packet.ts'
+import { hasDisappeared } from '#protocol/packets/retention-kinds.ts'
+import { isGroup } from '#protocol/session.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { unlessWithheld } from '../../state/conversations/message-view.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import type { SessionRef } from '../../state/sessions/timelines.ts'
+import { readMessage } from '../../state/sessions/timelines.ts'
+import { instanceId } from '../../state/users/transfers.ts'
+import type { RouterParts } from '../admission.ts'
+import { GroupDelivery } from '../groups/group-delivery.ts'
+import type { OnlineUsers } from '../groups/online-users.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+import { messageOverheadBytes } from '../sync/message-pages.ts'
+import { UnsentChanges } from './unsent-changes.ts'
+
+/** Limits of one DELIVER, approximately. */
+const deliverBytes = 256 * 1024
+const deliverItems = 1_000
+
+/** A message in a timeline. */
+interface MessageRef extends SessionRef {
+  readonly msgid: number
+}
+
+/** The messages of one session in this turn. */
+interface Arrivals extends SessionRef {
+  readonly messages: Message[]
+}
+
+type Item = PayloadOf<'DELIVER'>['items'][number]
+
+interface Outgoing {
+  readonly transferId: string
+  readonly transferBootId: number
+  items: Item[] | undefined
+  bytes: number
+}
+
+/**
+ * Sends the messages applied in this turn to the gateways of the online members in this set.
+ * Nothing is kept for retries: the next heartbeat of the device repairs a lost DELIVER.
+ */
+export class Delivery {
+  hasWork = false
+  readonly groups: GroupDelivery
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+  readonly #arrivals = new SmallMap<string, Arrivals>()
+  readonly #unsent: UnsentChanges<MessageRef>
+  /** By gateway instance. */
+  readonly #outgoing = new SmallMap<string, Outgoing>()
+
+  constructor(
+    parts: RouterParts,
+    routes: SessionRoutes,
+    limits: RouterLimits,
+    online: OnlineUsers
+  ) {
+    this.#parts = parts
+    this.#routes = routes
+    this.#unsent = new UnsentChanges(parts)
+    this.groups = new GroupDelivery(parts, limits, online, {
+      send: (gateway, connIds, page, bytes, interest) => {
+        for (let at = 0; at < connIds.length; at += hardLimits.listItems) {
+          const some = connIds.slice(at, at + hardLimits.listItems)
+          const item = { connIds: some, page, interest }
+          this.#addItem(this.#outgoingTo(gateway), item, bytes + 4 * some.length)
+        }
+      },
+      withhold: (userSlot, ref) => this.#unsent.withhold(userSlot, ref)
+    })
+  }
+
+  /** A message was added to a timeline. @param leads whether this replica delivers it. */
+  appended(row: SessionRow, msgid: number, message: Message, leads: boolean): void {
+    if (leads) this.#add(row, msgid, message)
+    else this.#unsent.keep({ slot: row.slot, session: row.session, msgid })
+  }
+
+  /** A user has a new connection, or has lost one. */
+  connectionsChanged(slot: number, uid: string): void {
+    this.groups.connectionsChanged(slot, uid)
+    this.hasWork = true
+  }
+
+  takeInterests(from: EndpointId, reported: PayloadOf<'INTEREST'>): void {
+    this.hasWork = true
+    this.groups.takeInterests(from, reported)
+  }
+
+  onLeadership(leading: boolean): void {
+    this.#unsent.onLeadership(leading)
+    this.groups.onLeadership(leading)
+    this.hasWork = true
+  }
+
+  flush(leading: boolean): void {
+    if (this.#unsent.isWaiting) this.#prepend(this.#unsent.takeDue())
+    const arrivals = this.#arrivals.values()
+    this.#arrivals.clear()
+    for (let i = 0; i < arrivals.length; i++) this.#route(arrivals[i]!)
+    if (leading && this.groups.isWaiting) this.groups.flush()
+    const outgoing = this.#outgoing.values()
+    this.#outgoing.clear()
+    for (let i = 0; i < outgoing.length; i++) this.#send(outgoing[i]!)
+    this.hasWork = this.#unsent.isWaiting || this.groups.isWaiting
+  }
+
+  /** Older messages are sent before those of this turn. */
+  #prepend(older: readonly MessageRef[]): void {
+    if (older.length === 0) return
+    const newer = this.#arrivals.values()
+    this.#arrivals.clear()
+    for (const ref of older) {
+      const message = readMessage(this.#parts.rows, ref, ref.msgid)
+      if (message !== undefined) this.#add(ref, ref.msgid, message)
+    }
+    for (const arrivals of newer) {
+      for (const message of arrivals.messages) this.#add(arrivals, message.msgid, message)
+    }
+  }
+
+  #add({ slot, session }: SessionRef, msgid: number, message: Message): void {
+    this.hasWork = true
+    if (isGroup(session)) {
+      this.groups.add({ slot, session }, msgid)
+      return
+    }
+    const known = this.#arrivals.get(session)
+    if (known === undefined) this.#arrivals.set(session, { slot, session, messages: [message] })
+    else known.messages.push(message)
+  }
+
+  /** Sends the messages as pages of bounded size without a gap. */
+  #route({ slot, session, messages }: Arrivals): void {
+    const { machine, rows } = this.#parts
+    const row = machine.sessions.get(rows, slot, session)
+    const { first, latest } = row
+    let start = 0
+    let bytes = 0
+    for (let end = 1; end <= messages.length; end++) {
+      const last = messages[end - 1]!
+      const next = messages[end]
+      bytes += messageBytes(last) + messageOverheadBytes
+      if (next?.msgid === last.msgid + 1 && bytes + messageBytes(next) <= deliverBytes) continue
+      const run = end - start === messages.length ? messages : messages.slice(start, end)
+      this.#routePage(row, { session, first, latest, messages: run }, bytes)
+      start = end
+      bytes = 0
+    }
+  }
+
+  #routePage(row: SessionRow, page: Page, bytes: number): void {
+    const { slot, session, localMembers } = row
+    const { members, memberSlots } = this.#routes.route(session, row)
+    const ref = { slot, session, msgid: page.messages.at(-1)!.msgid }
+    const isShared = !page.messages.some(differsByReader)
+    for (let i = 0; i < members.length; i++) {
+      const uid = members[i]!
+      if ((localMembers & (1 << i)) === 0 || (i > 0 && uid === members[0])) continue
+      const routes = this.#unsent.routes(memberSlots[i]!, uid, ref)
+      const shown = isShared ? page : pageFor(uid, page)
+      for (let j = 0; j < routes.length; j++) this.#addPage(routes[j]!, shown, bytes)
+    }
+  }
+
+  #outgoingTo({ transferId, transferBootId }: Route): Outgoing {
+    const id = instanceId(transferId, transferBootId)
+    const known = this.#outgoing.get(id)
+    if (known !== undefined) return known
+    const outgoing = { transferId, transferBootId, items: undefined, bytes: 0 }
+    this.#outgoing.set(id, outgoing)
+    return outgoing
+  }
+
+  #addPage(route: Route, page: Page, bytes: number): void {
+    const outgoing = this.#outgoingTo(route)
+    const last = outgoing.items?.at(-1)
+    if (last?.page !== page) this.#addItem(outgoing, { connIds: [route.connId], page }, bytes)
+    // `push` would make room for 17 more.
+    else last.connIds = last.connIds.concat(route.connId)
+  }
+
+  #addItem(outgoing: Outgoing, item: Item, bytes: number): void {
+    const { items } = outgoing
+    if (items && (items.length >= deliverItems || outgoing.bytes + bytes > deliverBytes)) {
+      this.#send(outgoing)
+    }
+    if (outgoing.items === undefined) outgoing.items = [item]
+    else outgoing.items.push(item)
+    outgoing.bytes += bytes
+  }
+
+  #send(outgoing: Outgoing): void {
+    const { transferBootId, items } = outgoing
+    if (items === undefined) return
+    const { env, machine, rows } = this.#parts
+    const branch = machine.branches.current(rows)
+    const mark = branch === undefined ? undefined : { index: machine.index, branch }
+    const sent = env.send(
+      transferEndpoint(outgoing.transferId),
+      packet('DELIVER', { transferBootId, items, mark })
+    )
+    env.metrics.count(sent ? 'router_deliveries_total' : 'router_deliveries_dropped_total')
+    outgoing.items = undefined
+    outgoing.bytes = 0
+  }
+}
+
+/** Both members get the same page, unless one of them has blocked the other. */
+function differsByReader(message: Message): boolean {
+  return (
+    message.header !== undefined && (message.header.withheld === true || hasDisappeared(message))
+  )
+}
+
+function pageFor(uid: string, page: Page): Page {
+  return { ...page, messages: page.messages.map(message => unlessWithheld(message, uid)) }
+}

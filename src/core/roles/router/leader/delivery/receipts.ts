@@ -1,0 +1,274 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import { RingsetError } from '#base/errors.ts'
+import { type EndpointId, isFrom, routerEndpoint } from '#protocol/endpoint.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { type Packet, packet, priorities } from '#protocol/packets/packet.ts'
+import { writeCommand } from '../../state/commands.ts'
+import { isContact } from '../../state/sessions/read-cursors.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import { blocks } from '../conversations/user-views.ts'
+import type { SessionRoute } from '../session-routes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+import type { Notices } from './notices.ts'
+
+type Item = PayloadOf<'RECEIPTS'>['items'][number]
+
+/** A position that is higher than the stored one. */
+interface Receipt {
+  readonly session: string
+  /** The user who sees it, and the position of the other member in the session id. */
+  readonly viewer: string
+  readonly member: number
+  msgid: number
+  dueAtMs: number
+  /** When the devices of the viewer were told, by the wall clock; 0 if they were not. */
+  shownAtMs: number
+  /** The set of the other member stores it, and sends it through the channel. */
+  waits: boolean
+}
+
+/** A receipt is stored after this time, unless the user has read the messages by then. */
+export const storeAfterMs = 30_000
+const storesPerTick = 64
+/** Receipts are due at multiples of this time, so that they share entries. */
+const gridMs = 500
+/** The time that a connection may take to open, and a difference of clocks. */
+const connectMarginMs = 10_000
+/**
+ * Heartbeats may repeat hundreds of receipts at once, each for another connection. Beyond this
+ * number in `restMs`, the viewer gets a receipt when it is stored.
+ */
+const repeatedNoticesMax = 80
+/** Further receipts are dropped. The heartbeats of the devices repeat them. */
+const receiptsMax = 65_536
+/** Limit of one packet to another set. */
+const itemsMax = 1_000
+
+/**
+ * The last message of each session that a device of a user has received. The leader sends this
+ * position to the other member at once, without a log entry. It stores only the newest position of
+ * a session after some time, so one entry covers many messages.
+ */
+export class Receipts {
+  hasWork = false
+  readonly #ports: SharedPorts
+  readonly #notices: Notices
+  /** Viewer → session → receipt. */
+  readonly #byViewer = new Map<string, Map<string, Receipt>>()
+  /** In the order in which they are due. */
+  readonly #queue = new Set<Receipt>()
+  /** For the sets of the viewers. */
+  #outgoing = new Map<string, Item[]>()
+  #repeatedNotices = 0
+
+  constructor(ports: SharedPorts, notices: Notices) {
+    this.#ports = ports
+    this.#notices = notices
+  }
+
+  onLeadership(): void {
+    this.#byViewer.clear()
+    this.#queue.clear()
+    this.#outgoing.clear()
+  }
+
+  /** Receipts of devices, from their gateways or from the leader of their set. */
+  take(from: EndpointId, received: Packet<'RECEIPTS'>): void {
+    const isFromRouter = isFrom(from, 'router')
+    if (!isFromRouter && !isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
+    const { env, replica, setId } = this.#ports.parts
+    if (replica.leading()) {
+      for (const item of received.payload.items) this.#add(item, isFromRouter)
+    } else if (isFromRouter && received.hop === 0 && replica.leader() !== 0) {
+      // The other set may have sent this to a follower, because it does not know the leader.
+      env.send(routerEndpoint(setId, replica.leader()), { ...received, hop: 1 })
+    }
+  }
+
+  /** A cursor of a heartbeat. */
+  addFromHeartbeat(item: Item, route: SessionRoute, row: SessionRow): void {
+    if (!this.#raise(item, route, row, false)) return
+    if (this.#repeatedNotices++ < repeatedNoticesMax) this.#announce(item, route, row, false)
+  }
+
+  /** @param checked by the set of the user. The copy here may have fewer messages. */
+  #add(item: Item, checked: boolean): void {
+    const route = this.#ports.routes.ofMember(item.session, item.uid)
+    if (route === undefined) return
+    const { machine, rows } = this.#ports.parts
+    const row = machine.sessions.get(rows, route.slot, item.session)
+    if (this.#raise(item, route, row, checked)) this.#announce(item, route, row, checked)
+  }
+
+  /** A device of a user has all messages of a session up to `msgid`. False if that is not news. */
+  #raise(item: Item, route: SessionRoute, row: SessionRow, checked: boolean): boolean {
+    const { uid, session, msgid } = item
+    const member = route.members.indexOf(uid)
+    const viewer = route.members[1 - member]!
+    const { members } = row.state
+    const stored = members[member]!.deliveredTo
+    if (msgid <= stored || viewer === uid) return false
+    const known = Math.max(stored, this.deliveredTo(viewer, session))
+    if (msgid <= known) return false
+    // Own messages need no receipt, and a device cannot have more messages than its set.
+    if (!checked && (msgid > row.latest || members[1 - member]!.newest <= known)) return false
+    if (!checked && this.isFrozen(uid, route)) return false
+    return this.#keep(viewer, session, member, msgid, checked)
+  }
+
+  /** A user of this set sends no receipts to a user whom this user has blocked. */
+  isFrozen(uid: string, { members }: SessionRoute): boolean {
+    return blocks(this.#ports.parts, uid, members[1 - members.indexOf(uid)]!)
+  }
+
+  #announce(item: Item, route: SessionRoute, row: SessionRow, checked: boolean): void {
+    const member = route.members.indexOf(item.uid)
+    const bit = 1 << (1 - member)
+    if ((route.localMembers & bit) !== 0) {
+      this.#notices.delivered(row, bit)
+      const receipt = this.#byViewer.get(route.members[1 - member]!)!.get(item.session)!
+      if (isContact(row, 1 - member)) receipt.shownAtMs = this.#ports.parts.env.wallMs()
+    } else if (!checked) this.#send(route, member, item)
+  }
+
+  /**
+   * A receipt was stored. Only connections that have begun after the result need another notice. If
+   * the first one was lost, the next heartbeat has it.
+   * @param viewers bit i = member i sees the receipt.
+   */
+  unknownSinceMs({ session, state }: SessionRow, viewers: number): number {
+    if (this.#queue.size === 0 || (viewers !== 1 && viewers !== 2)) return 0
+    const viewer = this.#ports.routes.route(session).members[viewers >> 1]!
+    const receipt = this.#byViewer.get(viewer)?.get(session)
+    const isShown = receipt && receipt.msgid >= state.members[receipt.member]!.deliveredTo
+    return isShown ? Math.max(0, receipt.shownAtMs - connectMarginMs) : 0
+  }
+
+  /** The position of the other member that is not stored yet; 0 = none. */
+  deliveredTo(viewer: string, session: string): number {
+    return this.#byViewer.get(viewer)?.get(session)?.msgid ?? 0
+  }
+
+  /**
+   * Stores all receipts that the user may have seen, so that no later answer has less.
+   * @returns false if there are none; otherwise `done` is called afterwards.
+   */
+  settle(viewer: string, done: () => void): boolean {
+    const receipts = [...(this.#byViewer.get(viewer)?.values() ?? [])]
+    let left = receipts.length
+    for (const receipt of receipts) {
+      this.#store(receipt, () => {
+        if (--left === 0) done()
+      })
+    }
+    return receipts.length > 0
+  }
+
+  tick(nowMs: number): number {
+    this.#repeatedNotices = 0
+    let room = storesPerTick
+    for (const receipt of this.#queue) {
+      if (receipt.dueAtMs > nowMs) break
+      if (room-- === 0) return 0
+      if (receipt.waits) {
+        receipt.waits = false
+        this.#delay(receipt)
+      } else this.#store(receipt, () => {})
+    }
+    return restMs - (nowMs % restMs)
+  }
+
+  /** Sends receipts to other sets. A lost packet is replaced when the receipt is stored. */
+  flush(leading: boolean): void {
+    this.hasWork = false
+    if (!leading) return
+    const { env, hints } = this.#ports.parts
+    for (const [setId, items] of this.#outgoing) {
+      const to = hints.endpoint(env.table(), setId)
+      if (to !== undefined)
+        env.send(to, packet('RECEIPTS', { items }, { priority: priorities.low }))
+    }
+    this.#outgoing = new Map()
+  }
+
+  #keep(viewer: string, session: string, member: number, msgid: number, waits: boolean): boolean {
+    let receipts = this.#byViewer.get(viewer)
+    const known = receipts?.get(session)
+    if (known !== undefined) {
+      known.msgid = msgid
+      known.shownAtMs = 0
+      return true
+    }
+    if (this.#queue.size >= receiptsMax) return false
+    if (receipts === undefined) {
+      receipts = new Map()
+      this.#byViewer.set(viewer, receipts)
+    }
+    const receipt = { session, viewer, member, msgid, dueAtMs: 0, shownAtMs: 0, waits }
+    receipts.set(session, receipt)
+    this.#delay(receipt)
+    return true
+  }
+
+  #delay(receipt: Receipt): void {
+    receipt.dueAtMs = Math.floor((this.#ports.parts.env.nowMs() + storeAfterMs) / gridMs) * gridMs
+    this.#queue.delete(receipt)
+    this.#queue.add(receipt)
+  }
+
+  #send({ memberSlots }: SessionRoute, member: number, item: Item): void {
+    const setId = this.#ports.parts.env.table().owner(memberSlots[1 - member]!)?.setId
+    if (setId === undefined) return
+    this.hasWork = true
+    const items = this.#outgoing.get(setId)
+    if (items === undefined) this.#outgoing.set(setId, [item])
+    else if (items.push(item) >= itemsMax) this.flush(true)
+  }
+
+  /** @param done called exactly once, also if nothing can be stored now. */
+  #store(receipt: Receipt, done: () => void): void {
+    const { machine, rows } = this.#ports.parts
+    const { session, member, msgid } = receipt
+    const route = this.#ports.routes.route(session)
+    const isStored = (): boolean => {
+      const { state } = machine.sessions.get(rows, route.slot, session)
+      return state.members[member]!.deliveredTo >= receipt.msgid
+    }
+    if (isStored()) {
+      this.#forget(receipt)
+      done()
+      return
+    }
+    this.#delay(receipt)
+    const writer = this.#ports.proposals.open()
+    if (writer === undefined) {
+      done()
+      return
+    }
+    const isOwn = (route.localMembers & (1 << member)) !== 0
+    const slot = route.memberSlots[isOwn ? member : 1 - member]!
+    writeCommand(writer, 'receipt', {
+      slot,
+      slotEpoch: machine.ownership.slotEpoch(rows, slot),
+      localMembers: route.localMembers,
+      // The set of the member sends what it stores to the other one.
+      targetSets: isOwn ? route.targetSets : [],
+      homeSlot: route.slot,
+      session,
+      position: member,
+      msgid
+    })
+    this.#ports.proposals.own(() => {
+      if (isStored()) this.#forget(receipt)
+      done()
+    })
+  }
+
+  #forget(receipt: Receipt): void {
+    this.#queue.delete(receipt)
+    const receipts = this.#byViewer.get(receipt.viewer)
+    if (receipts?.get(receipt.session) !== receipt) return
+    receipts.delete(receipt.session)
+    if (receipts.size === 0) this.#byViewer.delete(receipt.viewer)
+  }
+}

@@ -1,0 +1,96 @@
+import type { Route } from '#protocol/packets/layouts.ts'
+import type { RouterParts } from '../admission.ts'
+
+/** A follower keeps this many of the newest changes, for this long. */
+const recentMax = 1_024
+const recentMs = 2_000
+/** Further changes for sealed slots are dropped. Heartbeats find them. */
+const withheldMax = 4_096
+/** A new leader has more urgent work. */
+const duePerTurn = 32
+
+/** What a change is about: a session, or a group as one member sees it. */
+interface Subject {
+  readonly session: string
+  readonly uid?: string | undefined
+}
+
+export function keyOf({ session, uid }: Subject): string {
+  return uid === undefined ? session : `${session}\n${uid}`
+}
+
+/**
+ * Changes of sessions that devices may not have received, and that the leader sends later:
+ * - those that this replica applied as a follower shortly before it became the leader;
+ * - those for users whose slot was sealed, if the move is aborted.
+ */
+export class UnsentChanges<T extends Subject> {
+  readonly #parts: RouterParts
+  #recent: { readonly change: T; readonly atMs: number }[] = []
+  #recentNext = 0
+  /** Sealed slot → session → its newest change. */
+  readonly #withheld = new Map<number, Map<string, T>>()
+  #due: T[] = []
+
+  constructor(parts: RouterParts) {
+    this.#parts = parts
+  }
+
+  /** A follower has applied a change. */
+  keep(change: T): void {
+    this.#recent[this.#recentNext] = { change, atMs: this.#parts.env.nowMs() }
+    this.#recentNext = (this.#recentNext + 1) % recentMax
+  }
+
+  /**
+   * The connections that get a change. A user whose slot is sealed has none: the new set has its
+   * copy already, and a device must not see more than its set can return afterwards.
+   */
+  routes(userSlot: number, uid: string, change: T): readonly Route[] {
+    const { machine, rows } = this.#parts
+    const state = machine.ownership.state(rows, userSlot)
+    if (state === 'owned') return machine.presence.routes(rows, userSlot, uid)
+    if (state === 'sealed') this.withhold(userSlot, change)
+    return []
+  }
+
+  /** Keeps a change for the users of a sealed slot, in case the move is aborted. */
+  withhold(userSlot: number, change: T): void {
+    const changes = this.#withheld.get(userSlot) ?? new Map<string, T>()
+    if (changes.size < withheldMax) changes.set(keyOf(change), change)
+    this.#withheld.set(userSlot, changes)
+  }
+
+  onLeadership(leading: boolean): void {
+    // This replica may lead again before any other has led.
+    for (const change of this.#due.splice(0)) this.keep(change)
+    this.#withheld.clear()
+    if (!leading) return
+    const { env } = this.#parts
+    const sinceMs = env.nowMs() - recentMs
+    this.#due = [...this.#recent.splice(this.#recentNext), ...this.#recent]
+      .filter(({ atMs }) => atMs >= sinceMs)
+      .map(({ change }) => change)
+    this.#recent = []
+    this.#recentNext = 0
+    if (this.#due.length > 0) env.flushIn(0)
+  }
+
+  /** Whether `takeDue` may return changes, now or later. */
+  get isWaiting(): boolean {
+    return this.#withheld.size + this.#due.length > 0
+  }
+
+  /** The changes to send in this turn, oldest first. */
+  takeDue(): readonly T[] {
+    const { env, machine, rows } = this.#parts
+    for (const [slot, changes] of this.#withheld) {
+      const state = machine.ownership.state(rows, slot)
+      if (state === 'owned') this.#due.push(...changes.values())
+      if (state !== 'sealed') this.#withheld.delete(slot)
+    }
+    if (this.#due.length === 0) return this.#due
+    if (this.#due.length > duePerTurn) env.flushIn(0)
+    return this.#due.splice(0, duePerTurn)
+  }
+}

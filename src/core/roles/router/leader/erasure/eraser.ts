@@ -1,0 +1,281 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { p2pSession, parseSession, peerOf } from '#protocol/session.ts'
+import { isProduction } from '#protocol/table/lineage.ts'
+import { lacksMajority } from '#protocol/table/table.ts'
+import { isCommandError } from '../../state/commands/command.ts'
+import { type CommandOf, writeCommand } from '../../state/commands.ts'
+import { nextVersion, type UserRef } from '../../state/conversations/user-settings.ts'
+import { type Erasure, erasuresPerSlot } from '../../state/erasure/erasures.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Proposals } from '../proposals.ts'
+import type { CallKind } from '../set-calls.ts'
+
+/** One attempt of a request or a command. It calls `done` once, without a result if it failed. */
+interface Step {
+  (done: (result: object | undefined) => void): void
+  /** The slot to which a request goes. */
+  slot?: number
+}
+type Steps<T = void> = Generator<Step, T, unknown>
+type Progress = 'eraseSettings' | 'postponeRooms' | 'finishErasure'
+
+interface Run {
+  readonly user: UserRef
+  /** 0 for the postponed rooms of a finished erasure. */
+  readonly beginsAtMs: number
+  readonly steps: Steps
+  step: Step | undefined
+  /** Infinity while an attempt is in progress. */
+  dueAtMs: number
+}
+
+/** Erasures of one set that are in progress at once. */
+const runsMax = 16
+/** The same, including those that wait for a set that is down. */
+const allRunsMax = 256
+const retryMs = 200
+const slotsPerTick = 64
+const checkedSessions = 500
+
+/**
+ * Carries out the erasures of the users of this set (ADR 112). Each step is repeated until it
+ * succeeds. The progress is in the user's slot, so that another leader or set continues.
+ */
+export class Eraser {
+  readonly #parts: RouterParts
+  readonly #proposals: Proposals
+  /** By uid. */
+  readonly #runs = new Map<string, Run>()
+  /** Slots that may have an erasure without a run. */
+  readonly #unexamined = new Set<number>()
+  /** It changes when a slot arrives. */
+  #ownershipKey = ''
+
+  constructor(parts: RouterParts, proposals: Proposals) {
+    this.#parts = parts
+    this.#proposals = proposals
+  }
+
+  examine(slot: number): void {
+    this.#unexamined.add(slot)
+  }
+
+  onLeadership(): void {
+    this.#runs.clear()
+    this.#unexamined.clear()
+    this.#ownershipKey = ''
+  }
+
+  tick(): number {
+    this.#work()
+    return this.#runs.size + this.#unexamined.size > 0 ? 0 : restMs
+  }
+
+  #work(): void {
+    const { env } = this.#parts
+    this.#findSlots()
+    this.#startRuns()
+    const nowMs = env.nowMs()
+    for (const run of this.#runs.values()) if (run.dueAtMs <= nowMs) this.#attempt(run)
+  }
+
+  #findSlots(): void {
+    const { env, machine, rows, setId } = this.#parts
+    const view = env.table()
+    const counts = (['owned', 'gone'] as const).map(state => machine.ownership.count(rows, state))
+    const key = `${view.epoch} ${counts}`
+    if (key === this.#ownershipKey) return
+    this.#ownershipKey = key
+    for (let slot = 0; slot < (view.table?.slotCount ?? 0); slot++) {
+      if (view.owner(slot)?.setId === setId) this.examine(slot)
+    }
+  }
+
+  #startRuns(): void {
+    const { env, machine, rows } = this.#parts
+    let count = 0
+    for (const slot of this.#unexamined) {
+      if (count++ === slotsPerTick) return
+      const isOwned = machine.ownership.state(rows, slot) === 'owned'
+      for (const erasure of isOwned ? machine.erasures.ofSlot(rows, slot) : []) {
+        const { uid, beginsAtMs } = erasure
+        if (this.#runs.get(uid)?.beginsAtMs === beginsAtMs) continue
+        if (this.#isFull()) return
+        const user = { slot, uid }
+        const dueAtMs = env.nowMs() + beginsAtMs - env.wallMs()
+        const steps = this.#erase(user, erasure)
+        this.#runs.set(uid, { user, beginsAtMs, steps, step: undefined, dueAtMs })
+      }
+      for (const { uid, slots } of isOwned ? machine.erasures.postponedIn(rows, slot) : []) {
+        // A set that returns changes the table, and all slots are examined again.
+        if (this.#runs.has(uid) || slots.every(other => this.#isDown(other))) continue
+        if (this.#isFull()) return
+        const user = { slot, uid }
+        const steps = this.#eraseRooms(user, 0, slots)
+        this.#runs.set(uid, { user, beginsAtMs: 0, steps, step: undefined, dueAtMs: 0 })
+      }
+      this.#unexamined.delete(slot)
+    }
+  }
+
+  #isFull(): boolean {
+    const active = [...this.#runs.values()].filter(
+      ({ step }) => step?.slot === undefined || !this.#isDown(step.slot)
+    )
+    return active.length >= runsMax || this.#runs.size >= allRunsMax
+  }
+
+  #isDown(slot: number): boolean {
+    const view = this.#parts.env.table()
+    const { setId } = view.owner(slot)!
+    return setId !== this.#parts.setId && lacksMajority(view.set(setId)!)
+  }
+
+  #attempt(run: Run, result?: object): void {
+    const { env, machine, rows } = this.#parts
+    const { slot, uid } = run.user
+    const isCurrent =
+      machine.ownership.state(rows, slot) === 'owned' &&
+      (machine.erasures.of(rows, run.user)?.beginsAtMs ?? 0) === run.beginsAtMs
+    if (isCurrent) run.step ??= run.steps.next(result).value ?? undefined
+    if (!isCurrent || run.step === undefined) {
+      this.#runs.delete(uid)
+      this.examine(slot)
+      return
+    }
+    run.dueAtMs = Number.POSITIVE_INFINITY
+    run.step(outcome => {
+      if (this.#runs.get(uid) !== run) return
+      if (outcome === undefined) run.dueAtMs = env.nowMs() + retryMs
+      else {
+        run.step = undefined
+        this.#attempt(run, outcome)
+        env.flushIn(0)
+      }
+    })
+  }
+
+  *#erase(user: UserRef, { beginsAtMs, position: first }: Erasure): Steps {
+    const { env, machine, rows } = this.#parts
+    const { slot, uid } = user
+    let position = first
+    for (const session of machine.users.sessions(rows, slot, uid, first)) {
+      yield* this.#eraseSession(user, session, { beginsAtMs, position: ++position })
+    }
+    // A block does not need a conversation.
+    for (const peer of machine.settings.privacy(rows, user).blocked) {
+      yield* this.#eraseSession(user, p2pSession(uid, peer), { beginsAtMs, position })
+    }
+    // No index leads from a user to rooms.
+    yield* this.#eraseRooms(user, beginsAtMs, new Array(env.table().table!.slotCount).keys())
+    yield* this.#awaitArchive(user)
+    yield this.#command('finishErasure', { ...user, beginsAtMs })
+  }
+
+  /** Most users have no message in any room, so the slots of a set that is down are postponed. */
+  *#eraseRooms(user: UserRef, beginsAtMs: number, all: Iterable<number>): Steps {
+    const { env, machine, rows } = this.#parts
+    const { erasures } = machine
+    const mayPostpone = erasures.postponedIn(rows, user.slot).length < erasuresPerSlot
+    const slots: number[] = []
+    const silentSets = new Set<string>()
+    const setOf = (slot: number): string => env.table().owner(slot)!.setId
+    for (const slot of all) {
+      if (silentSets.has(setOf(slot))) {
+        slots.push(slot)
+        continue
+      }
+      let after = ''
+      do {
+        const request = this.#request(slot, 'USER_ROOMS', {
+          uid: user.uid,
+          slot,
+          after,
+          erases: true
+        })
+        const answer = yield done =>
+          request(result => {
+            // The table alone may be outdated.
+            if (result || !mayPostpone || !this.#isDown(slot)) return done(result)
+            silentSets.add(setOf(slot))
+            slots.push(slot)
+            done({ next: '' })
+          })
+        after = (answer as { next: string }).next
+      } while (after !== '')
+    }
+    if (slots.length === 0 && !erasures.isPostponed(rows, user)) return
+    yield this.#command('postponeRooms', { ...user, beginsAtMs, slots })
+  }
+
+  /** Waits until the archive has applied the recalls. A trial applies them when it takes over. */
+  *#awaitArchive(user: UserRef): Steps {
+    const { env, archive, machine, rows } = this.#parts
+    if (archive === undefined) return
+    const all = [...machine.users.sessions(rows, user.slot, user.uid)]
+    const erasedTo = (session: string): number =>
+      machine.settings.of(rows, user, session)?.clearedTo ?? 0
+    while (all.length > 0 && isProduction(env.table().table)) {
+      const sessions = all.splice(0, checkedSessions)
+      yield done =>
+        archive.newest(sessions, newest =>
+          done(newest && sessions.every(id => newest.get(id)! >= erasedTo(id)) ? {} : undefined)
+        )
+    }
+  }
+
+  *#eraseSession(user: UserRef, session: string, progress: Omit<Erasure, 'uid'>): Steps {
+    const { env, machine, rows } = this.#parts
+    const { slot, uid } = user
+    const id = parseSession(session)
+    const homeSlot = env.table().slotOf(id.routingKey)
+    let clearedTo = 0
+    // The archive last: a message may move there at any time.
+    for (const inArchive of [false, true]) {
+      for (let from = 1; from > 0; ) {
+        const answer = yield* this.#call(homeSlot, 'ERASE', { uid, session, from, inArchive })
+        from = answer.next
+        clearedTo = Math.max(clearedTo, answer.latest)
+      }
+    }
+    // The copy first: after the settings are reset, nothing shows that it is out of date.
+    const before = machine.settings.of(rows, user, session)?.version ?? 0
+    const version = nextVersion(before, machine.eras.get(rows, slot))
+    const otherSlot = env.table().slotOf(peerOf(id, uid) ?? id.routingKey)
+    yield* this.#call(otherSlot, 'RESTRICT', { uid, session, version, blocked: false, clearedTo })
+    yield this.#command('eraseSettings', { ...user, ...progress, homeSlot, session, clearedTo })
+  }
+
+  *#call<K extends CallKind>(
+    slot: number,
+    kind: K,
+    payload: PayloadOf<K>
+  ): Steps<PayloadOf<`${K}_OK`>> {
+    return (yield Object.assign(this.#request(slot, kind, payload), {
+      slot
+    })) as PayloadOf<`${K}_OK`>
+  }
+
+  #request<K extends CallKind>(slot: number, kind: K, payload: PayloadOf<K>): Step {
+    const { env, calls } = this.#parts
+    return done => {
+      const { setId, slotEpoch } = env.table().owner(slot)!
+      const call = calls.send(setId, kind, payload, { slot, slotEpoch }, result =>
+        done(typeof result === 'string' ? undefined : result)
+      )
+      if (call === undefined) done(undefined)
+    }
+  }
+
+  #command<K extends Progress>(name: K, fields: Omit<CommandOf<K>, 'slotEpoch'> & UserRef): Step {
+    const { machine, rows } = this.#parts
+    return done => {
+      const writer = this.#proposals.open()
+      if (writer === undefined) return done(undefined)
+      const slotEpoch = machine.ownership.slotEpoch(rows, fields.slot)
+      writeCommand(writer, name, { ...fields, slotEpoch } as unknown as CommandOf<K>)
+      this.#proposals.own(result => done(isCommandError(result) ? undefined : (result as object)))
+    }
+  }
+}

@@ -1,0 +1,195 @@
+import type { ByteWriter } from '#base/bytes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { isFrom } from '#protocol/endpoint.ts'
+import { blankChange } from '#protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { checkUid, isGroup } from '#protocol/session.ts'
+import { isCommandError } from '../../state/commands/command.ts'
+import { writeCommand } from '../../state/commands.ts'
+import { memberRefusal } from '../../state/groups/group-rules.ts'
+import { keepingRoomRows } from '../../state/rooms/rooms.ts'
+import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
+import type { GroupRequests } from '../groups/group-requests.ts'
+import type { SenderPage } from '../retention/archive.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+import type { Eraser } from './eraser.ts'
+
+type Request = Packet<'ERASE'> | Packet<'USER_ROOMS'>
+
+interface Ports extends SharedPorts {
+  readonly groups: GroupRequests
+  readonly eraser: Eraser
+}
+
+/** One USER_ROOMS examines rooms up to one of these limits. */
+const pageRooms = 8
+const pageBytes = 256 * 1024
+
+/** Answers ERASE and USER_ROOMS. Each request does a bounded step, and can be repeated. */
+export class ErasureRequests {
+  readonly #ports: Ports
+
+  constructor(ports: Ports) {
+    this.#ports = ports
+  }
+
+  /** No state outlives a request. */
+  onLeadership(): void {}
+
+  /** Throws RingsetError for malformed input. */
+  take(from: EndpointId, request: Request): void {
+    const { parts, admission } = this.#ports
+    checkUid(request.payload.uid)
+    if (!this.#admitted(from, request, this.#slotOf(from, request))) return
+    if (request.kind === 'USER_ROOMS') {
+      // A leader that was replaced must not report that a slot has no messages.
+      const refusal = parts.replica.read(confirmed => {
+        if (confirmed) this.#readRooms(from, request)
+        else this.#ports.proposer.refuse(from, request, 'NO_LEADER')
+      })
+      if (refusal !== undefined)
+        this.#ports.proposer.refuse(from, request, admission.leadership() ?? 'OVERLOADED')
+    } else if (request.payload.session === '') this.#begin(from, request)
+    else if (request.payload.inArchive) this.#eraseArchived(from, request)
+    else if (!this.#leaves(from, request)) this.#eraseMessages(from, request)
+  }
+
+  /** Only the eraser of a router may request single steps. */
+  #slotOf(from: EndpointId, request: Request): number {
+    const { parts, routes } = this.#ports
+    const isStep =
+      request.kind === 'ERASE' ? request.payload.session !== '' : request.payload.erases
+    if (isStep && !isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
+    if (request.kind === 'USER_ROOMS') return request.payload.slot
+    const { uid, session } = request.payload
+    return isStep ? routes.homeSlot(session) : parts.env.table().slotOf(uid)
+  }
+
+  #begin(from: EndpointId, request: Packet<'ERASE'>): void {
+    const { slot, slotEpoch, payload } = request
+    const command = { slot, slotEpoch, uid: payload.uid, after: payload.from }
+    const write = (writer: ByteWriter): void => writeCommand(writer, 'beginErasure', command)
+    this.#ports.proposer.propose(from, request, write, () => {
+      this.#ports.eraser.examine(slot)
+      this.#ports.replies.ok(from, request, 'ERASE_OK', { next: 0, latest: 0 })
+    })
+  }
+
+  /** The first step in a group is to leave it. False if the user is no member. */
+  #leaves(from: EndpointId, request: Packet<'ERASE'>): boolean {
+    const { groups, parts, replies } = this.#ports
+    const { machine, rows } = parts
+    const { uid, session } = request.payload
+    const row = machine.sessions.get(rows, request.slot, session)
+    const at = { groups: machine.groups, rows, group: row }
+    if (!isGroup(session) || memberRefusal(at, uid) !== undefined) return false
+    const change = { ...blankChange, action: 'leave' } as const
+    const payload = { uid, session, id: parts.env.random.id48(), change }
+    groups.propose({ ...request, kind: 'GROUP_CHANGE', payload }, result => {
+      const answer = { next: request.payload.from, latest: row.latest }
+      if (isCommandError(result)) this.#ports.proposer.refuse(from, request, result.error)
+      else replies.ok(from, request, 'ERASE_OK', answer)
+    })
+    return true
+  }
+
+  #targetSets({ slot, slotEpoch, payload: { session } }: Packet<'ERASE'>): readonly string[] {
+    const { groups, routes } = this.#ports
+    return groups.routing(routes, { slot, slotEpoch, session }).targetSets
+  }
+
+  #eraseMessages(from: EndpointId, request: Packet<'ERASE'>): void {
+    const { replies } = this.#ports
+    const { slot, slotEpoch, payload } = request
+    const targetSets = this.#targetSets(request)
+    const command = { slot, slotEpoch, targetSets, ...payload }
+    const write = (writer: ByteWriter): void => writeCommand(writer, 'eraseMessages', command)
+    this.#ports.proposer.propose<PayloadOf<'ERASE_OK'>>(from, request, write, answer =>
+      replies.ok(from, request, 'ERASE_OK', answer)
+    )
+  }
+
+  /** Archived messages are recalled like the others, so devices, sinks and files follow. */
+  #eraseArchived(from: EndpointId, request: Packet<'ERASE'>): void {
+    const { parts, replies } = this.#ports
+    const { slot, slotEpoch, payload } = request
+    const { uid, session } = payload
+    const range = parts.machine.retention.archivedRange(parts.rows, { slot, session })
+    const answer = (next: number, latest = 0): void =>
+      replies.ok(from, request, 'ERASE_OK', { next, latest })
+    const onPage = (page: SenderPage | undefined): void => {
+      if (page === undefined) this.#ports.proposer.refuse(from, request, 'ARCHIVE_UNAVAILABLE')
+      else if (page.withdrawals.length === 0 && !page.hasGaps) answer(page.next)
+      else if (this.#admitted(from, request, slot)) {
+        const command = {
+          ...page,
+          slot,
+          slotEpoch,
+          uid,
+          session,
+          targetSets: this.#targetSets(request)
+        }
+        const write = (writer: ByteWriter): void => writeCommand(writer, 'eraseArchived', command)
+        this.#ports.proposer.propose<{ latest: number }>(from, request, write, ({ latest }) =>
+          answer(page.next, latest)
+        )
+        parts.env.flushIn(0)
+      }
+    }
+    if (range === undefined || payload.from > range.to) answer(0)
+    else if (parts.lacksArchive()) onPage(undefined)
+    else if (parts.archive === undefined) answer(0)
+    else
+      parts.archive.findSent(
+        { uid, session, from: Math.max(payload.from, range.from), to: range.to },
+        onPage
+      )
+  }
+
+  #readRooms(from: EndpointId, request: Packet<'USER_ROOMS'>): void {
+    const { slot, after } = request.payload
+    const prefix = slotRowKey(slot, keepingRoomRows, '')
+    // `0` follows the slash that ends the prefix.
+    const range = { after: prefix + after, before: `${prefix.slice(0, -1)}0`, maxBytes: 1_024 }
+    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+      const rooms = rows.map(([key]) => slotRowName(key).id)
+      if (this.#admitted(from, request, slot)) this.#answerRooms(from, request, rooms, more)
+    })
+  }
+
+  #answerRooms(
+    from: EndpointId,
+    request: Packet<'USER_ROOMS'>,
+    found: readonly string[],
+    more: boolean
+  ): void {
+    const { parts, replies } = this.#ports
+    const { slot, slotEpoch, payload } = request
+    const { uid, erases } = payload
+    const messages: PayloadOf<'USER_ROOMS_OK'>['messages'] = []
+    let count = 0
+    for (let bytes = 0; count < Math.min(found.length, pageRooms) && bytes < pageBytes; count++) {
+      const room = found[count]!
+      for (const message of parts.machine.rooms.stored(parts.rows, slot, room, uid)) {
+        messages.push({ room, message })
+        bytes += message.body.length
+      }
+    }
+    const next = more || count < found.length ? found[count - 1]! : ''
+    const answer = (): void =>
+      replies.ok(from, request, 'USER_ROOMS_OK', { messages: erases ? [] : messages, next })
+    const rooms = erases ? [...new Set(messages.map(({ room }) => room))] : []
+    const write = (writer: ByteWriter): void =>
+      writeCommand(writer, 'eraseRoomMessages', { slot, slotEpoch, rooms, uid })
+    if (rooms.length === 0) answer()
+    else this.#ports.proposer.propose(from, request, write, answer)
+  }
+
+  #admitted(from: EndpointId, request: Request, slot: number): boolean {
+    const refusal = this.#ports.admission.refusal(request, slot)
+    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
+    return refusal === undefined
+  }
+}

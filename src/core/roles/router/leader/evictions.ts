@@ -1,0 +1,85 @@
+import { type EndpointId, transferEndpoint } from '#protocol/endpoint.ts'
+import type { Device, EvictionReason, Route } from '#protocol/packets/layouts.ts'
+import { type Packet, packet } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { instanceId } from '../state/users/transfers.ts'
+
+interface Eviction {
+  readonly to: EndpointId
+  readonly evict: Packet<'EVICT'>
+  readonly untilMs: number
+}
+
+/** Maximum number of evictions that are repeated; the oldest are dropped first. */
+const evictionsMax = 4_096
+
+/**
+ * Tells gateways which of their connections were replaced. An EVICT may be lost with a link. So it
+ * is sent again whenever the gateway renews its lease, until the connection is unregistered or the
+ * duration of a lease has passed. All replicas store evictions, because each may become the leader.
+ */
+export class Evictions {
+  readonly #env: RoleEnv
+  readonly #leaseMs: number
+  /** Oldest first. */
+  readonly #recent = new Map<string, Eviction>()
+
+  constructor(env: RoleEnv, leaseMs: number) {
+    this.#env = env
+    this.#leaseMs = leaseMs
+  }
+
+  /**
+   * @param replaced the connections that the new route replaced.
+   * @param leads whether this replica sends the packets.
+   */
+  registered(route: Route, replaced: readonly Route[], leads: boolean): void {
+    this.unregistered(route)
+    for (const old of replaced) {
+      const reason = old.deviceId === route.deviceId ? 'same-device' : 'device-limit'
+      this.#evict(old, reason, { deviceId: route.deviceId, class: route.class }, leads)
+    }
+    this.#prune()
+  }
+
+  /** An operator has ended these connections. */
+  ended(routes: readonly Route[], reason: EvictionReason, leads: boolean): void {
+    for (const route of routes) this.#evict(route, reason, undefined, leads)
+    this.#prune()
+  }
+
+  #evict(route: Route, reason: EvictionReason, by: Device | undefined, leads: boolean): void {
+    const { transferId, transferBootId, connId } = route
+    const eviction = {
+      to: transferEndpoint(transferId),
+      evict: packet('EVICT', { transferBootId, connId, reason, by }),
+      untilMs: this.#env.nowMs() + this.#leaseMs
+    }
+    this.#recent.set(connectionId(route), eviction)
+    if (leads) this.#env.send(eviction.to, eviction.evict)
+  }
+
+  /** The connection has ended; no EVICT is needed. */
+  unregistered(route: Route): void {
+    this.#recent.delete(connectionId(route))
+  }
+
+  /** The gateway is reachable. */
+  renewed(transfer: EndpointId): void {
+    this.#prune()
+    for (const { to, evict } of this.#recent.values()) {
+      if (to === transfer) this.#env.send(to, evict)
+    }
+  }
+
+  #prune(): void {
+    const nowMs = this.#env.nowMs()
+    for (const [id, { untilMs }] of this.#recent) {
+      if (untilMs > nowMs && this.#recent.size <= evictionsMax) return
+      this.#recent.delete(id)
+    }
+  }
+}
+
+const connectionId = ({ transferId, transferBootId, connId }: Route): string =>
+  `${connId}/${instanceId(transferId, transferBootId)}`

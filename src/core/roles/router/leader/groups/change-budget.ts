@@ -1,0 +1,78 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RateLimit } from '#base/rate-limit.ts'
+import { firstKeyId } from '#protocol/message-key.ts'
+import { encodeGroupEvent, groupLimits } from '#protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { changeSender } from '../../state/commands/group-commands.ts'
+import { decide } from '../../state/groups/group-rules.ts'
+import { isPresent } from '../../state/groups/member.ts'
+import type { RouterParts } from '../admission.ts'
+import { sessionRowOf } from '../conversations/user-views.ts'
+import type { StorageQuota } from '../retention/storage-quota.ts'
+
+/** These have no event, or end something that was counted when it began. */
+const freeActions = new Set(['leave', 'remove', 'decline', 'dissolve', 'invite'])
+
+/** Limits the events that users write into groups, by their quota and `limits.joinsPerHour`. */
+export class ChangeBudget {
+  readonly #parts: RouterParts
+  readonly #limits: RouterLimits
+  readonly #storage: StorageQuota
+  /** By group and joining user. */
+  readonly #joins: RateLimit
+
+  constructor(parts: RouterParts, limits: RouterLimits, storage: StorageQuota) {
+    this.#parts = parts
+    this.#limits = limits
+    this.#storage = storage
+    const perHour = (): number => limits.joinsPerHour
+    this.#joins = new RateLimit(
+      () => perHour() / 60,
+      () => parts.env.nowMs(),
+      perHour
+    )
+  }
+
+  /**
+   * Counts a change, or returns its refusal. Call `giveBack` if it has had no effect.
+   * @param isSettled no command of the group is being logged, so its rows predict the result.
+   */
+  take(
+    { uid, session, id, change }: PayloadOf<'GROUP_CHANGE'>,
+    isSettled: boolean
+  ): ErrorCode | { giveBack(): void } {
+    const {
+      env,
+      machine: { dedup, groups },
+      rows
+    } = this.#parts
+    const taken: string[] = []
+    const giveBack = (): void => {
+      for (const key of taken) this.#joins.giveBack(key)
+    }
+    if (uid === '' || freeActions.has(change.action)) return { giveBack }
+    const group = sessionRowOf(this.#parts, session)
+    if (dedup.find(dedup.get(rows, group, changeSender(uid)), firstKeyId + id) > 0)
+      return { giveBack }
+    const request = { uid, change, wallMs: env.wallMs(), membersMax: groupLimits.members }
+    if (isSettled && typeof decide({ groups, rows, group }, request) !== 'object')
+      return { giveBack }
+    const sizeBytes = encodeGroupEvent({ ...change, owner: uid, title: '' }).length
+    if (this.#storage.isExceeded(uid, sizeBytes)) return 'STORAGE_QUOTA_EXCEEDED'
+    if (this.#limits.joinsPerHour === 0) return { giveBack }
+
+    const member = (one: string) => groups.member(rows, group, one)
+    const isLimitedAdd = change.action === 'add' && member(uid)?.role === 'member'
+    for (const one of new Set(change.action === 'join' ? [uid] : isLimitedAdd ? change.uids : [])) {
+      if (isSettled && isPresent(member(one))) continue
+      const key = `${session}\n${one}`
+      if (this.#joins.tryTake(key) > 0) {
+        giveBack()
+        return 'TOO_MANY_JOINS'
+      }
+      taken.push(key)
+    }
+    return { giveBack }
+  }
+}

@@ -1,0 +1,157 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import { usersConcerned } from '#protocol/content/summary.ts'
+import { isBreak } from '#protocol/eras.ts'
+import { decodeGroupEvent, type GroupEvent } from '#protocol/packets/group-layouts.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import {
+  isAmendment,
+  isContent,
+  isUncounted,
+  messageKinds
+} from '#protocol/packets/message-header.ts'
+
+/** A digest with this many entries is full. With one further page, it still fits a summary. */
+const entriesMax = 4_096
+/** Replies in further threads are found by the next heartbeat. */
+const threadsMax = 256
+
+/** Events that change nothing for the other members, except their number and the owner. */
+const routineActions: ReadonlySet<GroupEvent['action']> = new Set([
+  'add',
+  'join',
+  'leave',
+  'remove',
+  'request',
+  'decline'
+])
+
+/** When a digest has to be sent. `never`: only together with later messages. */
+export type Urgency = 'never' | 'soon' | 'now'
+
+/**
+ * Sorts consecutive messages of a large group into those that passive devices get, and those that
+ * summaries replace. It keeps only msgids, so that a recall also affects what is not sent yet.
+ */
+export class Digest {
+  readonly isShown: boolean
+  /** It covers the messages after this one, up to `last`. */
+  after = 0
+  last = 0
+  urgency: Urgency = 'never'
+  hasEvents = false
+  readonly counted: number[] = []
+  /** Root → its newest reply. */
+  readonly replies = new Map<number, number>()
+  /**
+   * User → the last message that was due to the user at once. The digest begins after it for this
+   * user, so that no summary hides its loss.
+   */
+  readonly sentTo = new Map<string, number>()
+  readonly #isListener: (uid: string) => boolean
+  readonly #kept: number[] = []
+  readonly #routineEvents: number[] = []
+  /** Target → its newest reaction. */
+  readonly #reactions = new Map<number, number>()
+
+  /** @param isShown whether the devices show the group. */
+  constructor(isShown: boolean, isListener: (uid: string) => boolean) {
+    this.#isListener = isListener
+    this.isShown = isShown
+  }
+
+  get isFull(): boolean {
+    const entries = this.counted.length + this.#kept.length + this.#routineEvents.length
+    return entries + this.sentTo.size + this.#reactions.size >= entriesMax
+  }
+
+  /** Whether `add` can take messages from this one on. */
+  isContinuedBy({ msgid }: Message): boolean {
+    return this.last === 0 || msgid <= this.last + 1
+  }
+
+  /**
+   * @param preview the msgid of the group's newest message in the main timeline.
+   * @returns the messages that only some users get, by user. They are due at once.
+   */
+  add(messages: readonly Message[], preview: number): Map<string, number[]> {
+    const personal = new Map<string, number[]>()
+    if (this.last === 0) this.after = this.last = messages[0]!.msgid - 1
+    for (const message of messages) {
+      // A message is repeated if some member may have missed it.
+      if (message.msgid <= this.last) {
+        this.#raise('soon')
+        continue
+      }
+      this.last = message.msgid
+      const uids = this.isShown ? this.#addShown(message) : this.#addHidden(message, preview)
+      for (const uid of uids) getOrInsert(personal, uid, () => []).push(message.msgid)
+    }
+    if (this.isFull) this.urgency = 'now'
+    return personal
+  }
+
+  /** The messages that are sent as they are, in no order. Admins see each event. */
+  kept(isAdmin: boolean): number[] {
+    return [...this.#kept, ...this.#reactions.values(), ...(isAdmin ? this.#routineEvents : [])]
+  }
+
+  #addShown(message: Message): readonly string[] {
+    const { msgid, from, header } = message
+    if (isReaction(message) && header!.late === undefined) {
+      this.#reactions.set(header!.target, msgid)
+      this.#raise('soon')
+      return [from]
+    }
+    if (!this.#noteRoutineEvent(message)) return this.#keep(msgid, 'now')
+    this.#routineEvents.push(msgid)
+    this.#raise('soon')
+    return this.#listenersIn(message)
+  }
+
+  #addHidden(message: Message, preview: number): readonly string[] {
+    const { msgid, header } = message
+    const kind = header?.kind ?? messageKinds.content
+    if (header?.mentionsAll || isBreak(message)) return this.#keep(msgid, 'now')
+    if (isContent(message)) {
+      if (!isUncounted(message)) this.counted.push(msgid)
+      const root = header?.thread?.root
+      if (root && (this.replies.size < threadsMax || this.replies.has(root)))
+        this.replies.set(root, msgid)
+      this.#raise('soon')
+      return usersConcerned(message)
+    }
+    if (this.#noteRoutineEvent(message)) return this.#listenersIn(message)
+    const changesPreview = kind === messageKinds.edit && header!.target === preview
+    const isOmitted = isAmendment(kind) && kind !== messageKinds.recall && !changesPreview
+    if (isOmitted || kind === messageKinds.roster) return []
+    this.#keep(msgid, 'soon')
+    return usersConcerned(message)
+  }
+
+  #noteRoutineEvent({ header, body }: Message): boolean {
+    if (header?.kind !== messageKinds.membership) return false
+    const { action, owner } = decodeGroupEvent(body)
+    const isRoutine = routineActions.has(action) && owner !== ''
+    this.hasEvents ||= isRoutine
+    return isRoutine
+  }
+
+  /** The others would fill the digest. A page has the join and the leave of its reader anyway. */
+  #listenersIn(event: Message): readonly string[] {
+    return usersConcerned(event).filter(this.#isListener)
+  }
+
+  #keep(msgid: number, urgency: Urgency): readonly string[] {
+    this.#kept.push(msgid)
+    this.#raise(urgency)
+    return []
+  }
+
+  #raise(urgency: Urgency): void {
+    if (this.urgency !== 'now') this.urgency = urgency
+  }
+}
+
+export function isReaction({ header }: Message): boolean {
+  return header?.kind === messageKinds.reaction || header?.kind === messageKinds.unreaction
+}

@@ -1,0 +1,119 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { matcherOf } from '#protocol/packets/group-kinds.ts'
+import { anyMember, type GroupMember, groupLimits } from '#protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { GroupRows } from '../../state/groups/group-events.ts'
+import { exclusionOf, isInvitation, mayAdd, memberRefusal } from '../../state/groups/group-rules.ts'
+import { bucketCount, bucketsPerShard, shardCount } from '../../state/groups/groups.ts'
+import { isPresent, type Member, stateOf, wasMemberAt } from '../../state/groups/member.ts'
+import { GroupParticipant } from '../../state/participants/group-participant.ts'
+import type { RouterParts } from '../admission.ts'
+import { sessionRowOf, userOf } from '../conversations/user-views.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+
+/** Answers the reads about groups. */
+export class GroupReads {
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+
+  constructor(parts: RouterParts, routes: SessionRoutes) {
+    this.#parts = parts
+    this.#routes = routes
+  }
+
+  info({ uid, session, invite }: PayloadOf<'GROUP_INFO'>): PayloadOf<'GROUP_INFO_OK'> | ErrorCode {
+    const at = this.#rowsOf(session)
+    const { groups, rows, group } = at
+    const info = groups.info(rows, group)
+    const { settings, memberCount, createdAtMs, dissolved } = info
+    if (info.version === 0) return 'GROUP_NOT_FOUND'
+    const member = groups.member(rows, group, uid)
+    const isInside = uid === '' || isPresent(member)
+    const isRequested = info.requests.includes(uid)
+    const wallMs = this.#parts.env.wallMs()
+    const isRemoved = !isInside && exclusionOf(at, uid, wallMs) === 'MEMBER_REMOVED'
+    if (!isInside && !isRequested && settings.joining === 'closed') {
+      if (invite === '') return 'NOT_MEMBER'
+      if (!isInvitation(at, invite, wallMs)) return 'INVITE_INVALID'
+      if (isRemoved) return 'MEMBER_REMOVED'
+    }
+    const role = member?.role ?? (uid === '' ? 'owner' : 'member')
+    const home = isInside && mayAdd(settings, role) ? groups.home(rows, group) : undefined
+    return {
+      settings,
+      memberCount,
+      createdAtMs,
+      dissolved,
+      owner: isInside ? info.owner : '',
+      version: isInside ? info.version : 0,
+      state: isRequested ? 'requested' : isRemoved ? 'removed' : stateOf(member),
+      role,
+      mutedUntilMs: member?.mutedUntilMs ?? 0,
+      requests: role === 'member' ? [] : [...info.requests],
+      invite: home?.invite ?? '',
+      inviteUntilMs: home?.inviteUntilMs ?? 0
+    }
+  }
+
+  /** A page ends with a whole row of the roster. It yields after each. */
+  *members(
+    request: PayloadOf<'GROUP_MEMBERS'>
+  ): Generator<undefined, PayloadOf<'GROUP_MEMBERS_OK'> | ErrorCode> {
+    const { filter = anyMember, after } = request
+    const at = this.#rowsOf(request.session)
+    const { groups, rows, group } = at
+    const refusal = memberRefusal(at, request.uid)
+    if (refusal !== undefined && refusal !== 'GROUP_DISSOLVED') return refusal
+    const matches = matcherOf(filter)
+    const shown = (some: readonly Member[]) => some.filter(isPresent).filter(matches).map(listed)
+    if (filter.uids.length > 0) {
+      const named = [...new Set(filter.uids)].flatMap(uid => groups.member(rows, group, uid) ?? [])
+      return { members: shown(named), next: 0 }
+    }
+    const enough = Math.min(request.enough || groupLimits.pageMembers, groupLimits.pageMembers)
+    const members: GroupMember[] = []
+    // The cursors of version 1.1.0 are shards.
+    let next: number | undefined = after < shardCount ? after * bucketsPerShard : after - shardCount
+    while (next !== undefined && next < bucketCount) {
+      if (members.length >= enough) {
+        const isShard = next % bucketsPerShard === 0
+        return { members, next: isShard ? next / bucketsPerShard : shardCount + next }
+      }
+      const page = groups.page(rows, group, next, filter)
+      members.push(...shown(page.members))
+      next = page.next
+      yield
+    }
+    return { members, next: 0 }
+  }
+
+  readers({ session, msgid, uids }: PayloadOf<'GROUP_READERS'>): PayloadOf<'GROUP_READERS_OK'> {
+    const { machine, rows } = this.#parts
+    const answer = { read: [] as string[], unread: [] as string[] }
+    const row = sessionRowOf(this.#parts, session)
+    for (const uid of uids) {
+      const reader = GroupParticipant.of(machine, rows, row, userOf(this.#parts, uid))
+      if (!reader?.isListed || !wasMemberAt(reader.member, msgid)) continue
+      answer[reader.hasRead(msgid) ? 'read' : 'unread'].push(uid)
+    }
+    return answer
+  }
+
+  hasMember(session: string, uid: string): boolean {
+    const { groups, rows, group } = this.#rowsOf(session)
+    return isPresent(groups.member(rows, group, uid))
+  }
+
+  #rowsOf(session: string): GroupRows {
+    const { machine, rows } = this.#parts
+    return {
+      groups: machine.groups,
+      rows,
+      group: { slot: this.#routes.homeSlot(session), session }
+    }
+  }
+}
+
+function listed({ uid, role, changedAtMs, mutedUntilMs }: Member): GroupMember {
+  return { uid, role, sinceMs: changedAtMs, mutedUntilMs }
+}

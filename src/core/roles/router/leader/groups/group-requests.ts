@@ -1,0 +1,244 @@
+import { RingsetError } from '#base/errors.ts'
+import { levelOfSetting } from '#protocol/group-settings.ts'
+import type { GroupChange, SettingsPatch } from '#protocol/packets/group-layouts.ts'
+import { groupLimits, largeGroupsLevel } from '#protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { checkUid, isGroup } from '#protocol/session.ts'
+import { hasLevel } from '#protocol/table/feature-level.ts'
+import type { RouterLimits } from '../../limits.ts'
+import type { AppendRouting } from '../../state/commands/append.ts'
+import { commandError, isCommandError } from '../../state/commands/command.ts'
+import type { SlotPlace } from '../../state/commands/group-commands.ts'
+import { type CommandOf, writeCommand } from '../../state/commands.ts'
+import type { GroupRef } from '../../state/groups/groups.ts'
+import type { RouterParts } from '../admission.ts'
+import { hasDeactivated } from '../conversations/append-check.ts'
+import type { Proposals } from '../proposals.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+import { prepareChange } from './prepare-change.ts'
+
+type Settle = (result: unknown, changed: boolean) => void
+
+/** The commands of a group that are being logged. */
+interface Unapplied {
+  commands: number
+  /** The slots of the users that they may add. */
+  readonly slots: Set<number>
+  introducing: boolean
+}
+
+/**
+ * Proposes the changes of the groups whose home is here, and routes their messages. Each callback
+ * of a proposal runs exactly once, so no state remains after a term.
+ */
+export class GroupRequests {
+  hasWork = false
+  readonly #parts: RouterParts
+  readonly #proposals: Proposals
+  readonly #limits: RouterLimits
+  readonly #unapplied = new Map<string, Unapplied>()
+  /** Changes whose preparation continues in a later turn. One of them runs in each. */
+  readonly #paused: (() => void)[] = []
+
+  constructor(parts: RouterParts, proposals: Proposals, limits: RouterLimits) {
+    this.#limits = limits
+    this.#parts = parts
+    this.#proposals = proposals
+  }
+
+  onLeadership(): void {
+    this.#paused.length = 0
+    this.hasWork = false
+  }
+
+  resume(): boolean {
+    this.#paused.shift()?.()
+    this.hasWork = this.#paused.length > 0
+    return true
+  }
+
+  /**
+   * The other sets that need the next message of a group. May propose a command, so it must be
+   * called before the message is written.
+   */
+  targetSets(group: GroupRef, slotEpoch: number): string[] {
+    const { env, machine, rows, setId } = this.#parts
+    const table = env.table()
+    const { introducedEpoch } = machine.groups.home(rows, group)
+    const sets = new Set<string>()
+    const moved: number[] = []
+    for (const slot of machine.groups.info(rows, group).slots) {
+      const owner = table.owner(slot)!
+      sets.add(owner.setId)
+      if (owner.slotEpoch > introducedEpoch) moved.push(slot)
+    }
+    for (const slot of this.#unapplied.get(group.session)?.slots ?? []) {
+      sets.add(table.owner(slot)!.setId)
+    }
+    if (moved.length > 0) this.#introduceAgain(group, slotEpoch, moved)
+    sets.delete(setId)
+    return [...sets]
+  }
+
+  /** The routing of the next message of any session. It is called like `targetSets`. */
+  routing(routes: SessionRoutes, at: GroupRef & { readonly slotEpoch: number }): AppendRouting {
+    if (isGroup(at.session))
+      return { localMembers: 0, targetSets: this.targetSets(at, at.slotEpoch) }
+    const { localMembers, targetSets } = routes.route(at.session)
+    return { localMembers, targetSets }
+  }
+
+  /** Whether no change of the group is being logged. */
+  isSettled(session: string): boolean {
+    return !this.#unapplied.has(session)
+  }
+
+  /** @param settle gets the result of the command, or a refusal; nothing if the term ends first. */
+  propose(request: Packet<'GROUP_CHANGE'>, settle: Settle): void {
+    const steps = prepareChange(this.#parts, request, later => {
+      this.#paused.push(later)
+      this.hasWork = true
+      this.#parts.env.flushIn(0)
+    })
+    const resume = (): void => {
+      proceed()
+      this.#parts.env.flushIn(0)
+    }
+    const proceed = (): void => {
+      const { done, value } = steps.next()
+      if (!done) value(resume)
+      else if (typeof value === 'string') settle(commandError(value), false)
+      else if (!this.#log({ ...request, payload: { ...request.payload, change: value } }, settle)) {
+        settle(commandError('OVERLOADED'), false)
+      }
+    }
+    proceed()
+  }
+
+  /** False if the log has no room. */
+  #log(request: Packet<'GROUP_CHANGE'>, settle: Settle): boolean {
+    const { env } = this.#parts
+    const { slot, slotEpoch, payload } = request
+    const { session } = payload
+    const slots = new Set(joiningUsers(payload).map(uid => env.table().slotOf(uid)))
+    const unapplied = this.#begin(session)
+    for (const slot of slots) unapplied.slots.add(slot)
+    const targetSets = this.targetSets({ slot, session }, slotEpoch)
+    const writer = this.#proposals.open()
+    if (writer === undefined) {
+      this.#end(session, unapplied)
+      return false
+    }
+    const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
+    if (hasLevel(env.table().table, largeGroupsLevel)) {
+      const sizes = { membersMax: groupLimits.members, largeAbove: this.#limits.largeGroupAbove }
+      writeCommand(writer, 'largeGroupChange', { ...routing, ...payload, ...sizes })
+    } else writeCommand(writer, 'groupChange', { ...routing, ...payload })
+    this.#proposals.own(result => {
+      this.#end(session, unapplied)
+      const changed = !isCommandError(result) && (result as { changed: boolean }).changed
+      if (changed && payload.change.action === 'create') env.metrics.count('groups_created_total')
+      settle(result, changed)
+    })
+    return true
+  }
+
+  #introduceAgain({ slot, session }: GroupRef, slotEpoch: number, moved: readonly number[]): void {
+    if (this.#unapplied.get(session)?.introducing === true) return
+    this.#introduceFrom({ slot, slotEpoch, session, ...this.#placement(moved) }, 0)
+  }
+
+  /** After a step that fails, the next message of the group begins again. */
+  #introduceFrom(command: CommandOf<'introduceAgain'>, from: number): void {
+    const { env, machine, rows } = this.#parts
+    const writer = this.#proposals.open()
+    if (writer === undefined) return
+    if (machine.groups.info(rows, command).isLarge) {
+      writeCommand(writer, 'introduceSome', { ...command, from })
+    } else writeCommand(writer, 'introduceAgain', command)
+    const unapplied = this.#begin(command.session)
+    unapplied.introducing = true
+    this.#proposals.own(result => {
+      unapplied.introducing = false
+      this.#end(command.session, unapplied)
+      const { next } = result as { next?: number }
+      if (next === undefined) return
+      this.#introduceFrom(command, next)
+      env.flushIn(0)
+    })
+  }
+
+  #placement(slots: Iterable<number>): { epoch: number; owners: SlotPlace[] } {
+    const table = this.#parts.env.table()
+    const owners = [...slots].map(slot => {
+      const { setId } = table.owner(slot)!
+      return { slot, setId: setId === this.#parts.setId ? '' : setId }
+    })
+    return { epoch: table.epoch, owners }
+  }
+
+  #begin(session: string): Unapplied {
+    const unapplied = this.#unapplied.get(session) ?? {
+      commands: 0,
+      slots: new Set(),
+      introducing: false
+    }
+    unapplied.commands++
+    this.#unapplied.set(session, unapplied)
+    return unapplied
+  }
+
+  #end(session: string, unapplied: Unapplied): void {
+    if (--unapplied.commands === 0) this.#unapplied.delete(session)
+  }
+}
+
+function joiningUsers({ uid, change }: PayloadOf<'GROUP_CHANGE'>): readonly string[] {
+  if (change.action === 'add') return change.uids
+  if (change.action === 'join') return [uid]
+  return change.action === 'create' ? [uid, ...change.uids].filter(one => one !== '') : []
+}
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: refusing control characters is the point.
+const controlCharacters = /[\u0000-\u001f\u007f-\u009f]/
+
+/** Throws BAD_UID or BAD_PACKET for a change that is invalid in any state of the group. */
+export function checkChange({ uid, change }: PayloadOf<'GROUP_CHANGE'>): void {
+  const { action, uids, settings, role, invite } = change
+  if (uid !== '' || action === 'join' || action === 'leave') checkUid(uid)
+  for (const uid of uids) checkUid(uid)
+  const refuse = (text: string): never => {
+    throw new RingsetError('BAD_PACKET', text)
+  }
+  if (action === 'request') refuse('a request to join is made with the action join')
+  if (uids.length > groupLimits.changeUsers) refuse('a change names at most 200 users')
+  if (action === 'create' && uid === '' && uids.length === 0) refuse('a group needs an owner')
+  if (action === 'role' && role === 'owner' && uids.length !== 1) refuse('a group has one owner')
+  if (controlCharacters.test(settings.title ?? '')) refuse('a title has no control characters')
+  if (action === 'invite' && invite !== '' && invite.length < groupLimits.inviteMinBytes) {
+    refuse('the code of an invitation has at least 16 characters')
+  }
+}
+
+/** Throws FEATURE_DISABLED for a setting that not all nodes know. */
+export function checkSettingLevels({ env }: RouterParts, settings: SettingsPatch): void {
+  for (const [name, value] of Object.entries(settings)) {
+    if (value !== undefined && !hasLevel(env.table().table, levelOfSetting(name, value))) {
+      throw new RingsetError('FEATURE_DISABLED')
+    }
+  }
+}
+
+/**
+ * Throws USER_DEACTIVATED. Only a back end may add such users, and no caller can transfer to one.
+ */
+export function checkDeactivated(
+  parts: RouterParts,
+  { action, role, uids }: GroupChange,
+  isUser: boolean
+): void {
+  const applies =
+    action === 'role' ? role === 'owner' : isUser && ['create', 'add'].includes(action)
+  if (applies && hasDeactivated(parts, uids)) throw new RingsetError('USER_DEACTIVATED')
+}

@@ -1,0 +1,60 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import { restMs } from '#base/collections/tick-list.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { GroupRef } from '../../state/groups/groups.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+
+/** Further groups of one tick wait until a read finds them again. */
+const notedMax = 1_024
+
+/** Removes the groups that users have left from their indexes, when a read finds them there. */
+export class LeftGroups {
+  readonly #ports: SharedPorts
+  /** By user. */
+  readonly #noted = new Map<string, GroupRef[]>()
+  #count = 0
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#clear()
+  }
+
+  /** A user of this set is not a member of a group. */
+  note(uid: string, session: string): void {
+    const { env, machine, rows } = this.#ports.parts
+    if (this.#count >= notedMax) return
+    if (machine.users.isMarkedLeft(rows, env.table().slotOf(uid), uid, session)) return
+    getOrInsert(this.#noted, uid, () => []).push({
+      slot: this.#ports.routes.homeSlot(session),
+      session
+    })
+    this.#count++
+  }
+
+  tick(): number {
+    this.#markNoted()
+    return restMs
+  }
+
+  #markNoted(): void {
+    if (this.#count === 0) return
+    const { env, machine, rows } = this.#ports.parts
+    for (const [uid, left] of this.#noted) {
+      const writer = this.#ports.proposals.open()
+      if (writer === undefined) break
+      const slot = env.table().slotOf(uid)
+      const slotEpoch = machine.ownership.slotEpoch(rows, slot)
+      writeCommand(writer, 'markLeftGroups', { slot, slotEpoch, uid, left })
+      this.#ports.proposals.own(() => {})
+    }
+    this.#clear()
+  }
+
+  #clear(): void {
+    this.#noted.clear()
+    this.#count = 0
+  }
+}

@@ -1,0 +1,95 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import type { Message, Page, Route } from '#protocol/packets/layouts.ts'
+import { messageBytes, messageKinds } from '#protocol/packets/message-header.ts'
+import {
+  endless,
+  lastInterval,
+  latestFor,
+  type Member,
+  shownTo
+} from '../../state/groups/member.ts'
+import { messageOverheadBytes } from '../sync/message-pages.ts'
+
+/** A member in this set who is online, with some or all connections. */
+export interface Listener {
+  readonly slot: number
+  readonly member: Member
+  readonly routes: readonly Route[]
+}
+
+/**
+ * The pause after a page, for each connection that got it. A write to a connection costs about the
+ * same for one message and for twenty, so a busy group sends fewer and larger pages.
+ */
+export const pausePerConnectionMs = 0.1
+
+/** What some members see of a page, and their connections. */
+interface PageView {
+  readonly pages: readonly Page[]
+  readonly gateways: { readonly route: Route; readonly connIds: number[] }[]
+}
+
+/** Sorts members by what they may see of a page. Most of them see all of it. */
+export class PageViews {
+  readonly #page: Page
+  readonly #whole: PageView
+  readonly #others = new Map<string, PageView>()
+  readonly #first: number
+  /** A member who may read from this message on gets the page as it is; 0: no member does. */
+  readonly #oldest: number
+
+  constructor(page: Page) {
+    this.#page = page
+    this.#whole = { pages: [page], gateways: [] }
+    this.#first = page.messages[0]!.msgid
+    this.#oldest = page.messages.reduce((oldest, { header }) => {
+      if (header?.kind === messageKinds.roster || header?.thread?.author) return 0
+      return Math.min(oldest, header?.target || oldest)
+    }, this.#first)
+  }
+
+  get sizeBytes(): number {
+    const { messages } = this.#page
+    return messages.reduce((sum, message) => sum + messageBytes(message) + messageOverheadBytes, 0)
+  }
+
+  /** @returns the number of connections that get anything. */
+  add(member: Member, routes: readonly Route[]): number {
+    const { from, to } = lastInterval(member)
+    if (to < this.#first) return 0
+    const readsFrom = member.historyTo === from ? 1 : from
+    const seesAll = to === endless && from <= this.#first && readsFrom <= this.#oldest
+    const { gateways } = seesAll ? this.#whole : this.#viewOf(member)
+    for (const route of routes) {
+      const known = gateways.find(
+        ({ route: other }) =>
+          other.transferBootId === route.transferBootId && other.transferId === route.transferId
+      )
+      if (known === undefined) gateways.push({ route, connIds: [route.connId] })
+      else known.connIds.push(route.connId)
+    }
+    return routes.length
+  }
+
+  all(): PageView[] {
+    return [this.#whole, ...this.#others.values()]
+  }
+
+  #viewOf(member: Member): PageView {
+    const { messages } = this.#page
+    const runs: Message[][] = member.intervals.map(({ from, to }) =>
+      messages
+        .filter(({ msgid }) => from <= msgid && msgid <= to)
+        .map(message => shownTo(member, message))
+    )
+    const latest = latestFor(member, this.#page.latest)
+    const shown = runs.flat().map(({ msgid, header }) => `${msgid}:${header?.kind}`)
+    const key = `${latest} ${shown.join()}`
+    return getOrInsert(this.#others, key, () => {
+      const pages = runs
+        .filter(run => run.length > 0)
+        .map(run => ({ ...this.#page, latest, messages: run }))
+      return { pages, gateways: [] }
+    })
+  }
+}

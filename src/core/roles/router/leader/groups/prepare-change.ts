@@ -1,0 +1,145 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { GroupChange } from '#protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { recordFields } from '#protocol/records/declaration.ts'
+import { groupNameOwner, teamRecords } from '#protocol/records/team-records.ts'
+import { isBotUid, parseSession } from '#protocol/session.ts'
+import type { GroupRows } from '../../state/groups/group-events.ts'
+import { groupNameKey, lastingContent } from '../../state/groups/group-records.ts'
+import { bySuccession, retryLater } from '../../state/groups/group-rules.ts'
+import { isPresent, type Member } from '../../state/groups/member.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Wait } from '../search/searched-session.ts'
+import type { CallKind, CallResult } from '../set-calls.ts'
+
+type Steps<T = GroupChange | ErrorCode> = Generator<Wait, T>
+
+/** Enough to try each of three replicas, and to follow a redirect. */
+const attemptsMax = 4
+const lookupUsers = 200
+const membersPerTurn = 2_048
+
+/** Asks other sets for what a change depends on. Returns the change to log, or its refusal. */
+export function* prepareChange(
+  parts: RouterParts,
+  { slot, payload }: Packet<'GROUP_CHANGE'>,
+  nextTurn: Wait
+): Steps {
+  const { machine, rows } = parts
+  const { uid, session, change } = payload
+  const at = { groups: machine.groups, rows, group: { slot, session } }
+  const { owner, version } = at.groups.info(rows, at.group)
+  if (change.action === 'create' && version === 0) {
+    return (yield* nameRefusal(parts, parseSession(session).routingKey)) ?? change
+  }
+  // A bot cannot manage a group, and cannot transfer it back.
+  const isTransfer = change.action === 'role' && change.role === 'owner'
+  if (isTransfer && change.uids.some(isBotUid)) return 'FORBIDDEN'
+  if (change.action !== 'leave') return change
+  const plain = { ...change, uids: [], untilMs: 0 }
+  return uid === owner ? yield* withSuccessor(parts, at, plain, nextTurn) : plain
+}
+
+/** Reserves a name at the home of its lower-case form. For that form, the command does it. */
+function* nameRefusal(parts: RouterParts, name: string): Steps<ErrorCode | undefined> {
+  const owner = groupNameOwner(name, parts.env.table().table!.tenants)
+  if (owner === name) return undefined
+  const changes = [{ key: groupNameKey, version: 0, content: lastingContent({ name }) }]
+  const written = yield* ask(parts, owner, 'RECORDS_WRITE', {
+    owner,
+    id: parts.env.random.id48(),
+    changes
+  })
+  if (written?.isApplied) return undefined
+  const range = { owner, key: groupNameKey, after: '', limit: 0 }
+  const found = written && (yield* ask(parts, owner, 'RECORDS_READ', range))?.records[0]
+  if (found === undefined) return retryLater
+  return recordFields(teamRecords.groupName, found.value)?.name === name
+    ? undefined
+    : 'GROUP_EXISTS'
+}
+
+/**
+ * Puts the first successor who is neither banned nor a bot into `uids`, and skips sets that are
+ * down. If all are banned, `untilMs` is the version of the group for which that is true.
+ */
+function* withSuccessor(
+  parts: RouterParts,
+  at: GroupRows,
+  change: GroupChange,
+  nextTurn: Wait
+): Steps {
+  const { env, machine, rows } = parts
+  const view = env.table()
+  const { version } = at.groups.info(rows, at.group)
+  const setOf = (uid: string): string => view.owner(view.slotOf(uid))!.setId
+  const bans = new Map<string, number>()
+  const silentSets = new Set<string>()
+  let batch = yield* successorsAfter(at, undefined, nextTurn)
+  for (; batch.length > 0; batch = yield* successorsAfter(at, batch.at(-1), nextTurn)) {
+    const candidates = batch.map(({ uid }) => uid)
+    for (const uid of candidates) {
+      const slot = view.slotOf(uid)
+      const setId = setOf(uid)
+      if (machine.ownership.state(rows, slot) === 'owned') {
+        bans.set(uid, machine.access.bannedSinceMs(rows, slot, uid))
+      } else if (!bans.has(uid) && !silentSets.has(setId)) {
+        const uids = candidates.filter(other => setOf(other) === setId && !bans.has(other))
+        const answer = yield* ask(parts, uid, 'LOOKUP', { uids })
+        if (answer === undefined) silentSets.add(setId)
+        for (const user of answer?.users ?? []) bans.set(user.uid, user.bannedSinceMs)
+      }
+      if (bans.get(uid) === 0) return { ...change, uids: [uid] }
+    }
+  }
+  return silentSets.size > 0 ? retryLater : { ...change, untilMs: version }
+}
+
+/** The next members who could own the group, in their order. */
+function* successorsAfter(
+  { groups, rows, group }: GroupRows,
+  after: Member | undefined,
+  nextTurn: Wait
+): Steps<Member[]> {
+  const isCandidate = (member: Member): boolean =>
+    isPresent(member) &&
+    member.role !== 'owner' &&
+    !isBotUid(member.uid) &&
+    (after === undefined || bySuccession(after, member) < 0)
+  let found: Member[] = []
+  for (let next: number | undefined = 0; next !== undefined; ) {
+    if (next > 0) yield nextTurn
+    for (let count = 0; next !== undefined && count < membersPerTurn; ) {
+      const page = groups.page(rows, group, next)
+      found.push(...page.members.filter(isCandidate))
+      count += page.members.length
+      next = page.next
+    }
+    found = found.sort(bySuccession).slice(0, lookupUsers)
+  }
+  return found
+}
+
+/** Undefined if the set of the routing key does not answer. */
+function* ask<K extends CallKind>(
+  { env, calls }: RouterParts,
+  key: string,
+  kind: K,
+  payload: PayloadOf<K>
+): Steps<PayloadOf<`${K}_OK`> | undefined> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const slot = env.table().slotOf(key)
+    const { setId, slotEpoch } = env.table().owner(slot)!
+    let result = 'failed' as CallResult<K>
+    yield resume => {
+      const call = calls.send(setId, kind, payload, { slot, slotEpoch }, answer => {
+        result = answer
+        resume()
+      })
+      if (call === undefined) resume()
+    }
+    if (typeof result !== 'string') return result
+  }
+  return undefined
+}

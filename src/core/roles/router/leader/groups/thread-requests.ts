@@ -1,0 +1,230 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import { isRecalled } from '#protocol/content/stored-message.ts'
+import type { ThreadState } from '#protocol/packets/conversation-kinds.ts'
+import { conversationLimits } from '#protocol/packets/conversation-layouts.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import { isContent, isThreadOnly, messageBytes } from '#protocol/packets/message-header.ts'
+import { isGroup } from '#protocol/session.ts'
+import { hasLevel } from '#protocol/table/feature-level.ts'
+import type { MessageView } from '../../state/conversations/message-view.ts'
+import { isPresent, placeholderFor, wasMemberAt } from '../../state/groups/member.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
+import { readMessage } from '../../state/sessions/timelines.ts'
+import { FollowedThreads } from '../../state/threads/followed-threads.ts'
+import { pairMember, pairThreadsLevel } from '../../state/threads/pair-threads.ts'
+import { allMembers } from '../../state/threads/threads.ts'
+import type { RouterParts } from '../admission.ts'
+import {
+  blocks,
+  listedParticipant,
+  messageViewOf,
+  participantOf,
+  sessionRowOf,
+  shownState,
+  threadsOf,
+  userOf
+} from '../conversations/user-views.ts'
+import { isInArchive, readArchived, readOneArchived } from '../retention/archived-messages.ts'
+
+/* The requests about threads and mentions, in the set of their user. */
+
+type PageRequest = PayloadOf<'THREAD'>
+type Done = (answer: PayloadOf<'THREAD_OK'> | ErrorCode) => void
+
+const pageMessagesMax = 200
+const pageMentions = 30
+/** The list of mentions ends after this number. */
+const listedMentionsMax = 1_000
+
+/** Throws BAD_PACKET or FEATURE_DISABLED for a reply or a mention of all that cannot be stored. */
+export function checkGroupFields({ env }: RouterParts, sent: PayloadOf<'APPEND'>): void {
+  if (sent.header === undefined) return
+  const { thread, mentionsAll } = sent.header
+  if (!thread && !mentionsAll) return
+  if (!isGroup(sent.session)) {
+    if (mentionsAll || thread?.broadcast)
+      throw new RingsetError('BAD_PACKET', 'only groups have broadcasts and @all')
+    if (!hasLevel(env.table().table, pairThreadsLevel)) throw new RingsetError('FEATURE_DISABLED')
+  }
+  if (mentionsAll && isThreadOnly(sent)) {
+    throw new RingsetError('BAD_PACKET', 'only a message of the main timeline can mention all')
+  }
+}
+
+/** Replicas add only a marked message to the lists of mentions. */
+export function withIndexedMentions(sent: PayloadOf<'APPEND'>): PayloadOf<'APPEND'> {
+  const { header, session } = sent
+  if (!header?.mentions.length || !isContent(sent) || !isGroup(session)) return sent
+  return { ...sent, header: { ...header, indexed: true } }
+}
+
+/** Answers THREAD. @param done may be called at once. */
+export function readThread(
+  parts: RouterParts,
+  request: PageRequest,
+  limitBytes: number,
+  done: Done
+): void {
+  const { uid, session, root } = request
+  const row = sessionRowOf(parts, session)
+  const view = messageViewOf(parts, row, uid)
+  if (participantOf(parts, row, uid) === undefined) done(rulesOf(session).strangerError)
+  else if (!isInArchive(parts, row, root)) readPage(parts, request, view, limitBytes, done)
+  else {
+    readOneArchived(parts, session, root, found => {
+      const { reader } = messageViewOf(parts, sessionRowOf(parts, session), uid)
+      if (found === undefined) done('ARCHIVE_UNAVAILABLE')
+      else readPage(parts, request, found.viewOf(reader), limitBytes, done)
+    })
+  }
+}
+
+/** @param index knows all replies of the thread. */
+function readPage(
+  parts: RouterParts,
+  request: PageRequest,
+  index: MessageView,
+  limitBytes: number,
+  done: Done
+): void {
+  const { uid, session, root, msgid, backward } = request
+  const participant = participantOf(parts, sessionRowOf(parts, session), uid)
+  if (participant === undefined) {
+    done('NOT_MEMBER')
+    return
+  }
+  const { row, latest, member = pairMember(uid) } = participant
+  const { slot } = userOf(parts, uid)
+  const threads = new FollowedThreads(parts.machine, parts.rows, row, member, slot)
+  const state = threads.stateOf(threads.of(root))
+  const all = [root, ...index.replies(root).map(reply => reply.msgid)].filter(
+    id => index.mayRead(id) && (id >= row.first || isInArchive(parts, row, id))
+  )
+  const side = backward ? all.filter(id => id < msgid).reverse() : all.filter(id => id >= msgid)
+  const wanted = side.slice(0, Math.min(request.limit, pageMessagesMax))
+  readMessages(parts, request, wanted, limitBytes, (messages, count) => {
+    if (messages === undefined) return done('ARCHIVE_UNAVAILABLE')
+    const hasMore = count < side.length
+    if (backward) messages.reverse()
+    const end = backward ? Math.min(msgid - 1, latest) : latest
+    const last = messages.at(-1)?.msgid ?? (backward ? 0 : msgid - 1)
+    if ((backward || !hasMore) && last < end) messages.push(placeholderFor({ msgid: end, atMs: 0 }))
+    const page = { session, first: all[0] ?? 0, latest, messages, stale: false }
+    done({ page, hasOlder: backward && hasMore, state })
+  })
+}
+
+/**
+ * Reads as many of these messages as fit into a page, in the given order.
+ * @param done `count`: how many of the msgids are covered. No messages: the archive has failed.
+ */
+function readMessages(
+  parts: RouterParts,
+  request: PageRequest,
+  msgids: readonly number[],
+  limitBytes: number,
+  done: (messages: Message[] | undefined, count: number) => void
+): void {
+  const { session, uid } = request
+  const row = sessionRowOf(parts, session)
+  const view = messageViewOf(parts, row, uid)
+  const shown = new Map<number, Message>()
+  const { work } = parts
+  const startBytes = work.bytes
+  let bytes = 0
+  let count = 0
+  for (; count < msgids.length && Math.max(bytes, work.bytes - startBytes) < limitBytes; count++) {
+    const stored = readMessage(parts.rows, row, msgids[count]!)
+    if (stored === undefined) continue
+    const message = view.show(stored)
+    bytes += messageBytes(message)
+    shown.set(message.msgid, message)
+  }
+  const covered = msgids.slice(0, count)
+  const finish = (): void =>
+    done(
+      covered.flatMap(id => shown.get(id) ?? []),
+      count
+    )
+  const archived = covered.filter(id => id < row.first).sort((a, b) => a - b)
+  if (archived.length === 0) {
+    finish()
+    return
+  }
+  const ranges = archived.map(id => ({ from: id, to: id }))
+  readArchived(parts, { session, ranges, limit: count + 1, limitBytes }, found => {
+    if (found === undefined) return done(undefined, 0)
+    if (!found.isComplete && count > 1) {
+      return readMessages(parts, request, covered.slice(0, Math.ceil(count / 4)), limitBytes, done)
+    }
+    for (const message of found.shownTo(view.reader)) shown.set(message.msgid, message)
+    finish()
+  })
+}
+
+/** Answers THREADS: those with unread replies first, then the newest. One session is one step. */
+export function* listThreads(
+  parts: RouterParts,
+  { uid, session }: PayloadOf<'THREADS'>
+): Generator<void, PayloadOf<'THREADS_OK'>> {
+  const found: ThreadState[] = []
+  const best = (): ThreadState[] =>
+    found.sort((a, b) => Math.sign(b.unread) - Math.sign(a.unread) || b.atMs - a.atMs)
+  const { slot } = userOf(parts, uid)
+  let examined = 0
+  for (const id of session ? [session] : parts.machine.users.sessions(parts.rows, slot, uid)) {
+    examined++
+    const participant = listedParticipant(parts, uid, id)
+    const threads = participant && threadsOf(parts, participant, uid)
+    const isRequest = threads && !isGroup(id) && shownState(parts, uid, participant).isRequest
+    if (threads && !isRequest) found.push(...threads.all().map(thread => threads.stateOf(thread)))
+    if (found.length > conversationLimits.listedThreads)
+      best().splice(conversationLimits.listedThreads)
+    yield
+  }
+  return { threads: best(), examined }
+}
+
+function groupsOf(parts: RouterParts, uid: string): Iterable<string> {
+  return parts.machine.users.groups(parts.rows, userOf(parts, uid).slot, uid)
+}
+
+/** Answers MENTIONS. One group or one message is one step. */
+export function* listMentions(
+  parts: RouterParts,
+  { uid, skip }: PayloadOf<'MENTIONS'>,
+  limitBytes: number
+): Generator<void, PayloadOf<'MENTIONS_OK'>> {
+  const { machine, rows } = parts
+  const found: { session: string; msgid: number; atMs: number }[] = []
+  for (const session of groupsOf(parts, uid)) {
+    yield
+    const { row, member } = listedParticipant(parts, uid, session) ?? {}
+    if (!row || !member || !isPresent(member)) continue
+    const listed = [uid, allMembers].flatMap(id =>
+      machine.groups.threads.mentions.peek(rows, row, id)
+    )
+    for (const [msgid, atMs] of new Map(listed.map(mention => [mention.msgid, mention.atMs]))) {
+      if (msgid >= row.first && wasMemberAt(member, msgid)) found.push({ session, msgid, atMs })
+    }
+    if (listed.length > 0)
+      found.sort((a, b) => b.atMs - a.atMs || b.msgid - a.msgid).splice(listedMentionsMax)
+  }
+  const results: PayloadOf<'MENTIONS_OK'>['results'] = []
+  let next = skip
+  let bytes = 0
+  for (; next < found.length && results.length < pageMentions && bytes < limitBytes; next++) {
+    yield
+    const { session, msgid } = found[next]!
+    const row = sessionRowOf(parts, session)
+    const stored = readMessage(rows, row, msgid)
+    if (!stored || isRecalled(stored) || stored.from === uid || blocks(parts, uid, stored.from))
+      continue
+    const message = messageViewOf(parts, row, uid).show(stored)
+    bytes += messageBytes(message)
+    if (isContent(message)) results.push({ session, message })
+  }
+  return { results, next: next < found.length ? next : 0 }
+}

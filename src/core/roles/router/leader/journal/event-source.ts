@@ -1,0 +1,296 @@
+import type { ByteWriter } from '#base/bytes.ts'
+import { getOrInsert } from '#base/collections/lookup.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { eventLimits, type SinkProgress } from '#protocol/packets/event-kinds.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { writeCommand } from '../../state/commands.ts'
+import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
+import { timelineRows } from '../../state/sessions/timelines.ts'
+import { scannedKinds } from '../retention/archive-position.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+import { EventPage, mergedEvents } from './event-pages.ts'
+
+/** An exporter that has not renewed its lease for this time can be replaced. */
+const leaseMs = 3_000
+/** One batch reads this much of the stored messages of a slot, and of this many slots. */
+const scanBytes = 64 * 1024
+const scansMax = 32
+/** No further slot is read after this time, so that the answer precedes a retry of the request. */
+const scanMs = 100
+/** An answer names this many of the events that are set aside. */
+const listedMax = 500
+
+const kinds = new Set([
+  'EVENTS_LEASE',
+  'EVENTS_PULL',
+  'EVENTS_READ',
+  'EVENTS_REPLAY',
+  'EVENTS_ASIDE'
+] as const)
+type EventRequest = Packet<typeof kinds extends Set<infer K> ? K : never>
+type Pull = Packet<'EVENTS_PULL'>
+type Scan = SinkProgress & { readonly scanAfter: string }
+
+/** What the leader knows about a sink. */
+interface SinkState {
+  /** The slots that may have something for the sink; the one that has waited longest is first. */
+  readonly due: Set<number>
+  lease:
+    | { holder: EndpointId; bootId: number; untilMs: number; error: string; warning: string }
+    | undefined
+}
+
+/** A sink as the leader of one set sees it. */
+export interface SinkStatus {
+  readonly sink: string
+  /** The endpoint that exports now; empty if there is none. */
+  readonly exporter: EndpointId
+  /** Events that the sink lacks, and the age of the oldest one. */
+  readonly waiting: number
+  readonly lagMs: number
+  /** Events that were deleted before the sink got them, since the last replay. */
+  readonly missed: number
+  /** Events that the receiver has refused for their content. */
+  readonly setAside: number
+  /** What the last check of the receiver has found; empty for nothing. */
+  readonly warning: string
+  /** Slots whose stored messages an archive has yet to get. */
+  readonly scanning: number
+  /** Of the last attempt; empty if it succeeded. */
+  readonly error: string
+}
+
+/**
+ * Gives the events of this set to exporters and readers. It keeps nothing about a batch: an
+ * exporter that fails, or a new leader, continues at the stored cursors.
+ */
+export class EventSource {
+  readonly #ports: SharedPorts
+  readonly #sinks = new Map<string, SinkState>()
+  #ownershipChanges = 0
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#sinks.clear()
+  }
+
+  /** False for a packet of another kind. */
+  take(from: EndpointId, received: Packet): boolean {
+    if (!kinds.has(received.kind as EventRequest['kind'])) return false
+    const request = received as EventRequest
+    const refusal = this.#refusal(request)
+    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
+    else if (request.kind === 'EVENTS_LEASE') this.#lease(from, request)
+    else if (request.kind === 'EVENTS_PULL') this.#pull(from, request)
+    else if (request.kind === 'EVENTS_READ') this.#read(from, request)
+    else if (request.kind === 'EVENTS_ASIDE') this.#actOnSetAside(from, request)
+    else this.#replay(from, request)
+    return true
+  }
+
+  /** Call it only on the leader. Visits each slot, so it is for status requests. */
+  status(): SinkStatus[] {
+    const { env, machine, rows } = this.#ports.parts
+    const { journal, ownership } = machine
+    return journal.settings.ofGroup(rows).sinks.map(({ id: sink }) => {
+      const sums = { waiting: 0, lagMs: 0, missed: 0, setAside: 0, scanning: 0 }
+      for (const slot of ownership.slotsIn(rows, 'owned')) {
+        const { position, missed, scanAfter } = journal.cursor(rows, slot, sink)
+        const { deleted, latest } = journal.head(rows, slot)
+        const [next] = journal.itemsAfter(rows, slot, position)
+        sums.waiting += latest - Math.max(position, deleted)
+        sums.missed += missed
+        sums.setAside += journal.setAside(rows, slot, sink).length
+        sums.scanning += Number(scanAfter !== undefined)
+        if (next !== undefined)
+          sums.lagMs = Math.max(sums.lagMs, Math.round(env.wallMs() - next.item.atMs))
+      }
+      const lease = this.#sinks.get(sink)?.lease
+      const live = lease !== undefined && lease.untilMs > env.nowMs() ? lease : undefined
+      const { holder: exporter = '', error = '', warning = '' } = live ?? {}
+      return { sink, exporter, error, warning, ...sums }
+    })
+  }
+
+  #refusal({ payload }: EventRequest): ErrorCode | undefined {
+    const { parts, admission } = this.#ports
+    const leadership = admission.leadership()
+    if (leadership !== undefined) return leadership
+    const { enabled, sinks } = parts.machine.journal.settings.ofGroup(parts.rows)
+    if (!enabled) return 'JOURNAL_OFF'
+    if ('sink' in payload && !sinks.some(({ id }) => id === payload.sink)) return 'SINK_UNKNOWN'
+    const isBadLane =
+      'lane' in payload && payload.lane >= Math.min(payload.lanes, eventLimits.lanes)
+    return isBadLane ? 'BAD_PACKET' : undefined
+  }
+
+  #stateOf(sink: string): SinkState {
+    const { machine, rows } = this.#ports.parts
+    const { ownership, journal } = machine
+    const hasMoved = ownership.changes !== this.#ownershipChanges
+    const news = hasMoved ? ownership.slotsIn(rows, 'owned') : journal.grown
+    this.#ownershipChanges = ownership.changes
+    for (const { due } of this.#sinks.values()) for (const slot of news) due.add(slot)
+    journal.grown.clear()
+    return getOrInsert(this.#sinks, sink, () => ({
+      due: new Set(ownership.slotsIn(rows, 'owned')),
+      lease: undefined
+    }))
+  }
+
+  /** The lease only avoids repeated deliveries. Two exporters would not lose or reorder events. */
+  #lease(from: EndpointId, request: Packet<'EVENTS_LEASE'>): void {
+    const { sink, bootId, error, warning = '' } = request.payload
+    const nowMs = this.#ports.parts.env.nowMs()
+    const state = this.#stateOf(sink)
+    const { lease } = state
+    const granted = lease === undefined || lease.holder === from || lease.untilMs <= nowMs
+    if (granted) state.lease = { holder: from, bootId, untilMs: nowMs + leaseMs, error, warning }
+    this.#ports.replies.ok(from, request, 'EVENTS_LEASE_OK', { granted })
+  }
+
+  #pull(from: EndpointId, request: Pull): void {
+    const { sink, delivered, outcomes = [] } = request.payload
+    if (delivered.length === 0) {
+      this.#nextBatch(from, request)
+      return
+    }
+    const write = (writer: ByteWriter): void =>
+      outcomes.length === 0
+        ? writeCommand(writer, 'advanceSink', { sink, delivered })
+        : writeCommand(writer, 'settleBatch', { sink, delivered, outcomes })
+    this.#ports.proposer.propose(from, request, write, () => this.#nextBatch(from, request))
+  }
+
+  #nextBatch(from: EndpointId, request: Pull): void {
+    const { parts, replies } = this.#ports
+    const { journal, ownership } = parts.machine
+    const { rows } = parts
+    const { sink, bootId, lane, lanes, limit } = request.payload
+    const { due, lease } = this.#stateOf(sink)
+    const page = new EventPage(parts, limit)
+    const progress: SinkProgress[] = []
+    const scans: Scan[] = []
+    const isHolder = lease?.holder === from && lease.bootId === bootId
+    const hasPositions = journal.isArchive(rows, sink)
+    for (const slot of isHolder ? due : []) {
+      if (slot % lanes !== lane) continue
+      if (page.isFull) break
+      if (ownership.state(rows, slot) !== 'owned') {
+        due.delete(slot)
+        continue
+      }
+      const { generation, position, scanAfter, scanEra: era } = journal.cursor(rows, slot, sink)
+      const start = hasPositions ? { era, position, scanAfter } : undefined
+      const at = { slot, slotEpoch: ownership.slotEpoch(rows, slot), generation, position, start }
+      if (scanAfter !== undefined) {
+        if (scans.length < scansMax) scans.push({ ...at, scanAfter })
+        continue
+      }
+      const reached = page.addFor(sink, slot, position)
+      if (reached === undefined) due.delete(slot)
+      else progress.push({ ...at, position: reached })
+    }
+    // Each slot waits at the end for its next turn, so that a busy one cannot delay the others.
+    for (const { slot } of progress) if (due.delete(slot)) due.add(slot)
+    const untilMs = parts.env.runningMs() + scanMs
+    const scanNext = (): void => {
+      const at = scans.shift()
+      const hasRoom = !page.isFull && progress.length < eventLimits.pageEvents
+      if (at === undefined || !hasRoom || parts.env.runningMs() > untilMs) {
+        replies.ok(from, request, 'EVENTS_PULL_OK', {
+          events: page.events,
+          progress,
+          resent: page.resent
+        })
+        return
+      }
+      this.#scan(at, page, scanAfter => {
+        progress.push({ ...at, scanAfter })
+        scanNext()
+      })
+    }
+    scanNext()
+  }
+
+  /** Adds the next stored rows of a slot. Its events follow after the last one. */
+  #scan(at: Scan, page: EventPage, done: (scanAfter: string | undefined) => void): void {
+    const kinds = at.start === undefined ? [timelineRows.name] : scannedKinds
+    const after = at.scanAfter || slotRowKey(at.slot, kinds[0]!, '')
+    const { kind } = slotRowName(after)
+    const before = `${slotRowKey(at.slot, kind, '').slice(0, -1)}0`
+    this.#ports.parts.replica.readRows({ after, before, maxBytes: scanBytes }, found => {
+      const last = page.addStored(found, after)
+      const next = kinds[kinds.indexOf(kind) + 1]
+      if (last !== undefined || next === undefined) done(last)
+      else this.#scan({ ...at, scanAfter: slotRowKey(at.slot, next, '') }, page, done)
+    })
+  }
+
+  #read(from: EndpointId, request: Packet<'EVENTS_READ'>): void {
+    const { parts, replies } = this.#ports
+    const { fromMs, after, limit } = request.payload
+    const { ownership } = parts.machine
+    const here = after.filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
+    const { events, more } = mergedEvents(parts, here, fromMs, limit)
+    replies.ok(from, request, 'EVENTS_READ_OK', {
+      events,
+      more: more || here.length < after.length
+    })
+  }
+
+  #replay(from: EndpointId, request: Packet<'EVENTS_REPLAY'>): void {
+    const { parts, replies } = this.#ports
+    const { journal, ownership } = parts.machine
+    const { sink, fromMs, from: starts } = request.payload
+    const before = (slot: number): number =>
+      fromMs === 0 ? 0 : journal.positionBefore(parts.rows, slot, fromMs)
+    const cursors = starts
+      .filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
+      .map(({ slot, position }) => ({ slot, position: position > 0 ? position - 1 : before(slot) }))
+      // The position of an archive counts only from the start of a scan.
+      .map(cursor => (journal.isArchive(parts.rows, sink) ? { ...cursor, position: 0 } : cursor))
+    const write = (writer: ByteWriter): void => writeCommand(writer, 'moveSink', { sink, cursors })
+    this.#ports.proposer.propose(from, request, write, result =>
+      replies.ok(from, request, 'EVENTS_REPLAY_OK', result as { slots: number[] })
+    )
+  }
+
+  #actOnSetAside(from: EndpointId, request: Packet<'EVENTS_ASIDE'>): void {
+    const { parts, replies } = this.#ports
+    const { journal, ownership } = parts.machine
+    const { sink, action, positions } = request.payload
+    const here = positions
+      .filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
+      .map(({ slot, position }) => {
+        const all = journal.setAside(parts.rows, slot, sink).map(event => ({ ...event, slot }))
+        return {
+          slot,
+          position,
+          events: all.filter(one => one.position === (position || one.position))
+        }
+      })
+    const answer = (absent: readonly number[]): void => {
+      const done = here.filter(({ slot }) => !absent.includes(slot))
+      const events = done.flatMap(one => one.events)
+      replies.ok(from, request, 'EVENTS_ASIDE_OK', {
+        slots: done.map(({ slot }) => slot),
+        count: events.length,
+        events: events.slice(0, listedMax)
+      })
+    }
+    const changed = here.filter(({ events }) => events.length > 0)
+    if (action === 'list' || changed.length === 0) answer([])
+    else {
+      const write = (writer: ByteWriter): void =>
+        writeCommand(writer, 'changeSetAside', { sink, action, positions: changed })
+      this.#ports.proposer.propose(from, request, write, result =>
+        answer((result as { absent: number[] }).absent)
+      )
+    }
+  }
+}

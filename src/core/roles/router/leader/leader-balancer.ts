@@ -1,0 +1,121 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import type { RouterEntry, RoutingTable } from '#protocol/table/table.ts'
+import { canTakeOver } from '#raft/operator-rules.ts'
+import type { RouterParts } from './admission.ts'
+import { planLeaders } from './leader-plan.ts'
+
+export interface BalanceOptions {
+  /** Time for which an imbalance must last. 0: leaders are not moved. */
+  readonly afterMs: number
+  /** The leaders of the sets that have a replica on this node, as far as they are known. */
+  leaders(): readonly { readonly setId: string; readonly replicaId: number }[]
+  /** The leader belongs on one of these nodes, if one can lead. Default: none. */
+  readonly homeNodes?: readonly string[]
+}
+
+const checkEveryMs = 250
+/** Each hand-over doubles the time before the next one, up to this factor. */
+const backoffMax = 32
+/** Earlier hand-overs are forgotten after this multiple of `afterMs` without one. */
+const forgetAfter = 4 * backoffMax
+
+/**
+ * Spreads the leaders of sets that share nodes. A node hands one set over to another node that
+ * leads at least two sets fewer. Each such step reduces the imbalance, so the steps end. See ADR
+ * 74. Sets that share only machines follow `planLeaders`. The home site of a set has priority.
+ */
+export class LeaderBalancer {
+  readonly #parts: RouterParts
+  readonly #options: BalanceOptions | undefined
+  #checkAtMs = 0
+  /** The replica that all checks have chosen since `#targetSinceMs`. */
+  #target: number | undefined
+  #targetSinceMs = 0
+  #backoff = 1
+  #planned: { readonly epoch: number; readonly replicaId: number | undefined } | undefined
+  #handedOverAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(parts: RouterParts, options: BalanceOptions | undefined) {
+    this.#parts = parts
+    this.#options = options
+  }
+
+  onLeadership(): void {
+    this.#target = undefined
+  }
+
+  tick(): number {
+    this.#checkIfDue()
+    return restMs
+  }
+
+  #checkIfDue(): void {
+    const { env, replica, setId } = this.#parts
+    const options = this.#options
+    const nowMs = env.nowMs()
+    if (options === undefined || options.afterMs === 0 || nowMs < this.#checkAtMs) return
+    this.#checkAtMs = nowMs + checkEveryMs
+    const target = this.#choose(options)
+    if (target !== this.#target) this.#targetSinceMs = nowMs
+    this.#target = target
+    if (nowMs > this.#handedOverAtMs + forgetAfter * options.afterMs) this.#backoff = 1
+    if (target === undefined || nowMs < this.#targetSinceMs + this.#backoff * options.afterMs)
+      return
+    this.#target = undefined
+    this.#backoff = Math.min(2 * this.#backoff, backoffMax)
+    this.#handedOverAtMs = nowMs
+    const refusal = replica.handOverLeadership(target)
+    if (refusal === undefined) env.log.info('leader_balanced', { setId, to: target })
+  }
+
+  /** The replica that should lead this set instead, if there is one. */
+  #choose(options: BalanceOptions): number | undefined {
+    const { env, replica, setId, replicaId } = this.#parts
+    const view = env.table()
+    const atHome = view
+      .set(setId)
+      ?.routers.filter(({ nodeId }) => options.homeNodes?.includes(nodeId))
+    if (atHome?.some(router => router.replicaId === replicaId)) return undefined
+    const home = atHome?.find(router => canTakeOver(replica.status(), router.replicaId))
+    if (home !== undefined) return home.replicaId
+    if (this.#planned?.epoch !== view.epoch) {
+      this.#planned = {
+        epoch: view.epoch,
+        replicaId: planLeaders(view.table?.sets ?? []).get(setId)
+      }
+    }
+    const planned = this.#planned.replicaId
+    if (planned === replicaId) return undefined
+    if (planned !== undefined) return canTakeOver(replica.status(), planned) ? planned : undefined
+    const leaders = options.leaders()
+    const routersOf = (id: string): readonly RouterEntry[] => view.set(id)?.routers ?? []
+    const nodeOf = (id: string, number: number): string | undefined =>
+      routersOf(id).find(router => router.replicaId === number)?.nodeId
+    const ledBy = (nodeId: string | undefined): string[] =>
+      leaders
+        .filter(leader => nodeOf(leader.setId, leader.replicaId) === nodeId)
+        .map(leader => leader.setId)
+    const ownNode = nodeOf(setId, replicaId)
+    const own = ledBy(ownNode).sort()
+    // Only one set of a node moves at a time.
+    if (ownNode === undefined || own.length < 2 || own.at(-1) !== setId) return undefined
+    const status = replica.status()
+    let best: { replicaId: number; leads: number } | undefined
+    for (const { replicaId, nodeId, state } of routersOf(setId)) {
+      const leads = ledBy(nodeId).length
+      if (leads >= (best?.leads ?? own.length - 1) || state !== 'up') continue
+      if (canTakeOver(status, replicaId) && sharesAllSets(view.table!, nodeId, ownNode)) {
+        best = { replicaId, leads }
+      }
+    }
+    return best?.replicaId
+  }
+}
+
+/** Whether this node knows all that `other` leads, because it has a replica of each of its sets. */
+function sharesAllSets({ sets }: RoutingTable, other: string, ownNode: string): boolean {
+  return sets.every(({ routers }) => {
+    const isOn = (id: string): boolean => routers.some(({ nodeId }) => nodeId === id)
+    return !isOn(other) || isOn(ownNode)
+  })
+}

@@ -1,0 +1,192 @@
+import { TickList } from '#base/collections/tick-list.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import type { RouterLimits } from '../limits.ts'
+import { SlotMover } from '../moves/slot-mover.ts'
+import type { EventOptions } from '../router-options.ts'
+import type { Admission, RouterParts } from './admission.ts'
+import { ChannelReceiver } from './channels/channel-receiver.ts'
+import { ChannelSender } from './channels/channel-sender.ts'
+import { GapPuller } from './channels/gap-puller.ts'
+import { OrderBuilder } from './conversations/order-builder.ts'
+import { OrderCache } from './conversations/order-cache.ts'
+import { Quotas } from './conversations/quotas.ts'
+import { RestrictionSender } from './conversations/restriction-sender.ts'
+import { Delivery } from './delivery/delivery.ts'
+import { Notices } from './delivery/notices.ts'
+import { Receipts } from './delivery/receipts.ts'
+import { Eraser } from './erasure/eraser.ts'
+import { ErasureRequests } from './erasure/erasure-requests.ts'
+import { GroupRequests } from './groups/group-requests.ts'
+import { LeftGroups } from './groups/left-groups.ts'
+import { OnlineUsers } from './groups/online-users.ts'
+import { RosterUpkeep } from './groups/roster-upkeep.ts'
+import { InitialOwnership } from './initial-ownership.ts'
+import { EventSource } from './journal/event-source.ts'
+import { JournalUpkeep } from './journal/journal-upkeep.ts'
+import { type BalanceOptions, LeaderBalancer } from './leader-balancer.ts'
+import { Leases } from './leases.ts'
+import { Notifier } from './notifications/notifier.ts'
+import { Proposals } from './proposals.ts'
+import { Proposer } from './proposer.ts'
+import { RecordRequests } from './records/record-requests.ts'
+import type { Replies } from './replies.ts'
+import { MessagePlans } from './requests/message-plans.ts'
+import { Reads } from './requests/reads.ts'
+import { Requests } from './requests/requests.ts'
+import { SequenceAllocator } from './requests/sequence-allocator.ts'
+import { ArchiveWatch } from './retention/archive-watch.ts'
+import { DeletionClock } from './retention/deletion-clock.ts'
+import { Expiry } from './retention/expiry.ts'
+import { JournalLimits } from './retention/journal-limits.ts'
+import { SlotPolicies } from './retention/slot-policies.ts'
+import { StorageQuota } from './retention/storage-quota.ts'
+import { RoomHome } from './rooms/room-home.ts'
+import { SessionRoutes } from './session-routes.ts'
+import type { SharedPorts } from './shared-ports.ts'
+import { BranchStart } from './sync/branch-start.ts'
+import { ChangeIndex } from './sync/change-index.ts'
+import { StartTimes } from './sync/start-times.ts'
+
+/**
+ * A part of the leader's work. It exists on every replica, and its state is only in memory. A turn
+ * of the router calls `submit`, flushes the replica, and then calls `resume` and `flush`.
+ */
+export interface LeaderPart {
+  /** A part with one of these three methods sets it. They are called only while it is true. */
+  readonly hasWork?: boolean
+  /** A term of leadership has begun or ended: drops the state of the previous one. */
+  onLeadership(leading: boolean): void
+  /** The process has adopted a newer routing table. */
+  onTable?(): void
+  /** Called on the leader, for timeouts and background work. See `Ticking`. */
+  tick?(nowMs: number): number
+  /** Gives the commands and reads of this turn to the replica. May be called several times. */
+  submit?(): void
+  /**
+   * Called on the leader after entries were applied, for work that waited for them. True if there
+   * may be new commands: the router then calls `submit` again.
+   */
+  resume?(): boolean
+  /** Sends the packets of this turn. */
+  flush?(leading: boolean): void
+}
+
+export interface LeaderPorts {
+  readonly parts: RouterParts
+  readonly limits: RouterLimits
+  readonly admission: Admission
+  readonly replies: Replies
+  readonly transferLeaseMs: number
+  readonly events: EventOptions
+  readonly balance: BalanceOptions | undefined
+  arbiters(): readonly EndpointId[]
+  arbiterReachable(): boolean
+  /** The set is lost, and this replica provides its remaining data. */
+  survives(): boolean
+}
+
+export type LeaderParts = ReturnType<typeof createLeaderParts>
+
+/** Constructs the parts. The router calls each method on all parts, in the order of the result. */
+export function createLeaderParts(ports: LeaderPorts) {
+  const { parts, limits, admission, replies, survives, arbiterReachable } = ports
+  const { env, replica, machine, rows } = parts
+  const routes = new SessionRoutes(parts)
+  const proposals: Proposals = new Proposals({
+    env,
+    replica,
+    work: parts.work,
+    limits,
+    tenantsToTell: () =>
+      machine.ownership.tenants(rows).length > 0 ? [] : (env.table().table?.tenants ?? []),
+    settle: (caller, request, result) => requests.settle(caller, request, result)
+  })
+  const clock = new DeletionClock(parts, limits, proposals)
+  const journalLimits = new JournalLimits(parts, limits, proposals, ports.events)
+  const proposer = new Proposer(admission, proposals, replies)
+  const shared = { parts, limits, admission, routes, proposals, proposer, replies, clock }
+  const notices: Notices = new Notices(parts, routes, (uid, session) =>
+    receipts.deliveredTo(uid, session)
+  )
+  const receipts = new Receipts(shared, notices)
+  const leases = new Leases(shared, ports.transferLeaseMs)
+  const sequences = new SequenceAllocator(shared)
+  const groups = new GroupRequests(parts, proposals, limits)
+  const quotas = new Quotas(env, limits)
+  const storage = new StorageQuota(parts, limits)
+  const notifier = new Notifier(shared, ports.transferLeaseMs)
+  const plans = new MessagePlans(shared, notifier)
+  const handlers = { leases, sequences, groups, quotas, storage, plans }
+  const requests = new Requests({ ...shared, ...handlers })
+  const puller = new GapPuller(parts, routes, proposals)
+  const eraser = new Eraser(parts, proposals)
+  const indexes = createIndexes(shared)
+  const online = new OnlineUsers(parts)
+  const moving = { ...shared, survives, arbiterReachable }
+  return {
+    plans,
+    // Fills the entry that `proposals` submits.
+    requests,
+    // Fails the unlogged commands of a term before later parts propose those of the next one.
+    proposals,
+    branchStart: new BranchStart(parts, proposals),
+    groups,
+    online,
+    rosters: new RosterUpkeep(shared, groups),
+    ...indexes,
+    reads: new Reads({ ...shared, ...indexes, receipts, storage }),
+    // Messages are sent before the notices that refer to them.
+    delivery: new Delivery(parts, routes, limits, online),
+    notices,
+    leases,
+    receipts,
+    sequences,
+    quotas,
+    storage,
+    clock,
+    journalLimits,
+    policies: new SlotPolicies(shared),
+    expiry: new Expiry(shared, groups),
+    archiveWatch: new ArchiveWatch(parts, proposals),
+    records: new RecordRequests(shared),
+    rooms: new RoomHome(shared),
+    notifier,
+    events: new EventSource(shared),
+    journalUpkeep: new JournalUpkeep(shared, journalLimits),
+    // Ends calls that have timed out before the following parts repeat them.
+    calls: parts.calls,
+    sender: new ChannelSender(shared),
+    receiver: new ChannelReceiver(shared, plans),
+    puller,
+    restrictions: new RestrictionSender(parts, proposals),
+    eraser,
+    erasureRequests: new ErasureRequests({ ...shared, groups, eraser }),
+    initialOwnership: new InitialOwnership(parts, proposals),
+    balancer: new LeaderBalancer(parts, ports.balance),
+    mover: new SlotMover(moving, puller, ports.arbiters)
+  } satisfies Record<string, LeaderPart>
+}
+
+/** For each step of a turn or tick, the parts that have it. */
+export function turnStepsOf(parts: readonly LeaderPart[]) {
+  const having = <K extends keyof LeaderPart>(step: K) =>
+    parts.filter((part): part is LeaderPart & Required<Pick<LeaderPart, K>> => step in part)
+  return {
+    ticks: new TickList(having('tick')),
+    submit: having('submit'),
+    resume: having('resume'),
+    flush: having('flush')
+  }
+}
+
+export type TurnSteps = ReturnType<typeof turnStepsOf>
+
+/** The parts that spare a read the visit of all conversations of its user. */
+function createIndexes(shared: SharedPorts) {
+  const { parts, limits, clock } = shared
+  const leftGroups = new LeftGroups(shared)
+  const orderBuilder = new OrderBuilder(shared)
+  const changes = new ChangeIndex(parts, limits.indexedChanges)
+  const orders = new OrderCache(parts, limits, changes, leftGroups)
+  return { changes, orders, orderBuilder, leftGroups, startTimes: new StartTimes(parts, clock) }
+}

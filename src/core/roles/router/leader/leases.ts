@@ -1,0 +1,130 @@
+import { stretchedMs } from '#base/retry/recurring-lag.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { transferEndpoint } from '#protocol/endpoint.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { stallMs } from '#protocol/tick-plan.ts'
+import { writeCommand } from '../state/commands.ts'
+import { instanceId, instancesMax } from '../state/users/transfers.ts'
+import { Evictions } from './evictions.ts'
+import type { SharedPorts } from './shared-ports.ts'
+
+interface Lease {
+  readonly transferId: string
+  readonly transferBootId: number
+  untilMs: number
+  connections: number
+  expiring: boolean
+}
+
+/**
+ * Leases of gateway instances, only in the leader's memory. An instance that does not renew in time
+ * is declared dead through the log. A new leader first grants one full lease to each instance it
+ * finds.
+ */
+export class Leases {
+  readonly evictions: Evictions
+  readonly #ports: SharedPorts
+  readonly #leaseMs: number
+  readonly #leases = new Map<string, Lease>()
+  #lastTickMs: number
+
+  constructor(ports: SharedPorts, leaseMs: number) {
+    this.evictions = new Evictions(ports.parts.env, leaseMs)
+    this.#ports = ports
+    this.#leaseMs = leaseMs
+    this.#lastTickMs = ports.parts.env.nowMs()
+  }
+
+  /** Connections of live instances, as last reported. */
+  get connections(): number {
+    let sum = 0
+    for (const lease of this.#leases.values()) sum += lease.connections
+    return sum
+  }
+
+  onLeadership(leading: boolean): void {
+    this.#leases.clear()
+    this.#lastTickMs = this.#ports.parts.env.nowMs()
+    if (!leading) return
+    const { machine, rows } = this.#ports.parts
+    for (const { transferId, transferBootId, alive } of machine.transfers.all(rows)) {
+      if (alive) this.granted(transferId, transferBootId)
+    }
+  }
+
+  /** Grants one full lease from now on. */
+  granted(transferId: string, transferBootId: number, connections?: number): void {
+    const id = instanceId(transferId, transferBootId)
+    const untilMs = this.#ports.parts.env.nowMs() + this.#leaseMs
+    const known = this.#leases.get(id)
+    if (known !== undefined) {
+      known.untilMs = untilMs
+      known.connections = connections ?? known.connections
+    } else if (this.#leases.size < instancesMax) {
+      const fresh = { transferId, transferBootId, untilMs, expiring: false }
+      this.#leases.set(id, { ...fresh, connections: connections ?? 0 })
+    }
+  }
+
+  /** A route through the instance was registered: from now on its lease matters. */
+  registered(transferId: string, transferBootId: number): void {
+    if (!this.#leases.has(instanceId(transferId, transferBootId))) {
+      this.granted(transferId, transferBootId)
+    }
+  }
+
+  onRenew(from: EndpointId, request: Packet<'RENEW'>): void {
+    const { transferId, transferBootId, connections } = request.payload
+    if (from !== transferEndpoint(transferId)) {
+      this.#ports.replies.error(from, request, 'FORBIDDEN')
+      return
+    }
+    const code = this.#ports.admission.leadership()
+    if (code !== undefined) {
+      this.#ports.replies.error(from, request, code, this.#ports.admission.hint(code, request.slot))
+      return
+    }
+    const { machine, rows } = this.#ports.parts
+    if (machine.transfers.dead(rows, transferId, transferBootId)) {
+      this.#ports.replies.error(from, request, 'TRANSFER_EXPIRED')
+      return
+    }
+    this.granted(transferId, transferBootId, connections)
+    this.evictions.renewed(from)
+    this.#ports.replies.ok(from, request, 'RENEW_OK', { leaseMs: this.#leaseMs })
+  }
+
+  tick(nowMs: number): number {
+    const stalledMs = nowMs - this.#lastTickMs
+    this.#lastTickMs = nowMs
+    this.#leases.forEach((lease, id) => {
+      if (stalledMs > stallMs) lease.untilMs += stalledMs
+      if (lease.untilMs > nowMs || lease.expiring) return
+      // The expiry would make all users of a starved gateway sign in again.
+      const lagMs = this.#ports.parts.env.lagMs(transferEndpoint(lease.transferId))
+      const graceMs = stretchedMs(this.#leaseMs, lagMs) - this.#leaseMs
+      if (nowMs >= lease.untilMs + graceMs) this.#expire(id, lease)
+    })
+    // A stall is noticed by the time between two ticks.
+    return 0
+  }
+
+  #expire(id: string, lease: Lease): void {
+    const { env, machine, rows } = this.#ports.parts
+    const { transferId, transferBootId } = lease
+    if (!machine.transfers.alive(rows, transferId, transferBootId)) {
+      // The instance never registered a route: there is nothing to drop.
+      this.#leases.delete(id)
+      return
+    }
+    const writer = this.#ports.proposals.open()
+    if (writer === undefined) return
+    lease.expiring = true
+    env.log.warn('transfer_lease_expired', { transferId, transferBootId })
+    writeCommand(writer, 'expireTransfer', { transferId, transferBootId })
+    this.#ports.proposals.own(() => {
+      if (!machine.transfers.alive(rows, transferId, transferBootId)) this.#leases.delete(id)
+      else lease.expiring = false
+    })
+  }
+}

@@ -1,0 +1,158 @@
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { type Packet, packet } from '#protocol/packets/packet.ts'
+import {
+  type Notification,
+  type NotificationRef,
+  notificationLimits
+} from '#protocol/push/notification-kinds.ts'
+import type { Subscription } from '#protocol/records/device-records.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Proposals } from '../proposals.ts'
+import { currentNotification } from './notification-view.ts'
+
+/** A sender that has not answered in this time is replaced by the next one. */
+const answerMs = 2_000
+/** After this many attempts without an answer, notifications are dropped. */
+export const handOversMax = 15
+/** Limit of the notifications that wait for the answer of a sender. */
+export const unansweredMax = 16_384
+const batchBytes = 256 * 1024
+/** A sender with this backlog is busy for about half a second. */
+export const busyBacklog = 512
+
+interface Batch {
+  readonly refs: readonly NotificationRef[]
+  readonly sender: EndpointId | undefined
+  readonly attempts: number
+  readonly dueAtMs: number
+}
+
+/** Gives notifications to the senders of Web Push, or writes them to the journal for a gateway. */
+export class NotificationOutput {
+  readonly #parts: RouterParts
+  readonly #proposals: Proposals
+  #forSenders: Notification[] = []
+  #forJournal: NotificationRef[] = []
+  /** By the number of their packet, the oldest first. */
+  readonly #unanswered = new Map<number, Batch>()
+  #unansweredCount = 0
+  /** Senders that have not answered their last packet. */
+  readonly #silent = new Set<EndpointId>()
+  /** Senders with a backlog. Each is asked again as soon as it has answered. */
+  readonly #busy = new Set<EndpointId>()
+  #sequence = 0
+
+  constructor(parts: RouterParts, proposals: Proposals) {
+    this.#parts = parts
+    this.#proposals = proposals
+  }
+
+  clear(): void {
+    this.#unanswered.clear()
+    this.#unansweredCount = 0
+    this.#busy.clear()
+  }
+
+  /** The next `tick` sends it. */
+  add(notification: Notification, service: Subscription['service']): void {
+    this.#parts.env.metrics.count('push_notifications_total')
+    if (service === 'web' || this.#parts.notifications!.services?.includes(service))
+      this.#forSenders.push(notification)
+    else this.#forJournal.push(refOf(notification))
+  }
+
+  onAnswer(from: EndpointId, { sequence, payload }: Packet<'WEB_PUSH_OK'>): void {
+    if (payload.backlog >= busyBacklog) this.#busy.add(from)
+    else this.#busy.delete(from)
+    this.#silent.delete(from)
+    this.#remove(sequence)
+  }
+
+  get isIdle(): boolean {
+    return this.#unanswered.size + this.#busy.size === 0
+  }
+
+  /** Whether further notifications would only wait, in front of more urgent ones. */
+  get isBusy(): boolean {
+    const answering = this.#answering()
+    return answering.length > 0 && answering.every(sender => this.#busy.has(sender))
+  }
+
+  tick(): void {
+    if (this.#forJournal.length > 0) this.#log(this.#forJournal.splice(0))
+    if (this.#forSenders.length > 0) this.#send(this.#forSenders.splice(0), 0)
+    if (this.#unanswered.size === 0) for (const sender of this.#busy) this.#hand(sender, [], 0)
+    // One batch in a tick: each notification is read again.
+    const [oldest] = this.#unanswered
+    if (oldest === undefined || oldest[1].dueAtMs > this.#parts.env.nowMs()) return
+    const [sequence, { refs, sender, attempts }] = oldest
+    this.#remove(sequence)
+    if (sender !== undefined) {
+      this.#silent.add(sender)
+      this.#busy.delete(sender)
+    }
+    this.#send(
+      refs.flatMap(ref => currentNotification(this.#parts, ref) ?? []),
+      attempts
+    )
+  }
+
+  #log(notifications: NotificationRef[]): void {
+    const writer = this.#proposals.open()
+    if (writer === undefined) {
+      this.#parts.env.metrics.count('push_dropped_total', notifications.length)
+      return
+    }
+    writeCommand(writer, 'requestPushes', { notifications })
+    this.#proposals.own(() => {})
+  }
+
+  #send(all: Notification[], attempts: number): void {
+    const { env } = this.#parts
+    while (all.length > 0) {
+      let bytes = 0
+      const end = all.findIndex(({ subscription, content }, i) => {
+        bytes += subscription.length + (content?.body.length ?? 0)
+        return bytes > batchBytes || i === notificationLimits.items
+      })
+      const items = all.splice(0, end < 0 ? all.length : end)
+      const isWaited = attempts < handOversMax && this.#unansweredCount < unansweredMax
+      if (isWaited) this.#hand(this.#nextSender(), items, attempts)
+      else env.metrics.count('push_dropped_total', items.length)
+    }
+  }
+
+  #hand(sender: EndpointId | undefined, items: Notification[], attempts: number): void {
+    const { env } = this.#parts
+    const sequence = ++this.#sequence
+    if (sender) env.send(sender, packet('WEB_PUSH', { items }, { bootId: env.bootId, sequence }))
+    const dueAtMs = env.nowMs() + answerMs
+    const refs = items.map(refOf)
+    this.#unanswered.set(sequence, { refs, sender, attempts: attempts + 1, dueAtMs })
+    this.#unansweredCount += items.length
+  }
+
+  /** In turn. A silent sender gets another chance when all are silent, and now and then. */
+  #nextSender(): EndpointId | undefined {
+    const answering = this.#answering()
+    const ready = answering.filter(sender => !this.#busy.has(sender))
+    const senders =
+      [ready, answering].find(some => some.length > 0) ?? this.#parts.notifications!.senders
+    if (this.#sequence % 64 === 63) this.#silent.clear()
+    return senders[this.#sequence % senders.length]
+  }
+
+  #answering(): EndpointId[] {
+    return this.#parts.notifications!.senders.filter(sender => !this.#silent.has(sender))
+  }
+
+  #remove(sequence: number): void {
+    this.#unansweredCount -= this.#unanswered.get(sequence)?.refs.length ?? 0
+    this.#unanswered.delete(sequence)
+  }
+}
+
+function refOf({ uid, deviceId, session, msgid }: NotificationRef): NotificationRef {
+  return { uid, deviceId, session, msgid }
+}

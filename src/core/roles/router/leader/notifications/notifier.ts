@@ -1,0 +1,311 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import { RingsetError } from '#base/errors.ts'
+import { TimerWheel, type WheelEntry } from '#base/timer-wheel.ts'
+import { callStepOf } from '#protocol/calls/call-messages.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { isFrom } from '#protocol/endpoint.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import { messageKinds } from '#protocol/packets/message-header.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import type { NotificationRef } from '#protocol/push/notification-kinds.ts'
+import type { Subscription } from '#protocol/records/device-records.ts'
+import { isGroup, readSession } from '#protocol/session.ts'
+import type { RecordOwner } from '../../state/records/records.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import type { NotificationOptions } from '../admission.ts'
+import { userOf } from '../conversations/user-views.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+import { NotificationOutput } from './notification-output.ts'
+import { currentNotification, NotificationView } from './notification-view.ts'
+import { RecentMessages } from './recent-messages.ts'
+import { GroupRounds, Subscribers, subscriptionsOf } from './subscribers.ts'
+
+/**
+ * Conversations of users that the leader follows. Above it, the one that is idle longest leaves.
+ */
+export const watchesMax = 65_536
+export const examinationsPerTick = 64
+/** Rounds pause while this many examinations wait, so that other notifications stay prompt. */
+const roundBacklog = 1_024
+/** Members that rounds pass on in a tick while all senders are busy. No sender can stop them. */
+const busyPassesPerTick = 2
+/** A gateway reports a device that does not acknowledge within this time. */
+const acknowledgementMs = 5_000
+const sealedRetryMs = 1_000
+/** In place of a msgid: there is no new message, but an earlier one may have been withdrawn. */
+const noMessage = Number.POSITIVE_INFINITY
+
+/** What a device was notified of. */
+interface Notified {
+  /** The messages up to this one are covered. */
+  readonly to: number
+  /** The message that the device shows; 0 after its withdrawal. */
+  readonly shown: number
+}
+
+/** One conversation of one user who has a subscription. */
+interface Watch extends WheelEntry {
+  readonly uid: string
+  readonly session: string
+  /** The oldest message that may still need a notification. */
+  from: number
+  /** A device that is online is examined again at this time: its gateway may have failed. */
+  recheckAtMs: number
+  pausedUntilMs: number
+  readonly notified: Map<string, Notified>
+  /** Devices that are online, but have not acknowledged. */
+  silent: readonly string[]
+}
+
+/**
+ * Decides which devices get a push notification: see docs/reference/rules.md and ADR 121. A message
+ * only starts a timer. When that ends, the rows say what is still unread, so a notification covers
+ * all messages until then.
+ */
+export class Notifier {
+  readonly groups: GroupRounds
+  readonly output: NotificationOutput
+  readonly #ports: SharedPorts
+  readonly #options: NotificationOptions | undefined
+  readonly #subscribers: Subscribers
+  readonly #recent: RecentMessages
+  readonly #transferLeaseMs: number
+  readonly #watches = new Map<string, Watch>()
+  /** Those without a timer, in the order in which they are evicted. */
+  readonly #idle = new Set<Watch>()
+  readonly #due = new Set<Watch>()
+  #wheel: TimerWheel<Watch> | undefined
+
+  constructor(ports: SharedPorts, transferLeaseMs: number) {
+    const { parts, proposals } = ports
+    this.#ports = ports
+    this.#options = parts.notifications
+    this.#transferLeaseMs = transferLeaseMs
+    this.#subscribers = new Subscribers(parts)
+    this.groups = new GroupRounds(parts, this.#subscribers, (uid, session, from) =>
+      this.#watch(uid, session, from, 0)
+    )
+    this.output = new NotificationOutput(parts, proposals)
+    this.#recent = new RecentMessages(parts, (row, msgid, message) =>
+      this.appended(row, msgid, message)
+    )
+  }
+
+  onLeadership(leading: boolean): void {
+    this.#watches.clear()
+    this.#idle.clear()
+    this.#due.clear()
+    this.#wheel = undefined
+    this.#subscribers.clear()
+    this.groups.clear()
+    this.output.clear()
+    this.#recent.begin(leading && this.#options?.enabled === true)
+  }
+
+  /** Reads what `appended` needs to know of a member. */
+  prepare(uid: string): void {
+    if (this.#options?.enabled === true) this.#subscribers.has(uid)
+  }
+
+  /** The leader has added a message to a timeline. */
+  appended(row: SessionRow, msgid: number, message: Message): void {
+    const options = this.#options
+    if (options?.enabled !== true) return
+    const uids = isGroup(row.session) ? undefined : this.#subscribersOfTwo(row)
+    if (uids === undefined ? this.groups.hasNoSubscriber(row.session) : uids.length === 0) return
+    this.#watchMessage(row, msgid, message, uids ?? [], options)
+  }
+
+  /** @param uids the subscribers among two members. */
+  #watchMessage(
+    row: SessionRow,
+    msgid: number,
+    decoded: Message,
+    uids: string[],
+    options: NotificationOptions
+  ): void {
+    const { session } = row
+    const isOfGroup = isGroup(session)
+    const kind = decoded.header?.kind ?? messageKinds.content
+    const withdraws =
+      kind === messageKinds.recall ||
+      kind === messageKinds.expiry ||
+      kind === messageKinds.disappearance
+    if (kind !== messageKinds.content && !withdraws) return
+    const from = withdraws ? noMessage : msgid
+    const { from: sender, header } = decoded
+    if (!isOfGroup && callStepOf(decoded) !== undefined) {
+      // A call begins and stops to ring without the delay and the pause.
+      for (const uid of uids) {
+        const watch = this.#watch(uid, session, uid === sender ? noMessage : msgid, 0)
+        if (watch !== undefined) this.#schedule(watch, this.#ports.parts.env.nowMs())
+      }
+      return
+    }
+    if (isOfGroup) {
+      this.groups.add(row, from, header, options.delayMs)
+      // A mention does not wait for the next round of a large group.
+      uids.push(...(header?.mentions ?? []).filter(uid => this.#subscribers.has(uid)))
+    }
+    for (const uid of uids) {
+      if (uid !== sender || withdraws) this.#watch(uid, session, from, options.delayMs)
+    }
+  }
+
+  /** The leader has written or deleted a record. */
+  recordChanged({ slot, owner }: RecordOwner, key: string, exists: boolean): void {
+    const isList = this.#subscribers.recordChanged(owner, key, exists)
+    if (isList) this.groups.subscriptionsChanged(slot, owner)
+  }
+
+  /** False for a packet of another kind. */
+  take(from: EndpointId, received: Packet): boolean {
+    if (received.kind === 'NOTIFICATION_READ') this.#read(from, received)
+    else if (received.kind !== 'UNACKNOWLEDGED') return false
+    else if (!isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
+    else if (this.#options?.enabled && this.#ports.parts.replica.leading()) {
+      for (const item of received.payload.items) this.#unacknowledged(item)
+    }
+    return true
+  }
+
+  tick(): number {
+    if (this.#options?.enabled !== true) return restMs
+    this.#recent.tick()
+    const isBusy = !this.groups.isIdle && this.output.isBusy
+    if (this.#due.size < roundBacklog)
+      this.groups.tick(isBusy ? busyPassesPerTick : examinationsPerTick)
+    this.#wheel?.advance(this.#ports.parts.env.nowMs(), watch => this.#due.add(watch))
+    let room = examinationsPerTick
+    for (const watch of this.#due) {
+      if (room-- === 0) break
+      this.#due.delete(watch)
+      this.#examine(watch, this.#options)
+      if (watch.wakeTick >= 0) continue
+      if (watch.notified.size > 0) this.#idle.add(watch)
+      else this.#watches.delete(keyOf(watch))
+    }
+    if (this.#idle.size === this.#watches.size) this.#wheel = undefined
+    this.output.tick()
+    const isIdle = this.#wheel === undefined && this.groups.isIdle && this.output.isIdle
+    return isIdle && this.#recent.isDone ? restMs : 0
+  }
+
+  #subscribersOfTwo(row: SessionRow): string[] {
+    const { localMembers } = row
+    const { members } = this.#ports.routes.route(row.session, row)
+    const uids: string[] = []
+    for (let i = 0; i < members.length; i++) {
+      if ((localMembers >> i) & 1 && this.#subscribers.has(members[i]!)) uids.push(members[i]!)
+    }
+    return uids
+  }
+
+  #unacknowledged({ uid, deviceId, session, msgid }: NotificationRef): void {
+    const parts = readSession(session)
+    const mayBeMember = parts?.type === 'group' || parts?.members.includes(uid)
+    if (!mayBeMember || !this.#subscribers.has(uid)) return
+    const watch = this.#watch(uid, session, msgid, 0)
+    if (watch?.silent.includes(deviceId) === false) watch.silent = [...watch.silent, deviceId]
+  }
+
+  #read(from: EndpointId, request: Packet<'NOTIFICATION_READ'>): void {
+    const { parts, admission, replies } = this.#ports
+    const { slot } = userOf(parts, request.payload.uid)
+    const code = admission.refusal(request, slot)
+    if (code !== undefined) replies.error(from, request, code, admission.hint(code, slot))
+    else {
+      const notification = currentNotification(parts, request.payload)
+      replies.ok(from, request, 'NOTIFICATION_READ_OK', { notification })
+    }
+  }
+
+  /** Examines a conversation of a user after a delay. Undefined at the limit. */
+  #watch(uid: string, session: string, from: number, delayMs: number): Watch | undefined {
+    const known = this.#watches.get(keyOf({ uid, session }))
+    const watch = known ?? (from === noMessage ? undefined : this.#newWatch(uid, session))
+    if (watch === undefined) return undefined
+    const nowMs = this.#ports.parts.env.nowMs()
+    watch.from = Math.min(watch.from, from)
+    watch.recheckAtMs = nowMs + this.#transferLeaseMs + acknowledgementMs
+    this.#schedule(watch, Math.max(nowMs + delayMs, watch.pausedUntilMs))
+    return watch
+  }
+
+  #newWatch(uid: string, session: string): Watch | undefined {
+    if (this.#watches.size >= watchesMax) {
+      const [oldest] = this.#idle
+      if (oldest === undefined) {
+        this.#ports.parts.env.metrics.count('push_dropped_total')
+        return undefined
+      }
+      this.#idle.delete(oldest)
+      this.#watches.delete(keyOf(oldest))
+    }
+    const watch: Watch = {
+      uid,
+      session,
+      from: noMessage,
+      notified: new Map(),
+      silent: [],
+      recheckAtMs: 0,
+      pausedUntilMs: 0,
+      wakeAtMs: 0,
+      wakeTick: -1
+    }
+    this.#watches.set(keyOf(watch), watch)
+    return watch
+  }
+
+  /** An earlier time remains. */
+  #schedule(watch: Watch, atMs: number): void {
+    if (this.#due.has(watch) || (watch.wakeTick >= 0 && watch.wakeAtMs <= atMs)) return
+    this.#idle.delete(watch)
+    this.#wheel ??= new TimerWheel(this.#ports.parts.env.nowMs(), 50)
+    this.#wheel.schedule(watch, atMs)
+  }
+
+  #examine(watch: Watch, options: NotificationOptions): void {
+    const { parts } = this.#ports
+    const { env, machine, rows } = parts
+    const { uid, session } = watch
+    const user = userOf(parts, uid)
+    if (machine.ownership.state(rows, user.slot) === 'sealed') {
+      this.#schedule(watch, env.nowMs() + sealedRetryMs)
+      return
+    }
+    env.metrics.count('push_examinations_total')
+    const subscriptions = subscriptionsOf(parts, user)
+    const view = subscriptions.length > 0 ? NotificationView.of(parts, uid, session) : undefined
+    let hasOnline = false
+    for (const subscription of view ? subscriptions : []) {
+      const { deviceId } = subscription
+      const isOnline =
+        !watch.silent.includes(deviceId) &&
+        machine.presence.routes(rows, user.slot, uid).some(route => route.deviceId === deviceId)
+      if (isOnline) hasOnline = true
+      else this.#notify(watch, view!, subscription, options)
+    }
+    watch.silent = []
+    if (hasOnline && env.nowMs() < watch.recheckAtMs) this.#schedule(watch, watch.recheckAtMs)
+    else watch.from = noMessage
+  }
+
+  #notify(
+    watch: Watch,
+    view: NotificationView,
+    subscription: Subscription,
+    { showsText, pauseMs }: NotificationOptions
+  ): void {
+    const { to = 0, shown = 0 } = watch.notified.get(subscription.deviceId) ?? {}
+    const news = view.newsFrom(Math.max(watch.from, to + 1))
+    const msgid = news ?? (shown > 0 && view.isWithdrawn(shown) ? shown : undefined)
+    const notification = msgid && view.describe(subscription, msgid, showsText)
+    if (!notification) return
+    watch.notified.set(subscription.deviceId, { to: view.latest, shown: news ?? 0 })
+    watch.pausedUntilMs = this.#ports.parts.env.nowMs() + pauseMs
+    this.output.add(notification, subscription.service)
+  }
+}
+
+const keyOf = ({ uid, session }: Pick<Watch, 'uid' | 'session'>): string => `${session}\n${uid}`

@@ -1,0 +1,351 @@
+import { chosenLevel } from '#protocol/packets/conversation-layouts.ts'
+import type { MessageHeader } from '#protocol/packets/message-header.ts'
+import { isCrowded } from '#protocol/push/notify-level.ts'
+import { isQuiet } from '#protocol/push/quiet-hours.ts'
+import { type Declaration, decodeValue, keyIn } from '#protocol/records/declaration.ts'
+import { pushRecords, type Subscription } from '#protocol/records/device-records.ts'
+import { personalRecords } from '#protocol/records/personal-records.ts'
+import type { UserRef } from '../../state/conversations/user-settings.ts'
+import type { GroupRef } from '../../state/groups/groups.ts'
+import type { RouterParts } from '../admission.ts'
+import { userOf } from '../conversations/user-views.ts'
+
+/** The pause after a round, for each subscriber in it. */
+export const pausePerSubscriberMs = 20
+/** An older message would cause no notification: see `newsAgeMs`. */
+export const roundPauseMaxMs = 300_000
+/** The pause after the round for a mention of all members of a crowded group. */
+export const alertPauseMs = 60_000
+/** Groups and their subscribers in the cache. Above it, the groups without a round leave. */
+export const cachedSubscribersMax = 200_000
+/** Users of whom the leader remembers whether they have a subscription. */
+export const cachedUsersMax = 200_000
+/** Members that one tick looks up, or passes on. */
+const stepsPerTick = 512
+/** The further rows that `#isAttentive` reads count as this many steps. */
+const attentionSteps = 3
+
+const listKey = keyIn(pushRecords.list)
+
+/** The subscriptions of a user that are in force. */
+export function subscriptionsOf(parts: RouterParts, user: UserRef): Subscription[] {
+  const { env, machine, rows } = parts
+  const { slot, uid } = user
+  const devices = readRecord(parts, user, pushRecords.list)
+  if (devices === undefined || machine.access.bannedSinceMs(rows, slot, uid) > 0) return []
+  return devices
+    .flatMap(id => readRecord(parts, user, pushRecords.device, id) ?? [])
+    .filter(({ expiresAtMs }) => expiresAtMs > env.wallMs())
+    .filter(({ signInId }) => !machine.access.isRevoked(rows, slot, uid, signInId))
+}
+
+export function isInQuietHours(parts: RouterParts, uid: string): boolean {
+  const hours = readRecord(parts, userOf(parts, uid), personalRecords.quietHours)
+  return hours !== undefined && isQuiet(hours, parts.env.wallMs())
+}
+
+function readRecord<T>(
+  { machine, rows }: RouterParts,
+  { slot, uid }: UserRef,
+  collection: Declaration<T>,
+  key = ''
+): T | undefined {
+  const state = machine.ownership.state(rows, slot)
+  if (state !== 'owned' && state !== 'sealed') return undefined
+  const stored = machine.records.get(rows, { slot, owner: uid }, keyIn(collection, key))
+  return stored && decodeValue(collection, stored.value)
+}
+
+/** Which users may have a subscription. A message costs one look-up in its cache. */
+export class Subscribers {
+  readonly #parts: RouterParts
+  #young = new Map<string, boolean>()
+  #old = new Map<string, boolean>()
+  #ownershipChanges = 0
+
+  constructor(parts: RouterParts) {
+    this.#parts = parts
+  }
+
+  has(uid: string): boolean {
+    const { ownership } = this.#parts.machine
+    if (ownership.changes !== this.#ownershipChanges) this.clear()
+    const known = this.#young.get(uid)
+    if (known !== undefined) return known
+    return this.#set(uid, this.#old.get(uid) ?? this.#read(uid))
+  }
+
+  #read(uid: string): boolean {
+    return readRecord(this.#parts, userOf(this.#parts, uid), pushRecords.list) !== undefined
+  }
+
+  /** A record was written or deleted. True if it is the list of a user's subscriptions. */
+  recordChanged(owner: string, key: string, exists: boolean): boolean {
+    if (key === listKey) this.#set(owner, exists)
+    return key === listKey
+  }
+
+  clear(): void {
+    this.#ownershipChanges = this.#parts.machine.ownership.changes
+    this.#young.clear()
+    this.#old.clear()
+  }
+
+  #set(uid: string, isSubscriber: boolean): boolean {
+    if (this.#young.size >= cachedUsersMax / 2) [this.#old, this.#young] = [this.#young, new Map()]
+    this.#young.set(uid, isSubscriber)
+    return isSubscriber
+  }
+}
+
+/** The members of a group in this set who have a subscription. */
+interface Audience extends GroupRef {
+  readonly subscribers: Set<string>
+  /** In a crowded group: those who may want more than mentions. Ordinary rounds have only them. */
+  attentive: Set<string> | undefined
+  /** The same as `from` and `dueAtMs`, for a round that has all subscribers of a crowded group. */
+  alertFrom: number | undefined
+  alertDueAtMs: number
+  /** The newest message that mentions all members. */
+  lastAlert: number
+  /** Users to look up, and the page of the roster from which on they are not among them yet. */
+  readonly unread: Set<string>
+  next: number | undefined
+  /** Subscribers who are looked up again after the round for a mention of all has begun. */
+  readonly postponed: string[]
+  /** The oldest message of the next round; undefined while there is none. */
+  from: number | undefined
+  dueAtMs: number
+  /** The round in progress. */
+  round: { readonly from: number; readonly uids: string[] } | undefined
+}
+
+/**
+ * Passes the new messages of groups on to their subscribers, in rounds. A round covers all messages
+ * since the last one, and the pause after it grows with its size. So a group causes about 50
+ * examinations in a second, however busy it is. See ADR 239 for crowded groups.
+ */
+export class GroupRounds {
+  readonly #parts: RouterParts
+  readonly #subscribers: Subscribers
+  readonly #pass: (uid: string, session: string, from: number) => void
+  readonly #audiences = new Map<string, Audience>()
+  /** Those with messages for a round. */
+  readonly #active = new Set<Audience>()
+  /** Users whose subscriptions have changed since the last tick. */
+  readonly #changed = new Map<string, number>()
+  #cached = 0
+  #ownershipChanges = 0
+  #stepsLeft = 0
+  #passesLeft = 0
+
+  constructor(
+    parts: RouterParts,
+    subscribers: Subscribers,
+    pass: (uid: string, session: string, from: number) => void
+  ) {
+    this.#parts = parts
+    this.#subscribers = subscribers
+    this.#pass = pass
+  }
+
+  clear(): void {
+    this.#audiences.clear()
+    this.#active.clear()
+    this.#changed.clear()
+    this.#cached = 0
+  }
+
+  /** True only if that is known. */
+  hasNoSubscriber(session: string): boolean {
+    const audience = this.#audiences.get(session)
+    const hasMoved = this.#parts.machine.ownership.changes !== this.#ownershipChanges
+    if (audience === undefined || hasMoved || this.#changed.size > 0) return false
+    return audience.subscribers.size + audience.unread.size === 0 && audience.next === undefined
+  }
+
+  add(group: GroupRef, from: number, header: MessageHeader | undefined, delayMs: number): void {
+    const { env, machine, rows } = this.#parts
+    const audience = this.#audiences.get(group.session) ?? this.#newAudience(group)
+    if (audience === undefined) return
+    if (isCrowded(machine.groups.info(rows, group).memberCount) !== !!audience.attentive) {
+      audience.attentive = audience.attentive ? undefined : new Set()
+      audience.next = 0
+    }
+    const dueAtMs = env.nowMs() + delayMs
+    if (audience.from === undefined) audience.dueAtMs = Math.max(audience.dueAtMs, dueAtMs)
+    audience.from = Math.min(audience.from ?? from, from)
+    this.#active.add(audience)
+    if (audience.attentive === undefined || header === undefined) return
+    for (const uid of header.mentions) this.ownChanged(group.session, uid)
+    const recallsAlert = header.target > 0 && header.target === audience.lastAlert
+    if (!header.mentionsAll && !recallsAlert) return
+    if (header.mentionsAll) audience.lastAlert = from
+    if (audience.alertFrom === undefined)
+      audience.alertDueAtMs = Math.max(audience.alertDueAtMs, dueAtMs)
+    audience.alertFrom = Math.min(audience.alertFrom ?? from, from)
+  }
+
+  /** @param uids undefined: any member. */
+  membersChanged(session: string, uids: readonly string[] | undefined): void {
+    const audience = this.#audiences.get(session)
+    if (audience === undefined) return
+    if (uids === undefined) audience.next = 0
+    else for (const uid of uids) audience.unread.add(uid)
+  }
+
+  /** The settings, the threads or the mentions of a member have changed. */
+  ownChanged(session: string, uid: string): void {
+    const audience = this.#audiences.get(session)
+    if (audience?.attentive && audience.subscribers.has(uid)) audience.unread.add(uid)
+  }
+
+  subscriptionsChanged(slot: number, uid: string): void {
+    if (this.#audiences.size > 0) this.#changed.set(uid, slot)
+  }
+
+  get isIdle(): boolean {
+    return this.#active.size === 0
+  }
+
+  /** @param passesMax members that it may pass on. */
+  tick(passesMax: number): void {
+    const { env, machine, rows } = this.#parts
+    if (machine.ownership.changes !== this.#ownershipChanges) {
+      // Users have arrived with their subscriptions.
+      this.#ownershipChanges = machine.ownership.changes
+      for (const audience of this.#audiences.values()) {
+        if (this.#active.has(audience)) audience.next = 0
+        else this.#evict(audience)
+      }
+    }
+    for (const [uid, slot] of this.#changed) {
+      for (const session of machine.users.groups(rows, slot, uid)) {
+        this.#audiences.get(session)?.unread.add(uid)
+      }
+    }
+    this.#changed.clear()
+    const nowMs = env.nowMs()
+    this.#stepsLeft = stepsPerTick
+    this.#passesLeft = passesMax
+    for (const audience of this.#active) {
+      const isDue = audience.from !== undefined && audience.dueAtMs <= nowMs
+      if (audience.round === undefined && !isDue && !hasDueAlert(audience, nowMs)) continue
+      while (this.#stepsLeft-- > 0 && this.#step(audience));
+      if (this.#stepsLeft > 0) continue
+      // Without a packet, the process would count as idle and skip most ticks.
+      env.flushIn(0)
+      // The round of a large group must not delay those of the others.
+      if (this.#active.delete(audience)) this.#active.add(audience)
+      return
+    }
+  }
+
+  /** Looks up or passes on one member. False when the round is over. */
+  #step(audience: Audience): boolean {
+    const { machine, rows } = this.#parts
+    const { session, unread, round } = audience
+    const [unreadUid] = unread
+    if (round !== undefined) {
+      const uid = round.uids.pop()
+      if (uid !== undefined) {
+        this.#pass(uid, session, round.from)
+        if (--this.#passesLeft === 0) this.#stepsLeft = 0
+        return true
+      }
+      audience.round = undefined
+      if ((audience.from ?? audience.alertFrom) === undefined) this.#active.delete(audience)
+      return false
+    }
+    if (unreadUid !== undefined) this.#lookUp(audience, unreadUid)
+    else if (audience.next !== undefined) {
+      const { members, next } = machine.groups.page(rows, audience, audience.next)
+      for (const { uid } of members) unread.add(uid)
+      audience.next = next
+    } else this.#beginRound(audience)
+    return true
+  }
+
+  #beginRound(audience: Audience): void {
+    const nowMs = this.#parts.env.nowMs()
+    if (hasDueAlert(audience, nowMs)) {
+      audience.round = { from: audience.alertFrom!, uids: [...audience.subscribers] }
+      audience.alertFrom = undefined
+      audience.alertDueAtMs = nowMs + alertPauseMs
+      for (const uid of audience.postponed.splice(0)) audience.unread.add(uid)
+      return
+    }
+    const uids = [...(audience.attentive ?? audience.subscribers)]
+    audience.round = { from: audience.from!, uids }
+    audience.from = undefined
+    audience.dueAtMs = nowMs + Math.min(uids.length * pausePerSubscriberMs, roundPauseMaxMs)
+  }
+
+  #lookUp(audience: Audience, uid: string): void {
+    const { subscribers, attentive, unread } = audience
+    unread.delete(uid)
+    this.#cached -= subscribers.size
+    if (this.#subscribers.has(uid)) subscribers.add(uid)
+    else subscribers.delete(uid)
+    this.#cached += subscribers.size
+    if (attentive === undefined || !subscribers.has(uid)) attentive?.delete(uid)
+    else if (hasDueAlert(audience, this.#parts.env.nowMs())) audience.postponed.push(uid)
+    else if (this.#isAttentive(audience, uid)) attentive.add(uid)
+    else attentive.delete(uid)
+  }
+
+  /** The user wants all messages, may follow a thread, or has a mention that could be withdrawn. */
+  #isAttentive(group: GroupRef, uid: string): boolean {
+    const { machine, rows } = this.#parts
+    const { activities, threads } = machine.groups
+    const { session } = group
+    const user = userOf(this.#parts, uid)
+    this.#stepsLeft -= attentionSteps
+    const mention = activities.peek(rows, group.slot, `${session}/${uid}`).mentions.at(-1)
+    return (
+      chosenLevel(machine.settings.of(rows, user, session)) === 'all' ||
+      threads.involvements.peek(rows, group, uid).length > 0 ||
+      threads.marks.peek(rows, { slot: user.slot, session }, uid).some(mark => mark.following) ||
+      (mention !== undefined &&
+        mention > machine.copies.listing(rows, user.slot, uid, session).readTo)
+    )
+  }
+
+  #newAudience({ slot, session }: GroupRef): Audience | undefined {
+    for (const audience of this.#audiences.values()) {
+      if (this.#cached < cachedSubscribersMax) break
+      if (!this.#active.has(audience)) this.#evict(audience)
+    }
+    if (this.#cached >= cachedSubscribersMax) {
+      this.#parts.env.metrics.count('push_dropped_total')
+      return undefined
+    }
+    const audience: Audience = {
+      slot,
+      session,
+      next: 0,
+      from: undefined,
+      attentive: undefined,
+      alertFrom: undefined,
+      alertDueAtMs: 0,
+      lastAlert: 0,
+      dueAtMs: 0,
+      subscribers: new Set(),
+      unread: new Set(),
+      postponed: [],
+      round: undefined
+    }
+    this.#audiences.set(session, audience)
+    this.#cached++
+    return audience
+  }
+
+  #evict({ session, subscribers }: Audience): void {
+    this.#audiences.delete(session)
+    this.#cached -= 1 + subscribers.size
+  }
+}
+
+function hasDueAlert({ alertFrom, alertDueAtMs }: Audience, nowMs: number): boolean {
+  return alertFrom !== undefined && alertDueAtMs <= nowMs
+}

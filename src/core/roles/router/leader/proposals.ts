@@ -1,0 +1,283 @@
+import { ByteWriter } from '#base/bytes.ts'
+import { Queue } from '#base/collections/queue.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { hasLevel, oldestLevel } from '#protocol/table/feature-level.ts'
+import type { SlotRange } from '#protocol/table/table.ts'
+import type { Refusal } from '#raft/raft-api.ts'
+import type { ProposeOutcome, ReplicaApi } from '#raft/replica/replica-api.ts'
+import type { RouterLimits } from '../limits.ts'
+import { commandError } from '../state/commands/command.ts'
+import { beginEntry, finishEntry, handlerOf } from '../state/commands.ts'
+import type { RowWork } from '../state/rows/row-work.ts'
+
+/** A timer is not worth its cost for a shorter wait. */
+const shortestWaitMs = 0.5
+/** With this share of `processorWait` or more, entries wait for the full time. */
+const scarceShare = 0.5
+/** The highest number of pending commands is remembered for one to two times this period. */
+const peakPeriodMs = 100
+
+/** Receives the result of a command that this router proposed itself. */
+type Done = (result: unknown) => void
+
+/** The commands of one entry, and for each command the request to answer or the callback to run. */
+interface OpenEntry {
+  /** 0: the entry was begun before a table was known, and cannot hold commands for a slot. */
+  readonly slotCount: number
+  /** Undefined before the first command: an empty array would grow to 17 places for it. */
+  commands: Waiting[] | undefined
+  /** Defined when the entry is closed. */
+  data: Buffer | undefined
+}
+
+type Waiting = { readonly caller: EndpointId; readonly request: Packet } | Done
+
+interface ProposalsOptions {
+  readonly env: RoleEnv
+  readonly replica: ReplicaApi
+  readonly work: RowWork
+  readonly limits: RouterLimits
+  /** Tenants that are not in the log yet. */
+  tenantsToTell(): readonly SlotRange[]
+  /** A request's command was applied, or certainly or possibly was not (`CommandError`). */
+  settle(caller: EndpointId, request: Packet, result: unknown): void
+}
+
+/**
+ * Collects the commands of a turn in one log entry (more only when a limit is reached), and of
+ * several turns when processor time is scarce. `open` → write the command → `request` or `own`,
+ * which closes it.
+ */
+export class Proposals {
+  hasWork = false
+  readonly #options: ProposalsOptions
+  readonly #writer = new ByteWriter(64 * 1024)
+  #open: OpenEntry | undefined
+  /** Closed entries that are not proposed yet, and their size. */
+  readonly #full = new Queue<OpenEntry>()
+  #fullBytes = 0
+  /** Position of the command that is being written. */
+  #commandAt = 0
+  /** Commands above the feature level of the cluster. The next `submit` refuses them. */
+  readonly #disabled: Waiting[] = []
+  #pendingCommands = 0
+  #pendingBytes = 0
+  #lastBatch = 0
+  #proposedAtMs = Number.NEGATIVE_INFINITY
+  #wakesAtMs = Number.NEGATIVE_INFINITY
+  /** Highest number of pending commands in the present period, and in the one before it. */
+  #peak = 0
+  #earlierPeak = 0
+  #peakPeriod = 0
+
+  constructor(options: ProposalsOptions) {
+    this.#options = options
+  }
+
+  /** Number of commands with an unknown outcome. */
+  get pending(): number {
+    return this.#pendingCommands
+  }
+
+  /** Number of commands in the last entry. */
+  get lastBatch(): number {
+    return this.#lastBatch
+  }
+
+  /** Whether the next write of the log can start soon and has room for more commands. */
+  hasRoom(): boolean {
+    if (this.#options.replica.appending()) return false
+    const openBytes = this.#open === undefined ? 0 : this.#writer.length
+    return openBytes + this.#fullBytes < this.#options.limits.entryBytes
+  }
+
+  /**
+   * A writer at the position of the next command, or undefined when too many commands are pending.
+   */
+  open(): ByteWriter | undefined {
+    const { limits, env } = this.#options
+    const open = this.#open
+    const openBytes = open === undefined ? 0 : this.#writer.length
+    if (
+      this.#pendingCommands >= limits.pendingCommands ||
+      this.#pendingBytes + openBytes >= limits.pendingBytes
+    ) {
+      return undefined
+    }
+    const slotCount = env.table().table?.slotCount ?? 0
+    if (open === undefined) {
+      beginEntry(this.#writer, slotCount, this.#options.tenantsToTell())
+      this.#open = { slotCount, commands: undefined, data: undefined }
+      this.hasWork = true
+    } else if (open.slotCount !== slotCount || this.#isFull(open)) {
+      this.#close(open)
+      return this.open()
+    }
+    this.#commandAt = this.#writer.length
+    return this.#writer
+  }
+
+  /** The last written command answers `request`. */
+  request(caller: EndpointId, request: Packet): void {
+    this.#add({ caller, request })
+  }
+
+  /**
+   * The last written command is the router's own; `done` gets its result or a `CommandError`,
+   * exactly once.
+   */
+  own(done: Done): void {
+    this.#add(done)
+  }
+
+  /**
+   * While the disk writes the last entry, the next one grows: under load the size of entries
+   * follows the speed of the disk.
+   */
+  submit(): void {
+    if (this.#disabled.length > 0) this.#refuseDisabled()
+    const { env, replica } = this.#options
+    if (this.#full.size === 0 && (replica.appending() || this.#gathers())) return
+    if (this.#open !== undefined) this.#close(this.#open)
+    this.hasWork = this.#disabled.length > 0
+    if (this.#full.size > 0) this.#proposedAtMs = env.nowMs()
+    let refusal: Refusal | undefined
+    for (let left = this.#full.size; left > 0 && this.#full.size > 0; left--) {
+      const entry = this.#takeFull()
+      // Later commands may depend on the refused ones: each command of a turn is logged only
+      // together with all earlier ones.
+      refusal ??= this.#propose(entry)
+      if (refusal !== undefined) this.#fail(entry, refusalCode(refusal))
+    }
+  }
+
+  #takeFull(): OpenEntry {
+    const entry = this.#full.shift()!
+    this.#fullBytes -= entry.data!.length
+    return entry
+  }
+
+  #propose(entry: OpenEntry): Refusal | undefined {
+    const { env, replica } = this.#options
+    this.#lastBatch = entry.commands?.length ?? 0
+    env.metrics.observe('router_entry_commands', this.#lastBatch)
+    return replica.propose(entry.data!, outcome => this.#onOutcome(entry, outcome))
+  }
+
+  /**
+   * Commands written during one term of leadership are never logged in another: they may depend on
+   * state of that term. They had no effect yet, so callers may safely retry.
+   */
+  onLeadership(): void {
+    this.#refuseDisabled()
+    if (this.#open !== undefined) this.#close(this.#open)
+    for (let left = this.#full.size; left > 0; left--) this.#fail(this.#takeFull(), 'NO_LEADER')
+  }
+
+  #isFull(open: OpenEntry): boolean {
+    const { entryCommands, entryBytes } = this.#options.limits
+    return (open.commands?.length ?? 0) >= entryCommands || this.#writer.length >= entryBytes
+  }
+
+  /**
+   * Each entry costs processor time on all replicas. When that is scarce, fewer and larger entries
+   * are faster. The value is squared, because short waits for a processor are normal even when
+   * there is enough processor time. Without followers an entry costs too little to wait. Neither
+   * does an entry wait that has as many commands as were recently pending at once: all callers then
+   * wait for it, and no further command would arrive.
+   */
+  #gathers(): boolean {
+    if (this.#open === undefined || this.#isFull(this.#open)) return false
+    const { env, limits, replica } = this.#options
+    const nowMs = env.nowMs()
+    if ((this.#open.commands?.length ?? 0) >= this.#recentPeak(nowMs)) return false
+    const scarcity = Math.min(1, env.processorWait() / scarceShare)
+    const waitMs = this.#proposedAtMs + limits.gatherMs * scarcity ** 2 - nowMs
+    if (waitMs < shortestWaitMs || replica.status().membership.voters.length === 1) return false
+    if (nowMs >= this.#wakesAtMs) {
+      this.#wakesAtMs = nowMs + waitMs
+      env.flushIn(waitMs)
+    }
+    return true
+  }
+
+  #recentPeak(nowMs: number): number {
+    const period = Math.floor(nowMs / peakPeriodMs)
+    if (period !== this.#peakPeriod) {
+      this.#earlierPeak = period === this.#peakPeriod + 1 ? this.#peak : 0
+      this.#peak = 0
+      this.#peakPeriod = period
+    }
+    this.#peak = Math.max(this.#peak, this.#pendingCommands)
+    return Math.max(this.#peak, this.#earlierPeak)
+  }
+
+  #add(waiting: Waiting): void {
+    const open = this.#open!
+    const { level } = handlerOf(this.#writer.target[this.#commandAt]!)
+    if (!hasLevel(this.#options.env.table().table, level ?? oldestLevel)) {
+      this.#disable(open, waiting)
+      return
+    }
+    if (open.commands === undefined) open.commands = [waiting]
+    else open.commands.push(waiting)
+    this.#pendingCommands++
+  }
+
+  /** A replica of an older version would stop at this command. */
+  #disable(open: OpenEntry, waiting: Waiting): void {
+    this.#writer.truncate(this.#commandAt)
+    if (open.commands === undefined) this.#open = undefined
+    this.#disabled.push(waiting)
+    this.hasWork = true
+  }
+
+  #refuseDisabled(): void {
+    for (const waiting of this.#disabled.splice(0)) {
+      this.#settle(waiting, commandError('FEATURE_DISABLED'))
+    }
+  }
+
+  #close(open: OpenEntry): void {
+    this.#open = undefined
+    open.data = finishEntry(this.#writer, open.commands?.length ?? 0, this.#options.env.wallMs())
+    this.#pendingBytes += open.data.length
+    this.#fullBytes += open.data.length
+    this.#full.push(open)
+  }
+
+  #fail(entry: OpenEntry, code: ErrorCode): void {
+    this.#settleAll(entry, entry.commands?.map(() => commandError(code)) ?? [], [])
+  }
+
+  /** The replica calls this before it applies the next entry. */
+  #onOutcome(entry: OpenEntry, outcome: ProposeOutcome): void {
+    if (outcome === 'lost') this.#fail(entry, 'PROPOSAL_DROPPED')
+    else this.#settleAll(entry, outcome.results, this.#options.work.ofCommands)
+  }
+
+  #settleAll(entry: OpenEntry, results: readonly unknown[], workBytes: readonly number[]): void {
+    const { work } = this.#options
+    const { commands = [], data } = entry
+    this.#pendingCommands -= commands.length
+    this.#pendingBytes -= data!.length
+    for (let i = 0; i < commands.length; i++) {
+      work.begin(workBytes[i] ?? 0)
+      this.#settle(commands[i]!, results[i])
+    }
+    work.end()
+  }
+
+  #settle(waiting: Waiting, result: unknown): void {
+    if (typeof waiting === 'function') waiting(result)
+    else this.#options.settle(waiting.caller, waiting.request, result)
+  }
+}
+
+export function refusalCode(refusal: Refusal): ErrorCode {
+  if (refusal === 'notLeader') return 'NOT_LEADER'
+  return refusal === 'overloaded' ? 'OVERLOADED' : 'NO_LEADER'
+}

@@ -1,0 +1,176 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import {
+  erasureTask,
+  recordKey,
+  recordLimits,
+  type StoredRecord
+} from '#protocol/packets/record-kinds.ts'
+import { quotaOf } from '#protocol/records/collections.ts'
+import { keyIn } from '#protocol/records/declaration.ts'
+import { fileRecords } from '#protocol/records/file-records.ts'
+import { hasLevel } from '#protocol/table/feature-level.ts'
+import type { RowPage } from '#raft/replica/store.ts'
+import { writeCommand } from '../../state/commands.ts'
+import { recordQuotaLevel } from '../../state/records/record-counts.ts'
+import { decodeRecord, duePrefix, recordRows } from '../../state/records/records.ts'
+import {
+  groupPrefix,
+  numberOf,
+  slotRowKey,
+  slotRowName,
+  sortable
+} from '../../state/rows/row-keys.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+import { checkRecordNames } from './record-reads.ts'
+
+type Write = Packet<'RECORDS_WRITE'>
+type Due = Packet<'RECORDS_DUE'>
+
+/** One RECORDS_DUE reads this much of the index. */
+const duePageBytes = 8 * 1024
+const scanPageBytes = 16 * 1024
+
+/** These tasks complete a deletion that is already decided, so they need no trusted clock. */
+const followUps = [
+  recordKey('shared', erasureTask, ''),
+  keyIn(fileRecords.message),
+  keyIn(fileRecords.sweep)
+]
+/** While the clock is not trusted, they are searched among the records of this last time. */
+const followUpMs = 600_000
+
+/** Answers RECORDS_WRITE and RECORDS_DUE. */
+export class RecordRequests {
+  readonly #ports: SharedPorts
+  /** No record is due before this time, so the index need not be read. */
+  #earliestMs = 0
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#earliestMs = 0
+  }
+
+  /** A record with this time was written. */
+  scheduled(dueAtMs: number): void {
+    this.#earliestMs = Math.min(this.#earliestMs, dueAtMs)
+  }
+
+  /** Throws RingsetError for malformed input. */
+  take(from: EndpointId, request: Write | Due): void {
+    const refusal =
+      request.kind === 'RECORDS_WRITE' ? this.#write(from, request) : this.#findDue(from, request)
+    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
+  }
+
+  /** Answers RECORDS_SCAN with one page of rows. */
+  scan(from: EndpointId, request: Packet<'RECORDS_SCAN'>): void {
+    const { admission, parts, replies } = this.#ports
+    const { key, after } = request.payload
+    const refusal = admission.leadership()
+    if (refusal !== undefined) {
+      this.#ports.proposer.refuse(from, request, refusal)
+      return
+    }
+    const range = { after, before: groupPrefix, maxBytes: scanPageBytes }
+    parts.replica.readRows(range, page => {
+      const rows = page.rows.slice(0, recordLimits.page)
+      const more = page.more || rows.length < page.rows.length
+      const records = rows
+        .filter(([rowKey]) => slotRowName(rowKey).kind === recordRows.name)
+        .map(([rowKey, row]) => decodeRecord(rowKey, row))
+        .filter(record => record.key.startsWith(key))
+      replies.ok(from, request, 'RECORDS_SCAN_OK', {
+        records,
+        next: more ? nextRecordsAfter(rows.at(-1)![0]) : ''
+      })
+    })
+  }
+
+  #write(from: EndpointId, request: Write): ErrorCode | undefined {
+    const { admission, parts, proposer, replies } = this.#ports
+    const { slot, slotEpoch, payload } = request
+    const { owner, id, changes } = payload
+    const keys = changes.map(({ key }) => key)
+    checkRecordNames(owner, keys)
+    if (id === 0) throw new RingsetError('BAD_PACKET', 'the id of a write is not 0')
+    const adds = changes.some(({ content }) => content !== undefined)
+    const refusal =
+      admission.refusal(request, parts.env.table().slotOf(owner)) ??
+      (adds ? admission.room() : undefined)
+    if (refusal !== undefined) return refusal
+    const write = { slot, slotEpoch, ...payload }
+    const quotas = changes.map(({ key, content }) => (content ? quotaOf(key) : 0))
+    const isCounted = quotas.some(Boolean) && hasLevel(parts.env.table().table, recordQuotaLevel)
+    proposer.propose<PayloadOf<'RECORDS_WRITE_OK'>>(
+      from,
+      request,
+      writer =>
+        isCounted
+          ? writeCommand(writer, 'writeCountedRecords', { ...write, quotas })
+          : writeCommand(writer, 'writeRecords', write),
+      answer => replies.ok(from, request, 'RECORDS_WRITE_OK', answer)
+    )
+    return undefined
+  }
+
+  /** Leadership is not confirmed: the caller changes each record by its version before it acts. */
+  #findDue(from: EndpointId, request: Due): ErrorCode | undefined {
+    const { admission, parts, replies } = this.#ports
+    const refusal = admission.leadership()
+    if (refusal !== undefined) return refusal
+    const { after } = request.payload
+    if (after === '') {
+      if (parts.env.wallMs() < this.#earliestMs) {
+        replies.ok(from, request, 'RECORDS_DUE_OK', { records: [], next: '' })
+        return undefined
+      }
+      // The first row of the page lowers it again, and so do writes in the meantime.
+      this.#earliestMs = Number.POSITIVE_INFINITY
+    }
+    const range = { after: duePrefix + after, before: `${duePrefix}~`, maxBytes: duePageBytes }
+    parts.replica.readRows(range, page =>
+      replies.ok(from, request, 'RECORDS_DUE_OK', this.#dueIn(page))
+    )
+    return undefined
+  }
+
+  #dueIn(page: RowPage): PayloadOf<'RECORDS_DUE_OK'> {
+    const { env, machine, rows } = this.#ports.parts
+    const records: StoredRecord[] = []
+    const nowMs = env.wallMs()
+    const recentMs = Math.floor(nowMs) - followUpMs
+    let next = ''
+    for (const [indexKey] of page.rows) {
+      if (records.length === recordLimits.page) return { records, next }
+      next = indexKey.slice(duePrefix.length)
+      const at = next.indexOf('/')
+      const dueAtMs = numberOf(next.slice(0, at))
+      const rowKey = next.slice(at + 1)
+      this.scheduled(dueAtMs)
+      if (dueAtMs > nowMs) return { records, next: '' }
+      const isHeld = dueAtMs > this.#ports.clock.wallMs()
+      if (isHeld && dueAtMs < recentMs) return { records, next: sortable(recentMs + 1_000) }
+      const isOwned = machine.ownership.state(rows, slotRowName(rowKey).slot) === 'owned'
+      const row = isOwned ? rows.get(rowKey) : undefined
+      const record = row && decodeRecord(rowKey, row)
+      if (record?.dueAtMs !== dueAtMs) continue
+      if (!isHeld || followUps.some(prefix => record.key.startsWith(prefix))) records.push(record)
+    }
+    return { records, next: page.more ? next : '' }
+  }
+}
+
+/** Skips the rows of other kinds. */
+function nextRecordsAfter(rowKey: string): string {
+  const { slot, kind } = slotRowName(rowKey)
+  if (kind === recordRows.name) return rowKey
+  const first = slotRowKey(slot, recordRows.name, '')
+  return rowKey < first ? first : slotRowKey(slot + 1, recordRows.name, '')
+}

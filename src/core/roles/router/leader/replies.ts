@@ -1,0 +1,69 @@
+import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import type { KindName, PayloadOf } from '#protocol/packets/kinds.ts'
+import type { LeaderHint } from '#protocol/packets/layouts.ts'
+import { answer, type Packet, type PacketHeader } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import type { RowWork } from '../state/rows/row-work.ts'
+
+/** Delay that the error suggests before a retry, in ms; errors that are not listed suggest none. */
+const retryAfterMs: Partial<Record<ErrorCode, number>> = {
+  OVERLOADED: 50,
+  DISK_NEARLY_FULL: 200,
+  NO_LEADER: 30,
+  NO_TABLE: 100,
+  SLOT_SEALED: 50,
+  ROUTER_BEHIND: 20,
+  PROPOSAL_DROPPED: 10
+}
+
+/** Answers requests, and states their work. A request without an id gets no answer. */
+export class Replies {
+  readonly #env: RoleEnv
+  readonly #term: () => number
+  readonly #work: RowWork
+
+  constructor(env: RoleEnv, term: () => number, work: RowWork) {
+    this.#work = work
+    this.#env = env
+    this.#term = term
+  }
+
+  ok<K extends KindName>(
+    to: EndpointId,
+    request: PacketHeader,
+    kind: K,
+    payload: PayloadOf<K>
+  ): void {
+    if (request.sequence === 0) return
+    this.#env.send(to, answer(request, kind, payload, this.#term(), this.#work.ofRequest) as Packet)
+  }
+
+  error(
+    to: EndpointId,
+    request: PacketHeader,
+    code: ErrorCode,
+    hint?: LeaderHint,
+    text = ''
+  ): void {
+    this.#env.metrics.count(`router_refused_${code.toLowerCase()}_total`)
+    this.ok(to, request, 'ERROR', {
+      code: errorCodes[code].number,
+      text,
+      retryAfterMs: retryAfterMs[code] ?? 0,
+      hint
+    })
+  }
+}
+
+/** The header alone, for a later answer: the request's payload can be freed. */
+export function headerOf(request: PacketHeader): PacketHeader {
+  const { hop, priority, bootId, sequence, deadlineMs, clusterTag } = request
+  const { epoch, slot, slotEpoch, term } = request
+  return { hop, priority, bootId, sequence, deadlineMs, clusterTag, epoch, slot, slotEpoch, term }
+}
+
+/** Never reply to a response: two processes could reply to each other without end. */
+export function isAnswer({ kind }: Packet): boolean {
+  return kind === 'ERROR' || kind === 'TABLE' || kind === 'RAFT' || kind.endsWith('_OK')
+}

@@ -1,0 +1,49 @@
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { p2pSession, positionOf } from '#protocol/session.ts'
+import type { RouterParts } from '../admission.ts'
+import { isBlocked } from '../conversations/user-views.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+
+/**
+ * A user can see the presence of users who have sent a message to this user and are visible. The
+ * set of this user stores who has sent a message. The sets of the others store who is visible.
+ */
+export class Contacts {
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+
+  constructor(parts: RouterParts, routes: SessionRoutes) {
+    this.#parts = parts
+    this.#routes = routes
+  }
+
+  of({ uid, uids }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> {
+    const { env, machine, rows } = this.#parts
+    const others = [...new Set(uids)]
+    const excluded = others.filter(other =>
+      isBlocked(this.#parts, uid, p2pSession(uid, other), other)
+    )
+    const contacts = others.filter(
+      other => !excluded.includes(other) && this.#hasWritten(other, uid)
+    )
+    const visibility = machine.access.visibility(rows, env.table().slotOf(uid), uid)
+    return { contacts, ...visibility, ...(excluded.length > 0 && { excluded }) }
+  }
+
+  online({ uid, others }: PayloadOf<'ONLINE'>): PayloadOf<'ONLINE_OK'> {
+    const { env, machine, rows } = this.#parts
+    const online = [uid, ...others].filter(one => {
+      const slot = env.table().slotOf(one)
+      const isOnline = machine.presence.routes(rows, slot, one).length > 0
+      return isOnline && machine.access.visibility(rows, slot, one).visible
+    })
+    return { online }
+  }
+
+  #hasWritten(from: string, to: string): boolean {
+    const { machine, rows } = this.#parts
+    const session = p2pSession(from, to)
+    const { state } = machine.sessions.get(rows, this.#routes.route(session).slot, session)
+    return state.members[positionOf(session, from)]!.sent > 0
+  }
+}

@@ -1,0 +1,136 @@
+import { assert, RingsetError } from '#base/errors.ts'
+import { decodeMessage } from '#protocol/content/stored-message.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import { messageBytes } from '#protocol/packets/message-header.ts'
+import type { RouterLimits } from '../../limits.ts'
+import type { UserRef } from '../../state/conversations/user-settings.ts'
+import { placeholderFor } from '../../state/groups/member.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import { firstMessage } from '../../state/sessions/timelines.ts'
+import { type ListPosition, positionIn, positionsAfter } from '../../state/users/stored-orders.ts'
+import type { RouterParts } from '../admission.ts'
+import type { OrderBuilder } from '../conversations/order-builder.ts'
+import type { OrderCache } from '../conversations/order-cache.ts'
+import {
+  listedParticipant,
+  messageViewOf,
+  shownState,
+  userOf
+} from '../conversations/user-views.ts'
+import { readPage } from '../records/record-reads.ts'
+import type { Wait } from '../search/searched-session.ts'
+
+type Answer = PayloadOf<'CONVERSATIONS_OK'>
+
+/** Limit of one page. */
+export const conversationsMax = 200
+/** Size of a conversation in an answer, without the body of its message. */
+const overheadBytes = 320
+/** Conversations that one step of a page reads. */
+const stepConversations = 32
+const typicalPositionBytes = 160
+
+/** Reads the sessions of a user in the order of their newest content messages, in pages. */
+export class ConversationList {
+  readonly #parts: RouterParts
+  readonly #limits: RouterLimits
+  readonly #orders: OrderCache
+  readonly #builder: OrderBuilder
+
+  constructor(parts: RouterParts, limits: RouterLimits, orders: OrderCache, builder: OrderBuilder) {
+    this.#builder = builder
+    this.#orders = orders
+    this.#parts = parts
+    this.#limits = limits
+  }
+
+  *page({ uid, limit, after }: PayloadOf<'CONVERSATIONS'>): Generator<unknown, Answer> {
+    const { machine, rows } = this.#parts
+    const user = userOf(this.#parts, uid)
+    const begin = placeOf(after)
+    const size = Math.min(Math.max(limit, 1), conversationsMax)
+    const isStored = this.#builder.examine(user)
+    let order = yield* this.#orders.of(user, isStored)
+    let following = order.after(begin, size + 1)
+    if (isStored) {
+      const stored = yield* this.#readStored(user, begin, size + 1)
+      // The user may have joined or left a group during that read.
+      order = yield* this.#orders.of(user, isStored)
+      following = merged([...following, ...stored, ...order.after(begin, size + 1)])
+    }
+    const conversations: Answer['conversations'] = []
+    const { work } = this.#parts
+    const startBytes = work.ofRequest
+    let bytes = 0
+    let passed = 0
+    for (; passed < Math.min(size, following.length); passed++) {
+      if (passed > 0 && passed % stepConversations === 0) yield
+      const { session } = following[passed]!
+      const participant = listedParticipant(this.#parts, uid, session)
+      const preview = participant?.preview(this.#parts.rows)
+      if (participant === undefined || preview === undefined) {
+        // A group has forgotten a former member. The change log does not report that.
+        order.set(session, undefined)
+        continue
+      }
+      const { row } = participant
+      const stored = this.#preview(row, preview.msgid, preview.atMs)
+      const message = messageViewOf(this.#parts, row, uid).show(stored)
+      bytes += overheadBytes + messageBytes(message)
+      const isFull = Math.max(bytes, work.ofRequest - startBytes) > this.#limits.pageBytes
+      if (conversations.length > 0 && isFull) break
+      const state = shownState(this.#parts, uid, participant)
+      const group = participant.summary(stored)
+      conversations.push({ state, message, ...(group && { group }) })
+    }
+    const last = passed < following.length ? following[passed - 1] : undefined
+    const total = order.size + (isStored ? machine.orders.of(rows, user).size : 0)
+    return { conversations, next: last ? `${last.atMs}/${last.session}` : '', total }
+  }
+
+  /** At least `count` positions, if there are as many. */
+  *#readStored(
+    user: UserRef,
+    begin: ListPosition | undefined,
+    count: number
+  ): Generator<Wait, ListPosition[]> {
+    // One read, so that a conversation that moves meanwhile is not missed.
+    for (let maxBytes = count * typicalPositionBytes; ; maxBytes *= 4) {
+      const page = yield* readPage(this.#parts, {
+        ...positionsAfter(user, begin),
+        maxBytes
+      })
+      if (page.rows.length >= count || !page.more)
+        return page.rows.map(([key]) => positionIn(user, key))
+    }
+  }
+
+  /** @param atMs of the message, if it has expired. */
+  #preview(row: SessionRow, preview: number, atMs: number): Message {
+    const { machine, rows } = this.#parts
+    const { slot, session, first, latest } = row
+    if (preview < first && machine.retention.hasBase(rows, row)) {
+      return placeholderFor({ msgid: preview, atMs })
+    }
+    // A message that was lost to damage is followed by a break.
+    const message = firstMessage(rows, slot, session, preview, latest)?.row
+    assert(message !== undefined, 'a timeline has its newest message', { session, latest })
+    return decodeMessage(message)
+  }
+}
+
+/** Sorted as the stored keys are, with the last position of each session. */
+function merged(positions: readonly ListPosition[]): ListPosition[] {
+  return [...new Map(positions.map(position => [position.session, position])).values()].sort(
+    (a, b) => b.atMs - a.atMs || Buffer.from(a.session).compare(Buffer.from(b.session))
+  )
+}
+
+/** The place that `after` names; undefined: the beginning. Throws BAD_PACKET. */
+export function placeOf(text: string): ListPosition | undefined {
+  if (text === '') return undefined
+  const found = /^(\d{1,16})\/(.+)$/s.exec(text)
+  if (found === null) throw new RingsetError('BAD_PACKET', 'an invalid position in the list')
+  return { atMs: Number(found[1]), session: found[2]! }
+}

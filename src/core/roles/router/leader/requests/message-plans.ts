@@ -1,0 +1,102 @@
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { firstKeyId } from '#protocol/message-key.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { isGroup } from '#protocol/session.ts'
+import { type Readiness, ready } from '#raft/replica/read-ahead.ts'
+import type { Attempt, ReadPlan } from '#raft/replica/state-machine.ts'
+import { type PlannedMessage, planMessage } from '../../state/commands/message-rows.ts'
+import { backEndSender } from '../../state/sessions/dedup.ts'
+import { blocksAtHome, hasDeactivated, senderOf } from '../conversations/append-check.ts'
+import type { Notifier } from '../notifications/notifier.ts'
+import type { SessionRoute } from '../session-routes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+
+/** The members of a larger group are looked up over several turns, when the message is sent. */
+const plannedMembersMax = 256
+
+/** The reads that a leader needs to admit, apply and deliver a message (ADR 261). */
+export class MessagePlans {
+  readonly #ports: SharedPorts
+  readonly #notifier: Pick<Notifier, 'prepare'>
+
+  constructor(ports: SharedPorts, notifier: Pick<Notifier, 'prepare'>) {
+    this.#ports = ports
+    this.#notifier = notifier
+  }
+
+  /** A leader needs more rows for a message than a follower has read. */
+  onLeadership(): void {
+    this.#ports.parts.machine.sessions.coolDown()
+  }
+
+  /** Reads ahead for a message whose home is this set. */
+  readFor(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): Readiness {
+    const { env, machine, replica } = this.#ports.parts
+    if (payload.header === undefined && machine.sessions.isWarm(payload.session)) return ready
+    const reads = replica.readAhead(this.#ofAppend(from, payload, route))
+    if (!reads.isReady) env.metrics.count('router_uncached_messages_total')
+    return reads
+  }
+
+  #ofAppend(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): ReadPlan {
+    const { admission, parts } = this.#ports
+    const { session, uid, deviceId, order, header } = payload
+    const senders = (): string[] => {
+      if (order === undefined) return [senderOf(payload)]
+      const isOfBackEnd = order.connSeq === 0
+      const device = { uid, deviceId, clientMsgId: 0 }
+      return [senderOf(payload), isOfBackEnd ? backEndSender(order.stream) : senderOf(device)]
+    }
+    const { slot, localMembers } = route
+    const isKeyed = payload.clientMsgId >= firstKeyId
+    const message = { slot, session, localMembers, from: () => uid, senders, isKeyed, header }
+    const stored = this.ofMessage(message, route)
+    return attempt => {
+      stored(attempt)
+      if (isGroup(session)) attempt(() => parts.machine.groups.home(parts.rows, { slot, session }))
+      else attempt(() => blocksAtHome(parts, route, payload))
+      attempt(() => admission.isBanned(from, uid))
+      attempt(() => hasDeactivated(parts, route.members))
+    }
+  }
+
+  /** For any message, also one that arrives through a channel. */
+  ofMessage(message: PlannedMessage, { members, memberSlots }: SessionRoute): ReadPlan {
+    const { env, machine: state, rows } = this.#ports.parts
+    // The leader keeps the online members of the groups that are in use.
+    const isIdleGroup = isGroup(message.session) && !state.sessions.ifCached(message.session)
+    return attempt => {
+      planMessage({ state, rows, space: env.table().table!, attempt }, message)
+      if (isIdleGroup) this.#planAudience(attempt, message)
+      for (let i = 0; i < members.length; i++) {
+        if ((message.localMembers & (1 << i)) === 0) continue
+        this.#planUser(attempt, memberSlots[i]!, members[i]!)
+        // The answer of the other member will have no plan.
+        attempt(() => state.access.bannedSinceMs(rows, memberSlots[i]!, members[i]!))
+      }
+    }
+  }
+
+  /** @returns false if the user is known to be offline. */
+  #planUser(attempt: Attempt, slot: number, uid: string): boolean {
+    const { machine, rows } = this.#ports.parts
+    attempt(() => this.#notifier.prepare(uid))
+    return attempt(() => machine.presence.ofSlot(rows, slot, uid).routes.length > 0) !== false
+  }
+
+  #planAudience(attempt: Attempt, group: PlannedMessage): void {
+    const { env, machine, rows } = this.#ports.parts
+    const info = attempt(() => machine.groups.info(rows, group))
+    if (info === undefined || info.isLarge || info.memberCount > plannedMembersMax) return
+    // The message of an outsider will be refused, and must not cost more than that.
+    if (attempt(() => machine.groups.member(rows, group, group.from())) === undefined) return
+    for (const shard of info.shards) {
+      for (const uid of attempt(() => machine.groups.shard(rows, group, shard))?.keys() ?? []) {
+        const slot = env.table().slotOf(uid)
+        if (machine.ownership.state(rows, slot) !== 'owned') continue
+        if (!this.#planUser(attempt, slot, uid)) continue
+        attempt(() => machine.copies.listing(rows, slot, uid, group.session))
+      }
+    }
+  }
+}

@@ -1,0 +1,632 @@
+import { FairQueue } from '#base/collections/fair-queue.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { isFrom } from '#protocol/endpoint.ts'
+import { answerTo, type KindName, type PayloadOf } from '#protocol/packets/kinds.ts'
+import { type Packet, packet } from '#protocol/packets/packet.ts'
+import { checkUid, isGroup, parseSession } from '#protocol/session.ts'
+import { prices } from '#protocol/work/work.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
+import type { Admission, RouterParts } from '../admission.ts'
+import { checkAppend } from '../conversations/append-check.ts'
+import { findAddRefusals, readPins, readReactions } from '../conversations/conversation-reads.ts'
+import type { OrderBuilder } from '../conversations/order-builder.ts'
+import type { OrderCache } from '../conversations/order-cache.ts'
+import { privacyOf } from '../conversations/user-views.ts'
+import type { Receipts } from '../delivery/receipts.ts'
+import { userDataOf } from '../erasure/user-data.ts'
+import { GroupReads } from '../groups/group-reads.ts'
+import { listMentions, listThreads, readThread } from '../groups/thread-requests.ts'
+import { type Proposals, refusalCode } from '../proposals.ts'
+import { checkRecordNames, findLocalRecords, readRecords } from '../records/record-reads.ts'
+import type { Replies } from '../replies.ts'
+import { extentOf } from '../retention/archived-history.ts'
+import { ArchivedTargets } from '../retention/archived-targets.ts'
+import { checkRetention, retentionOf } from '../retention/policy-requests.ts'
+import type { StorageQuota } from '../retention/storage-quota.ts'
+import { storageOf } from '../retention/storage-quota.ts'
+import { checkOpenSearch, checkSearch, search, searchOpenGroups } from '../search/search.ts'
+import type { Wait } from '../search/searched-session.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+import type { SyncPorts } from '../sync/device-sync.ts'
+import { DeviceSync } from '../sync/device-sync.ts'
+import { MessagePages } from '../sync/message-pages.ts'
+import { Contacts } from './contacts.ts'
+import { ConversationList, placeOf } from './conversation-list.ts'
+import { HistoryAnswers } from './history-answers.ts'
+import { slotNames } from './slot-names.ts'
+
+const readKinds = [
+  'LOOKUP',
+  'LATEST',
+  'HISTORY_READ',
+  'SYNC',
+  'CONVERSATIONS',
+  'CONTACTS',
+  'ONLINE',
+  'PRIVACY',
+  'PINS',
+  'REACTIONS',
+  'THREAD',
+  'THREADS',
+  'MENTIONS',
+  'MAY_ADD',
+  'RETENTION',
+  'STORAGE',
+  'APPEND_CHECK',
+  'EXTENT',
+  'GROUP_INFO',
+  'GROUP_MEMBERS',
+  'GROUP_READERS',
+  'SEARCH',
+  'SEARCH_OPEN',
+  'USER_DATA',
+  'NAMES',
+  'RECORDS_FIND',
+  'RECORDS_READ'
+] as const
+/** Reads that may examine many sessions, members or messages, or wait for the disk. */
+const longKinds = [
+  'HISTORY_READ',
+  'GROUP_MEMBERS',
+  'THREADS',
+  'MENTIONS',
+  'SYNC',
+  'CONVERSATIONS',
+  'SEARCH',
+  'SEARCH_OPEN',
+  'NAMES',
+  'RECORDS_FIND',
+  'RECORDS_READ'
+] as const
+type LongRead = Packet<(typeof longKinds)[number]>
+type ReadPacket = Packet<(typeof readKinds)[number]>
+
+interface ReadHandlers extends SyncPorts {
+  readonly storage: StorageQuota
+  readonly orders: OrderCache
+  readonly orderBuilder: OrderBuilder
+}
+
+interface PendingRead {
+  readonly from: EndpointId
+  readonly request: ReadPacket
+}
+
+interface DueRead extends PendingRead {
+  /** The term in which leadership was confirmed; 0: it was not. */
+  readonly term: number
+  /** The caller's timeout. */
+  readonly lateMs: number
+  /** The rest of a long read in progress. */
+  rest: Generator<unknown, object | ErrorCode> | undefined
+  /** Of its earlier steps. */
+  workBytes: number
+  /** It waits for an event, and is not in the queue. */
+  isWaiting?: boolean
+}
+
+/**
+ * Reads for which other work may have to wait. After that, other work has the same time before the
+ * next reads.
+ */
+const sliceMs = 2
+
+/**
+ * Linearizable reads. The reads of one turn share one ReadIndex round, and are answered from the
+ * rows after it is confirmed. Admission is checked on receipt and whenever work on the answer
+ * continues, because the slot may have left in the meantime.
+ */
+export class Reads {
+  hasWork = false
+  readonly #parts: RouterParts
+  readonly #admission: Admission
+  readonly #routes: SessionRoutes
+  readonly #replies: Replies
+  readonly #limits: RouterLimits
+  readonly #proposals: Proposals
+  readonly #receipts: Receipts
+  readonly #storage: StorageQuota
+  readonly #history: HistoryAnswers
+  readonly #sync: DeviceSync
+  readonly #conversations: ConversationList
+  readonly #contacts: Contacts
+  readonly #groups: GroupReads
+  readonly #targets: ArchivedTargets
+  #batch: PendingRead[] = []
+  /** Reads that are confirmed or refused but not answered yet, in fair order of users. */
+  readonly #due = new FairQueue<DueRead>(1)
+  /** The long reads in `#due`, by `attemptKey`. */
+  readonly #longReads = new Set<string>()
+  /** The route epoch that is being written to the log. */
+  #raising = 0
+  #pending = 0
+  /** Until then, the reads have used more than half of the time. */
+  #busyUntilMs = 0
+  #wakesAtMs = 0
+
+  constructor(handlers: ReadHandlers) {
+    const { parts, limits, admission, routes, replies, proposals, receipts } = handlers
+    this.#parts = parts
+    this.#admission = admission
+    this.#routes = routes
+    this.#replies = replies
+    this.#limits = limits
+    this.#proposals = proposals
+    this.#receipts = receipts
+    this.#storage = handlers.storage
+    const pages = new MessagePages(parts, limits)
+    this.#history = new HistoryAnswers(handlers, pages)
+    this.#sync = new DeviceSync(handlers, pages)
+    this.#conversations = new ConversationList(
+      parts,
+      limits,
+      handlers.orders,
+      handlers.orderBuilder
+    )
+    this.#contacts = new Contacts(parts, routes)
+    this.#targets = new ArchivedTargets(parts)
+    this.#groups = new GroupReads(parts, routes)
+  }
+
+  /** False for a packet of another kind. Throws RingsetError for a malformed request. */
+  take(from: EndpointId, received: Packet): boolean {
+    if (!(readKinds as readonly KindName[]).includes(received.kind)) return false
+    const request = received as ReadPacket
+    if (request.kind !== 'CONVERSATIONS' || !this.#settles(from, request)) {
+      this.#onRequest(from, request)
+    }
+    return true
+  }
+
+  /**
+   * A user may have seen receipts that are not stored yet. The list has them too, so it waits until
+   * they are stored. False: there are none.
+   */
+  #settles(from: EndpointId, request: Packet<'CONVERSATIONS'>): boolean {
+    if (this.#check(request).code !== undefined) return false
+    return this.#receipts.settle(request.payload.uid, () => {
+      this.#onRequest(from, request)
+      this.#parts.env.flushIn(0)
+    })
+  }
+
+  #onRequest(from: EndpointId, request: ReadPacket): void {
+    const checked = this.#check(request)
+    const { slot } = checked
+    const code = checked.code ?? this.#routingRefusal(from, request)
+    if (code !== undefined) {
+      this.#refuse(from, request, code, slot)
+      return
+    }
+    if (this.#pending >= this.#limits.pendingReads) {
+      this.#refuse(from, request, 'OVERLOADED', slot)
+      return
+    }
+    this.#pending++
+    this.#batch.push({ from, request })
+    this.hasWork = true
+  }
+
+  /**
+   * A router that renews a copy needs all messages that were not sent to it. So messages that were
+   * routed by an older table than its own must be in the log already, and no more may be routed so.
+   */
+  #routingRefusal(from: EndpointId, request: ReadPacket): ErrorCode | undefined {
+    if (request.kind !== 'HISTORY_READ' || !isFrom(from, 'router')) return undefined
+    const { env, machine, rows } = this.#parts
+    const { epoch } = env.table()
+    if (request.epoch > epoch) env.send(from, packet('TABLE_PULL', {}))
+    else if (request.epoch <= machine.ownership.routeEpoch(rows)) return undefined
+    else if (this.#raising < epoch) {
+      const writer = this.#proposals.open()
+      if (writer !== undefined) {
+        this.#raising = epoch
+        writeCommand(writer, 'routeEpoch', { epoch })
+        this.#proposals.own(() => {
+          this.#raising = 0
+        })
+      }
+    }
+    return 'ROUTER_BEHIND'
+  }
+
+  /** Reads need no reset: each has the term that confirmed it, and is refused in another. */
+  onLeadership(): void {}
+
+  submit(): void {
+    if (this.#batch.length === 0) return
+    const batch = this.#batch
+    this.#batch = []
+    const { env, replica } = this.#parts
+    env.metrics.count('router_reads_total', batch.length)
+    const term = replica.term()
+    const nowMs = env.nowMs()
+    const refusal = replica.read(confirmed => {
+      for (const read of batch) {
+        if (this.#isRepeated(read)) {
+          this.#pending--
+          continue
+        }
+        const lateMs = nowMs + (read.request.deadlineMs || Number.POSITIVE_INFINITY)
+        this.#addDue({ ...read, term: confirmed ? term : 0, lateMs, rest: undefined, workBytes: 0 })
+      }
+    })
+    if (refusal === undefined) return
+    this.#pending -= batch.length
+    for (const { from, request } of batch) {
+      this.#refuse(from, request, refusalCode(refusal), request.slot)
+    }
+  }
+
+  /**
+   * Callers repeat a read that takes long. The answer to the first attempt serves all of them. To
+   * execute each one would make a busy leader slower still.
+   */
+  #isRepeated(read: PendingRead): boolean {
+    if (!isLong(read.request)) return false
+    const { size } = this.#longReads
+    return this.#longReads.add(attemptKey(read)).size === size
+  }
+
+  /** Answers confirmed reads for one time slice; the rest follows later. */
+  flush(): void {
+    this.hasWork = this.#batch.length + this.#due.size > 0
+    if (this.#due.size === 0) return
+    const { env, work } = this.#parts
+    const startMs = env.runningMs()
+    let nowMs = startMs
+    const untilMs = startMs + sliceMs - Math.max(this.#busyUntilMs - startMs, 0)
+    while (nowMs < untilMs) {
+      const read = this.#due.take()
+      if (read === undefined) break
+      work.begin(read.workBytes)
+      const isOver = nowMs >= read.lateMs || this.#serve(read, untilMs)
+      read.workBytes = work.end()
+      if (isOver) {
+        this.#pending--
+        if (isLong(read.request)) this.#longReads.delete(attemptKey(read))
+      } else if (read.isWaiting !== true) this.#addDue(read)
+      nowMs = env.runningMs()
+    }
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, startMs) + 2 * (nowMs - startMs)
+    if (this.#due.size > 0 && nowMs >= this.#wakesAtMs) {
+      this.#wakesAtMs = Math.max(this.#busyUntilMs, nowMs)
+      env.flushIn(this.#wakesAtMs - nowMs)
+    }
+  }
+
+  #addDue(read: DueRead): void {
+    const { payload } = read.request
+    this.#due.add('uid' in payload ? payload.uid : read.from, read, 1)
+    this.hasWork = true
+  }
+
+  /**
+   * True once the read is answered. The rows only advance after the confirmation, so they may be
+   * used while this replica still leads in the same term.
+   */
+  #serve(read: DueRead, untilMs: number): boolean {
+    const { from, request } = read
+    const { replica } = this.#parts
+    const { code, slot } = this.#check(request)
+    const leads = read.term === replica.term()
+    const refusal = code ?? (leads ? this.#accessRefusal(from, request) : 'NO_LEADER')
+    if (refusal !== undefined) {
+      this.#refuse(from, request, refusal, slot)
+      return true
+    }
+    if (isLong(request)) return this.#continue(read, request, untilMs)
+    this.#execute(from, request)
+    return true
+  }
+
+  #accessRefusal(from: EndpointId, { kind, payload }: ReadPacket): ErrorCode | undefined {
+    // The users of ONLINE are not the ones who ask.
+    if (!('uid' in payload) || kind === 'ONLINE') return undefined
+    return this.#admission.isBanned(from, payload.uid) ? 'BANNED' : undefined
+  }
+
+  /** True once the read is answered. Each session of the user needs a look-up. */
+  #continue(read: DueRead, request: LongRead, untilMs: number): boolean {
+    read.rest ??= this.#steps(read.from, request)
+    do {
+      this.#parts.work.bytes += prices.step
+      const { done, value } = read.rest.next()
+      if (!done && value === undefined) continue
+      if (!done) {
+        this.#wait(read, value as Wait)
+        return false
+      }
+      this.#answer(read.from, request, value)
+      return true
+    } while (this.#parts.env.runningMs() < untilMs)
+    return false
+  }
+
+  #wait(read: DueRead, wait: Wait): void {
+    read.isWaiting = true
+    wait(() => {
+      read.isWaiting = false
+      // The callback of the archive continues the request.
+      read.workBytes = Math.max(read.workBytes, this.#parts.work.ofRequest)
+      this.#addDue(read)
+    })
+  }
+
+  #steps(from: EndpointId, request: LongRead): NonNullable<DueRead['rest']> {
+    if (request.kind === 'HISTORY_READ') return this.#history.answer(from, request.payload)
+    if (request.kind === 'SYNC') return this.#sync.answer(request.payload)
+    if (request.kind === 'CONVERSATIONS') return this.#conversations.page(request.payload)
+    if (request.kind === 'RECORDS_READ') return readRecords(this.#parts, from, request.payload)
+    if (request.kind === 'RECORDS_FIND') return findLocalRecords(this.#parts, request.payload)
+    if (request.kind === 'THREADS') return listThreads(this.#parts, request.payload)
+    if (request.kind === 'MENTIONS')
+      return listMentions(this.#parts, request.payload, this.#limits.pageBytes)
+    if (request.kind === 'GROUP_MEMBERS') return this.#groups.members(request.payload)
+    if (request.kind === 'NAMES') return slotNames(this.#parts, request.payload)
+    if (request.kind === 'SEARCH_OPEN')
+      return searchOpenGroups(this.#parts, request.payload, this.#limits.pageBytes)
+    return search(this.#parts, request.payload, this.#limits.pageBytes)
+  }
+
+  #refuse(from: EndpointId, request: ReadPacket, code: ErrorCode, slot: number): void {
+    this.#replies.error(from, request, code, this.#admission.hint(code, slot))
+  }
+
+  #check(request: ReadPacket): { code: ErrorCode | undefined; slot: number } {
+    switch (request.kind) {
+      case 'LOOKUP':
+        for (const uid of request.payload.uids) checkUid(uid)
+        return this.#checkAll(request, request.payload.uids, uid => this.#slotOf(uid))
+      case 'LATEST':
+        return this.#checkAll(
+          request,
+          request.payload.sessions,
+          one => this.#routes.route(one).slot
+        )
+      case 'HISTORY_READ':
+        return this.#checkHistory(request)
+      case 'ONLINE': {
+        const uids = [request.payload.uid, ...request.payload.others]
+        for (const uid of uids) checkUid(uid)
+        return this.#checkAll(request, uids, uid => this.#slotOf(uid))
+      }
+      case 'GROUP_INFO':
+      case 'GROUP_MEMBERS':
+      case 'GROUP_READERS':
+        return this.#checkGroup(request)
+      case 'EXTENT':
+      case 'APPEND_CHECK': {
+        const slot = this.#routes.homeSlot(request.payload.session)
+        return { code: this.#admission.refusal(request, slot), slot }
+      }
+      case 'NAMES': {
+        const { slot } = request.payload
+        return { code: this.#admission.refusal(request, slot), slot }
+      }
+      case 'SEARCH_OPEN':
+        checkUid(request.payload.uid)
+        checkOpenSearch(request.payload)
+        return { code: this.#admission.refusal(request, request.slot), slot: request.slot }
+      case 'RECORDS_FIND': {
+        const code = this.#parts.env.table().epoch === 0 ? 'NO_TABLE' : this.#admission.leadership()
+        return { code, slot: request.slot }
+      }
+      case 'RECORDS_READ': {
+        const { owner, key, after } = request.payload
+        checkRecordNames(owner, [key, after])
+        return this.#checkAll(request, [owner], one => this.#slotOf(one))
+      }
+      case 'MAY_ADD':
+        for (const uid of [request.payload.by, ...request.payload.uids]) checkUid(uid)
+        return this.#checkAll(request, request.payload.uids, uid => this.#slotOf(uid))
+      case 'RETENTION': {
+        checkRetention(request.payload)
+        const slot = this.#routes.homeSlot(request.payload.session)
+        return { code: this.#admission.refusal(request, slot), slot }
+      }
+      default: {
+        if (request.kind === 'SEARCH') checkSearch(request.payload)
+        else if (request.kind !== 'THREADS' && 'session' in request.payload)
+          parseSession(request.payload.session)
+        if (request.kind === 'CONVERSATIONS') placeOf(request.payload.after)
+        if (request.kind === 'CONTACTS') for (const uid of request.payload.uids) checkUid(uid)
+        checkUid(request.payload.uid)
+        const slot = this.#slotOf(request.payload.uid)
+        return { code: this.#admission.refusal(request, slot), slot }
+      }
+    }
+  }
+
+  /** A member may also ask the copy, by routing the packet to the slot of the uid. */
+  #checkGroup(request: Packet<'GROUP_INFO' | 'GROUP_MEMBERS' | 'GROUP_READERS'>) {
+    const { kind, payload } = request
+    const home = this.#routes.homeSlot(payload.session)
+    if (!isGroup(payload.session)) throw new RingsetError('BAD_SESSION')
+    if (kind === 'GROUP_READERS')
+      return this.#checkAll(request, payload.uids, uid => this.#slotOf(uid))
+    const slot = request.slot === home ? home : this.#slotOf(payload.uid)
+    const code = this.#admission.refusal(request, slot)
+    const isOutsider =
+      !code && slot !== home && !this.#groups.hasMember(payload.session, payload.uid)
+    return { code: isOutsider ? ('NOT_MEMBER' as const) : code, slot }
+  }
+
+  /** The packet is routed by its first key; the slots of the others must be here too. */
+  #checkAll(
+    request: ReadPacket,
+    keys: readonly string[],
+    slotOf: (key: string) => number
+  ): { code: ErrorCode | undefined; slot: number } {
+    if (keys.length === 0) throw new RingsetError('BAD_PACKET', 'an empty list of keys')
+    const { machine, rows } = this.#parts
+    let first = -1
+    for (const key of keys) {
+      const slot = slotOf(key)
+      if (first < 0) {
+        const code = this.#admission.refusal(request, slot)
+        if (code !== undefined) return { code, slot }
+        first = slot
+      } else if (slot !== first && machine.ownership.state(rows, slot) !== 'owned') {
+        const sealed = machine.ownership.state(rows, slot) === 'sealed'
+        return { code: sealed ? 'SLOT_SEALED' : 'MOVED', slot }
+      }
+    }
+    return { code: undefined, slot: first }
+  }
+
+  #checkHistory(request: Packet<'HISTORY_READ'>): { code: ErrorCode | undefined; slot: number } {
+    const { uid, session, copy } = request.payload
+    const route = this.#routes.route(session)
+    if (!rulesOf(session).mayInclude(session, uid)) {
+      checkUid(uid)
+      throw new RingsetError('FORBIDDEN')
+    }
+    const slot = copy ? this.#slotOf(uid) : route.slot
+    return { code: this.#admission.refusal(request, slot), slot }
+  }
+
+  #execute(from: EndpointId, request: Exclude<ReadPacket, LongRead>): void {
+    switch (request.kind) {
+      case 'LOOKUP':
+        this.#replies.ok(from, request, 'LOOKUP_OK', this.#lookup(request.payload.uids))
+        return
+      case 'LATEST':
+        this.#replies.ok(from, request, 'LATEST_OK', this.#latest(request.payload.sessions))
+        return
+      case 'CONTACTS':
+        this.#replies.ok(from, request, 'CONTACTS_OK', this.#contacts.of(request.payload))
+        return
+      case 'ONLINE':
+        this.#replies.ok(from, request, 'ONLINE_OK', this.#contacts.online(request.payload))
+        return
+      case 'RETENTION':
+        this.#answer(from, request, retentionOf(this.#parts, this.#limits, request.payload))
+        return
+      case 'STORAGE':
+        this.#answer(from, request, storageOf(this.#parts, this.#limits, request.payload.uid))
+        return
+      case 'PRIVACY':
+        this.#answer(from, request, privacyOf(this.#parts, request.payload.uid))
+        return
+      case 'PINS':
+        this.#answer(from, request, readPins(this.#parts, request.payload, this.#limits.pageBytes))
+        return
+      case 'REACTIONS':
+        readReactions(this.#parts, request.payload, this.#answerLater(from, request))
+        return
+      case 'THREAD':
+        readThread(
+          this.#parts,
+          request.payload,
+          this.#limits.pageBytes,
+          this.#answerLater(from, request)
+        )
+        return
+      case 'USER_DATA':
+        this.#answer(from, request, userDataOf(this.#parts, request.payload))
+        return
+      case 'EXTENT':
+        this.#answer(from, request, extentOf(this.#parts, request.payload.session))
+        return
+      case 'APPEND_CHECK':
+        this.#checkAppend(from, request)
+        return
+      case 'MAY_ADD':
+        this.#answer(from, request, findAddRefusals(this.#parts, this.#limits, request.payload))
+        return
+      case 'GROUP_INFO':
+        this.#answer(from, request, this.#groups.info(request.payload))
+        return
+      case 'GROUP_READERS':
+        this.#answer(from, request, this.#groups.readers(request.payload))
+        return
+      default:
+        throw new RingsetError('UNKNOWN_KIND')
+    }
+  }
+
+  #answer(from: EndpointId, request: ReadPacket, result: object | ErrorCode): void {
+    if (typeof result === 'string') this.#replies.error(from, request, result)
+    else this.#replies.ok(from, request, answerTo[request.kind], result as PayloadOf<KindName>)
+  }
+
+  /** The read stays pending until the result is called. */
+  #answerLater(from: EndpointId, request: ReadPacket): (result: object | ErrorCode) => void {
+    this.#pending++
+    return result => {
+      this.#pending--
+      this.#answer(from, request, result)
+    }
+  }
+
+  #checkAppend(from: EndpointId, request: Packet<'APPEND_CHECK'>): void {
+    const { payload } = request
+    const route = this.#routes.route(payload.session)
+    const check = (archived?: ArchivedTarget) =>
+      checkAppend(this.#parts, route, payload, this.#limits.editWindowMs, archived)
+    const answer = this.#answerLater(from, request)
+    const result = check()
+    const { uid, header, body } = payload
+    const isNew = typeof result !== 'string' && result.stored === undefined && body.length > 0
+    if (
+      isNew &&
+      this.#storage.isExceeded(header?.onBehalfOf ?? uid, body.length, { counts: false })
+    ) {
+      answer('STORAGE_QUOTA_EXCEEDED')
+      return
+    }
+    if (result !== 'MESSAGE_NOT_FOUND' || !this.#targets.isNeededFor(payload)) answer(result)
+    else
+      this.#targets.fetch(payload, found =>
+        answer(typeof found === 'string' ? found : check(found))
+      )
+  }
+
+  #lookup(uids: readonly string[]): PayloadOf<'LOOKUP_OK'> {
+    const { machine, rows } = this.#parts
+    const users = uids.map(uid => {
+      const slot = this.#slotOf(uid)
+      const routes = machine.presence.routes(rows, slot, uid)
+      return {
+        uid,
+        routes: routes.map(({ signInId: _, ...route }) => route),
+        bannedSinceMs: machine.access.bannedSinceMs(rows, slot, uid),
+        notBeforeMs: machine.access.notBeforeMs(rows, slot, uid),
+        changes: machine.access.changes(rows, slot, uid),
+        ...(uids.length === 1 && {
+          endedSignIns: [...machine.access.endedSignIns(rows, slot, uid)],
+          routeSignIns: routes.map(({ signInId }) => signInId)
+        })
+      }
+    })
+    return { users }
+  }
+
+  #latest(sessions: readonly string[]): PayloadOf<'LATEST_OK'> {
+    const { machine, rows } = this.#parts
+    const cursors = sessions.map(session => {
+      const { slot } = this.#routes.route(session)
+      return { session, msgid: machine.sessions.get(rows, slot, session).latest }
+    })
+    return { cursors }
+  }
+
+  #slotOf(key: string): number {
+    return this.#parts.env.table().slotOf(key)
+  }
+}
+
+/** The same for all attempts of a request. */
+function attemptKey({ from, request }: PendingRead): string {
+  return `${from} ${request.bootId} ${request.sequence}`
+}
+
+function isLong(request: ReadPacket): request is LongRead {
+  return (longKinds as readonly KindName[]).includes(request.kind)
+}

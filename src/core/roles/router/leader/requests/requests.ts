@@ -1,0 +1,609 @@
+import { FairQueue } from '#base/collections/fair-queue.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import { checkMessage } from '#protocol/content/message-check.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { isBackEnd } from '#protocol/endpoint.ts'
+import {
+  answerTo,
+  type KindName,
+  type PayloadOf,
+  type RequestKind
+} from '#protocol/packets/kinds.ts'
+import { hardLimits, type ReadState } from '#protocol/packets/layouts.ts'
+import {
+  isContent,
+  messageBytes,
+  messageKinds,
+  plainHeader,
+  serviceFieldsLevel
+} from '#protocol/packets/message-header.ts'
+import { type Packet, packet } from '#protocol/packets/packet.ts'
+import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
+import { checkUid, isGroup, p2pSession, positionOf } from '#protocol/session.ts'
+import { hasLevel } from '#protocol/table/feature-level.ts'
+import type { Readiness } from '#raft/replica/read-ahead.ts'
+import { type AppendResult, type AppendRouting, writeAppend } from '../../state/commands/append.ts'
+import { isCommandError } from '../../state/commands/command.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
+import type { Registration } from '../../state/users/presence.ts'
+import { blocksAtHome, hasDeactivated } from '../conversations/append-check.ts'
+import { withMarkedRecall } from '../conversations/marked-recall.ts'
+import type { Quotas } from '../conversations/quotas.ts'
+import {
+  answerOf,
+  checkedKey,
+  commandOf,
+  isSettingsRequest,
+  type SettingsRequest
+} from '../conversations/settings-requests.ts'
+import { blocks, readStateFor } from '../conversations/user-views.ts'
+import { ChangeBudget } from '../groups/change-budget.ts'
+import {
+  checkChange,
+  checkDeactivated,
+  checkSettingLevels,
+  type GroupRequests
+} from '../groups/group-requests.ts'
+import { checkGroupFields, withIndexedMentions } from '../groups/thread-requests.ts'
+import type { Leases } from '../leases.ts'
+import { ArchivedTargets } from '../retention/archived-targets.ts'
+import { checkRetention, needsQuota, retentionOf } from '../retention/policy-requests.ts'
+import type { StorageQuota } from '../retention/storage-quota.ts'
+import type { SessionRoute } from '../session-routes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+import { isRolledBack } from '../sync/branch-start.ts'
+import type { MessagePlans } from './message-plans.ts'
+import { type SequenceAllocator, sequenceCountMax } from './sequence-allocator.ts'
+
+interface RequestHandlers extends SharedPorts {
+  readonly plans: MessagePlans
+  readonly leases: Leases
+  readonly sequences: SequenceAllocator
+  readonly groups: GroupRequests
+  readonly quotas: Quotas
+  readonly storage: StorageQuota
+}
+
+/** Size of a waiting message, without its body. */
+const appendCostBytes = 2_048
+/** Each user's messages get this share of an entry in turn. */
+const quantumBytes = 8 * 1024
+/**
+ * A sender whose oldest message has waited this long must slow down. With a longer queue, messages
+ * would reach the log after their senders have timed out and repeated them.
+ */
+const waitMaxMs = 500
+
+interface Pending {
+  readonly from: EndpointId
+  readonly request: Packet<'APPEND'>
+  readonly route: SessionRoute
+  readonly atMs: number
+  readonly reads: Readiness
+}
+
+/**
+ * Requests that change state: they are checked here, executed when applied, and answered by
+ * `settle`. Throws RingsetError for malformed input.
+ */
+export class Requests {
+  hasWork = false
+  readonly #with: RequestHandlers
+  /** By sender. */
+  readonly #appends = new FairQueue<Pending>(quantumBytes)
+  readonly #targets: ArchivedTargets
+  readonly #changes: ChangeBudget
+  /** The requests that were proposed with a target from the archive. */
+  readonly #fetched = new WeakSet<Packet>()
+
+  constructor(handlers: RequestHandlers) {
+    this.#targets = new ArchivedTargets(handlers.parts)
+    this.#changes = new ChangeBudget(handlers.parts, handlers.limits, handlers.storage)
+    this.#with = handlers
+  }
+
+  /** Number of messages that wait for a log entry. */
+  get waiting(): number {
+    return this.#appends.size
+  }
+
+  /** False for a packet of another kind. */
+  take(from: EndpointId, received: Packet): boolean {
+    switch (received.kind) {
+      case 'APPEND':
+        this.#onAppend(from, received)
+        break
+      case 'REGISTER':
+      case 'UNREGISTER':
+        this.#onConnection(from, received)
+        break
+      case 'USER_CHANGE':
+      case 'END_SIGN_INS':
+        this.#onUserChange(from, received)
+        break
+      case 'VISIBILITY':
+        this.#onVisibility(from, received)
+        break
+      case 'READ':
+        this.#onRead(from, received)
+        break
+      case 'THREAD_MARK':
+        this.#onThreadMark(from, received)
+        break
+      case 'GROUP_CHANGE':
+        this.#onGroupChange(from, received)
+        break
+      case 'SETTINGS':
+      case 'RESTRICT':
+        this.#onSettings(from, received)
+        break
+      case 'PRIVACY': {
+        const { firstMessage, groupAdds, notify } = received.payload
+        // Without a change it is a read.
+        if ((firstMessage ?? groupAdds ?? notify) === undefined) return false
+        this.#onSettings(from, received)
+        break
+      }
+      case 'RETENTION':
+        // Without a policy it is a read.
+        if (received.payload.policy === undefined) return false
+        this.#onRetention(from, received, received.payload.policy)
+        break
+      case 'IMPORT':
+        this.#onImport(from, received)
+        break
+      case 'QUOTA':
+        this.#onQuota(from, received)
+        break
+      case 'SEQUENCE':
+        this.#onSequence(from, received)
+        break
+      default:
+        return false
+    }
+    return true
+  }
+
+  #onAppend(from: EndpointId, request: Packet<'APPEND'>): void {
+    const { limits, replies } = this.#with
+    const { payload } = request
+    const route = this.#routeOfMessage(from, payload)
+    checkDeviceId(payload.deviceId)
+    if (payload.body.length > limits.bodyBytes) throw new RingsetError('BODY_TOO_LARGE')
+    // Logic clients send requests here directly.
+    checkMessage(payload)
+    checkGroupFields(this.#with.parts, payload)
+    const { header } = payload
+    const isOfService = header && (header.previewOf ?? header.onBehalfOf ?? header.uncounted)
+    if (isOfService && !hasLevel(this.#with.parts.env.table().table, serviceFieldsLevel)) {
+      throw new RingsetError('FEATURE_DISABLED')
+    }
+    if (!this.#admitted(from, request, route.slot)) return
+    const noRoom = this.#with.admission.room()
+    if (noRoom !== undefined) {
+      replies.error(from, request, noRoom)
+      return
+    }
+    const { uid } = payload
+    const costBytes = messageBytes(payload) + appendCostBytes
+    // A user may use as much space as remains for all others (Choudhury, Hahne 1998).
+    const leftBytes = limits.pendingBytes - this.#appends.cost
+    const atMs = this.#with.parts.env.nowMs()
+    const sinceMs = this.#appends.first(uid)?.atMs ?? atMs
+    if (this.#appends.costOf(uid) + costBytes > leftBytes || atMs - sinceMs > waitMaxMs) {
+      replies.error(from, request, 'OVERLOADED')
+      return
+    }
+    const reads = this.#with.plans.readFor(from, payload, route)
+    this.#appends.add(uid, { from, request, route, atMs, reads }, costBytes)
+    this.hasWork = true
+  }
+
+  /** Like `#routeOf`. In a group, a back end needs no user for a notice, an edit or a recall. */
+  #routeOfMessage(from: EndpointId, { session, uid, header }: PayloadOf<'APPEND'>): SessionRoute {
+    const { kind, notice = false } = header ?? plainHeader
+    const needsNoUser = notice || kind === messageKinds.edit || kind === messageKinds.recall
+    const isAnonymous = uid === '' && needsNoUser && isGroup(session)
+    if (!notice && !isAnonymous) return this.#routeOf(session, uid)
+    if (!isBackEnd(from)) throw new RingsetError('FORBIDDEN')
+    return isAnonymous ? this.#with.routes.byTable(session) : this.#routeOf(session, uid)
+  }
+
+  /** Throws BAD_SESSION, and FORBIDDEN for a session of two other users. */
+  #routeOf(session: string, uid: string): SessionRoute {
+    const route = this.#with.routes.byTable(session)
+    if (route.members.includes(uid)) return route
+    checkUid(uid)
+    if (rulesOf(session).mayInclude(session, uid)) return route
+    throw new RingsetError('FORBIDDEN')
+  }
+
+  /** Whether the next message has its rows, and the next log entry has room for it. */
+  get maySubmit(): boolean {
+    if (this.#appends.size === 0 || !this.#with.proposals.hasRoom()) return false
+    return this.#appends.peek()!.reads.isReady
+  }
+
+  /** Fills the next log entry with waiting messages, in fair shares of their senders. */
+  submit(): void {
+    const nowMs = this.#with.parts.env.nowMs()
+    while (this.#appends.size > 0 && this.maySubmit) {
+      const { from, request, route, atMs } = this.#appends.take()!
+      const { deadlineMs } = request
+      if (deadlineMs === 0 || nowMs - atMs < deadlineMs) this.#append(from, request, route)
+    }
+    this.hasWork = this.#appends.size > 0
+  }
+
+  /** The waiting messages are not in the log: their senders may safely retry elsewhere. */
+  onLeadership(): void {
+    for (
+      let pending = this.#appends.take();
+      pending !== undefined;
+      pending = this.#appends.take()
+    ) {
+      this.#refuse(pending.from, pending.request, pending.request.slot, 'NO_LEADER')
+    }
+  }
+
+  #append(
+    from: EndpointId,
+    request: Packet<'APPEND'>,
+    known?: SessionRoute,
+    archived?: ArchivedTarget
+  ): void {
+    const isCurrent = known?.epoch === this.#with.parts.env.table().epoch
+    const route = isCurrent ? known : this.#with.routes.route(request.payload.session)
+    // Leadership or the slot may have changed in the meantime.
+    if (!this.#admitted(from, request, route.slot)) return
+    const payload = withMarkedRecall(this.#with.parts, route.slot, request.payload)
+    const isExempt = isBackEnd(from)
+    const isBanned = this.#with.admission.isBanned(from, payload.uid)
+    const refusal = isBanned ? 'BANNED' : isExempt ? undefined : this.#quotaRefusal(payload, route)
+    if (refusal !== undefined) {
+      this.#with.replies.error(from, request, refusal)
+      return
+    }
+    const { session } = payload
+    let routing: AppendRouting = route
+    if (isGroup(session)) {
+      this.#with.parts.env.metrics.count('group_messages_total')
+      const targetSets = this.#with.groups.targetSets({ ...route, session }, request.slotEpoch)
+      routing = { localMembers: 0, targetSets }
+    }
+    const { 0: blocksPeer, 1: withheld } = blocksAtHome(this.#with.parts, route, payload)
+    const isFree = isExempt || payload.header?.kind === messageKinds.recall
+    const isOverQuota =
+      !isFree &&
+      this.#with.storage.isExceeded(payload.header?.onBehalfOf ?? payload.uid, payload.body.length)
+    const { editWindowMs } = this.#with.limits
+    const isToDeactivated = !isFree && hasDeactivated(this.#with.parts, route.members)
+    const rights = {
+      isBackEnd: isExempt,
+      blocksPeer,
+      isOverQuota,
+      isToDeactivated,
+      editWindowMs,
+      archived
+    }
+    const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header
+    const message = withheld ? { ...payload, header } : withIndexedMentions(payload)
+    if (archived !== undefined) this.#fetched.add(request)
+    const writer = this.#with.proposals.open()
+    if (writer === undefined) {
+      this.#with.proposer.refuse(from, request, 'OVERLOADED')
+      return
+    }
+    writeAppend(writer, route.slot, request.slotEpoch, routing, message, rights)
+    this.#with.proposals.request(from, request)
+  }
+
+  /**
+   * The routers lack the target of an amendment. It has passed all other checks and is no
+   * duplicate, so it is proposed again with the target from the archive. False if that is no use.
+   */
+  #amendsArchived(from: EndpointId, request: Packet): boolean {
+    if (request.kind !== 'APPEND' || this.#fetched.delete(request)) return false
+    if (!this.#targets.isNeededFor(request.payload)) return false
+    this.#targets.fetch(request.payload, found => {
+      if (typeof found === 'string') this.#refuse(from, request, request.slot, found)
+      else this.#append(from, request, undefined, found)
+      this.#with.parts.env.flushIn(0)
+    })
+    return true
+  }
+
+  /**
+   * The first message of a conversation of two is counted by the set of its sender, and may need a
+   * recipient with a profile. After QUOTA_NEEDED the logic asks the sets for both.
+   */
+  #quotaRefusal(message: PayloadOf<'APPEND'>, route: SessionRoute): ErrorCode | undefined {
+    const { limits, parts, quotas } = this.#with
+    const { machine, rows } = parts
+    const { uid, session } = message
+    if (limits.newConversationsPerHour === 0 && !limits.refusesUnknownUsers) return undefined
+    if (message.counted === true) return undefined
+    if (isGroup(session) || !isContent(message)) return undefined
+    if (machine.sessions.get(rows, route.slot, session).latest > 0) return undefined
+    const isHere = machine.ownership.state(rows, this.#slotOf(uid)) === 'owned'
+    return isHere && !limits.refusesUnknownUsers ? quotas.take(uid, [session]) : 'QUOTA_NEEDED'
+  }
+
+  /** Only nodes send it, and the server API has checked its messages. */
+  #onImport(from: EndpointId, request: Packet<'IMPORT'>): void {
+    const { admission, groups, parts, proposer, routes } = this.#with
+    const { slot, slotEpoch, payload } = request
+    const { session } = payload
+    const route = routes.route(session)
+    if (!this.#admitted(from, request, route.slot)) return
+    const refusal = blocksAtHome(parts, route, { session, uid: '' }).includes(true)
+      ? 'USER_BLOCKED'
+      : admission.room()
+    if (refusal !== undefined) throw new RingsetError(refusal)
+    const command = {
+      slot,
+      slotEpoch,
+      ...groups.routing(routes, { slot, slotEpoch, session }),
+      ...payload
+    }
+    proposer.propose(from, request, writer => writeCommand(writer, 'appendImported', command))
+  }
+
+  #onQuota(from: EndpointId, request: Packet<'QUOTA'>): void {
+    const { admission, quotas, replies } = this.#with
+    const { uid, session, newPeers } = request.payload
+    this.#routeOf(session, uid)
+    const sessions = newPeers?.map(other => p2pSession(uid, other)) ?? [session]
+    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    const refusal = admission.isBanned(from, uid) ? 'BANNED' : quotas.take(uid, sessions)
+    if (refusal === undefined) replies.ok(from, request, 'QUOTA_OK', {})
+    else replies.error(from, request, refusal)
+  }
+
+  #onSettings(from: EndpointId, request: SettingsRequest): void {
+    const { admission, parts, replies } = this.#with
+    if (!this.#admitted(from, request, this.#slotOf(checkedKey(request)))) return
+    const refusal = admission.isBanned(from, request.payload.uid) ? 'BANNED' : admission.room()
+    if (refusal === undefined) this.#with.proposer.propose(from, request, commandOf(parts, request))
+    else replies.error(from, request, refusal)
+  }
+
+  #onRetention(from: EndpointId, request: Packet<'RETENTION'>, policy: RetentionPolicy): void {
+    const { admission, groups, limits, routes } = this.#with
+    const { slot, slotEpoch, payload } = request
+    const { uid, session, version } = payload
+    checkRetention(payload)
+    const route = routes.route(session)
+    if (!this.#admitted(from, request, route.slot)) return
+    const isUser = !isBackEnd(from)
+    if (admission.isBanned(from, uid)) throw new RingsetError('BANNED')
+    if (isUser && !limits.retention.usersMaySet) {
+      throw new RingsetError('FORBIDDEN', 'users may not set a retention policy in this cluster')
+    }
+    const blocks = isUser ? blocksAtHome(this.#with.parts, route, { session, uid }) : [false]
+    if (blocks[0]) throw new RingsetError('USER_BLOCKED')
+    // A blocked user must not delete the messages of the blocker. It looks like a conflict.
+    if (blocks.includes(true)) {
+      this.settle(from, request, {})
+      return
+    }
+    if (
+      isUser &&
+      needsQuota(this.#with.parts, payload, policy) &&
+      this.#with.storage.isExceeded(uid, 0)
+    ) {
+      throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
+    }
+    const { targetSets } = groups.routing(routes, { slot, slotEpoch, session })
+    const command = { slot, slotEpoch, targetSets, session, uid, version, ...policy }
+    this.#with.proposer.propose(from, request, writer =>
+      writeCommand(writer, 'sessionTimer', command)
+    )
+  }
+
+  #onGroupChange(from: EndpointId, request: Packet<'GROUP_CHANGE'>): void {
+    const { admission, groups, replies, routes } = this.#with
+    const { uid, session } = request.payload
+    if (!isGroup(session)) throw new RingsetError('BAD_SESSION')
+    checkChange(request.payload)
+    if (!this.#admitted(from, request, routes.homeSlot(session))) return
+    checkSettingLevels(this.#with.parts, request.payload.change.settings)
+    const refusal = admission.isBanned(from, uid) ? 'BANNED' : admission.room()
+    const isUser = !isBackEnd(from)
+    checkDeactivated(this.#with.parts, request.payload.change, isUser)
+    const charge =
+      refusal ??
+      (isUser ? this.#changes.take(request.payload, groups.isSettled(session)) : undefined)
+    if (typeof charge === 'string') {
+      replies.error(from, request, charge)
+      return
+    }
+    groups.propose(request, (result, changed) => {
+      if (!changed) charge?.giveBack()
+      this.settle(from, request, result)
+    })
+  }
+
+  #slotOf(key: string): number {
+    return this.#with.parts.env.table().slotOf(key)
+  }
+
+  #onConnection(from: EndpointId, request: Packet<'REGISTER'> | Packet<'UNREGISTER'>): void {
+    const { uid, route } = request.payload
+    checkUid(uid)
+    checkDeviceId(route.deviceId)
+    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    if (request.kind === 'REGISTER' && this.#foreign(route.transferId)) {
+      // A late request from a gateway of the set that had the slot before.
+      this.#refuse(from, request, request.slot, 'MOVED')
+      return
+    }
+    const { slot, slotEpoch, payload } = request
+    this.#with.proposer.propose(from, request, writer => {
+      if (request.kind === 'REGISTER') {
+        const devicesMax = this.#with.limits.devices[route.class]
+        writeCommand(writer, 'register', { slot, slotEpoch, ...request.payload, devicesMax })
+      } else writeCommand(writer, 'unregister', { slot, slotEpoch, ...payload })
+    })
+  }
+
+  #onUserChange(from: EndpointId, request: Packet<'USER_CHANGE'> | Packet<'END_SIGN_INS'>): void {
+    const { uid } = request.payload
+    checkUid(uid)
+    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    const { slot, slotEpoch } = request
+    this.#with.proposer.propose(from, request, writer => {
+      if (request.kind === 'USER_CHANGE') {
+        const revokes = ['sign-out', 'ban'].includes(request.payload.change)
+        writeCommand(writer, revokes ? 'revokeUser' : 'userChange', {
+          slot,
+          slotEpoch,
+          ...request.payload
+        })
+      } else writeCommand(writer, 'endSignIns', { slot, slotEpoch, ...request.payload })
+    })
+  }
+
+  #onVisibility(from: EndpointId, request: Packet<'VISIBILITY'>): void {
+    const { uid } = request.payload
+    checkUid(uid)
+    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    const { slot, slotEpoch, payload } = request
+    if (this.#with.admission.isBanned(from, uid)) this.#refuse(from, request, slot, 'BANNED')
+    else {
+      this.#with.proposer.propose(from, request, writer =>
+        writeCommand(writer, 'visibility', { slot, slotEpoch, ...payload })
+      )
+    }
+  }
+
+  #onRead(from: EndpointId, request: Packet<'READ'>): void {
+    const { uid, session } = request.payload
+    const route = this.#routeOf(session, uid)
+    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    const { slot, slotEpoch, payload } = request
+    if (this.#with.admission.isBanned(from, uid)) this.#refuse(from, request, slot, 'BANNED')
+    else if (isGroup(session)) {
+      const command = { slot, slotEpoch, homeSlot: route.slot, ...payload }
+      this.#with.proposer.propose(from, request, writer =>
+        writeCommand(writer, 'groupRead', command)
+      )
+    } else {
+      this.#with.proposer.propose(from, request, writer => {
+        const { localMembers, targetSets, slot: homeSlot } = route
+        const position = positionOf(session, uid)
+        const routing = { localMembers, targetSets, homeSlot, position }
+        // The blocked user would see the read cursor.
+        const isFrozen = blocks(this.#with.parts, uid, route.members[1 - position]!)
+        const msgid = isFrozen ? 0 : payload.msgid
+        writeCommand(writer, 'read', { slot, slotEpoch, ...routing, session, msgid })
+      })
+    }
+  }
+
+  #onThreadMark(from: EndpointId, request: Packet<'THREAD_MARK'>): void {
+    const { admission, proposer } = this.#with
+    const { slot, slotEpoch, payload } = request
+    const homeSlot = this.#routeOf(payload.session, payload.uid).slot
+    if (!this.#admitted(from, request, this.#slotOf(payload.uid))) return
+    if (admission.isBanned(from, payload.uid)) throw new RingsetError('BANNED')
+    const command = { slot, slotEpoch, homeSlot, ...payload }
+    proposer.propose(from, request, writer => writeCommand(writer, 'markThread', command))
+  }
+
+  #onSequence(from: EndpointId, request: Packet<'SEQUENCE'>): void {
+    const { name, count } = request.payload
+    if (name === '' || count < 1 || count > sequenceCountMax) {
+      throw new RingsetError('BAD_PACKET', 'a sequence needs a name and a count in range')
+    }
+    if (this.#admitted(from, request, this.#slotOf(name)))
+      this.#with.sequences.onRequest(from, request)
+  }
+
+  /** A request's command was applied, or was refused or lost (`CommandError`). */
+  settle(caller: EndpointId, request: Packet, result: unknown): void {
+    const { replies } = this.#with
+    if (isCommandError(result)) {
+      if (result.error === 'MESSAGE_NOT_FOUND' && this.#amendsArchived(caller, request)) return
+      this.#refuse(caller, request, request.slot, result.error)
+      return
+    }
+    if (request.kind === 'APPEND') replies.ok(caller, request, 'APPEND_OK', result as AppendResult)
+    else if (request.kind === 'REGISTER') this.#registered(caller, request, result as Registration)
+    else if (request.kind === 'READ') this.#settleRead(caller, request, result as ReadState)
+    else if (request.kind === 'RETENTION') {
+      const answer = retentionOf(this.#with.parts, this.#with.limits, request.payload)
+      if (typeof answer === 'string') replies.error(caller, request, answer)
+      else replies.ok(caller, request, 'RETENTION_OK', answer)
+    } else {
+      const answer = isSettingsRequest(request) ? answerOf(this.#with.parts, request) : result
+      const kind = answerTo[request.kind as RequestKind]
+      if (answer === undefined) this.#refuse(caller, request, request.slot, 'MOVED')
+      else replies.ok(caller, request, kind, answer as PayloadOf<KindName>)
+    }
+  }
+
+  /** One command may move a read cursor by a limited number of messages. */
+  #settleRead(caller: EndpointId, request: Packet<'READ'>, stored: ReadState): void {
+    const { parts, replies } = this.#with
+    const { uid, session, msgid } = request.payload
+    // Later commands of the entry may have changed the rows from which mentions are counted.
+    const state = readStateFor(parts, uid, session) ?? stored
+    if (state.readTo < msgid && msgid <= state.latest && state.settings?.blocked !== true) {
+      this.#onRead(caller, request)
+      parts.env.flushIn(0)
+    } else replies.ok(caller, request, 'READ_OK', state)
+  }
+
+  #foreign(transferId: string): boolean {
+    const { env, setId } = this.#with.parts
+    const sets = env.table().table?.sets ?? []
+    return sets.some(
+      set => set.id !== setId && set.transfers.some(transfer => transfer.id === transferId)
+    )
+  }
+
+  #registered(caller: EndpointId, request: Packet<'REGISTER'>, result: Registration): void {
+    const { leases, parts, replies } = this.#with
+    const { route, highWaterMark } = request.payload
+    const newerConnSeq = 'newerConnSeq' in result ? result.newerConnSeq : 0
+    if (newerConnSeq === 0) leases.registered(route.transferId, route.transferBootId)
+    const { index, branches } = parts.machine
+    const position = { slotEpoch: request.slotEpoch, index, branch: branches.current(parts.rows) }
+    replies.ok(caller, request, 'REGISTER_OK', {
+      newerConnSeq,
+      position,
+      isRolledBack: isRolledBack(parts, request.slot, highWaterMark, position) || undefined
+    })
+  }
+
+  /**
+   * Refuses a request that must not be executed here; see the status matrix in
+   * docs/internals/routing-table.md.
+   */
+  #admitted(from: EndpointId, request: Packet, slot: number): boolean {
+    const code = this.#with.admission.refusal(request, slot)
+    if (code === undefined) return true
+    this.#refuse(from, request, slot, code)
+    return false
+  }
+
+  #refuse(to: EndpointId, request: Packet, slot: number, code: ErrorCode): void {
+    this.#with.proposer.refuse(to, request, code, slot)
+    const { env } = this.#with.parts
+    if (code === 'ROUTER_BEHIND' && request.epoch > env.table().epoch) {
+      env.send(to, packet('TABLE_PULL', {}))
+    }
+  }
+}
+
+function checkDeviceId(deviceId: string): void {
+  // A code unit takes three bytes at most.
+  const mayBeLong = 3 * deviceId.length > hardLimits.deviceIdBytes
+  if (deviceId === '' || (mayBeLong && Buffer.byteLength(deviceId) > hardLimits.deviceIdBytes)) {
+    throw new RingsetError('BAD_PACKET', 'a deviceId is empty or over 64 bytes')
+  }
+}

@@ -1,0 +1,55 @@
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { parseRecordKey } from '#protocol/packets/record-kinds.ts'
+import { namesPage } from '#protocol/packets/user-data-kinds.ts'
+import { directoryRecords, probePrefix } from '#protocol/records/directory-records.ts'
+import { isUid, readSession } from '#protocol/session.ts'
+import { groupInfoRows } from '../../state/groups/groups.ts'
+import { recordRows, recordSeparator } from '../../state/records/records.ts'
+import { type SlotRowName, slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
+import { userRows } from '../../state/users/user-index.ts'
+import type { RouterParts } from '../admission.ts'
+import { userOf } from '../conversations/user-views.ts'
+import { readPage } from '../records/record-reads.ts'
+import type { Wait } from '../search/searched-session.ts'
+
+const pageBytes = 64 * 1024
+
+/** The steps of NAMES. It reads the rows that exist anyway, so no write keeps a list (ADR 160). */
+export function* slotNames(
+  parts: RouterParts,
+  { slot, groups, after }: PayloadOf<'NAMES'>
+): Generator<Wait, PayloadOf<'NAMES_OK'>> {
+  const names: string[] = []
+  // In the order of their keys.
+  for (const kind of groups ? [groupInfoRows] : [recordRows.name, userRows]) {
+    const first = slotRowKey(slot, kind, '')
+    // `0` follows `/`.
+    const before = `${first.slice(0, -1)}0`
+    if (after >= before) continue
+    const range = { after: after < first ? first : after, before, maxBytes: pageBytes }
+    const page = yield* readPage(parts, range)
+    for (const [key] of page.rows) {
+      const row = slotRowName(key)
+      // The base of a group with expired messages has such a row too, and is no session.
+      const name = groups ? readSession(row.id)?.routingKey : listedUser(parts, row)
+      if (name !== undefined && names.push(name) === namesPage) return { names, next: key }
+    }
+    if (page.more) return { names, next: page.rows.at(-1)![0] }
+  }
+  return { names, next: '' }
+}
+
+/** A profile stands only for a user without a conversation, so each user has one row. */
+function listedUser(parts: RouterParts, { slot, kind, id }: SlotRowName): string | undefined {
+  const { machine, rows } = parts
+  const [uid = '', key = ''] = id.split(recordSeparator)
+  if (kind === recordRows.name) {
+    if (parseRecordKey(key).collection !== directoryRecords.profile.name) return undefined
+    if (rows.get(slotRowKey(slot, userRows, uid)) !== undefined) return undefined
+  }
+  if (!isUid(uid) || uid.startsWith(probePrefix)) return undefined
+  const isErased =
+    machine.access.bannedSinceMs(rows, slot, uid) > 0 &&
+    machine.erasures.finishedAtMs(rows, userOf(parts, uid)) > 0
+  return isErased ? undefined : uid
+}

@@ -1,0 +1,45 @@
+import { isProduction } from '#protocol/table/lineage.ts'
+import type { RouterParts } from '../admission.ts'
+import type { SessionRange } from './archive.ts'
+import { pauseAfter } from './expiry-plan.ts'
+
+/** A failing archive is not asked for this time, so that it does not delay the timers. */
+const failurePauseMs = 5_000
+
+/** Asks the archive whether it has messages that are about to leave the routers. */
+export class ArchiveProofs {
+  readonly #parts: RouterParts
+  #askAtMs = 0
+  #failingSinceMs: number | undefined
+
+  constructor(parts: RouterParts) {
+    this.#parts = parts
+  }
+
+  /**
+   * @param done gets the proven sessions, and the pause of the others. It may be called at once.
+   */
+  request(
+    ranges: readonly SessionRange[],
+    done: (proven: ReadonlySet<string>, pauseMs: number) => void
+  ): void {
+    const { env, archive } = this.#parts
+    const { table } = env.table()
+    const fail = (): void => {
+      this.#failingSinceMs ??= env.nowMs()
+      done(new Set(), pauseAfter(env.nowMs() - this.#failingSinceMs))
+    }
+    if (archive === undefined || !isProduction(table) || env.nowMs() < this.#askAtMs) {
+      fail()
+      return
+    }
+    archive.prove(ranges, proven => {
+      if (proven === undefined) {
+        this.#askAtMs = env.nowMs() + failurePauseMs
+        return fail()
+      }
+      this.#failingSinceMs = undefined
+      done(proven, failurePauseMs)
+    })
+  }
+}

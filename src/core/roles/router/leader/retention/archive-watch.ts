@@ -1,0 +1,133 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import { isProduction } from '#protocol/table/lineage.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Proposals } from '../proposals.ts'
+import type { Inventory } from './archive.ts'
+import { type ArchivePosition, covers } from './archive-position.ts'
+
+const checkEveryMs = 2_000
+/** Slots in one command. */
+const refilledMax = 4_096
+
+/** The archive as the leader of one set sees it. */
+export interface ArchiveHealth {
+  readonly sink: string
+  /** Time since the start of the last check in which the archive lacked nothing. */
+  readonly verifiedAgoMs: number
+  /** Why the last check has failed; empty if it succeeded. */
+  readonly error: string
+  /** Slots whose stored messages the archive has yet to get. */
+  readonly refilling: number
+  /** When the archive was last found to have lost rows; 0 = never. */
+  readonly behindAtMs: number
+  /** Lost messages of all sets, without those whose loss is accepted. */
+  readonly missing: number
+  /** The set has used an archive, but the configuration has none. */
+  readonly isRemoved: boolean
+}
+
+const neverMs = -(2 ** 40)
+const newTerm = () => ({ checkAtMs: 0, verifiedAtMs: neverMs, error: '', missing: 0 })
+
+/** Compares the positions in the archive with the cursors of its sink, and starts refills. */
+export class ArchiveWatch {
+  readonly #parts: RouterParts
+  readonly #proposals: Proposals
+  /** `checkAtMs` is infinite during a check. */
+  #term = newTerm()
+  #isOwner: boolean | undefined
+
+  constructor(parts: RouterParts, proposals: Proposals) {
+    this.#parts = parts
+    this.#proposals = proposals
+  }
+
+  onLeadership(): void {
+    this.#term = newTerm()
+  }
+
+  /** The result of the last check does not hold in another mode. */
+  onTable(): void {
+    const isOwner = isProduction(this.#parts.env.table().table)
+    if (isOwner !== this.#isOwner) this.#term = newTerm()
+    this.#isOwner = isOwner
+  }
+
+  tick(): number {
+    this.#inspectIfDue()
+    return restMs
+  }
+
+  #inspectIfDue(): void {
+    const { env, archive, machine, rows } = this.#parts
+    const term = this.#term
+    if (archive === undefined || env.nowMs() < term.checkAtMs) return
+    const { table } = env.table()
+    const sink = this.#sink()
+    if (sink === undefined || table === undefined) return
+    const slots = [...machine.ownership.slotsIn(rows, 'owned')]
+    // The cursors first: the archive has stored a batch before its cursor moves.
+    const cursors = slots.map(slot => {
+      const cursor = machine.journal.cursor(rows, slot, sink)
+      return { ...cursor, slot, era: cursor.scanEra }
+    })
+    const startMs = env.nowMs()
+    term.checkAtMs = Number.POSITIVE_INFINITY
+    archive.inspect(slots, found => {
+      term.checkAtMs = env.nowMs() + checkEveryMs
+      term.error = typeof found === 'string' ? found : ''
+      if (typeof found === 'string' || term !== this.#term) return
+      term.missing = found.missing
+      if (cursors.every(cursor => covers(found.positions.get(cursor.slot), cursor)))
+        term.verifiedAtMs = startMs
+      this.#refill(sink, cursors, found)
+    })
+  }
+
+  /** Undefined without an archive. Call it only on the leader. Visits each slot. */
+  health(): ArchiveHealth | undefined {
+    const { env, machine, rows, archive, lacksArchive } = this.#parts
+    const { error, missing, verifiedAtMs } = this.#term
+    const sink = this.#sink() ?? ''
+    const verifiedAgoMs = Math.ceil(env.nowMs() - verifiedAtMs)
+    const health = {
+      sink,
+      verifiedAgoMs,
+      error,
+      missing,
+      refilling: 0,
+      behindAtMs: 0,
+      isRemoved: false
+    }
+    for (const slot of machine.ownership.slotsIn(rows, 'owned')) {
+      const { isUsed, behindAtMs } = machine.retention.archiveUse(rows, slot)
+      health.isRemoved ||= isUsed && lacksArchive()
+      if (sink === '' || !isProduction(env.table().table)) continue
+      health.behindAtMs = Math.max(health.behindAtMs, behindAtMs)
+      if (machine.journal.cursor(rows, slot, sink).scanAfter !== undefined) health.refilling++
+    }
+    return archive !== undefined || health.isRemoved ? health : undefined
+  }
+
+  #sink(): string | undefined {
+    const { machine, rows } = this.#parts
+    return machine.journal.settings.ofGroup(rows).sinks.find(({ isArchive }) => isArchive)?.id
+  }
+
+  #refill(sink: string, cursors: readonly ArchivePosition[], { positions }: Inventory): void {
+    const { env, machine, rows } = this.#parts
+    const isUsed = (slot: number): boolean => machine.retention.archiveUse(rows, slot).isUsed
+    const slots = cursors
+      .map(cursor => ({ ...cursor, isBehind: !covers(positions.get(cursor.slot), cursor) }))
+      .filter(({ slot, isBehind }) => isBehind || !isUsed(slot))
+      .slice(0, refilledMax)
+    const writer = slots.length === 0 ? undefined : this.#proposals.open()
+    if (writer === undefined) return
+    const behind = slots.filter(({ slot }) => isUsed(slot)).length
+    if (behind > 0) env.log.warn('archive_behind', { slots: behind })
+    writeCommand(writer, 'refillArchive', { sink, slots })
+    this.#proposals.own(() => {})
+    env.flushIn(0)
+  }
+}

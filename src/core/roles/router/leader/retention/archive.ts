@@ -1,0 +1,94 @@
+import type { MsgidRange } from '#protocol/packets/group-layouts.ts'
+import type { SearchPosition } from '#protocol/search/position.ts'
+import type { Withdrawal } from '../../state/retention/archive-commands.ts'
+import type { Reply } from '../../state/threads/threads.ts'
+import type { ArchivePosition } from './archive-position.ts'
+
+export type SessionRange = MsgidRange & { readonly session: string }
+
+export interface ArchiveQuery {
+  readonly session: string
+  /** The oldest msgid on the routers. */
+  readonly first: number
+  /** Ascending. */
+  readonly ranges: readonly MsgidRange[]
+  readonly limit: number
+  readonly limitBytes: number
+}
+
+export interface ArchivedPage {
+  /** The first messages of the ranges; at least one if there is any. */
+  readonly messages: readonly Buffer[]
+  /** All amendments of these messages, ascending for each of them. */
+  readonly amendments: readonly Buffer[]
+  /** The replies to these messages, ascending. A search omits them. */
+  readonly replies?: readonly (Reply & { readonly root: number; readonly withheld?: boolean })[]
+  /** The last message of the session in the archive, if that belongs to this cluster. */
+  readonly newest?: number | undefined
+  /** The ranges have no further messages. */
+  readonly isComplete: boolean
+}
+
+export interface CandidateQuery {
+  readonly uid: string
+  /** See `SearchQuery.keys`. */
+  readonly keys: readonly number[]
+  /** What the user may read. `horizon`: the last edit of the session that the user may know. */
+  readonly ranges: readonly (SessionRange &
+    Pick<ArchiveQuery, 'first'> & { readonly horizon: number })[]
+  readonly after: SearchPosition | undefined
+  readonly limit: number
+}
+
+export interface Candidates {
+  /** Session → the newest message in the archive. */
+  readonly archivedTo: ReadonlyMap<string, number>
+  /** In the order of results. Each has one message, of which some version has all keys. */
+  readonly candidates: readonly (SearchPosition & Omit<ArchivedPage, 'isComplete'>)[]
+  /** No further candidates follow. */
+  readonly isComplete: boolean
+  /** The archive has lost some of the messages that were to be searched. */
+  readonly hasGaps: boolean
+}
+
+export type SenderRange = SessionRange & { readonly uid: string }
+
+export interface SenderPage {
+  readonly withdrawals: readonly Withdrawal[]
+  readonly hasGaps: boolean
+  /** The first msgid that was not examined. */
+  readonly next: number
+}
+
+/** What the archive says about itself. */
+export interface Inventory {
+  /** By slot. */
+  readonly positions: ReadonlyMap<number, ArchivePosition>
+  /** Lost messages of all sets, without those whose loss is accepted. */
+  readonly missing: number
+}
+
+/**
+ * The archive as a router uses it (ADR 107). The callback runs once, within a bounded time, in a
+ * later turn of the router.
+ */
+export interface Archive {
+  /** The page is undefined if the archive has failed, or is behind. */
+  read(query: ArchiveQuery, done: (page: ArchivedPage | undefined) => void): void
+  search(query: CandidateQuery, done: (found: Candidates | undefined) => void): void
+  findSent(range: SenderRange, done: (page: SenderPage | undefined) => void): void
+  /**
+   * Session → its newest msgid. This call and the next one fail unless the cluster is the owner.
+   */
+  newest(
+    sessions: readonly string[],
+    done: (msgids: ReadonlyMap<string, number> | undefined) => void
+  ): void
+  /** The sessions of whose range the archive has every message. */
+  prove(
+    ranges: readonly SessionRange[],
+    done: (sessions: ReadonlySet<string> | undefined) => void
+  ): void
+  /** A text is the reason of a failure. Outside production, the empty text is a success. */
+  inspect(slots: readonly number[], done: (result: Inventory | string) => void): void
+}

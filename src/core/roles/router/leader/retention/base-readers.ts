@@ -1,0 +1,38 @@
+import type { RoleEnv } from '#protocol/role.ts'
+
+/** After its last piece, the reader needs time to get ahead of the expiry. */
+const holdMs = 5_000
+/** A reader that never finishes must not stop deletions. They then run for the same time. */
+export const expiryHoldMaxMs = 600_000
+
+/**
+ * The large groups whose bases other sets are reading in pieces. Their messages do not expire
+ * meanwhile, because each expiry makes the readers begin again (ADR 238).
+ */
+export class BaseReaders {
+  readonly #env: RoleEnv
+  /** In the order of the last reads. */
+  readonly #reads = new Map<string, { readonly sinceMs: number; readonly untilMs: number }>()
+
+  constructor(env: RoleEnv) {
+    this.#env = env
+  }
+
+  note(session: string): void {
+    const nowMs = this.#env.nowMs()
+    for (const [other, { untilMs }] of this.#reads) {
+      if (untilMs > nowMs) break
+      this.#reads.delete(other)
+    }
+    const sinceMs = this.#reads.get(session)?.sinceMs ?? nowMs
+    this.#reads.delete(session)
+    this.#reads.set(session, { sinceMs, untilMs: nowMs + holdMs })
+  }
+
+  holds(session: string): boolean {
+    const read = this.#reads.get(session)
+    const nowMs = this.#env.nowMs()
+    if (read === undefined || read.untilMs <= nowMs) return false
+    return Math.floor((nowMs - read.sinceMs) / expiryHoldMaxMs) % 2 === 0
+  }
+}

@@ -1,0 +1,149 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import { type EndpointId, routerEndpoint } from '#protocol/endpoint.ts'
+import { type Packet, packet } from '#protocol/packets/packet.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Proposals } from '../proposals.ts'
+
+/** A larger step of the wall clock against the monotonic one is a jump. */
+const jumpMs = 10_000
+/** The clocks of replicas may differ by this much without an effect. */
+const skewMs = 1_000
+const noteEveryMs = 300_000
+/** A longer time since the last note is an outage or a wrong clock. They look the same. */
+const gapMs = 3 * noteEveryMs
+/** The time of a replica is requested again at this age. */
+const readingMaxAgeMs = 10_000
+const askEveryMs = 250
+/** A clock that is further ahead is reported, and its leader does not work on the schedule. */
+const aheadMaxMs = 60_000
+
+/**
+ * The time by which a leader deletes (ADR 136). A majority of the replicas has reached it, and it
+ * follows a jump of the wall clock only after the grace period.
+ */
+export class DeletionClock {
+  readonly #parts: RouterParts
+  readonly #limits: RouterLimits
+  readonly #proposals: Proposals
+  /** The wall clock minus the monotonic one, before a jump. */
+  #offsetMs: number
+  #jumpedAtMs: number | undefined
+  readonly #readings = new Map<EndpointId, { readonly wallMs: number; readonly atMs: number }>()
+  #askAtMs = 0
+  #isNoting = false
+  #aheadMs = 0
+
+  constructor(parts: RouterParts, limits: RouterLimits, proposals: Proposals) {
+    this.#parts = parts
+    this.#limits = limits
+    this.#proposals = proposals
+    this.#offsetMs = parts.env.wallMs() - parts.env.nowMs()
+  }
+
+  /** How far the wall clock was ahead of `wallMs` at its last call; 0 if that is harmless. */
+  get aheadMs(): number {
+    return this.#aheadMs
+  }
+
+  onLeadership(leading: boolean): void {
+    const { env, machine, rows } = this.#parts
+    this.#jumpedAtMs = undefined
+    this.#setAhead(0)
+    const notedMs = leading ? machine.retention.clock.ofGroup(rows).wallMs : 0
+    if (notedMs === 0) return
+    const isUnexplained = Math.abs(env.nowMs() + this.#offsetMs - notedMs) > gapMs
+    const hasGap = env.wallMs() - notedMs > gapMs
+    if (isUnexplained) this.#offsetMs = (hasGap ? notedMs : env.wallMs()) - env.nowMs()
+  }
+
+  /** Keeps a recent time in the log, for a leader that starts with a wrong clock. */
+  tick(): number {
+    this.#noteIfDue()
+    return restMs
+  }
+
+  #noteIfDue(): void {
+    const { env, machine, rows } = this.#parts
+    const notedMs = machine.retention.clock.ofGroup(rows).wallMs
+    const isRecent = (ms: number): boolean => Math.abs(ms - notedMs) < noteEveryMs
+    const steadyMs = this.#steadyMs()
+    if (isRecent(steadyMs) && this.#jumpedAtMs === undefined && this.#aheadMs === 0) return
+    // A note can only delay deletions, so the first one does not wait for the other replicas.
+    const wallMs = notedMs === 0 ? Math.floor(steadyMs) : this.wallMs()
+    if (wallMs <= 0 || isRecent(wallMs) || this.#isNoting) return
+    const writer = env.table().table && this.#proposals.open()
+    if (writer === undefined) return
+    writeCommand(writer, 'noteTime', { wallMs })
+    this.#isNoting = true
+    this.#proposals.own(() => {
+      this.#isNoting = false
+    })
+  }
+
+  /** Never ahead of the wall clock. 0 until enough replicas have answered. */
+  wallMs(): number {
+    const wallMs = Math.max(Math.floor(Math.min(this.#steadyMs(), this.#majorityMs())), 0)
+    const aheadMs = Math.round(this.#parts.env.wallMs() - wallMs)
+    if (wallMs > 0) this.#setAhead(aheadMs > aheadMaxMs ? aheadMs : 0)
+    return wallMs
+  }
+
+  take(from: EndpointId, received: Packet<'CLOCK'> | Packet<'CLOCK_OK'>): void {
+    const { env } = this.#parts
+    if (received.kind === 'CLOCK') {
+      const { bootId, sequence } = received
+      const wallMs = Math.max(Math.floor(env.wallMs()), 0)
+      env.send(from, packet('CLOCK_OK', { wallMs }, { bootId, sequence }))
+    } else if (this.#otherVoters().includes(from)) {
+      this.#readings.set(from, { wallMs: received.payload.wallMs, atMs: env.nowMs() })
+    }
+  }
+
+  #steadyMs(): number {
+    const { env } = this.#parts
+    const nowMs = env.nowMs()
+    const wallMs = env.wallMs()
+    if (Math.abs(wallMs - nowMs - this.#offsetMs) > jumpMs) {
+      this.#jumpedAtMs ??= nowMs
+      const waits = nowMs - this.#jumpedAtMs < this.#limits.retention.graceMs
+      if (waits) return Math.min(wallMs, nowMs + this.#offsetMs)
+    }
+    this.#jumpedAtMs = undefined
+    this.#offsetMs = wallMs - nowMs
+    return wallMs
+  }
+
+  #majorityMs(): number {
+    const { env } = this.#parts
+    const { table } = env.table()
+    if (table === undefined) return 0
+    const others = this.#otherVoters()
+    const nowMs = env.nowMs()
+    const mayAsk = nowMs >= this.#askAtMs
+    if (mayAsk) this.#askAtMs = nowMs + askEveryMs
+    const times = others.map(other => {
+      const { wallMs = 0, atMs = Number.NEGATIVE_INFINITY } = this.#readings.get(other) ?? {}
+      const ageMs = nowMs - atMs
+      if (mayAsk && ageMs > readingMaxAgeMs)
+        env.send(other, packet('CLOCK', {}, { bootId: env.bootId }))
+      return wallMs && wallMs + ageMs + skewMs
+    })
+    return [env.wallMs(), ...times].sort((a, b) => a - b)[Math.floor(others.length / 2)]!
+  }
+
+  #otherVoters(): EndpointId[] {
+    const { env, setId, replicaId } = this.#parts
+    return (env.table().set(setId)?.routers ?? [])
+      .filter(router => router.role === 'voter' && router.replicaId !== replicaId)
+      .map(router => routerEndpoint(setId, router.replicaId))
+  }
+
+  #setAhead(aheadMs: number): void {
+    const { log, metrics } = this.#parts.env
+    if (aheadMs > 0 && this.#aheadMs === 0) log.warn('clock_ahead', { aheadMs })
+    this.#aheadMs = aheadMs
+    metrics.gauge('router_clock_ahead_ms', aheadMs)
+  }
+}

@@ -1,0 +1,115 @@
+import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
+import type { JournalTimes } from '#protocol/stricter-limits.ts'
+import type { RetentionSettings } from '../../limits.ts'
+import { isLimited } from '../../state/retention/retention.ts'
+import { hasExpired } from '../../state/retention/timer-steps.ts'
+import { slotPrefix, slotRowName } from '../../state/rows/row-keys.ts'
+import { ordinalAt } from '../../state/sessions/ordinals.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import { messagesOf } from '../../state/sessions/timelines.ts'
+import type { RouterParts } from '../admission.ts'
+import { inheritedPolicy } from './slot-policies.ts'
+
+/** What some limits would delete in one set. */
+export interface DeletionExtent {
+  messages: number
+  conversations: number
+  events: number
+  /**
+   * False if the time has allowed only a part of the slots. The numbers are then lower bounds: a
+   * few conversations may have most messages, so a sample says nothing about the other slots.
+   */
+  exact: boolean
+}
+
+/** The settings that are examined. */
+export interface DeletionLimits {
+  readonly retention: RetentionSettings
+  readonly events: JournalTimes
+}
+
+/** No further slot is examined after this time. */
+const budgetMs = 5_000
+/** Slots that are read at the same time. Each read takes a turn, also that of an empty slot. */
+const slotsAtOnce = 8
+/** About 40 sessions, so that requests do not wait for long. */
+const pageBytes = 4 * 1024
+
+/** Counts the present data that these limits would delete at the end of their grace period. */
+export function measureDeletion(
+  parts: RouterParts,
+  limits: DeletionLimits,
+  done: (extent: DeletionExtent) => void
+): void {
+  const { env, machine, replica, rows } = parts
+  const wallMs = env.wallMs() + limits.retention.graceMs
+  const endMs = env.nowMs() + budgetMs
+  const owned = [...machine.ownership.slotsIn(rows, 'owned')]
+  const events = owned.reduce(
+    (sum, slot) => sum + expiredEvents(parts, limits.events, slot, wallMs),
+    0
+  )
+  const givesUpArchive = limits.retention.archiveRemoved === true && parts.lacksArchive()
+  const slots = owned.filter(
+    slot => givesUpArchive || isLimited(inheritedPolicy(parts, limits, slot))
+  )
+  let messages = 0
+  let conversations = 0
+  let begun = 0
+  let scanners = slotsAtOnce
+  const scanNext = (): void => {
+    if (begun < slots.length && env.nowMs() <= endMs) scan(slots[begun++]!)
+    else if (--scanners === 0)
+      done({ messages, conversations, events, exact: begun === slots.length })
+  }
+  const scan = (slot: number, after?: string): void => {
+    const prefix = `${slotPrefix(slot)}/session`
+    const policy = inheritedPolicy(parts, limits, slot)
+    replica.readRows(
+      { after: after ?? `${prefix}/`, before: `${prefix}0`, maxBytes: pageBytes },
+      page => {
+        for (const [key] of page.rows) {
+          const row = machine.sessions.peek(rows, slot, slotRowName(key).id)
+          const losesArchived =
+            givesUpArchive && machine.retention.archivedRange(rows, row) !== undefined
+          const archived = losesArchived ? machine.retention.base(rows, row).state.ordinal : 0
+          const count = archived + expiredMessages(parts, policy, row, wallMs)
+          messages += count
+          conversations += Number(count > 0)
+        }
+        if (page.more) scan(slot, page.rows.at(-1)![0])
+        else scanNext()
+      }
+    )
+  }
+  for (let i = 0; i < slotsAtOnce; i++) scanNext()
+}
+
+function expiredEvents(
+  { machine: { journal }, rows }: RouterParts,
+  { keepMs, backlogMs }: JournalTimes,
+  slot: number,
+  wallMs: number
+): number {
+  const olderThan = (ageMs: number): number => journal.positionBefore(rows, slot, wallMs - ageMs)
+  const expiredTo = Math.min(olderThan(keepMs), journal.exportedTo(rows, slot))
+  const to = Math.max(expiredTo, olderThan(Math.max(keepMs, backlogMs)))
+  return Math.max(to - journal.head(rows, slot).deleted, 0)
+}
+
+/** A binary search for the newest message that has expired. */
+function expiredMessages(
+  { rows }: RouterParts,
+  policy: RetentionPolicy,
+  row: SessionRow,
+  wallMs: number
+): number {
+  let low = row.first
+  for (let high = row.latest; low <= high; ) {
+    const middle = low + Math.floor((high - low) / 2)
+    const [message] = messagesOf(rows, row, middle, high)
+    if (message !== undefined && hasExpired(policy, row, message, wallMs)) low = message.msgid + 1
+    else high = middle - 1
+  }
+  return Math.max(ordinalAt(rows, row, low - 1) - ordinalAt(rows, row, row.first - 1), 0)
+}

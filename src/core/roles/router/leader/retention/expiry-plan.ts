@@ -1,0 +1,122 @@
+import { decodeMessage, storedAtMs } from '#protocol/content/stored-message.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import { messageKinds } from '#protocol/packets/message-header.ts'
+import type { Expiry } from '#protocol/packets/retention-kinds.ts'
+import { keptFrom, retryMs } from '../../state/retention/schedule.ts'
+import { expiryStep, hasExpired, spentMessages } from '../../state/retention/timer-steps.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
+import type { RouterParts } from '../admission.ts'
+
+const pauseMaxMs = 600_000
+/** An event changes the base for each of its users, so it counts as several messages. */
+const eventBytesPerMessage = 64
+
+/** The longer a session has waited for another system, the less often it is examined. */
+export const pauseAfter = (lagMs: number): number =>
+  Math.ceil(Math.min(Math.max(lagMs / 4, retryMs), pauseMaxMs))
+
+/** What the next step does with a session. `first` is 0 if it deletes nothing. */
+export interface ExpiryPlan extends Expiry {
+  /** Time until the next step, if this one deletes nothing. */
+  readonly pauseMs: number
+  /** The work of the step. */
+  readonly messages: number
+  readonly sizeBytes: number
+}
+
+function pause(pauseMs: number): ExpiryPlan {
+  return { first: 0, outcome: 'deleted', pauseMs, messages: 0, sizeBytes: 0 }
+}
+
+/** Whether the policy would delete what it used to move, because the archive's sink is gone. */
+function missesArchive(
+  { machine: { retention }, rows, lacksArchive }: RouterParts,
+  row: SessionRow
+): boolean {
+  if (!lacksArchive()) return false
+  return (
+    retention.archiveUse(rows, row.slot).isUsed || retention.archivedRange(rows, row) !== undefined
+  )
+}
+
+/** All sinks have the earlier messages. An event that is set aside holds only its own session. */
+function exportedBeforeMs({ machine: { journal }, rows }: RouterParts, row: SessionRow): number {
+  const refusedAtMs = journal.setAside(rows, row.slot).flatMap(({ item: { fact } }) => {
+    if (fact.type !== 'message' || fact.session !== row.session) return []
+    const message = readMessage(rows, row, fact.msgid)
+    return message ? storedAtMs(message) : []
+  })
+  return Math.min(journal.exportedBeforeMs(rows, row.slot), ...refusedAtMs)
+}
+
+/** @param wallMs see `DeletionClock`. */
+export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number): ExpiryPlan {
+  const { env, machine, rows, archive, baseReaders } = parts
+  if (missesArchive(parts, row)) return pause(pauseMaxMs)
+  // A base does not say that parts of the roster are still to come.
+  const isRestating = machine.groups.restatements.next(rows, row) !== undefined
+  if (isRestating || baseReaders.holds(row.session)) return pause(retryMs)
+  const archives = machine.journal.hasArchive(rows)
+  // The log may not have the archive of the configuration yet.
+  const withoutArchiveMs = archive === undefined ? Number.POSITIVE_INFINITY : 0
+  const archivedMs = archives ? machine.journal.archivedBeforeMs(rows, row.slot) : withoutArchiveMs
+  // Events have no bodies, so a message stays as long as the journal keeps its event for a sink.
+  const exportedMs = exportedBeforeMs(parts, row)
+  const beforeMs = Math.min(archivedMs, exportedMs)
+  const { expired, sizeBytes } = findExpired(parts, row, wallMs, beforeMs)
+  const spent = expired.length === 0 ? spentMessages(machine, rows, row) : []
+  if (spent.length > 0 && spent.every(message => storedAtMs(message) < exportedMs)) {
+    const work = { messages: spent.length, sizeBytes: 0 }
+    return { first: spent.at(-1)!.msgid + 1, outcome: 'disappeared', pauseMs: retryMs, ...work }
+  }
+  // While the archive is down, each session is examined less and less often. 0: it is being filled.
+  const lagMs = beforeMs === 0 ? 20 * retryMs : env.wallMs() - beforeMs
+  return {
+    first: expired.length === 0 ? 0 : expired.at(-1)! + 1,
+    outcome: archives ? 'archived' : 'deleted',
+    pauseMs: pauseAfter(lagMs),
+    messages: expired.length,
+    sizeBytes
+  }
+}
+
+/** The archive shows a message with its amendments, which may be much newer. */
+function changedAtMs({ machine, rows }: RouterParts, row: SessionRow, message: Message): number {
+  const { amendments } = machine
+  if (amendments.ofSession(rows, row).oldestTarget === 0) return storedAtMs(message)
+  const { asOf } = amendments.ofMessage(rows, row, message.msgid)
+  return Math.max(storedAtMs(message), (asOf && readMessage(rows, row, asOf)?.atMs) || 0)
+}
+
+/** The msgids of the oldest messages, while they have expired and are older than `beforeMs`. */
+function findExpired(
+  parts: RouterParts,
+  row: SessionRow,
+  wallMs: number,
+  beforeMs: number
+): { expired: number[]; sizeBytes: number } {
+  const { machine, rows } = parts
+  const { slot, session } = row
+  const latest = keptFrom(machine, rows, row) - 1
+  const policy = machine.retention.ofSlot(rows, slot)
+  const expired: number[] = []
+  let sizeBytes = 0
+  let isWorthIt = false
+  let work = 0
+  while (work < expiryStep.messages && sizeBytes < expiryStep.sizeBytes) {
+    const found = firstMessage(rows, slot, session, (expired.at(-1) ?? row.first - 1) + 1, latest)
+    if (found === undefined) break
+    const message = decodeMessage(found.row)
+    // The notice of an earlier step is superseded by that of this one.
+    const isNotice = message.header?.kind === messageKinds.expiry
+    if (!isNotice && !hasExpired(policy, row, message, wallMs)) break
+    if (beforeMs < Number.POSITIVE_INFINITY && changedAtMs(parts, row, message) >= beforeMs) break
+    isWorthIt ||= !isNotice || expired.length > 0
+    expired.push(found.msgid)
+    sizeBytes += found.row.length
+    const isEvent = message.header?.kind === messageKinds.membership
+    work += 1 + (isEvent ? Math.floor(message.body.length / eventBytesPerMessage) : 0)
+  }
+  return { expired: isWorthIt ? expired : [], sizeBytes }
+}

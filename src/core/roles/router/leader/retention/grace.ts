@@ -1,0 +1,62 @@
+import type { RoleEnv } from '#protocol/role.ts'
+import type { RouterLimits } from '../../limits.ts'
+
+/** Data that a changed limit will delete after its grace period. */
+export interface PendingDeletion {
+  readonly what: string
+  readonly leftMs: number
+}
+
+/**
+ * The grace period of some limits (ADR 136). It follows the monotonic clock, and begins again with
+ * each change and each term, so nothing but `retention.graceMs` can shorten it.
+ */
+export class Grace {
+  readonly #env: RoleEnv
+  readonly #limits: RouterLimits
+  readonly #gauge: string
+  #wanted = ''
+  #sinceMs = 0
+  #held: readonly string[] = []
+
+  constructor(env: RoleEnv, limits: RouterLimits, gauge: string) {
+    this.#env = env
+    this.#limits = limits
+    this.#gauge = gauge
+  }
+
+  get leftMs(): number {
+    return Math.max(
+      Math.ceil(this.#sinceMs + this.#limits.retention.graceMs - this.#env.nowMs()),
+      0
+    )
+  }
+
+  get pending(): PendingDeletion[] {
+    return this.#held.map(what => ({ what, leftMs: this.leftMs }))
+  }
+
+  reset(): void {
+    this.#wanted = ''
+    this.hold([])
+  }
+
+  /** Returns true if these limits begin a new period. */
+  want(limits: readonly unknown[]): boolean {
+    const wanted = JSON.stringify(limits)
+    if (wanted === this.#wanted) return false
+    this.#wanted = wanted
+    this.#sinceMs = this.#env.nowMs()
+    return true
+  }
+
+  /** States what waits for the end of the period. */
+  hold(held: readonly string[]): void {
+    const { log, metrics } = this.#env
+    for (const what of held) {
+      if (!this.#held.includes(what)) log.warn('deletion_pending', { what, leftMs: this.leftMs })
+    }
+    this.#held = held
+    metrics.gauge(this.#gauge, held.length)
+  }
+}

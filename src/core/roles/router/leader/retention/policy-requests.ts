@@ -1,0 +1,53 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { type RetentionPolicy, retentionLimits } from '#protocol/packets/retention-kinds.ts'
+import { checkUid, parseSession } from '#protocol/session.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
+import { isLimited } from '../../state/retention/retention.ts'
+import type { RouterParts } from '../admission.ts'
+import { sessionRowOf } from '../conversations/user-views.ts'
+import { inheritedPolicy } from './slot-policies.ts'
+
+/* The steps of RETENTION. `Reads` answers it without a policy, and `Requests` with one. */
+
+/** Throws the error for an invalid request. */
+export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>): void {
+  const parts = parseSession(session)
+  if (uid !== '') checkUid(uid)
+  if (uid !== '' && parts.type === 'p2p' && !parts.members.includes(uid)) {
+    throw new RingsetError('FORBIDDEN')
+  }
+  if (policy !== undefined && policy.maxAgeMs > 0 && policy.maxAgeMs < retentionLimits.minAgeMs) {
+    throw new RingsetError('BAD_PACKET', 'messages stay for at least one second')
+  }
+}
+
+/** Each change is an event. A user without room may still end a timer, and repeat a request. */
+export function needsQuota(
+  parts: RouterParts,
+  { session, version }: PayloadOf<'RETENTION'>,
+  policy: RetentionPolicy
+): boolean {
+  const { retention } = parts.machine
+  const row = sessionRowOf(parts, session)
+  const present = retention.ofSession(parts.rows, row).version
+  const endsTimer = !isLimited(policy) && isLimited(retention.ownPolicy(parts.rows, row))
+  return version > present || (version === present && !endsTimer)
+}
+
+export function retentionOf(
+  parts: RouterParts,
+  limits: RouterLimits,
+  { uid, session }: PayloadOf<'RETENTION'>
+): PayloadOf<'RETENTION_OK'> | ErrorCode {
+  const { machine, rows } = parts
+  const row = sessionRowOf(parts, session)
+  const at = { groups: machine.groups, rows, group: row }
+  const refusal = rulesOf(session).memberRefusal(at, uid)
+  if (refusal !== undefined && refusal !== 'GROUP_DISSOLVED') return refusal
+  const { version } = machine.retention.ofSession(rows, row)
+  const inherited = inheritedPolicy(parts, limits, row.slot)
+  return { version, policy: machine.retention.ownPolicy(rows, row), inherited }
+}

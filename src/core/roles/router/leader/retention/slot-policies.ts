@@ -1,0 +1,166 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
+import {
+  milderPolicy,
+  type Policies,
+  policyFor,
+  stricterPolicy
+} from '#protocol/stricter-limits.ts'
+import { isCommandError } from '../../state/commands/command.ts'
+import { writeCommand } from '../../state/commands.ts'
+import { isLimited } from '../../state/retention/retention.ts'
+import { slotPrefix, slotRowName } from '../../state/rows/row-keys.ts'
+import type { RouterParts } from '../admission.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+import { Grace } from './grace.ts'
+
+/** The rows of sessions that one command schedules. */
+const pageBytes = 32 * 1024
+/** Slots whose sessions are being scheduled at one time. */
+const scansMax = 64
+const checkEveryMs = 250
+
+function tenantOf({ env }: RouterParts, slot: number): string | undefined {
+  const tenants = env.table().table?.tenants ?? []
+  return tenants.find(({ first, count }) => first <= slot && slot < first + count)?.id
+}
+
+/** The policy that the settings give to the sessions of a slot. */
+export function inheritedPolicy(
+  parts: RouterParts,
+  { retention }: { readonly retention: Policies },
+  slot: number
+): RetentionPolicy {
+  return policyFor(retention, tenantOf(parts, slot))
+}
+
+/**
+ * Writes the retention settings into the slots of this set. The sessions of a slot are visited only
+ * when its policy has changed, or when it has arrived here.
+ */
+export class SlotPolicies {
+  readonly grace: Grace
+  readonly #ports: SharedPorts
+  /** The table and the settings with which all slots agree. */
+  #settled: string | undefined
+  #checkAtMs = 0
+  /** The epoch of the table if the set had no sessions when it got the settings; else -1. */
+  #emptyInEpoch = -1
+  /** Commands and scans in progress. Each ends, also after the term. */
+  #open = 0
+
+  constructor(ports: SharedPorts) {
+    this.grace = new Grace(ports.parts.env, ports.limits, 'router_pending_policies')
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#settled = undefined
+    this.grace.reset()
+  }
+
+  tick(): number {
+    this.#checkIfDue()
+    return restMs
+  }
+
+  #checkIfDue(): void {
+    const { env, machine, rows, setId } = this.#ports.parts
+    const view = env.table()
+    const { epoch, table } = view
+    if (this.#open > 0 || env.nowMs() < this.#checkAtMs) return
+    this.#checkAtMs = env.nowMs() + checkEveryMs
+    const { retention, storedBytesPerUser: quotaBytes } = this.#ports.limits
+    if (table === undefined) return
+    if (
+      this.grace.want([
+        retention.maxAgeMs,
+        retention.maxCount,
+        retention.tenants,
+        retention.archiveRemoved
+      ])
+    ) {
+      this.#emptyInEpoch = machine.counters.get(rows).sessions === 0 ? epoch : -1
+    }
+    // Also with an archive: its messages are not delivered to devices that were offline.
+    const waits = this.grace.leftMs > 0
+    const wanted = JSON.stringify([epoch, retention, quotaBytes, waits])
+    if (wanted === this.#settled) return
+    const held = new Set<string>()
+    const changed: ({ slot: number } & RetentionPolicy)[] = []
+    const unscheduled: number[] = []
+    let isComplete = true
+    for (let slot = 0; slot < table.slotCount; slot++) {
+      if (view.owner(slot)?.setId !== setId) continue
+      if (machine.ownership.state(rows, slot) !== 'owned') {
+        isComplete = false
+        continue
+      }
+      const row = machine.retention.ofSlot(rows, slot)
+      let policy = inheritedPolicy(this.#ports.parts, this.#ports.limits, slot)
+      // The policy has moved messages so far. One that deletes them is new, and has its grace
+      // period.
+      if (this.#ports.parts.lacksArchive() && machine.retention.archiveUse(rows, slot).isUsed) {
+        policy = { maxAgeMs: 0, maxCount: 0 }
+      }
+      if (waits && machine.ownership.slotEpoch(rows, slot) > this.#emptyInEpoch) {
+        for (const what of stricterPolicy(row, policy, tenantOf(this.#ports.parts, slot)))
+          held.add(what)
+        policy = milderPolicy(row, policy)
+      }
+      const differs = row.maxAgeMs !== policy.maxAgeMs || row.maxCount !== policy.maxCount
+      const isScheduled = row.scheduledIn === machine.ownership.slotEpoch(rows, slot) + 1
+      if (differs && row.tableEpoch <= epoch) changed.push({ slot, ...policy })
+      else if (!isScheduled && (isLimited(row) || row.hasOwnPolicies)) unscheduled.push(slot)
+    }
+    this.grace.hold([...held])
+    const countsBytes = quotaBytes > 0 && !machine.storedBytes.isCounting(rows)
+    if (changed.length > 0 || countsBytes) {
+      const writer = this.#ports.proposals.open()
+      if (writer === undefined) return
+      writeCommand(writer, 'slotPolicies', {
+        tableEpoch: epoch,
+        countsBytes,
+        slots: changed
+      })
+      this.#open++
+      this.#ports.proposals.own(() => this.#open--)
+    } else if (unscheduled.length > 0) {
+      for (let i = 0; i < scansMax; i++) this.#scanNext(unscheduled)
+    } else if (isComplete) this.#settled = wanted
+  }
+
+  #scanNext(slots: number[]): void {
+    const slot = slots.pop()
+    if (slot === undefined) return
+    const { machine, rows } = this.#ports.parts
+    const owned = { slot, slotEpoch: machine.ownership.slotEpoch(rows, slot) }
+    this.#open++
+    this.#scan(owned, `${slotPrefix(slot)}/session/`, isDone => {
+      this.#open--
+      if (isDone) this.#scanNext(slots)
+    })
+  }
+
+  #scan(
+    owned: { slot: number; slotEpoch: number },
+    after: string,
+    done: (isDone: boolean) => void
+  ): void {
+    const { env, replica } = this.#ports.parts
+    const term = replica.term()
+    const before = `${slotPrefix(owned.slot)}/session0`
+    replica.readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
+      const leads = replica.leading() && replica.term() === term
+      const writer = leads ? this.#ports.proposals.open() : undefined
+      if (writer === undefined) return done(false)
+      const sessions = rows.map(([key]) => slotRowName(key).id)
+      writeCommand(writer, 'scheduleSessions', { ...owned, sessions, isLast: !more })
+      this.#ports.proposals.own(result => {
+        if (isCommandError(result) || !more) done(!isCommandError(result))
+        else this.#scan(owned, rows.at(-1)![0], done)
+      })
+      env.flushIn(0)
+    })
+  }
+}

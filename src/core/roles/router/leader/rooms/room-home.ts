@@ -1,0 +1,213 @@
+import type { ByteWriter } from '#base/bytes.ts'
+import { getOrInsert } from '#base/collections/lookup.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import { rateOf, TokenBucket, TokenBuckets } from '#base/token-bucket.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { isBackEnd, isFrom } from '#protocol/endpoint.ts'
+import { type Packet, packet } from '#protocol/packets/packet.ts'
+import type { RoomMessage, RoomSettings } from '#protocol/packets/room-kinds.ts'
+import { checkRoom, checkRoomMessage, leastCostBytes } from '#protocol/room.ts'
+import { checkUid } from '#protocol/session.ts'
+import { writeCommand } from '../../state/commands.ts'
+import { type Published, senderRefusal } from '../../state/rooms/room-commands.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+import { type Audience, Subscriptions } from './subscriptions.ts'
+
+/** The input of a room from all users, and again from all back ends: 200 small messages. */
+const roomBytesPerSecond = 100 * 1024
+const burstMs = 1_000
+const ratedRoomsMax = 10_000
+/** Changed numbers of listeners are sent at this interval. */
+const recountMs = 1_000
+
+const kinds = new Set([
+  'ROOM_PUBLISH',
+  'ROOM_CHECK',
+  'ROOM_CHANGE',
+  'ROOM_LEASE',
+  'ROOM_READ'
+] as const)
+type RoomRequest = Packet<typeof kinds extends Set<infer K> ? K : never>
+
+interface News {
+  readonly messages: RoomMessage[]
+  banned: string[]
+}
+
+/**
+ * The leader's work for the rooms in its slots. The log orders and deduplicates the messages. The
+ * leader that has proposed a message sends it once to each subscribed gateway, and never again.
+ */
+export class RoomHome {
+  hasWork = false
+  readonly #ports: SharedPorts
+  readonly #subscriptions: Subscriptions
+  readonly #rates = new TokenBuckets(
+    rateOf(roomBytesPerSecond, burstMs),
+    TokenBucket,
+    ratedRoomsMax
+  )
+  /** What the gateways receive at the end of the turn. */
+  readonly #news = new Map<Audience, News>()
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+    this.#subscriptions = new Subscriptions(ports.parts.env)
+  }
+
+  /** False for a packet of another kind. Throws RingsetError for malformed input. */
+  take(from: EndpointId, received: Packet): boolean {
+    if (!kinds.has(received.kind as RoomRequest['kind'])) return false
+    const request = received as RoomRequest
+    const { parts, admission } = this.#ports
+    const { room } = request.payload
+    checkRoom(room)
+    const refusal = admission.refusal(request, parts.env.table().slotOf(room))
+    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
+    else if (request.kind === 'ROOM_PUBLISH') this.#publish(from, request)
+    else if (request.kind === 'ROOM_CHECK') this.#check(from, request)
+    else if (request.kind === 'ROOM_CHANGE') this.#change(from, request)
+    else if (request.kind === 'ROOM_LEASE') this.#lease(from, request)
+    else this.#read(from, request)
+    return true
+  }
+
+  onLeadership(): void {
+    this.#subscriptions.clear()
+    this.#news.clear()
+  }
+
+  onTable(): void {
+    const { env, setId } = this.#ports.parts
+    this.#subscriptions.retain(slot => env.table().owner(slot)?.setId === setId)
+  }
+
+  tick(): number {
+    const subscriptions = this.#subscriptions
+    subscriptions.expire()
+    for (const { room } of subscriptions.recounted) this.#newsOf(room)
+    subscriptions.recounted.clear()
+    return recountMs
+  }
+
+  flush(): void {
+    this.hasWork = false
+    const { env, machine, rows } = this.#ports.parts
+    for (const [{ room, slot, listeners, gateways }, news] of this.#news) {
+      const settingsId = machine.rooms.settings(rows, slot, room).id
+      const broadcast = packet('ROOM_BROADCAST', { room, listeners, settingsId, ...news })
+      for (const gateway of gateways.keys()) env.send(gateway, broadcast)
+      env.metrics.count('router_room_broadcasts_total', gateways.size)
+    }
+    this.#news.clear()
+  }
+
+  #publish(from: EndpointId, request: Packet<'ROOM_PUBLISH'>): void {
+    const { parts, replies } = this.#ports
+    const { slot, slotEpoch, payload } = request
+    const { room, uid, type, body } = payload
+    checkUid(uid)
+    checkRoomMessage(payload)
+    // A repetition is answered as its first attempt was, also if the room is busy now.
+    const earlier = parts.machine.rooms.earlier(parts.rows, { slot, ...payload })
+    if (earlier !== undefined) {
+      replies.ok(from, request, 'ROOM_PUBLISH_OK', { id: earlier.id, atMs: earlier.atMs })
+      return
+    }
+    const refusal = this.#messageRefusal(from, request)
+    if (refusal !== undefined) {
+      this.#ports.proposer.refuse(from, request, refusal)
+      return
+    }
+    const command = { slot, slotEpoch, ...payload, isFromUser: !isBackEnd(from) }
+    const write = (writer: ByteWriter): void => writeCommand(writer, 'roomPublish', command)
+    this.#ports.proposer.propose<Published>(from, request, write, ({ id, atMs, isNew }) => {
+      replies.ok(from, request, 'ROOM_PUBLISH_OK', { id, atMs })
+      if (!isNew) return
+      parts.env.metrics.count('router_room_messages_total')
+      this.#newsOf(room)?.messages.push({ id, from: uid, type, atMs, body })
+    })
+  }
+
+  #check(from: EndpointId, request: Packet<'ROOM_CHECK'>): void {
+    const { parts, replies } = this.#ports
+    const { slot, payload } = request
+    checkUid(payload.uid)
+    checkRoomMessage(payload)
+    const stored = parts.machine.rooms.earlier(parts.rows, { slot, ...payload })
+    const refusal = stored === undefined ? this.#messageRefusal(from, request) : undefined
+    if (refusal === undefined) replies.ok(from, request, 'ROOM_CHECK_OK', { stored })
+    else this.#ports.proposer.refuse(from, request, refusal)
+  }
+
+  /** The rate comes last, so that refused senders do not use up the input of the room. */
+  #messageRefusal(
+    from: EndpointId,
+    request: Packet<'ROOM_PUBLISH' | 'ROOM_CHECK'>
+  ): ErrorCode | undefined {
+    const { parts, admission } = this.#ports
+    const { room, uid, body } = request.payload
+    if (admission.isBanned(from, uid)) return 'BANNED'
+    const settings = parts.machine.rooms.settings(parts.rows, request.slot, room)
+    const isUser = !isBackEnd(from)
+    const refusal = (isUser ? senderRefusal(settings, uid) : undefined) ?? admission.room()
+    if (refusal !== undefined) return refusal
+    const rate = this.#rates.of(`${isUser} ${room}`, parts.env.nowMs())
+    // A large message may overdraw the bucket. Otherwise small ones would always displace it.
+    if (rate.tokens < leastCostBytes) return 'ROOM_BUSY'
+    if (request.kind === 'ROOM_PUBLISH') rate.tokens -= Math.max(body.length, leastCostBytes)
+    return undefined
+  }
+
+  #change(from: EndpointId, request: Packet<'ROOM_CHANGE'>): void {
+    const { slot, slotEpoch, payload } = request
+    for (const uid of payload.ban) checkUid(uid)
+    const command = { slot, slotEpoch, ...payload }
+    const write = (writer: ByteWriter): void => writeCommand(writer, 'roomChange', command)
+    this.#ports.proposer.propose<RoomSettings>(from, request, write, settings => {
+      this.#ports.replies.ok(from, request, 'ROOM_CHANGE_OK', settings)
+      const news = this.#newsOf(payload.room)
+      if (news !== undefined) news.banned = settings.banned
+    })
+  }
+
+  #lease(from: EndpointId, request: Packet<'ROOM_LEASE'>): void {
+    if (!isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
+    const leaseId = this.#subscriptions.report(from, request)
+    if (leaseId === undefined) {
+      this.#ports.proposer.refuse(from, request, 'OVERLOADED')
+      return
+    }
+    const { machine, rows } = this.#ports.parts
+    const { room, settingsId, after } = request.payload
+    const settings = machine.rooms.settings(rows, request.slot, room)
+    const isCurrent = settings.id === settingsId
+    this.#ports.replies.ok(from, request, 'ROOM_LEASE_OK', {
+      leaseId,
+      listeners: this.#subscriptions.of(room)?.listeners ?? 0,
+      settings: isCurrent ? undefined : settings,
+      messages: machine.rooms.kept(rows, request.slot, room, isCurrent ? after : 0)
+    })
+  }
+
+  #read(from: EndpointId, request: Packet<'ROOM_READ'>): void {
+    const { machine, rows } = this.#ports.parts
+    const { room } = request.payload
+    const audience = this.#subscriptions.of(room)
+    this.#ports.replies.ok(from, request, 'ROOM_READ_OK', {
+      listeners: audience?.listeners ?? 0,
+      gateways: audience?.gateways.size ?? 0,
+      settings: machine.rooms.settings(rows, request.slot, room),
+      messages: machine.rooms.kept(rows, request.slot, room, 0)
+    })
+  }
+
+  /** Schedules a broadcast. Undefined for a room without listeners. */
+  #newsOf(room: string): News | undefined {
+    const audience = this.#subscriptions.of(room)
+    if (audience === undefined) return undefined
+    this.hasWork = true
+    return getOrInsert(this.#news, audience, () => ({ messages: [], banned: [] }))
+  }
+}

@@ -1,0 +1,117 @@
+import type { EndpointId } from '#protocol/endpoint.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+
+/** A gateway loses all its subscriptions after this time without a request. */
+const leaseMs = 5_000
+const subscriptionsMax = 500_000
+
+interface Lease {
+  readonly id: number
+  readonly bootId: number
+  readonly audiences: Set<Audience>
+  untilMs: number
+}
+
+/** The gateways with listeners of one room. */
+export interface Audience {
+  readonly room: string
+  readonly slot: number
+  /** The sum of all gateways. */
+  listeners: number
+  /** `sequence`: of the request that reported the number. */
+  readonly gateways: Map<EndpointId, { readonly listeners: number; readonly sequence: number }>
+}
+
+/**
+ * Which gateways listen to which rooms; only in the leader's memory. Each gateway has one lease for
+ * all its rooms, so a quiet room costs nothing.
+ */
+export class Subscriptions {
+  /** Rooms whose number of listeners has changed. The owner empties the set. */
+  readonly recounted = new Set<Audience>()
+  readonly #env: RoleEnv
+  readonly #audiences = new Map<string, Audience>()
+  readonly #leases = new Map<EndpointId, Lease>()
+  #count = 0
+
+  constructor(env: RoleEnv) {
+    this.#env = env
+  }
+
+  of(room: string): Audience | undefined {
+    return this.#audiences.get(room)
+  }
+
+  /** Returns the id of the gateway's lease, or undefined if there are too many subscriptions. */
+  report(gateway: EndpointId, request: Packet<'ROOM_LEASE'>): number | undefined {
+    const { slot, sequence, bootId, payload } = request
+    const { room, listeners } = payload
+    const lease = this.#renew(gateway, bootId)
+    const audience = this.#audiences.get(room) ?? { room, slot, listeners: 0, gateways: new Map() }
+    const known = audience.gateways.get(gateway)
+    if (known !== undefined && sequence < known.sequence) return lease.id
+    if (listeners === 0) this.#remove(gateway, audience)
+    else {
+      if (known === undefined && this.#count >= subscriptionsMax) return undefined
+      if (known === undefined) this.#count++
+      if (known?.listeners !== listeners) this.recounted.add(audience)
+      audience.listeners += listeners - (known?.listeners ?? 0)
+      audience.gateways.set(gateway, { listeners, sequence })
+      this.#audiences.set(room, audience)
+      lease.audiences.add(audience)
+    }
+    return lease.id
+  }
+
+  expire(): void {
+    const nowMs = this.#env.nowMs()
+    for (const [gateway, { untilMs }] of this.#leases) if (untilMs <= nowMs) this.#end(gateway)
+  }
+
+  /** Forgets the rooms of slots that have left. The gateways follow the same table. */
+  retain(isOwn: (slot: number) => boolean): void {
+    for (const audience of this.#audiences.values()) {
+      if (isOwn(audience.slot)) continue
+      for (const gateway of audience.gateways.keys()) this.#remove(gateway, audience)
+    }
+  }
+
+  clear(): void {
+    this.#audiences.clear()
+    this.#leases.clear()
+    this.recounted.clear()
+    this.#count = 0
+  }
+
+  #renew(gateway: EndpointId, bootId: number): Lease {
+    let lease = this.#leases.get(gateway)
+    if (lease?.bootId !== bootId) {
+      this.#end(gateway)
+      lease = { id: this.#env.random.id48(), bootId, audiences: new Set(), untilMs: 0 }
+      this.#leases.set(gateway, lease)
+    }
+    lease.untilMs = this.#env.nowMs() + leaseMs
+    return lease
+  }
+
+  #end(gateway: EndpointId): void {
+    const audiences = this.#leases.get(gateway)?.audiences ?? []
+    for (const audience of audiences) this.#remove(gateway, audience)
+    this.#leases.delete(gateway)
+  }
+
+  #remove(gateway: EndpointId, audience: Audience): void {
+    const known = audience.gateways.get(gateway)
+    if (known === undefined) return
+    this.#count--
+    this.#leases.get(gateway)!.audiences.delete(audience)
+    audience.gateways.delete(gateway)
+    audience.listeners -= known.listeners
+    if (audience.gateways.size > 0) this.recounted.add(audience)
+    else {
+      this.recounted.delete(audience)
+      this.#audiences.delete(audience.room)
+    }
+  }
+}

@@ -1,0 +1,334 @@
+import { RingsetError } from '#base/errors.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import { isContent, messageBytes, messageKinds } from '#protocol/packets/message-header.ts'
+import { compare, parsePlace, placeText, type SearchPosition } from '#protocol/search/position.ts'
+import { SearchQuery } from '#protocol/search/words.ts'
+import { isGroup, namesOfSession, parseSession } from '#protocol/session.ts'
+import { unlessWithheld } from '../../state/conversations/message-view.ts'
+import { visitorOf } from '../../state/groups/group-rules.ts'
+import type { RowWork } from '../../state/rows/row-work.ts'
+import type { RouterParts } from '../admission.ts'
+import { sessionRowOf, userOf } from '../conversations/user-views.ts'
+import type { Candidates } from '../retention/archive.ts'
+import { archiveAnswer, lacksErasure } from '../retention/archived-messages.ts'
+import { SearchedSession, type Wait } from './searched-session.ts'
+
+type Request = PayloadOf<'SEARCH'>
+type OpenRequest = PayloadOf<'SEARCH_OPEN'>
+type Query = Request | OpenRequest
+type Answer = PayloadOf<'SEARCH_OK'>
+
+/** If the archive lacks more of the user's messages, its index is not used. */
+const unarchivedMax = 2_000
+/** Queries of the archive for one page. */
+const queriesMax = 20
+/** Candidates in addition to the limit of a page, because some match only in an old version. */
+const spareCandidates = 5
+/** The price of a unit of `SearchQuery.takeWork`. */
+const textCostShare = 1 / 8
+/** A page ends after this much work: about 5,000 short messages. */
+const pageWorkBytes = 384 * 1024
+
+/** Throws BAD_SEARCH, BAD_SESSION and FORBIDDEN. */
+export function checkSearch({ uid, words, session, after, ...filters }: Request): void {
+  new SearchQuery(words, filters)
+  parsePlace(after)
+  const parts = session === '' ? undefined : parseSession(session)
+  if (parts?.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
+}
+
+/** Throws BAD_SEARCH and BAD_SESSION. */
+export function checkOpenSearch({ words, sessions, after, ...filters }: OpenRequest): void {
+  new SearchQuery(words, filters)
+  parsePlace(after)
+  for (const session of sessions) parseSession(session)
+  if (!sessions.every(isGroup)) throw new RingsetError('BAD_SESSION')
+}
+
+/** One page of results. It gets the messages in their order, as the user sees them. */
+class Results {
+  readonly query: SearchQuery
+  /** Of the archive. */
+  queries = 0
+  /** An archived message could not be examined. */
+  isPartial = false
+  readonly #limit: number
+  readonly #limitBytes: number
+  readonly #results: Answer['results'] = []
+  #sizeBytes = 0
+  readonly #work: RowWork
+  /** The work of the request before its first message. */
+  #startBytes: number | undefined
+
+  constructor({ words, limit, ...filters }: Query, limitBytes: number, work: RowWork) {
+    this.#work = work
+    this.query = new SearchQuery(words, filters)
+    this.#limit = Math.max(limit, 1)
+    this.#limitBytes = limitBytes
+  }
+
+  get isFull(): boolean {
+    const workBytes = this.#work.ofRequest - (this.#startBytes ?? this.#work.ofRequest)
+    const isLarge = this.#sizeBytes >= this.#limitBytes || workBytes >= pageWorkBytes
+    return isLarge || this.#results.length >= this.#limit
+  }
+
+  *fetch(source: SearchedSession, msgid: number): Generator<Wait, Message[]> {
+    this.isPartial ||= this.queries >= queriesMax
+    if (this.isPartial) return []
+    this.queries++
+    const shown = yield* source.fetch(msgid)
+    this.isPartial = shown === undefined
+    return shown ?? []
+  }
+
+  examine({ row }: SearchedSession, message: Message): void {
+    this.#startBytes ??= this.#work.ofRequest
+    const matches = isContent(message) && this.query.finds(message)
+    this.#work.bytes += this.query.takeWork() * textCostShare
+    if (!matches) return
+    this.#results.push({ session: row.session, message })
+    this.#sizeBytes += messageBytes(message)
+  }
+
+  answer(next: SearchPosition | undefined, isPartial: boolean): Answer {
+    const costBytes = Math.ceil(this.#work.ofRequest)
+    const results = this.#results
+    return { results, next: next ? placeText(next) : '', isPartial, costBytes }
+  }
+}
+
+/** Answers SEARCH in the set of its user, in steps of about one read (ADR 111). */
+export function* search(
+  parts: RouterParts,
+  request: Request,
+  limitBytes: number
+): Generator<Wait | undefined, Answer> {
+  const { uid, session, prefix } = request
+  const { machine, rows } = parts
+  const ids = session ? [session] : machine.users.sessions(rows, userOf(parts, uid).slot, uid)
+  const sessions: SearchedSession[] = []
+  for (const id of ids) {
+    yield
+    if (prefix && !namesOfSession(id).every(name => name.startsWith(prefix))) continue
+    sessions.push(new SearchedSession(parts, uid, id))
+  }
+  return yield* searchIn(parts, sessions, request, limitBytes)
+}
+
+/** Answers SEARCH_OPEN in the home of some of its groups (ADR 236). */
+export function* searchOpenGroups(
+  parts: RouterParts,
+  request: OpenRequest,
+  limitBytes: number
+): Generator<Wait | undefined, PayloadOf<'SEARCH_OPEN_OK'>> {
+  const { env, machine, rows } = parts
+  const { uid } = request
+  const sessions: SearchedSession[] = []
+  const others: string[] = []
+  for (const session of new Set(request.sessions)) {
+    yield
+    const slot = env.table().slotOf(parseSession(session).routingKey)
+    if (machine.ownership.state(rows, slot) !== 'owned') {
+      others.push(session)
+      continue
+    }
+    const group = sessionRowOf(parts, session)
+    const at = { groups: machine.groups, rows, group }
+    const visitor = visitorOf(at, uid, group.latest, env.wallMs())
+    if (visitor) sessions.push(new SearchedSession(parts, uid, session, visitor))
+  }
+  const answer =
+    sessions.length > 0
+      ? yield* searchIn(parts, sessions, request, limitBytes)
+      : { results: [], next: '', isPartial: false, costBytes: 0 }
+  return { ...answer, others }
+}
+
+function* searchIn(
+  parts: RouterParts,
+  sessions: readonly SearchedSession[],
+  request: Query,
+  limitBytes: number
+): Generator<Wait | undefined, Answer> {
+  const results = new Results(request, limitBytes, parts.work)
+  const after = parsePlace(request.after)
+  const found = parts.archive && (yield* askArchive(parts, request, sessions, results))
+  const needsArchive = sessions.some(session => session.needsArchive)
+  if (
+    found !== undefined &&
+    countUnarchived(sessions, found) <= unarchivedMax &&
+    !isRewound(parts, sessions, found)
+  ) {
+    const next = yield* verify(sessions, after, found, results)
+    return results.answer(next, results.isPartial || found.hasGaps)
+  }
+  return results.answer(yield* scan(parts, sessions, after, results), needsArchive)
+}
+
+/** Undefined if the archive has failed. */
+function* askArchive(
+  parts: RouterParts,
+  { uid, limit, after }: Query,
+  sessions: readonly SearchedSession[],
+  results: Results
+): Generator<Wait, Candidates | undefined> {
+  const ranges = sessions.flatMap(({ row: { session, first }, ranges, horizon, needsArchive }) =>
+    ranges.map(range => ({ ...range, session, horizon, first: needsArchive ? first : 0 }))
+  )
+  const page = { after: parsePlace(after), limit: limit + spareCandidates }
+  let found: Candidates | undefined
+  results.queries++
+  const query = { uid, keys: results.query.keys(), ranges, ...page }
+  yield resume => {
+    const done = (answer: Candidates | undefined): void => {
+      found = answer
+      resume()
+    }
+    parts.archive!.search(query, archiveAnswer(parts, done))
+  }
+  return found
+}
+
+function isRewound(
+  parts: RouterParts,
+  sessions: readonly SearchedSession[],
+  { archivedTo, candidates }: Candidates
+): boolean {
+  const matching = new Set(candidates.map(({ session }) => session))
+  return sessions.some(
+    ({ row }) => matching.has(row.session) && lacksErasure(parts, row, archivedTo.get(row.session)!)
+  )
+}
+
+function countUnarchived(sessions: readonly SearchedSession[], { archivedTo }: Candidates): number {
+  return sessions.reduce(
+    (sum, { row, horizon }) => sum + Math.max(horizon - (archivedTo.get(row.session) ?? 0), 0),
+    0
+  )
+}
+
+/**
+ * Examines the candidates of the archive, and the messages that have arrived or were edited since.
+ * @returns where the next page begins.
+ */
+function* verify(
+  sessions: readonly SearchedSession[],
+  after: SearchPosition | undefined,
+  { archivedTo, candidates, isComplete }: Candidates,
+  results: Results
+): Generator<Wait | undefined, SearchPosition | undefined> {
+  const end = isComplete ? undefined : candidates.at(-1)
+  const places = new Map<string, Found>()
+  for (const source of sessions) {
+    for (const message of unarchived(source, archivedTo.get(source.row.session) ?? 0)) {
+      yield
+      const place = yield* placeFor(source, message, results)
+      const isInPage = (!after || compare(after, place) < 0) && (!end || compare(place, end) < 0)
+      if (isInPage) places.set(placeText(place), place)
+    }
+  }
+  for (const candidate of candidates) places.set(placeText(candidate), candidate)
+  const sources = new Map(sessions.map(source => [source.row.session, source]))
+  const ordered = [...places.values()].sort(compare)
+  for (const place of ordered) {
+    yield
+    const source = sources.get(place.session)!
+    const message = yield* messageAt(source, place, results)
+    if (message !== undefined) results.examine(source, message)
+    if (results.isFull && place !== ordered.at(-1)) return place
+  }
+  return end
+}
+
+type Found =
+  | SearchPosition
+  | Candidates['candidates'][number]
+  | (SearchPosition & { readonly shown: Message })
+
+function* messageAt(
+  source: SearchedSession,
+  place: Found,
+  results: Results
+): Generator<Wait, Message | undefined> {
+  if ('shown' in place) return place.shown
+  const stored = source.read(place.msgid)
+  if (stored !== undefined || !('messages' in place)) return stored && source.view.show(stored)
+  return (source.showArchived(place) ?? (yield* results.fetch(source, place.msgid)))[0]
+}
+
+/** An edit stands for its target. */
+function* placeFor(
+  source: SearchedSession,
+  message: Message,
+  results: Results
+): Generator<Wait, Found> {
+  const { header } = unlessWithheld(message, source.view.reader.uid)
+  const target = header?.kind === messageKinds.edit ? header.target : 0
+  const isReadable = source.ranges.some(({ from, to }) => from <= target && target <= to)
+  const stored = isReadable ? source.read(target) : message
+  if (stored !== undefined) return source.placeOf(stored)
+  const matches = results.query.finds(message)
+  const [shown] = matches ? yield* results.fetch(source, target) : []
+  return shown === undefined ? source.placeOf(message) : { ...source.placeOf(shown), shown }
+}
+
+/** The readable messages after `archivedTo`. */
+function* unarchived(source: SearchedSession, archivedTo: number): Generator<Message, void> {
+  if (source.horizon <= archivedTo) return
+  let message = source.following(undefined)
+  for (
+    ;
+    message && message.msgid > archivedTo;
+    message = source.following(source.placeOf(message))
+  ) {
+    yield message
+  }
+}
+
+/** The next message of a session. */
+interface Head extends SearchPosition {
+  readonly source: SearchedSession
+}
+
+/** Merges the stored timelines by time. @returns where the next page begins. */
+function* scan(
+  { machine }: RouterParts,
+  sessions: readonly SearchedSession[],
+  after: SearchPosition | undefined,
+  results: Results
+): Generator<undefined, SearchPosition | undefined> {
+  /** The message that was read last, and the entry that was applied then. */
+  let last: { readonly head: Head; readonly message: Message; readonly index: number } | undefined
+  const headOf = (source: SearchedSession, place: SearchPosition | undefined): Head | undefined => {
+    const message = source.following(place)
+    last = message && {
+      head: { ...source.placeOf(message), source },
+      message,
+      index: machine.index
+    }
+    return last?.head
+  }
+  const heads: Head[] = []
+  for (const source of sessions) {
+    yield
+    const head = headOf(source, after)
+    if (head !== undefined) heads.push(head)
+  }
+  heads.sort((a, b) => compare(b, a))
+  for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
+    yield
+    const { source } = head
+    // An entry may have recalled it during the pause.
+    const isKnown = last?.head === head && last.index === machine.index
+    const stored = isKnown ? last!.message : source.read(head.msgid)
+    if (stored !== undefined) results.examine(source, source.view.show(stored))
+    const next = headOf(source, head)
+    if (next !== undefined) {
+      heads.splice(heads.findLastIndex(other => compare(next, other) < 0) + 1, 0, next)
+    }
+    if (results.isFull && heads.length > 0) return head
+  }
+  return undefined
+}

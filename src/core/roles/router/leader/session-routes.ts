@@ -1,0 +1,95 @@
+import { isGroup, parseSession, readSession } from '#protocol/session.ts'
+import type { AppendRouting } from '../state/commands/append.ts'
+import { introductionOf } from '../state/groups/group-copies.ts'
+import type { SessionRow } from '../state/sessions/sessions.ts'
+import type { RouterParts } from './admission.ts'
+
+/**
+ * Routing data derived from a session id and the routing table. The id of a group names no members
+ * and no target sets: see `GroupRequests`.
+ */
+export interface SessionRoute extends AppendRouting {
+  /** Of the table. */
+  readonly epoch: number
+  /** Home slot. */
+  readonly slot: number
+  readonly members: readonly string[]
+  readonly memberSlots: readonly number[]
+}
+
+const noSets: readonly string[] = []
+
+/**
+ * Routes session ids by the current table. A message needs the route of its session at admission,
+ * for its delivery and for its receipts, so the cached row of a session of two users keeps it.
+ */
+export class SessionRoutes {
+  readonly #parts: RouterParts
+
+  constructor(parts: RouterParts) {
+    this.#parts = parts
+  }
+
+  /** Throws BAD_SESSION, or NO_TABLE while no table is known. @param row spares a look-up. */
+  route(session: string, row?: SessionRow): SessionRoute {
+    const known = this.#ofPair(session, row)
+    if (known !== undefined) return known
+    const parts = parseSession(session)
+    const { machine, rows } = this.#parts
+    const route = this.#routeOf(parts.routingKey, [])
+    const localMembers = Number(machine.copies.isNeeded(rows, { slot: route.slot, session }))
+    return { ...route, localMembers }
+  }
+
+  /** Like `route`, but it reads no row: for a group, `localMembers` is 0. */
+  byTable(session: string): SessionRoute {
+    return this.#ofPair(session, undefined) ?? this.#routeOf(parseSession(session).routingKey, [])
+  }
+
+  /** Like `route`, for an item of a channel. An introduction has one member. */
+  ofItem(id: string): SessionRoute {
+    const introduction = introductionOf(id)
+    if (introduction === undefined) return this.route(id)
+    return this.#routeOf(parseSession(introduction.session).routingKey, [introduction.uid])
+  }
+
+  homeSlot(session: string): number {
+    return this.#parts.env.table().slotOf(parseSession(session).routingKey)
+  }
+
+  /**
+   * Undefined when the id is malformed or the user is not one of its two members. Throws NO_TABLE.
+   */
+  ofMember(session: string, uid: string, row?: SessionRow): SessionRoute | undefined {
+    const route = this.#ofPair(session, row)
+    return route?.members.includes(uid) ? route : undefined
+  }
+
+  /** Undefined for a group, and for a malformed id. */
+  #ofPair(session: string, given: SessionRow | undefined): SessionRoute | undefined {
+    const { env, machine } = this.#parts
+    const row = given ?? machine.sessions.ifCached(session)
+    const kept = row?.route as SessionRoute | undefined
+    if (kept !== undefined && kept.epoch === env.table().epoch) return kept
+    const parts = isGroup(session) ? undefined : readSession(session)
+    if (parts?.type !== 'p2p') return undefined
+    const route = this.#routeOf(parts.routingKey, parts.members)
+    if (row !== undefined) row.route = route
+    return route
+  }
+
+  #routeOf(routingKey: string, members: readonly string[]): SessionRoute {
+    const table = this.#parts.env.table()
+    const memberSlots = new Array<number>(members.length)
+    let targetSets = noSets
+    let localMembers = 0
+    for (let i = 0; i < members.length; i++) {
+      memberSlots[i] = table.slotOf(members[i]!)
+      const setId = table.owner(memberSlots[i]!)?.setId
+      if (setId === this.#parts.setId) localMembers |= 1 << i
+      else if (setId !== undefined && setId !== targetSets[0]) targetSets = targetSets.concat(setId)
+    }
+    const slot = memberSlots[members.indexOf(routingKey)] ?? table.slotOf(routingKey)
+    return { epoch: table.epoch, slot, members, memberSlots, localMembers, targetSets }
+  }
+}

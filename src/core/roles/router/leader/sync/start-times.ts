@@ -1,0 +1,98 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import { decodeMessage, storedAtMs } from '#protocol/content/stored-message.ts'
+import type { Participant } from '../../state/participants/participant.ts'
+import type { RowReader } from '../../state/rows/row-table.ts'
+import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
+import type { RouterParts } from '../admission.ts'
+import type { DeletionClock } from '../retention/deletion-clock.ts'
+
+/** The clocks of two nodes may differ by this much. `ringset doctor` fails above it. */
+const clockMarginMs = 60_000
+const sampleEveryMs = 5_000
+
+/** Where a new device starts that does not get a cursor for each conversation (ADR 165). */
+interface StartTime {
+  /** Wall clock. All future messages have a later time, by the clock of any set. */
+  readonly startMs: number
+  /** Of the log. The messages up to this entry do not have a later time. */
+  readonly index: number
+}
+
+/** Remembers how far the log was applied in the last minutes of this term. */
+export class StartTimes {
+  readonly #parts: RouterParts
+  readonly #clock: DeletionClock
+  #samples: { readonly atMs: number; readonly index: number; readonly epoch: number }[] = []
+
+  constructor(parts: RouterParts, clock: DeletionClock) {
+    this.#parts = parts
+    this.#clock = clock
+  }
+
+  onLeadership(): void {
+    this.#samples = []
+  }
+
+  tick(): number {
+    this.#sampleIfDue()
+    return restMs
+  }
+
+  #sampleIfDue(): void {
+    const { env, replica } = this.#parts
+    const atMs = env.nowMs()
+    const last = this.#samples.at(-1)
+    if (last !== undefined && atMs < last.atMs + sampleEveryMs) return
+    this.#samples.push({ atMs, index: replica.status().applied, epoch: env.table().epoch })
+    while (this.#isOldEnough(1)) this.#samples.shift()
+  }
+
+  /**
+   * Undefined early in a term, shortly after the slot has arrived, and while most replicas do not
+   * confirm the leader's clock.
+   */
+  now(slot: number): StartTime | undefined {
+    const { env, machine, rows } = this.#parts
+    if (!this.#isOldEnough(0)) return undefined
+    const { index, epoch } = this.#samples[0]!
+    if (machine.ownership.slotEpoch(rows, slot) > epoch) return undefined
+    const wallMs = this.#clock.wallMs()
+    if (env.wallMs() - wallMs > sampleEveryMs) return undefined
+    return { startMs: wallMs - clockMarginMs, index }
+  }
+
+  #isOldEnough(sample: number): boolean {
+    const atMs = this.#samples[sample]?.atMs
+    return atMs !== undefined && atMs <= this.#parts.env.nowMs() - 2 * clockMarginMs
+  }
+}
+
+/**
+ * Moves a cursor over the messages from before the start of a device. Clocks differ, so times do
+ * not always ascend. But all messages before an old one are old, which suffices for bisection.
+ */
+export function skipBeforeStart(
+  rows: RowReader,
+  { row, latest }: Participant,
+  cursor: number,
+  startMs: number
+): number {
+  // Past its start a device skips nothing, even if a clock is set back.
+  if (cursor >= latest) return cursor
+  const last = readMessage(rows, row, cursor)
+  if (last && storedAtMs(last) > startMs) return cursor
+  let skipped = cursor
+  let low = Math.max(cursor + 1, row.first)
+  let high = latest
+  // Usually none of the messages is old, or all are.
+  for (let step = 0; low <= high; step++) {
+    const msgid = [low, high][step] ?? low + Math.floor((high - low) / 2)
+    const found = firstMessage(rows, row.slot, row.session, msgid, high)
+    if (found === undefined || storedAtMs(decodeMessage(found.row)) > startMs) high = msgid - 1
+    else {
+      skipped = found.msgid
+      low = skipped + 1
+    }
+  }
+  return skipped
+}

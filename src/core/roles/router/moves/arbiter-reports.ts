@@ -1,0 +1,110 @@
+import { errorCodeOf } from '#base/error-codes/error-codes.ts'
+import { arbiterEndpoint, type EndpointId } from '#protocol/endpoint.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { type Packet, packet } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+
+/** Interval at which a report is repeated, until the table shows that it arrived. */
+const reportMs = 200
+/**
+ * After this time without an answer, the next arbiter is tried. A process that hangs still accepts
+ * packets, while the users of sealed slots wait.
+ */
+const silenceMs = 400
+const tablePullMs = 100
+/** Limit of unanswered reports. Above it all are dropped and repeated. */
+const openMost = 1_024
+
+/**
+ * Reports the progress of slot moves to the arbiters, and requests tables from them. Reports go to
+ * the arbiter that NOT_LEADER names, otherwise to each arbiter in turn.
+ */
+export class ArbiterReports {
+  readonly #env: RoleEnv
+  readonly #arbiters: () => readonly EndpointId[]
+  readonly #nextSequence: () => number
+  readonly #reportedMs = new Map<number, number>()
+  /** Sequence of an unanswered report → its slot. */
+  readonly #open = new Map<number, number>()
+  /** Index of the next arbiter. */
+  #next = 0
+  /** Since when no arbiter has answered. */
+  #silentSinceMs = Number.POSITIVE_INFINITY
+  #pulledMs = Number.NEGATIVE_INFINITY
+
+  constructor(env: RoleEnv, arbiters: () => readonly EndpointId[], nextSequence: () => number) {
+    this.#env = env
+    this.#arbiters = arbiters
+    this.#nextSequence = nextSequence
+  }
+
+  clear(): void {
+    this.#reportedMs.clear()
+    this.#open.clear()
+    this.#silentSinceMs = Number.POSITIVE_INFINITY
+  }
+
+  /** @param slots those in a move; for others the next report is sent without delay. */
+  keep(slots: ReadonlySet<number>): void {
+    for (const slot of this.#reportedMs.keys()) if (!slots.has(slot)) this.#reportedMs.delete(slot)
+  }
+
+  /** Does nothing when the same was reported a moment ago. */
+  report(slot: number, epoch: number, outcome: PayloadOf<'MOVE_REPORT'>['outcome']): void {
+    const nowMs = this.#env.nowMs()
+    if (nowMs - (this.#reportedMs.get(slot) ?? Number.NEGATIVE_INFINITY) < reportMs) return
+    if (nowMs - this.#silentSinceMs >= silenceMs) this.#turn(this.#next + 1)
+    const to = this.#current()
+    if (to === undefined) return
+    this.#reportedMs.set(slot, nowMs)
+    const sequence = this.#nextSequence()
+    const header = { bootId: this.#env.bootId, sequence, deadlineMs: reportMs }
+    const sent = this.#env.send(to, packet('MOVE_REPORT', { slot, epoch, outcome }, header))
+    if (!sent) {
+      this.#turn(this.#next + 1)
+      return
+    }
+    if (this.#open.size >= openMost) this.#open.clear()
+    this.#open.set(sequence, slot)
+    this.#silentSinceMs = Math.min(this.#silentSinceMs, nowMs)
+  }
+
+  /**
+   * Handles the answer to a report. `undefined`: it belongs to no report. True: the report may be
+   * sent to another arbiter immediately.
+   */
+  onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): boolean | undefined {
+    const slot = this.#open.get(answer.sequence)
+    if (slot === undefined) return undefined
+    this.#open.delete(answer.sequence)
+    this.#silentSinceMs = Number.POSITIVE_INFINITY
+    if (answer.kind !== 'ERROR') return false
+    const code = errorCodeOf(answer.payload.code)
+    if (code !== 'NOT_LEADER' && code !== 'NO_LEADER') return false
+    const leader = arbiterEndpoint(answer.payload.hint?.replicaId ?? 0)
+    const at = this.#arbiters().indexOf(leader)
+    this.#turn(at < 0 ? this.#next + 1 : at)
+    if (at >= 0) this.#reportedMs.delete(slot)
+    return at >= 0
+  }
+
+  /** Requests the table from each arbiter in turn. */
+  pullTable(): void {
+    const nowMs = this.#env.nowMs()
+    if (nowMs - this.#pulledMs < tablePullMs) return
+    this.#pulledMs = nowMs
+    const to = this.#current()
+    this.#turn(this.#next + 1)
+    if (to !== undefined) this.#env.send(to, packet('TABLE_PULL', {}))
+  }
+
+  #current(): EndpointId | undefined {
+    const arbiters = this.#arbiters()
+    return arbiters[this.#next % Math.max(1, arbiters.length)]
+  }
+
+  #turn(next: number): void {
+    this.#next = next
+    this.#silentSinceMs = Number.POSITIVE_INFINITY
+  }
+}

@@ -1,0 +1,39 @@
+import type { TableView } from '#protocol/table/table-view.ts'
+import type { SlotState, SlotStep } from '../state/ownership.ts'
+
+/* The decisions of a leader that follow from a table. test/models/slot-move.pml has the same. */
+
+/** A slot according to the log of a set: see `Ownership`. */
+export interface LoggedSlot {
+  readonly slot: number
+  readonly state: SlotState
+  readonly slotEpoch: number
+  readonly move: number
+}
+
+export interface Step {
+  readonly step: SlotStep
+  /** See `Ownership.step`. */
+  readonly epoch: number
+}
+
+/** The step with which a set begins to take in a slot that the table moves to it. */
+export function firstStep(view: TableView, slot: number, state: SlotState): SlotStep | undefined {
+  const isLost = view.set(view.owner(slot)?.setId ?? '')?.state === 'lost'
+  if (isLost) return state === 'none' || state === 'gone' ? 'rescue' : undefined
+  return state === 'none' ? 'import' : undefined
+}
+
+/** The step with which a set follows the end of a move; undefined: the table shows no end. */
+export function lastStep(view: TableView, setId: string, logged: LoggedSlot): Step | undefined {
+  const { slot, state, slotEpoch, move } = logged
+  // A table from before the move cannot tell how it ended.
+  if (view.move(slot)?.epoch === move || view.epoch <= move) return undefined
+  const owner = view.owner(slot)
+  const isOurs = owner?.setId === setId
+  if (state === 'imported' && isOurs) return { step: 'take', epoch: owner.slotEpoch }
+  if (state === 'imported' || state === 'importing') return { step: 'drop', epoch: 0 }
+  if (state !== 'sealed' || owner === undefined) return undefined
+  if (isOurs && owner.slotEpoch === slotEpoch) return { step: 'unseal', epoch: 0 }
+  return { step: 'leave', epoch: owner.slotEpoch }
+}

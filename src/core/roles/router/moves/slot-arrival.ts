@@ -1,0 +1,452 @@
+import type { ByteWriter } from '#base/bytes.ts'
+import { encodeMessage } from '#protocol/content/stored-message.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { SessionRange } from '#protocol/packets/layouts.ts'
+import { isGroup } from '#protocol/session.ts'
+import type { RouterParts } from '../leader/admission.ts'
+import { cursorOf } from '../leader/channels/base-pieces.ts'
+import type { Proposals } from '../leader/proposals.ts'
+import type { SessionRoutes } from '../leader/session-routes.ts'
+import type { SetCall } from '../leader/set-calls.ts'
+import { isCommandError } from '../state/commands/command.ts'
+import type { ArrivingSlot, MovedSession } from '../state/commands/slot-commands.ts'
+import { writeCommand } from '../state/commands.ts'
+import { decodeEra, encodeEra, eraKey } from '../state/eras.ts'
+import { firstAfter, isPiece } from '../state/retention/bases.ts'
+import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
+import type { BackgroundWork } from './background-work.ts'
+import { logSlotStep } from './step-proposal.ts'
+
+type Answer = PayloadOf<'SLOT_READ_OK'>
+type Part = PayloadOf<'SLOT_READ'>['part']
+
+/** One sequence of steps of an arrival. */
+interface Task {
+  read: SetCall | undefined
+  /** The next step; repeated until it succeeds. */
+  step: () => void
+}
+
+/** Writes a change of rows. */
+type Change = (writer: ByteWriter, keys: readonly string[]) => void
+
+export interface ArrivalPorts {
+  readonly parts: RouterParts
+  readonly routes: SessionRoutes
+  readonly proposals: Proposals
+  readonly background: BackgroundWork
+  /**
+   * Whether the slot may be sealed now. Limits the number of sealed slots, because their users
+   * wait.
+   */
+  maySeal(slot: number): boolean
+  /** A step is complete: the next one starts in this turn, not at the next tick. */
+  turn(): void
+}
+
+const rangesMax = 200
+/** Pause after a failed request or import. */
+const pauseMs = 30
+/** If a pass copied at most this many messages, the next one is made after the seal. */
+const lagMessages = 32
+const passesMax = 8
+/** Maximum number of imports that are being logged; further data waits. */
+const importsMax = 4
+/** Size of the existing rows that one entry changes. */
+const changeBytes = 16 * 1024
+
+/**
+ * The receiving side of a slot move, on the leader. It copies the data while the old set still
+ * serves the slot, requests the seal, and copies the rest. All data is logged in the order in which
+ * it was read; after the seal without waiting for the disk in between. The progress is only in
+ * memory. This leader or a new one may start again at any time, because each step can be repeated.
+ */
+export class SlotArrival {
+  readonly head: ArrivingSlot
+  /** The old set is lost: one replica provides its remaining data, which no longer changes. */
+  readonly lost: boolean
+  /** The set that has the slot. */
+  readonly #source: string
+  readonly #ports: ArrivalPorts
+  /**
+   * Session → newest message that is stored or being logged, for the sessions seen by this arrival.
+   */
+  readonly #held = new Map<string, number>()
+  /** A piece of a base is being logged. The next request depends on its result. */
+  #awaitsPiece = false
+  /** The work in progress. After the seal two tasks run at once. */
+  #tasks: Task[] = []
+  #imports = 0
+  /** When the old set confirmed the seal; undefined before. */
+  sealedAtMs: number | undefined
+  #sealed = false
+  #passes = 0
+  #copied = 0
+  /** The seal was postponed since the last pass, because other slots were sealed. */
+  #waited = false
+  /** For a recovered slot: how often it was recovered, including this time. */
+  #era = 1
+  /** The key of the last block of the journal that is stored or being logged. */
+  #journalAfter = ''
+  #reading = false
+  #pausedUntilMs = 0
+
+  /** @param source the set that has the slot. */
+  constructor(head: ArrivingSlot, source: { setId: string; lost: boolean }, ports: ArrivalPorts) {
+    this.head = head
+    this.lost = source.lost
+    this.#source = source.setId
+    this.#ports = ports
+    this.#begin()
+  }
+
+  /** Repeats steps that failed, and continues after waiting for imports. */
+  tick(): void {
+    const nowMs = this.#ports.parts.env.nowMs()
+    for (const task of [...this.#tasks]) {
+      if (task.read === undefined && nowMs >= this.#pausedUntilMs) task.step()
+    }
+  }
+
+  /** Cancels the requests in progress. */
+  stop(): void {
+    for (const { read } of this.#tasks) this.#ports.parts.calls.cancel(read)
+  }
+
+  #pause(): void {
+    this.#pausedUntilMs = this.#ports.parts.env.nowMs() + pauseMs
+  }
+
+  /** Starts again. Data that is already here is not requested again. */
+  #begin(): void {
+    this.stop()
+    this.#held.clear()
+    this.#passes = 0
+    this.#copied = 0
+    this.#waited = false
+    this.#sealed = this.lost
+    this.#era = 1
+    this.#journalAfter = ''
+    const first = (): void => (this.lost ? this.#discardRows(task) : this.#sessions(task, ''))
+    const task: Task = { read: undefined, step: first }
+    this.#tasks = [task]
+  }
+
+  #sessions(task: Task, after: string): void {
+    this.#ask(task, 'sessions', after, [], answer => {
+      const sessions = answer.sessions.map(({ session, msgid, state, senders }) => {
+        const { slot } = this.#ports.routes.route(session)
+        return { slot, session, latest: msgid, state, senders }
+      })
+      this.#runStep(task, () => this.#messages(task, sessions, answer.next))
+    })
+  }
+
+  /** Requests the missing messages of these sessions, page by page. */
+  #messages(task: Task, sessions: readonly MovedSession[], next: string): void {
+    if (this.#awaitsPiece) return
+    const ranges: SessionRange[] = []
+    for (const moved of sessions) {
+      const from = this.#heldOf(moved) + 1
+      if (from > moved.latest) continue
+      const staged = cursorOf(this.#ports.parts, moved)
+      ranges.push({ session: moved.session, from, to: moved.latest, staged })
+      if (ranges.length === rangesMax) break
+    }
+    if (ranges.length === 0) {
+      this.#importSessions(task, sessions, next)
+      return
+    }
+    if (!this.#mayCopy()) return
+    this.#ask(task, 'messages', '', ranges, ({ messages, bases = [] }) => {
+      const moved = messages.map(({ session, message }) => {
+        const { slot } = this.#ports.routes.route(session)
+        return { slot, session, msgid: message.msgid, message: encodeMessage(message) }
+      })
+      const write = (writer: ByteWriter): void =>
+        writeCommand(writer, 'importMessages', { ...this.head, messages: moved })
+      const nextStep = (): void => {
+        for (const { session, msgid } of moved) this.#held.set(session, msgid)
+        this.#copied += moved.length
+        this.#runStep(task, () => this.#messages(task, sessions, next))
+      }
+      const { env } = this.#ports.parts
+      this.#importBases(task, bases, () =>
+        this.#import(task, write, nextStep, () => this.#ports.background.end(this, env.nowMs()))
+      )
+    })
+  }
+
+  #importBases(task: Task, found: NonNullable<Answer['bases']>, then: () => void): void {
+    if (found.length === 0) {
+      then()
+      return
+    }
+    const bases = found.map(base => ({
+      ...base,
+      slot: this.#ports.routes.homeSlot(base.session)
+    }))
+    const hasPiece = isPiece(bases.at(-1)!.base)
+    const write = (writer: ByteWriter): void => {
+      writeCommand(writer, 'importBases', { ...this.head, bases })
+      this.#awaitsPiece = hasPiece
+    }
+    const nextStep = (): void => {
+      for (const { session, base } of hasPiece ? bases.slice(0, -1) : bases) {
+        this.#held.set(session, firstAfter(base) - 1)
+      }
+      // The pass takes long, so another one follows.
+      if (hasPiece) this.#copied += lagMessages
+      then()
+    }
+    this.#import(task, write, nextStep, () => {
+      if (hasPiece) this.#awaitsPiece = false
+    })
+  }
+
+  /** After the seal users wait, so there is no limit. Before it this is background work. */
+  #mayCopy(): boolean {
+    if (this.#sealed) return true
+    const { parts, background } = this.#ports
+    return this.#imports === 0 && background.begin(this, parts.env.nowMs())
+  }
+
+  #heldOf({ slot, session }: MovedSession): number {
+    const { machine, rows } = this.#ports.parts
+    const { latest } = machine.sessions.get(rows, slot, session)
+    return Math.max(latest, this.#held.get(session) ?? 0)
+  }
+
+  /**
+   * All messages of a page of sessions are being logged. Before the seal the sessions stay
+   * invisible.
+   */
+  #importSessions(task: Task, sessions: readonly MovedSession[], next: string): void {
+    const nextStep = (): void =>
+      this.#runStep(task, () => {
+        if (next !== '') this.#sessions(task, next)
+        else if (!this.#sealed) this.#journal(task, () => this.#endPass(task))
+        else if (this.lost) this.#break(task)
+        else this.#endTask(task)
+      })
+    if (!this.#sealed || sessions.length === 0) nextStep()
+    else {
+      const command = { ...this.head, sessions }
+      this.#import(task, writer => writeCommand(writer, 'importSessions', command), nextStep)
+    }
+  }
+
+  /**
+   * The slot may have been here before. Its rows that are not copied, such as connections, are out
+   * of date, but only the lost set has a record of it.
+   */
+  #discardRows(task: Task, kinds = this.#ports.parts.machine.catalog.namesOf('discarded')): void {
+    const [kind, ...rest] = kinds
+    if (kind === undefined) {
+      this.#rows(task, '')
+      return
+    }
+    const write: Change = (writer, keys) => {
+      const rows = keys.map(key => ({ key, value: Buffer.alloc(0) }))
+      writeCommand(writer, 'importRows', { ...this.head, rows })
+    }
+    this.#change(task, kind, write, () => this.#discardRows(task, rest))
+  }
+
+  /**
+   * It is unknown which further messages the lost replicas had acknowledged. So all sessions of the
+   * slot continue with much higher msgids, including those of which only a copy was here.
+   */
+  #break(task: Task): void {
+    const { parts, routes } = this.#ports
+    const write: Change = (writer, keys) => {
+      const sessions = keys.map(key => {
+        const session = slotRowName(key).id
+        if (!isGroup(session)) return { session, targetSets: routes.route(session).targetSets }
+        const { slots } = parts.machine.groups.info(parts.rows, { ...this.head, session })
+        const sets = new Set(slots.map(slot => parts.env.table().owner(slot)!.setId))
+        return { session, targetSets: [...sets].filter(setId => setId !== parts.setId) }
+      })
+      writeCommand(writer, 'breakSessions', { ...this.head, era: this.#era, sessions })
+    }
+    this.#change(task, 'session', write, () => this.#endTask(task))
+  }
+
+  /** Changes the slot's existing rows of one kind, a page at a time. */
+  #change(task: Task, kind: string, write: Change, done: () => void, from = ''): void {
+    task.step = () => this.#change(task, kind, write, done, from)
+    if (this.#imports > 0 || this.#reading) return
+    const prefix = `${slotPrefix(this.head.slot)}/${kind}`
+    const range = { after: from || `${prefix}/`, before: `${prefix}0`, maxBytes: changeBytes }
+    this.#reading = true
+    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+      this.#reading = false
+      const keys = rows.map(([key]) => key)
+      const last = more ? keys.at(-1) : undefined
+      const next = last === undefined ? done : () => this.#change(task, kind, write, done, last)
+      const nextStep = (): void => this.#runStep(task, next)
+      if (keys.length === 0) nextStep()
+      else this.#import(task, writer => write(writer, keys), nextStep)
+    })
+  }
+
+  /** The slot is served while it is copied, and sealed only when all copied data is on disk. */
+  #endPass(task: Task): void {
+    if (this.#imports > 0) return
+    const isCaughtUp = this.#copied <= lagMessages || this.#passes + 1 >= passesMax
+    if (isCaughtUp && !this.#ports.maySeal(this.head.slot)) {
+      this.#waited = true
+      return
+    }
+    const seals = isCaughtUp && !this.#waited
+    this.#passes++
+    this.#copied = 0
+    this.#waited = false
+    this.#runStep(task, () => (seals ? this.#seal(task) : this.#sessions(task, '')))
+  }
+
+  #seal(task: Task): void {
+    this.#ask(task, 'seal', '', [], ({ sealed }) => {
+      if (!sealed) return
+      this.#sealed = true
+      this.sealedAtMs ??= this.#ports.parts.env.nowMs()
+      const rows: Task = { read: undefined, step: () => this.#rows(rows, '') }
+      this.#tasks.push(rows)
+      this.#runStep(task, () => this.#sessions(task, ''))
+      rows.step()
+    })
+  }
+
+  #rows(task: Task, after: string): void {
+    this.#ask(task, 'rows', after, [], answer => {
+      const { next } = answer
+      const rows = this.lost ? this.#recovered(answer) : answer.rows
+      const nextStep = (): void =>
+        this.#runStep(task, () => {
+          if (next !== '') this.#rows(task, next)
+          else if (this.lost) this.#journal(task, () => this.#sessions(task, ''))
+          else this.#journal(task, () => this.#endTask(task))
+        })
+      if (rows.length === 0) nextStep()
+      else {
+        const command = { ...this.head, rows }
+        this.#import(task, writer => writeCommand(writer, 'importRows', command), nextStep)
+      }
+    })
+  }
+
+  /** Copies the blocks that the journal has gained since the last call. */
+  #journal(task: Task, done: () => void): void {
+    const { parts, background } = this.#ports
+    task.step = () => this.#journal(task, done)
+    // Most journals are short, so only a long one waits for its turn as background work.
+    if (this.#journalAfter !== '' && !this.#mayCopy()) return
+    this.#ask(task, 'journal', this.#journalAfter, [], ({ rows, next }) => {
+      const release = (): void => background.end(this, parts.env.nowMs())
+      const nextStep = (): void => {
+        this.#journalAfter = rows.at(-1)?.key ?? this.#journalAfter
+        this.#runStep(task, next === '' ? done : () => this.#journal(task, done))
+      }
+      if (rows.length === 0) {
+        release()
+        nextStep()
+        return
+      }
+      const command = { ...this.head, rows }
+      this.#import(task, writer => writeCommand(writer, 'importRows', command), nextStep, release)
+    })
+  }
+
+  /** The rows of a recovered slot begin a new era. The last row has its number. */
+  #recovered({ rows, next }: Answer): Answer['rows'] {
+    const key = eraKey(this.head.slot)
+    const former = rows.find(row => row.key === key)
+    if (former !== undefined) this.#era = decodeEra(former.value) + 1
+    const others = rows.filter(row => row !== former)
+    if (next !== '') return others
+    return [...others, { key, value: encodeEra(this.#era) }]
+  }
+
+  /**
+   * When both tasks are complete, everything is being logged, and the step `imported` can follow.
+   */
+  #endTask(task: Task): void {
+    this.#tasks = this.#tasks.filter(other => other !== task)
+    if (this.#tasks.length > 0) return
+    const last: Task = { read: undefined, step: () => this.#imported(last) }
+    this.#tasks.push(last)
+    last.step()
+  }
+
+  #imported(task: Task): void {
+    const step = { step: 'imported', ...this.head, epoch: 0 } as const
+    const write = (writer: ByteWriter): void => writeCommand(writer, 'slotStep', step)
+    const nextStep = (): void => {
+      this.#tasks = []
+    }
+    this.#import(task, write, nextStep, result => logSlotStep(this.#ports.parts.env, step, result))
+  }
+
+  #runStep(task: Task, step: () => void): void {
+    task.step = step
+    step()
+  }
+
+  #ask(
+    task: Task,
+    part: Part,
+    after: string,
+    ranges: readonly SessionRange[],
+    onAnswer: (answer: Answer) => void
+  ): void {
+    const { calls } = this.#ports.parts
+    const { slot, move } = this.head
+    const request = { slot, epoch: move, part, after, ranges: [...ranges] }
+    task.read = calls.send(this.#source, 'SLOT_READ', request, { slot }, (result, call) => {
+      task.read = undefined
+      // The arrival has started again since.
+      if (!this.#tasks.includes(task)) return
+      if (typeof result === 'string') this.#pause()
+      else if (result.sealed || !this.#sealed) onAnswer(result)
+      else {
+        // A replica that led the old set before the seal may lack messages that were accepted until
+        // then.
+        calls.avoid(call)
+        this.#pause()
+      }
+    })
+    if (task.read === undefined) this.#pause()
+  }
+
+  /**
+   * Logs the data after all earlier imports and continues. Waits while too many are being logged.
+   */
+  #import(
+    task: Task,
+    write: (writer: ByteWriter) => void,
+    nextStep: () => void,
+    onResult: (result: unknown) => void = () => {}
+  ): void {
+    task.step = () => this.#import(task, write, nextStep, onResult)
+    if (this.#imports >= importsMax) return
+    const writer = this.#ports.proposals.open()
+    if (writer === undefined) {
+      this.#pause()
+      return
+    }
+    write(writer)
+    this.#imports++
+    this.#ports.proposals.own(result => {
+      this.#imports--
+      onResult(result)
+      const done = !isCommandError(result) && (result as { done: boolean }).done
+      if (!done) {
+        // The move or the leadership is over, and with it this arrival; or the log had no room.
+        this.#pause()
+        this.#begin()
+      }
+      this.#ports.turn()
+    })
+    nextStep()
+  }
+}

@@ -1,0 +1,211 @@
+import type { RowPage, RowRange } from '#raft/replica/store.ts'
+import { isCommandError } from '../state/commands/command.ts'
+import { writeCommand } from '../state/commands.ts'
+import { slotGroupRows } from '../state/groups/group-copies.ts'
+import { numberOf, slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
+import { importedCopyRows, moveOfImportedCopy } from '../state/sessions/imported-copies.ts'
+import { sessionKey } from '../state/sessions/sessions.ts'
+import { getMessage, msgidsOf, timelineKey } from '../state/sessions/timelines.ts'
+import { sessionsOfPage } from '../state/users/user-index.ts'
+import type { OutboxScanner } from './outbox-scanner.ts'
+import type { ArrivalPorts } from './slot-arrival.ts'
+import { proposeStep } from './step-proposal.ts'
+
+const keysPerEntry = 500
+const pageBytes = 64 * 1024
+const restMs = 100
+
+/**
+ * Deletes the rows of a slot that left, on the leader, once no message of it waits in an outbox.
+ * Only then may another slot arrive: its rows must not mix with the old ones.
+ */
+export class SlotCleaner {
+  readonly slot: number
+  readonly #epoch: number
+  readonly #ports: ArrivalPorts
+  readonly #outboxes: OutboxScanner
+  /** Home slots of the data to delete. */
+  readonly #slots = new Set<number>()
+  /**
+   * Keys that belong to the last page of rows. A generator, because a page of the user index can
+   * name millions of messages.
+   */
+  #found: Iterator<string> = [].values()
+  /** The next keys to delete. */
+  #keys: string[] = []
+  /**
+   * Messages of a copy that have to be searched for, because its session is already deleted,
+   * perhaps by an earlier leader.
+   */
+  #leftOver: RowRange | undefined
+  /** The same for copies that were still needed when their keys were listed. */
+  readonly #unlisted: RowRange[] = []
+  #after: string
+  #ended = false
+  #busy = false
+  #restUntilMs = 0
+
+  /** @param outboxes shared by all cleaners. */
+  constructor(slot: number, epoch: number, ports: ArrivalPorts, outboxes: OutboxScanner) {
+    this.slot = slot
+    this.#epoch = epoch
+    this.#ports = ports
+    this.#outboxes = outboxes
+    this.#after = `${slotPrefix(slot)}/`
+    this.#slots.add(slot)
+  }
+
+  tick(): void {
+    const { parts, background } = this.#ports
+    const { env } = parts
+    const nowMs = env.nowMs()
+    if (this.#busy || nowMs < this.#restUntilMs) return
+    this.#leftOver ??= this.#unlisted.pop()
+    this.#gather()
+    const drops = this.#keys.length > 0
+    if (drops && !background.begin(this, nowMs)) return
+    // An outbox refers to messages in the timelines.
+    if (!this.#outboxes.drained(this.#slots)) this.#restUntilMs = nowMs + restMs
+    else if (drops) this.#drop()
+    else if (this.#leftOver !== undefined) this.#readLeftOver(this.#leftOver)
+    else if (this.#ended) this.#forget()
+    else this.#read()
+    if (!this.#busy) background.end(this, nowMs)
+  }
+
+  #gather(): void {
+    while (this.#keys.length < keysPerEntry && this.#leftOver === undefined) {
+      const next = this.#found.next()
+      if (next.done === true) return
+      this.#keys.push(next.value)
+    }
+  }
+
+  #read(): void {
+    this.#busy = true
+    const before = `${slotPrefix(this.slot)}0`
+    const range = { after: this.#after, before, maxBytes: pageBytes }
+    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+      this.#busy = false
+      this.#found = this.#keysOf(rows)
+      this.#after = rows.at(-1)?.[0] ?? this.#after
+      this.#ended = !more
+    })
+  }
+
+  /**
+   * A row is deleted after everything that it refers to, so that the next leader can find the rest.
+   */
+  *#keysOf(rows: RowPage['rows']): Generator<string, void> {
+    for (const [key, value] of rows) {
+      const { kind, id } = slotRowName(key)
+      // After an aborted move, the epoch of the slot is that of the move.
+      const isAborted = kind === importedCopyRows.name && moveOfImportedCopy(value) === this.#epoch
+      if (isAborted || kind === slotGroupRows.name) yield* this.#copy(id)
+      else if (kind === 'user-page') {
+        for (const session of sessionsOfPage(value)) yield* this.#copy(session)
+      }
+      yield key
+    }
+  }
+
+  /**
+   * The copy of a user of the slot, unless another member in this set needs it. The session row is
+   * deleted first: where it exists, its messages are complete.
+   */
+  *#copy(session: string): Generator<string, void> {
+    const { parts, routes } = this.#ports
+    const { slot, localMembers } = routes.route(session)
+    if (slot === this.slot) return
+    const { first, latest } = parts.machine.sessions.get(parts.rows, slot, session)
+    if (localMembers === 0) {
+      this.#slots.add(slot)
+      // An aborted move may have stored messages after the newest one.
+      const hasMore =
+        latest === 0 || getMessage(parts.rows, slot, session, latest + 1) !== undefined
+      if (hasMore) this.#leftOver = timelineRange(slot, session)
+    }
+    yield sessionKey(slot, session)
+    if (localMembers !== 0) return
+    for (const msgid of msgidsOf(parts.rows, slot, session, latest, first)) {
+      yield timelineKey(slot, session, msgid)
+    }
+  }
+
+  #readLeftOver(range: RowRange): void {
+    this.#busy = true
+    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+      this.#busy = false
+      for (const [key] of rows) this.#keys.push(key)
+      this.#leftOver = more ? { ...range, after: rows.at(-1)![0] } : undefined
+    })
+  }
+
+  #drop(): void {
+    const { parts, proposals, background } = this.#ports
+    const { env } = parts
+    const writer = proposals.open()
+    if (writer === undefined) return
+    const keys = this.#keys.slice(0, keysPerEntry)
+    writeCommand(writer, 'dropRows', { slot: this.slot, epoch: this.#epoch, keys })
+    this.#busy = true
+    proposals.own(result => {
+      this.#busy = false
+      background.end(this, env.nowMs())
+      const done = !isCommandError(result) && (result as { done: boolean }).done
+      if (done) {
+        this.#keys.splice(0, keys.length)
+        this.#addLateMessages(keys)
+        this.#addUnlisted(keys)
+      } else this.#restUntilMs = env.nowMs() + restMs
+    })
+  }
+
+  /** The last member may have left between the listing of a copy and the deletion of its row. */
+  #addUnlisted(dropped: readonly string[]): void {
+    const { machine, rows } = this.#ports.parts
+    for (const [i, key] of dropped.entries()) {
+      const { slot, kind, id } = slotRowName(key)
+      if (kind !== 'session' || slot === this.slot) continue
+      const range = timelineRange(slot, id)
+      const isListed = dropped[i + 1]?.startsWith(range.after) === true
+      if (isListed || machine.sessions.peek(rows, slot, id).latest > 0) continue
+      this.#slots.add(slot)
+      this.#unlisted.push(range)
+    }
+  }
+
+  /** A copy may have got further messages between the listing of its keys and their deletion. */
+  #addLateMessages(dropped: readonly string[]): void {
+    const { machine, rows } = this.#ports.parts
+    for (const [i, key] of dropped.entries()) {
+      const { slot, kind, id } = slotRowName(key)
+      const slash = id.lastIndexOf('/')
+      const session = id.slice(0, slash)
+      const next = dropped[i + 1]
+      // The list of a full entry continues in the next one.
+      const isLast =
+        next === undefined ? dropped.length < keysPerEntry : !next.includes(`/timeline/${session}/`)
+      if (kind !== 'timeline' || !isLast) continue
+      if (machine.sessions.peek(rows, slot, session).latest > 0) continue
+      const from = numberOf(id.slice(slash + 1)) + 1
+      for (let msgid = from; msgid < from + keysPerEntry - 1; msgid++) {
+        if (getMessage(rows, slot, session, msgid) === undefined) break
+        this.#keys.push(timelineKey(slot, session, msgid))
+      }
+    }
+  }
+
+  #forget(): void {
+    const step = { step: 'forget', slot: this.slot, move: 0, epoch: this.#epoch } as const
+    this.#busy = proposeStep(this.#ports, step, () => {
+      this.#busy = false
+      this.#restUntilMs = this.#ports.parts.env.nowMs() + restMs
+    })
+  }
+}
+
+const timelineRange = (slot: number, session: string): RowRange => {
+  const timeline = `${slotPrefix(slot)}/timeline/${session}`
+  return { after: `${timeline}/`, before: `${timeline}0`, maxBytes: pageBytes }
+}

@@ -1,0 +1,303 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import { decodeMessage } from '#protocol/content/stored-message.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { nextOrBreak } from '#protocol/eras.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { hardLimits, type Message } from '#protocol/packets/layouts.ts'
+import { type Packet, packet } from '#protocol/packets/packet.ts'
+import type { RowPage } from '#raft/replica/store.ts'
+import { holdExpiry, readBase } from '../leader/channels/base-pieces.ts'
+import { headerOf } from '../leader/replies.ts'
+import type { SharedPorts } from '../leader/shared-ports.ts'
+import { isCommandError } from '../state/commands/command.ts'
+import { slotGroupRows } from '../state/groups/group-copies.ts'
+import { isPiece } from '../state/retention/bases.ts'
+import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
+import { copyOf } from '../state/sessions/session-state.ts'
+import { firstMessage } from '../state/sessions/timelines.ts'
+import { sessionsOfPage } from '../state/users/user-index.ts'
+import { proposeStep } from './step-proposal.ts'
+
+type SlotRead = Packet<'SLOT_READ'>
+type Answer = PayloadOf<'SLOT_READ_OK'>
+
+export interface SourcePorts extends SharedPorts {
+  /** The set is lost, and this replica provides its remaining data, which no longer changes. */
+  survives(): boolean
+}
+
+/** When the new set of a sealed slot has last shown that it waits for the slot. */
+export interface SealActivity {
+  /** With any request, also a repeated request for the seal. */
+  askedAtMs: number
+  /** With a request for data. */
+  readAtMs: number
+}
+
+/** Limit for messages, and for each range of rows: the first answer has a page of each range. */
+const pageBytesMax = 64 * 1024
+const pageMessages = 500
+const readsMax = 64
+const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
+
+/**
+ * The sending side of a slot move: answers the requests of the slot's new set from rows alone, so
+ * that any leader can continue. Data that changes before the seal is requested again after it.
+ */
+export class SlotSource {
+  readonly #ports: SourcePorts
+  #reading = 0
+  /** By sealed slot. */
+  readonly #seals = new Map<number, SealActivity>()
+
+  constructor(ports: SourcePorts) {
+    this.#ports = ports
+  }
+
+  /** Throws RingsetError for a malformed request. */
+  onRead(from: EndpointId, request: SlotRead): void {
+    const refusal = this.#refusal(from, request)
+    if (refusal !== undefined) {
+      this.#refuse(from, request, refusal)
+      return
+    }
+    const { slot, part } = request.payload
+    const seal = this.#seals.get(slot)
+    if (seal !== undefined) seal.askedAtMs = this.#ports.parts.env.nowMs()
+    if (seal !== undefined && part !== 'seal') seal.readAtMs = seal.askedAtMs
+    if (part === 'messages') this.#answer(from, request, this.#messages(from, request))
+    else if (part === 'seal') this.#seal(from, request)
+    else if (this.#reading >= readsMax) this.#refuse(from, request, 'OVERLOADED')
+    else if (part === 'rows') this.#rows(from, request, 'copied')
+    else if (part === 'journal') this.#rows(from, request, 'appended')
+    else this.#sessions(from, request)
+  }
+
+  /** The activity since the first call for this slot. */
+  activity(slot: number): Readonly<SealActivity> {
+    const nowMs = this.#ports.parts.env.nowMs()
+    return getOrInsert(this.#seals, slot, () => ({ askedAtMs: nowMs, readAtMs: nowMs }))
+  }
+
+  /** Forgets the activity of the slots that are not sealed. */
+  keep(isSealed: (slot: number) => boolean): void {
+    for (const slot of this.#seals.keys()) if (!isSealed(slot)) this.#seals.delete(slot)
+  }
+
+  #pageBytes(to: EndpointId, limitBytes = pageBytesMax): number {
+    return Math.min(limitBytes, this.#ports.parts.env.windowBytes(to))
+  }
+
+  #refusal(from: EndpointId, { payload, epoch }: SlotRead): ErrorCode | undefined {
+    const { env, machine, rows } = this.#ports.parts
+    const survives = this.#ports.survives()
+    const leadership = survives ? undefined : this.#ports.admission.leadership()
+    if (leadership !== undefined) return leadership
+    const view = env.table()
+    const { slot, part } = payload
+    const move = view.move(slot)
+    if (move === undefined || move.epoch < payload.epoch) {
+      return epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
+    }
+    if (move.epoch > payload.epoch) return 'MOVED'
+    if (!from.startsWith(`router/${move.to}/`)) return 'FORBIDDEN'
+    // The state of the slot in the log does not matter: this is the only replica with data.
+    if (survives) return undefined
+    const state = machine.ownership.state(rows, slot)
+    if (state === 'sealed' && machine.ownership.move(rows, slot) === move.epoch) return undefined
+    if (state !== 'owned') return 'MOVED'
+    return part === 'rows' ? 'BAD_PACKET' : undefined
+  }
+
+  #refuse(from: EndpointId, request: SlotRead, code: ErrorCode): void {
+    const { env } = this.#ports.parts
+    this.#ports.replies.error(
+      from,
+      request,
+      code,
+      this.#ports.admission.hint(code, request.payload.slot)
+    )
+    if (code === 'ROUTER_BEHIND') env.send(from, packet('TABLE_PULL', {}))
+  }
+
+  #answer(from: EndpointId, request: SlotRead, answer: Partial<Answer>): void {
+    const { machine, rows } = this.#ports.parts
+    const state = machine.ownership.state(rows, request.payload.slot)
+    const sealed = this.#ports.survives() || state === 'sealed'
+    this.#ports.replies.ok(from, request, 'SLOT_READ_OK', { ...empty, ...answer, sealed })
+  }
+
+  #messages(caller: EndpointId, { payload }: SlotRead): Partial<Answer> {
+    const pageBytes = this.#pageBytes(caller)
+    const pieceBytes = this.#pageBytes(caller, this.#ports.limits.pageBytes)
+    const { env, machine, rows } = this.#ports.parts
+    const survives = this.#ports.survives()
+    const messages: { session: string; message: Message }[] = []
+    const bases: { session: string; base: Buffer }[] = []
+    let bytes = 0
+    for (const range of payload.ranges) {
+      const { session, from, to } = range
+      const { slot } = this.#ports.routes.route(session)
+      const row = machine.sessions.get(rows, slot, session)
+      const base = readBase(this.#ports.parts, row, range, pieceBytes)
+      if (base !== undefined) {
+        if (bytes > pageBytes) break
+        bases.push({ session, base })
+        if (isPiece(base)) break
+        bytes += base.length
+      }
+      for (let msgid = base === undefined ? from : row.first; msgid <= to; msgid++) {
+        const found = firstMessage(rows, slot, session, msgid, to)
+        let message = found && decodeMessage(found.row)
+        if (survives) message = nextOrBreak(message, msgid - 1, to, env.wallMs())
+        if (message === undefined) break
+        bytes += found?.row.length ?? 0
+        if (messages.length > 0 && (bytes > pageBytes || messages.length >= pageMessages)) {
+          return { messages, bases }
+        }
+        messages.push({ session, message })
+        msgid = message.msgid
+      }
+    }
+    return { messages, bases }
+  }
+
+  #seal(from: EndpointId, request: SlotRead): void {
+    const { machine, rows } = this.#ports.parts
+    const { slot, epoch: move } = request.payload
+    if (this.#ports.survives() || machine.ownership.state(rows, slot) === 'sealed') {
+      this.#answer(from, request, {})
+      return
+    }
+    const header = { ...headerOf(request), kind: request.kind, payload: request.payload }
+    const ports = { parts: this.#ports.parts, proposals: this.#ports.proposals }
+    const step = { step: 'seal', slot, move, epoch: 0 } as const
+    const proposed = proposeStep(ports, step, result => {
+      if (isCommandError(result)) this.#refuse(from, header as SlotRead, result.error)
+      else this.#answer(from, header as SlotRead, {})
+    })
+    if (!proposed) this.#refuse(from, request, 'OVERLOADED')
+  }
+
+  /** First the sessions of the slot, then those of which its users have copies. */
+  #sessions(from: EndpointId, request: SlotRead): void {
+    const { slot } = request.payload
+    const prefix = slotPrefix(slot)
+    const own = `${prefix}/session/`
+    const sessions: Answer['sessions'] = []
+    const groups = `${prefix}/${slotGroupRows.name}/`
+    this.#gather(from, request, [own, groups, `${prefix}/user-page/`], {
+      take: (range, [key, value]) => {
+        const { id } = slotRowName(key)
+        if (range === own) sessions.push(this.#ownState(slot, id))
+        else sessions.push(...this.#copiesOf(slot, range === groups ? [id] : sessionsOfPage(value)))
+      },
+      answer: next => ({ sessions, next })
+    })
+  }
+
+  /** If the new set needed another base after the seal, users would wait for all its pieces. */
+  #ownState(slot: number, session: string): Answer['sessions'][number] {
+    const { parts } = this.#ports
+    holdExpiry(parts, parts.machine.sessions.get(parts.rows, slot, session))
+    return this.#stateOf(session)
+  }
+
+  #copiesOf(slot: number, sessions: readonly string[]): Answer['sessions'] {
+    return sessions
+      .filter(session => this.#ports.routes.route(session).slot !== slot)
+      .map(session => ({ ...this.#stateOf(session), senders: Buffer.alloc(0) }))
+  }
+
+  #stateOf(session: string): Answer['sessions'][number] {
+    const { machine, rows } = this.#ports.parts
+    const { slot } = this.#ports.routes.route(session)
+    const { latest, state, senders } = machine.sessions.get(rows, slot, session)
+    return { session, msgid: latest, state: copyOf(state), senders: Buffer.from(senders, 'latin1') }
+  }
+
+  #rows(from: EndpointId, request: SlotRead, move: 'copied' | 'appended'): void {
+    const prefix = slotPrefix(request.payload.slot)
+    const rows: Answer['rows'] = []
+    const ranges = this.#ports.parts.machine.catalog.namesOf(move).map(kind => `${prefix}/${kind}/`)
+    this.#gather(from, request, ranges, {
+      take: (_, [key, value]) => {
+        rows.push({ key, value })
+      },
+      answer: next => ({ rows, next })
+    })
+  }
+
+  /**
+   * A page of rows. The first request reads all ranges, which is complete for most slots. Later
+   * requests read one range after the other.
+   * @param ranges key prefixes, in the order of the keys.
+   */
+  #gather(
+    from: EndpointId,
+    request: SlotRead,
+    ranges: readonly string[],
+    page: {
+      readonly take: TakeRow
+      /** @param next where to continue; empty at the end. */
+      answer(next: string): Partial<Answer>
+    }
+  ): void {
+    const { after } = request.payload
+    if (Buffer.byteLength(after, 'utf8') > hardLimits.rowKeyBytes) {
+      throw new RingsetError('BAD_PACKET', 'a key is too long')
+    }
+    const whole = after === ''
+    const asked = whole ? ranges : ranges.filter(range => after.startsWith(range))
+    if (asked.length === 0) throw new RingsetError('BAD_PACKET', 'an invalid position in the rows')
+    const header = {
+      ...headerOf(request),
+      kind: request.kind,
+      payload: request.payload
+    } as SlotRead
+    const pages: RowPage[] = []
+    const maxBytes = this.#pageBytes(from)
+    let open = asked.length
+    const read = (range: string, at: number): void => {
+      const bounds = { after: whole ? range : after, before: endOf(range), maxBytes }
+      this.#ports.parts.replica.readRows(bounds, found => {
+        pages[at] = found
+        open--
+        if (open > 0) return
+        this.#reading--
+        const refusal = this.#refusal(from, header)
+        if (refusal !== undefined) this.#refuse(from, header, refusal)
+        else this.#answer(from, header, page.answer(takeAll(asked, pages, ranges, page.take)))
+      })
+    }
+    this.#reading++
+    for (const [at, range] of asked.entries()) read(range, at)
+  }
+}
+
+type TakeRow = (range: string, row: RowPage['rows'][number]) => void
+
+/**
+ * Adds the rows, up to the first range that has more. Returns where to continue; empty at the end.
+ */
+function takeAll(
+  asked: readonly string[],
+  pages: readonly RowPage[],
+  ranges: readonly string[],
+  take: TakeRow
+): string {
+  for (const [at, range] of asked.entries()) {
+    const { rows, more } = pages[at]!
+    for (const row of rows) take(range, row)
+    const last = rows.at(-1)
+    if (more && last !== undefined) return last[0]
+  }
+  return ranges[ranges.indexOf(asked.at(-1)!) + 1] ?? ''
+}
+
+/** A key after all keys with `prefix`, which ends in a slash. */
+function endOf(prefix: string): string {
+  return `${prefix.slice(0, -1)}0`
+}

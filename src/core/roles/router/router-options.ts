@@ -1,0 +1,83 @@
+import type { EndpointId } from '#protocol/endpoint.ts'
+import type { ReplicaApi } from '#raft/replica/replica-api.ts'
+import type { StateMachine } from '#raft/replica/state-machine.ts'
+import type { RaftMessage } from '#raft/types.ts'
+import type { NotificationOptions } from './leader/admission.ts'
+import type { BalanceOptions } from './leader/leader-balancer.ts'
+import type { Archive } from './leader/retention/archive.ts'
+import type { RouterLimits } from './limits.ts'
+
+/** What the process reports to the arbiters about this router. */
+export interface RouterIdentity {
+  readonly nodeId: string
+  /** `host:port` of the node's peer listener. */
+  readonly address: string
+  readonly version: string
+}
+
+/** See docs/build/events.md. The values may change while the router runs. */
+export interface EventOptions {
+  /** How long the journal keeps an event. It is off if this is 0 and there are no sinks. */
+  readonly keepMs: number
+  /** How long it keeps an event that a sink lacks. */
+  readonly backlogMs: number
+  readonly sinks: readonly { readonly id: string; readonly isArchive: boolean }[]
+}
+
+export interface RouterOptions {
+  readonly setId: string
+  readonly replicaId: number
+  readonly identity: RouterIdentity
+  /** Arbiters to contact while no table is known. */
+  readonly arbiters: readonly EndpointId[]
+  readonly announceMs: number
+  /** A gateway that has not renewed its lease for this time is declared dead. */
+  readonly transferLeaseMs: number
+  /** Default: leaders are not moved between nodes. */
+  readonly balance?: BalanceOptions
+  readonly limits?: Partial<RouterLimits>
+  /** Default: no journal. */
+  readonly events?: EventOptions | undefined
+  /** Default: no push notifications. */
+  readonly notifications?: NotificationOptions | undefined
+  /** Default: expired messages are lost. */
+  readonly archive?: Archive | undefined
+  /** Memory for decoded rows. */
+  readonly cacheBytes?: number
+  /** The disk is nearly full: messages are refused with DISK_NEARLY_FULL. */
+  diskLow?(): boolean
+  /**
+   * Creates the replica that runs `machine`. `send` sends to its peers; `onLeadership` may be
+   * called at any time.
+   */
+  replica(
+    machine: StateMachine,
+    send: (message: RaftMessage) => void,
+    onLeadership: (leading: boolean) => void
+  ): ReplicaApi
+}
+
+/** For the control API. */
+export interface RouterStatus {
+  readonly setId: string
+  readonly replicaId: number
+  readonly leading: boolean
+  readonly leader: number
+  readonly term: number
+  readonly commit: number
+  readonly applied: number
+  readonly quarantined: boolean
+  readonly slots: number
+  /** Slots that have left and still have rows here. */
+  readonly leaving: number
+  /** The group has acted on the table of this epoch. */
+  readonly routeEpoch: number
+  readonly users: number
+  readonly sessions: number
+  /** Messages that this process has seen enter timelines since it started. */
+  readonly messages: number
+  readonly connections: number
+  readonly pendingCommands: number
+  readonly lastEntryCommands: number
+  readonly outboxes: readonly { readonly targetSet: string; readonly items: number }[]
+}

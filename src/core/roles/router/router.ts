@@ -1,0 +1,456 @@
+import { RingsetError } from '#base/errors.ts'
+import { withDefaults } from '#base/live-options.ts'
+import { Announcer, arbitersOf } from '#protocol/announcer.ts'
+import { actorOf, type EndpointId, isFrom, routerEndpoint } from '#protocol/endpoint.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { type Packet, packet, priorities } from '#protocol/packets/packet.ts'
+import type { Role, RoleEnv } from '#protocol/role.ts'
+import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '#raft/codec.ts'
+import type { ReplicaApi } from '#raft/replica/replica-api.ts'
+import type { RaftMessage } from '#raft/types.ts'
+import { Admission, type RouterParts } from './leader/admission.ts'
+import type { SinkStatus } from './leader/journal/event-source.ts'
+import { LeaderHints } from './leader/leader-hints.ts'
+import {
+  createLeaderParts,
+  type LeaderPart,
+  type LeaderParts,
+  type TurnSteps,
+  turnStepsOf
+} from './leader/leader-parts.ts'
+import { Listing } from './leader/listing.ts'
+import { isAnswer, Replies } from './leader/replies.ts'
+import { ElectionQueue } from './leader/requests/election-queue.ts'
+import type { ArchiveHealth } from './leader/retention/archive-watch.ts'
+import { BaseReaders } from './leader/retention/base-readers.ts'
+import {
+  type DeletionExtent,
+  type DeletionLimits,
+  measureDeletion
+} from './leader/retention/deletion-extent.ts'
+import type { PendingDeletion } from './leader/retention/grace.ts'
+import { SetCalls } from './leader/set-calls.ts'
+import { defaultRouterLimits } from './limits.ts'
+import type { RouterOptions, RouterStatus } from './router-options.ts'
+import { SlotLoads } from './slot-loads.ts'
+import { RouterMachine } from './state/router-machine.ts'
+import type { MachineListener } from './state/router-state.ts'
+
+const hopsMax = 3
+/** With this many waiting messages, a leader drops signals. */
+const busyRequests = 256
+/** Timeout of the hand-over of leadership when the process leaves. */
+const handOverMs = 3_000
+
+/** A replica of a set's router group: see docs/architecture.md. */
+export class Router implements Role {
+  readonly loads = new SlotLoads()
+  readonly #env: RoleEnv
+  readonly #options: RouterOptions
+  readonly #machine: RouterMachine
+  readonly #replica: ReplicaApi
+  readonly #parts: RouterParts
+  readonly #hints = new LeaderHints()
+  readonly #listing: Listing
+  readonly #elections: ElectionQueue
+  readonly #replies: Replies
+  readonly #leader: LeaderParts
+  /** The same parts, in the order in which they are called. */
+  readonly #leaderParts: readonly LeaderPart[]
+  readonly #steps: TurnSteps
+  readonly #announcer: Announcer
+  #ledTerm = 0
+  #isQuiet = false
+  #messages = 0
+  #stoppingSinceMs: number | undefined
+
+  constructor(env: RoleEnv, options: RouterOptions) {
+    this.#env = env
+    this.#options = options
+    const { setId, replicaId } = options
+    this.#machine = new RouterMachine(this.#listener(), options.cacheBytes)
+    this.#replica = options.replica(
+      this.#machine,
+      message => this.#sendRaft(message),
+      () => this.#followLeadership()
+    )
+    const replica = this.#replica
+    const machine = this.#machine
+    const { work } = machine.catalog
+    const rows = { get: (key: string) => work.read(replica.getRow(key)) }
+    const hints = this.#hints
+    const diskLow = (): boolean => options.diskLow?.() ?? false
+    const calls = new SetCalls(env, hints)
+    const { archive, notifications } = options
+    const limits = withDefaults(defaultRouterLimits, options.limits)
+    const lacksArchive = (): boolean => archive === undefined && !limits.retention.archiveRemoved
+    const parts = {
+      env,
+      setId,
+      replicaId,
+      replica,
+      machine,
+      rows,
+      work,
+      hints,
+      calls,
+      baseReaders: new BaseReaders(env),
+      archive,
+      lacksArchive,
+      notifications,
+      diskLow
+    }
+    this.#parts = parts
+    const admission = new Admission(parts)
+    const arbiters = (): readonly EndpointId[] => arbitersOf(env.table(), options.arbiters)
+    this.#listing = new Listing(parts)
+    this.#elections = new ElectionQueue(env, admission)
+    this.#replies = new Replies(env, () => replica.term(), work)
+    this.#leader = createLeaderParts({
+      parts,
+      admission,
+      arbiters,
+      limits,
+      replies: this.#replies,
+      transferLeaseMs: options.transferLeaseMs,
+      balance: options.balance,
+      events: options.events ?? { keepMs: 0, backlogMs: 0, sinks: [] },
+      arbiterReachable: () => this.#announcer.heard,
+      survives: () => this.#listing.survivor && replica.abandon()
+    })
+    this.#leaderParts = Object.values(this.#leader)
+    this.#steps = turnStepsOf(this.#leaderParts)
+    const announcement = () =>
+      announcementOf(options, env.bootId, this.#stoppingSinceMs !== undefined)
+    this.#announcer = new Announcer(env, arbiters, announcement, options.announceMs)
+  }
+
+  #listener(): MachineListener {
+    return {
+      appended: (row, msgid, message) => {
+        this.#messages++
+        this.#leader.delivery.appended(row, msgid, message, this.#isLeader())
+        if (this.#ledTerm === 0) return
+        this.#leader.notifier.appended(row, msgid, message)
+        this.loads.count(row.slot)
+      },
+      changed: (row, members, isReceipt) => {
+        const sinceMs = isReceipt ? this.#leader.receipts.unknownSinceMs(row, members) : 0
+        this.#leader.notices.changed(row, members, this.#isLeader(), sinceMs)
+      },
+      queued: (targetSet, position, session, message) => {
+        if (this.#ledTerm !== 0) this.#leader.sender.queued(targetSet, position, session, message)
+      },
+      registered: (route, replaced) => {
+        this.#leader.leases.evictions.registered(route, replaced, this.#isLeader())
+      },
+      ended: (routes, reason) => {
+        this.#leader.leases.evictions.ended(routes, reason, this.#isLeader())
+      },
+      unregistered: route => this.#leader.leases.evictions.unregistered(route),
+      connectionsChanged: (slot, uid) => {
+        this.#leader.online.connectionsChanged(slot, uid)
+        this.#leader.delivery.connectionsChanged(slot, uid)
+      },
+      largeGroupChanged: () => this.#leader.online.request(),
+      indexed: (slot, uid) => {
+        if (this.#ledTerm !== 0) this.#leader.orderBuilder.examine({ slot, uid })
+      },
+      membersChanged: ({ session }, uids) => {
+        this.#leader.delivery.groups.membersChanged(session, uids)
+        this.#leader.notifier.groups.membersChanged(session, uids)
+      },
+      recordChanged: (at, key, exists) => {
+        if (this.#ledTerm !== 0) this.#leader.notifier.recordChanged(at, key, exists)
+      },
+      scheduled: dueMs => this.#leader.expiry.scheduled(dueMs),
+      recordDue: dueAtMs => this.#leader.records.scheduled(dueAtMs),
+      ownChanged: (row, uid) => {
+        this.#leader.notices.ownChanged(row, uid, this.#isLeader())
+        this.#leader.notifier.groups.ownChanged(row.session, uid)
+      }
+    }
+  }
+
+  start(): void {
+    this.#env.log.info('router_started', {
+      setId: this.#options.setId,
+      replicaId: this.#options.replicaId
+    })
+  }
+
+  tick(): void {
+    this.tickRaft()
+    if (this.#ledTerm !== 0) this.#steps.ticks.tick(this.#env.nowMs())
+    if (!this.#isQuiet) this.#announcer.tick()
+  }
+
+  tickRaft(): void {
+    // The replica is not in the table: not added yet, or removed. It sends nothing, so that it can
+    // neither disturb the group nor found another one.
+    this.#isQuiet = !this.listed() && !this.#isLeader()
+    if (this.#listing.survivor) this.#replica.abandon()
+    if (this.#isQuiet) this.#listing.noticeRemoval()
+    else this.#replica.tick()
+    this.#followLeadership()
+    this.#elections.tick(this.#env.nowMs())
+  }
+
+  ticksToNext(): number {
+    return this.#replica.ticksToNext()
+  }
+
+  onPacket(from: EndpointId, received: Packet): void {
+    if (this.#ledTerm !== 0 || !this.#elections.add(from, received)) this.#handle(from, received)
+  }
+
+  #handle(from: EndpointId, received: Packet): void {
+    this.#parts.work.begin(0)
+    try {
+      this.#dispatch(from, received)
+    } catch (error) {
+      if (!(error instanceof RingsetError) || error.code === 'INTERNAL') throw error
+      this.#env.log.debug('router_refused_packet', { from, kind: received.kind, code: error.code })
+      if (isAnswer(received)) return
+      this.#replies.error(from, received, error.code, undefined, error.message.slice(0, 200))
+    } finally {
+      this.#parts.work.end()
+    }
+  }
+
+  onPeer(peer: EndpointId, up: boolean, refused: boolean): void {
+    const own = `router/${this.#options.setId}/`
+    if (peer.startsWith(own)) {
+      this.#replica.peer(Number(peer.slice(own.length)), up, refused && this.listed())
+    } else if (isFrom(peer, 'router')) {
+      this.#leader.calls.onPeer(peer, up)
+    }
+  }
+
+  onTable(): void {
+    this.#hints.prune(this.#env.table())
+    for (const part of this.#leaderParts) part.onTable?.()
+    this.#steps.ticks.wake()
+  }
+
+  flush(): void {
+    const { resume, flush } = this.#steps
+    this.#submit()
+    let hasCommands = this.#elections.hasWork && this.#handleWaiting()
+    for (let i = 0; i < resume.length && this.#ledTerm !== 0; i++) {
+      if (resume[i]!.hasWork && resume[i]!.resume()) hasCommands = true
+    }
+    if (hasCommands) this.#submit()
+    for (let i = 0; i < flush.length; i++)
+      if (flush[i]!.hasWork) flush[i]!.flush(this.#ledTerm !== 0)
+    // Reads between entries add rows to the caches too.
+    this.#machine.catalog.trim()
+    const { work } = this.#parts
+    if (work.storedRows > 0) this.#env.metrics.count('router_rows_read_total', work.storedRows)
+    work.storedRows = 0
+  }
+
+  #submit(): void {
+    const { submit } = this.#steps
+    const { requests } = this.#leader
+    do {
+      for (let i = 0; i < submit.length; i++) if (submit[i]!.hasWork) submit[i]!.submit()
+      this.#replica.flush()
+      this.#followLeadership()
+    } while (requests.hasWork && requests.maySubmit)
+  }
+
+  #handleWaiting(): boolean {
+    const due = this.#elections.take()
+    for (const { from, request } of due) this.#handle(from, request)
+    return due.length > 0
+  }
+
+  stopping(): boolean {
+    const nowMs = this.#env.nowMs()
+    if (this.#stoppingSinceMs === undefined) {
+      this.#stoppingSinceMs = nowMs
+      this.#announcer.announceNow()
+    }
+    if (!this.#isLeader() || nowMs - this.#stoppingSinceMs > handOverMs) return true
+    const refusal = this.#replica.handOverLeadership()
+    return refusal === 'unsafe' || refusal === 'notMember'
+  }
+
+  /** Whether the routing table contains this replica; true while no table is known. */
+  listed(): boolean {
+    return this.#listing.listed
+  }
+
+  unsettledSlots(): readonly number[] {
+    return this.#machine.ownership.unsettled({ get: key => this.#replica.getRow(key) })
+  }
+
+  /** Empty unless this replica leads. */
+  sinks(): SinkStatus[] {
+    return this.#ledTerm === 0 ? [] : this.#leader.events.status()
+  }
+
+  /** What delays deletions. Nothing unless this replica leads. */
+  deletions(): { pendingDeletions: PendingDeletion[]; clockAheadMs: number } {
+    const { clock, journalLimits, policies } = this.#leader
+    const pendingDeletions = [...policies.grace.pending, ...journalLimits.grace.pending]
+    return { pendingDeletions, clockAheadMs: clock.aheadMs }
+  }
+
+  measureDeletion(limits: DeletionLimits, done: (extent: DeletionExtent) => void): void {
+    measureDeletion(this.#parts, limits, done)
+  }
+
+  /** Undefined unless this replica leads, and the set has an archive. */
+  archive(): ArchiveHealth | undefined {
+    return this.#ledTerm === 0 ? undefined : this.#leader.archiveWatch.health()
+  }
+
+  status(): RouterStatus {
+    const { commit, applied, quarantined } = this.#replica.status()
+    const rows = { get: (key: string) => this.#replica.getRow(key) }
+    const { users, sessions } = this.#machine.counters.get(rows)
+    return {
+      setId: this.#options.setId,
+      replicaId: this.#options.replicaId,
+      leading: this.#replica.leading(),
+      leader: this.#replica.leader(),
+      term: this.#replica.term(),
+      commit,
+      applied,
+      quarantined,
+      slots: this.#machine.ownership.count(rows, 'owned'),
+      leaving: this.#machine.ownership.count(rows, 'gone'),
+      routeEpoch: this.#machine.ownership.routeEpoch(rows),
+      users,
+      sessions,
+      messages: this.#messages,
+      connections: this.#leader.leases.connections,
+      pendingCommands: this.#leader.requests.waiting + this.#leader.proposals.pending,
+      lastEntryCommands: this.#leader.proposals.lastBatch,
+      outboxes: this.#leader.sender.depths()
+    }
+  }
+
+  #dispatch(from: EndpointId, received: Packet): void {
+    if (actorOf(from) === undefined) throw new RingsetError('FORBIDDEN', 'an unknown sender')
+    if (received.hop > hopsMax) throw new RingsetError('BAD_PACKET', 'too many hops')
+    const { requests, reads } = this.#leader
+    switch (received.kind) {
+      case 'RAFT':
+        this.#onRaft(from, received)
+        break
+      case 'APPEND':
+        requests.take(from, received)
+        break
+      case 'CHANNEL':
+        this.#leader.receiver.onChannel(from, received)
+        break
+      case 'SIGNAL':
+        if (requests.waiting < busyRequests) this.#leader.notices.signal(from, received.payload)
+        break
+      case 'RECEIPTS':
+        this.#leader.receipts.take(from, received)
+        break
+      case 'INTEREST':
+        this.#leader.delivery.takeInterests(from, received.payload)
+        break
+      case 'RENEW':
+        this.#leader.leases.onRenew(from, received)
+        break
+      case 'ERASE':
+      case 'USER_ROOMS':
+        this.#leader.erasureRequests.take(from, received)
+        break
+      case 'RECORDS_WRITE':
+      case 'RECORDS_DUE':
+        this.#leader.records.take(from, received)
+        break
+      case 'CLOCK':
+      case 'CLOCK_OK':
+        this.#leader.clock.take(from, received)
+        break
+      case 'RECORDS_SCAN':
+        this.#leader.records.scan(from, received)
+        break
+      case 'SLOT_READ':
+        this.#leader.mover.source.onRead(from, received)
+        break
+      default:
+        if (isAnswer(received)) this.#onAnswer(from, received)
+        else if (this.#leader.rooms.take(from, received)) break
+        else if (this.#leader.events.take(from, received)) break
+        else if (this.#leader.notifier.take(from, received)) break
+        else if (!requests.take(from, received) && !reads.take(from, received)) {
+          this.#replies.error(from, received, 'UNKNOWN_KIND')
+        }
+    }
+  }
+
+  #onRaft(from: EndpointId, received: Packet<'RAFT'>): void {
+    const message = decodeRaftMessage(received.payload.data)
+    const { setId, replicaId } = this.#options
+    if (from !== routerEndpoint(setId, message.from) || message.to !== replicaId) {
+      this.#env.metrics.count('router_foreign_raft_messages_total')
+      throw new RingsetError('FORBIDDEN')
+    }
+    const asksForVote = message.type === 'vote' || message.type === 'preVote'
+    if (asksForVote && !this.listed()) return
+    this.#replica.step(message)
+  }
+
+  #onAnswer(from: EndpointId, answer: Packet): void {
+    if (answer.bootId !== this.#env.bootId || this.#announcer.onPacket(answer)) return
+    if (answer.kind === 'WEB_PUSH_OK') this.#leader.notifier.output.onAnswer(from, answer)
+    else if (this.#leader.calls.onAnswer(from, answer)) return
+    if (answer.kind === 'ERROR' || answer.kind === 'MOVE_REPORT_OK') {
+      this.#leader.mover.onAnswer(answer)
+    }
+  }
+
+  #sendRaft(message: RaftMessage): void {
+    const to = routerEndpoint(this.#options.setId, message.to)
+    const priority = mayOvertake(message) ? priorities.urgent : priorities.normal
+    this.#env.send(to, packet('RAFT', { data: encodeRaftMessage(message) }, { priority }))
+  }
+
+  /** State in a leader's memory begins and ends with a term of leadership. */
+  #followLeadership(): void {
+    const replica = this.#replica
+    if (replica === undefined) return
+    const ledTerm = replica.leading() ? replica.term() : 0
+    if (ledTerm === this.#ledTerm) return
+    this.#ledTerm = ledTerm
+    const leading = ledTerm !== 0
+    this.#env.log.info('router_leadership', { leading, term: replica.term() })
+    for (const part of this.#leaderParts) part.onLeadership(leading)
+    // A new leader has work, also in an idle process.
+    if (leading) this.#env.flushIn(0)
+    this.#steps.ticks.wake()
+  }
+
+  /** True also before it serves, while entries of earlier terms are being applied. */
+  #isLeader(): boolean {
+    return this.#replica.leader() === this.#options.replicaId
+  }
+}
+
+/** The announcement of a router to the arbiters. */
+function announcementOf(
+  { setId, replicaId, identity }: RouterOptions,
+  bootId: number,
+  stopping: boolean
+): PayloadOf<'ANNOUNCE'> {
+  return {
+    role: 'router',
+    id: `${setId}/${replicaId}`,
+    setId,
+    nodeId: identity.nodeId,
+    bootId,
+    address: identity.address,
+    clientAddresses: [],
+    version: identity.version,
+    stopping
+  }
+}

@@ -1,0 +1,139 @@
+import type { ByteReader, ByteWriter } from '#base/bytes.ts'
+import { SmallMap } from '#base/collections/small-map.ts'
+import { struct, uint } from '#base/fields.ts'
+import { hardLimits } from '#protocol/packets/layouts.ts'
+import { escapeUid } from '#protocol/session.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import { type Row, type RowCache, type RowCatalog, storedAs } from './rows/row-kind.ts'
+import { GroupTable, noRows, type RowReader } from './rows/row-table.ts'
+
+/** Both numbers are part of the storage format. */
+export const changesPerBlock = 64
+export const changesKept = 8_192 * changesPerBlock
+
+/** Begins the id of a change that only one user sees: `own/UID/SESSION`, with an escaped uid. */
+export const ownPrefix = 'own/'
+
+/** A log entry has changed what members of a session see. */
+export interface SessionChange {
+  /** Of the Raft log. */
+  readonly index: number
+  /** The session, or see `ownPrefix`. */
+  readonly session: string
+  /** Bit i = member i of two sees the change. All members of a group see its changes. */
+  members: number
+}
+
+interface CountRow extends Row {
+  /** Number of all changes so far. */
+  count: number
+}
+
+interface BlockRow extends Row {
+  changes: SessionChange[]
+  /** The sum of the lengths of their ids. */
+  textBytes: number
+}
+
+/**
+ * The newest changes of sessions, in the order of the Raft log. A heartbeat finds what a device has
+ * missed here, without reading all sessions of its user (ADR 75). Changes are numbered from 0 and
+ * stored in a ring of blocks, so one row covers many messages and no row is deleted.
+ */
+export class ChangeLog implements RowCache {
+  readonly #count: GroupTable<CountRow>
+  readonly #blocks: GroupTable<BlockRow>
+  /** The changes of the entry that is being applied, by session. */
+  readonly #adding = new SmallMap<string, SessionChange>()
+
+  constructor(catalog: RowCatalog) {
+    // Before the tables, so that they are flushed after `flush` has changed them.
+    catalog.addCache(this)
+    this.#count = new GroupTable<CountRow>(catalog, {
+      name: 'change-count',
+      version: 1,
+      blank: key => ({ key, dirty: false, count: 0 }),
+      ...storedAs(struct({ count: uint() }))
+    })
+    this.#blocks = new GroupTable<BlockRow>(catalog, {
+      name: 'change-block',
+      version: 1,
+      extraBytes: row => 90 * row.changes.length + row.textBytes,
+      blank: key => ({ key, dirty: false, changes: [], textBytes: 0 }),
+      read: readBlock,
+      write: writeBlock
+    })
+  }
+
+  add(index: number, session: string, members: number): void {
+    const known = this.#adding.get(session)
+    if (known === undefined) this.#adding.set(session, { index, session, members })
+    else known.members |= members
+  }
+
+  /** Adds a change of a session that only this user sees. */
+  addOwn(index: number, uid: string, session: string): void {
+    this.add(index, `${ownPrefix}${escapeUid(uid)}/${session}`, 1)
+  }
+
+  /** Number of all changes so far. */
+  count(rows: RowReader): number {
+    return this.#count.ofGroup(rows).count
+  }
+
+  /** The block with this change, which must be among the last `changesKept - changesPerBlock`. */
+  block(rows: RowReader, change: number): readonly SessionChange[] {
+    return this.#blocks.peek(rows, blockId(change)).changes
+  }
+
+  flush(rows: Rows): void {
+    if (this.#adding.size === 0) return
+    const counted = this.#count.ofGroup(rows)
+    let block: BlockRow | undefined
+    const changes = this.#adding.values()
+    for (let i = 0; i < changes.length; i++) {
+      const change = changes[i]!
+      const isFirst = counted.count % changesPerBlock === 0
+      if (block === undefined || isFirst) {
+        // The first change of a block replaces those of the last pass through the ring.
+        block = this.#blocks.ofGroup(isFirst ? noRows : rows, blockId(counted.count))
+        this.#blocks.touch(block)
+      }
+      if (isFirst) Object.assign(block, { changes: [], textBytes: 0 })
+      block.textBytes += change.session.length
+      block.changes.push(change)
+      counted.count++
+    }
+    this.#count.touch(counted)
+    this.#adding.clear()
+  }
+
+  reset(): void {
+    this.#adding.clear()
+  }
+}
+
+function blockId(change: number): string {
+  return `${Math.floor((change % changesKept) / changesPerBlock)}`
+}
+
+function readBlock(row: BlockRow, reader: ByteReader): void {
+  let index = 0
+  while (reader.remaining > 0) {
+    index += reader.varint()
+    const session = reader.string(2 * hardLimits.sessionBytes)
+    row.textBytes += session.length
+    row.changes.push({ index, session, members: reader.u8() })
+  }
+}
+
+function writeBlock({ changes }: BlockRow, writer: ByteWriter): void {
+  let previous = 0
+  for (let i = 0; i < changes.length; i++) {
+    const { index, session, members } = changes[i]!
+    writer.varint(index - previous)
+    writer.string(session)
+    writer.u8(members)
+    previous = index
+  }
+}

@@ -1,0 +1,145 @@
+import { type ByteReader, type ByteWriter, putU16, putU48 } from '#base/bytes.ts'
+import { assert, RingsetError } from '#base/errors.ts'
+import type { SlotRange } from '#protocol/table/table.ts'
+import { amendArchived, append } from './commands/append.ts'
+import { channelCommands } from './commands/channel-commands.ts'
+import type { Command, Handler } from './commands/command.ts'
+import { cursorCommands } from './commands/cursor-commands.ts'
+import { groupCommands } from './commands/group-commands.ts'
+import { importCommands } from './commands/import-commands.ts'
+import { retentionCommands } from './commands/retention-commands.ts'
+import { settingsCommands } from './commands/settings-commands.ts'
+import { slotCommands } from './commands/slot-commands.ts'
+import { userCommands } from './commands/user-commands.ts'
+import { erasureCommands } from './erasure/erasure-commands.ts'
+import { journalCommands } from './journal/journal-commands.ts'
+import { setAsideCommands } from './journal/set-aside-commands.ts'
+import { tenantSlots } from './ownership.ts'
+import { recordCommands } from './records/record-commands.ts'
+import { archiveCommands } from './retention/archive-commands.ts'
+import { roomCommands } from './rooms/room-commands.ts'
+
+/** All commands of a router's log. Each is declared in the file of its subject, in `commands/`. */
+export const commands = {
+  append,
+  amendArchived,
+  ...archiveCommands,
+  ...channelCommands,
+  ...cursorCommands,
+  ...groupCommands,
+  ...importCommands,
+  ...userCommands,
+  ...settingsCommands,
+  ...retentionCommands,
+  ...erasureCommands,
+  ...recordCommands,
+  ...roomCommands,
+  ...journalCommands,
+  ...setAsideCommands,
+  ...slotCommands
+} satisfies Record<string, Handler>
+
+/** Only versions before 1.1.0 have written these numbers. */
+const retiredNumbers = [2, 32, 36, 102]
+
+const handlers: (Handler | undefined)[] = []
+for (const handler of Object.values(commands)) {
+  const { number } = handler
+  const isFree = handlers[number] === undefined && !retiredNumbers.includes(number)
+  assert(isFree, 'each command has its own number', { number })
+  handlers[number] = handler
+}
+
+export function handlerOf(number: number): Handler {
+  const handler = handlers[number]
+  if (handler !== undefined) return handler
+  if (retiredNumbers.includes(number)) {
+    const text = 'the log has a command of a version before 1.1.0'
+    throw new RingsetError('FORMAT_TOO_OLD', text, { kind: number })
+  }
+  throw new RingsetError('INTERNAL', 'an entry holds an unknown command', { kind: number })
+}
+
+type Commands = typeof commands
+/** The commands that have a layout. `writeAppend` and `writeImport` write the others. */
+type CommandName = {
+  [K in keyof Commands]: Commands[K] extends { layout: unknown } ? K : never
+}[keyof Commands]
+
+/** A value whose lists are not changed. */
+type Constant<T> = T extends Buffer
+  ? T
+  : T extends readonly (infer Item)[]
+    ? readonly Constant<Item>[]
+    : T extends object
+      ? { readonly [K in keyof T]: Constant<T[K]> }
+      : T
+export type CommandOf<K extends CommandName> =
+  Commands[K] extends Command<infer T> ? Constant<T> : never
+
+export function writeCommand<K extends CommandName>(
+  writer: ByteWriter,
+  name: K,
+  command: CommandOf<K>
+): void {
+  const { number, layout } = commands[name] as Command<unknown>
+  writer.u8(number)
+  layout.write(writer, command)
+}
+
+/**
+ * A log entry: header, then commands. Each command succeeds or fails independently. The leader
+ * writes everything that depends on clock or table (the time, target sets, local members), so that
+ * applying needs neither.
+ */
+export const entryVersion = 1
+/** An entry that adds the tenants of the cluster to the log: their list follows the header. */
+const tenantsVersion = 2
+
+/** Offset of the time in the header: after the version. */
+const wallMsAt = 1
+/** Offset of the count: after version, time and slot count. */
+const countAt = 11
+
+export interface EntryHeader {
+  /** Wall clock of the leader when it finished the entry: the time of its messages. */
+  readonly wallMs: number
+  readonly slotCount: number
+  readonly count: number
+  /** The slots of each tenant, if the entry has them; they never change. */
+  readonly tenants: readonly SlotRange[]
+}
+
+/**
+ * @param tenants those of the cluster, while the group's log may not have them yet; otherwise none.
+ */
+export function beginEntry(
+  writer: ByteWriter,
+  slotCount: number,
+  tenants: readonly SlotRange[] = []
+): void {
+  writer.reset()
+  writer.u8(tenants.length === 0 ? entryVersion : tenantsVersion)
+  writer.u48(0)
+  writer.u32(slotCount)
+  writer.u16(0)
+  if (tenants.length > 0) tenantSlots.write(writer, [...tenants])
+}
+
+/** The finished entry, in a newly allocated buffer. */
+export function finishEntry(writer: ByteWriter, count: number, wallMs: number): Buffer {
+  const data = writer.copy()
+  putU48(data, wallMsAt, wallMs)
+  putU16(data, countAt, count)
+  return data
+}
+
+export function readEntryHeader(reader: ByteReader): EntryHeader {
+  const version = reader.u8()
+  const hasTenants = version === tenantsVersion
+  if (version !== entryVersion) assert(hasTenants, 'the entry is of a known version', { version })
+  const wallMs = reader.u48()
+  const slotCount = reader.u32()
+  const count = reader.u16()
+  return { wallMs, slotCount, count, tenants: hasTenants ? tenantSlots.read(reader) : [] }
+}

@@ -1,0 +1,470 @@
+import type { ByteReader, ByteWriter } from '#base/bytes.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { platformBytes } from '#base/platform-bytes.ts'
+import { messageTypes } from '#protocol/content/message-check.ts'
+import { decodeMessage, encodeMessage, isRecalled } from '#protocol/content/stored-message.ts'
+import { breakMessage, eraMessages, ordinalOf } from '#protocol/eras.ts'
+import { fileLimits } from '#protocol/files.ts'
+import { firstKeyId } from '#protocol/message-key.ts'
+import { type AppendOrder, appendOrder, defaultWindow } from '#protocol/message-order.ts'
+import type { ThreadLink } from '#protocol/packets/conversation-layouts.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { hardLimits, type Message, messageHeader } from '#protocol/packets/layouts.ts'
+import {
+  isAmendment,
+  isContent,
+  type MessageHeader,
+  messageKinds,
+  plainHeader
+} from '#protocol/packets/message-header.ts'
+import { isGroup } from '#protocol/session.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import {
+  type ArchivedTarget,
+  archivedTarget,
+  judgeAmendment,
+  type SenderRights,
+  type Verdict
+} from '../conversations/amendment-rules.ts'
+import { voided } from '../conversations/amendments.ts'
+import { rosterParts } from '../groups/group-events.ts'
+import { isTooSoon, postRefusal } from '../groups/group-rules.ts'
+import { MessageFiles, releaseFiles } from '../records/message-files.ts'
+import type { RouterState } from '../router-state.ts'
+import { backEndSender } from '../sessions/dedup.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+import { advanceStream, orderRefusal } from '../sessions/streams.ts'
+import {
+  getMessage,
+  layTimelineRow,
+  messageIn,
+  type SentFields,
+  timelineRow
+} from '../sessions/timelines.ts'
+import { contentRefusal } from '../threads/thread-rules.ts'
+import { applyMessage } from './apply-message.ts'
+import { type AppliedEntry, type CommandError, commandError, type Handler } from './command.ts'
+import { planMessage } from './message-rows.ts'
+
+export interface AppendResult {
+  readonly msgid: number
+  readonly duplicate: boolean
+  readonly atMs: number
+}
+
+/** Routing data that the leader adds to an append. */
+export interface AppendRouting {
+  readonly localMembers: number
+  readonly targetSets: readonly string[]
+}
+
+/** A new message for a session whose home is here. Most of the log, so it is not decoded. */
+export const append: Handler = {
+  number: 1,
+  execute: executeAppend,
+  plan(planning, reader, data) {
+    const sent = readAppend(reader, data)
+    const { slot, session, localMembers } = sent
+    const isPlain = sent.headerEnd === sent.kindStart
+    if (isPlain && planning.state.sessions.isWarm(session)) return
+    const header = isPlain ? undefined : messageIn(layTimelineRow(0, 0, 0, sent)).header
+    const from = (): string => uidOf(sent)
+    const senders = (): string[] => sendersOf(sent)
+    const isKeyed = sent.clientMsgId >= firstKeyId
+    planMessage(planning, { slot, session, localMembers, from, senders, isKeyed, header })
+  }
+}
+
+/** An amendment of an archived message: an `archivedTarget`, and then the fields of `append`. */
+export const amendArchived: Handler = {
+  number: 170,
+  execute: (state, reader, entry) =>
+    executeAppend(state, reader, entry, archivedTarget.read(reader))
+}
+
+/** `blocksPeer`: the sender has blocked the other member. */
+const unrestricted: SenderRights & {
+  readonly blocksPeer: boolean
+  readonly isOverQuota?: boolean
+  readonly isToDeactivated?: boolean
+  readonly archived?: ArchivedTarget | undefined
+} = {
+  isBackEnd: false,
+  blocksPeer: false,
+  editWindowMs: 0
+}
+const backEndFlag = 1
+const blocksPeerFlag = 2
+const overQuotaFlag = 4
+const toDeactivatedFlag = 64
+
+export function writeAppend(
+  writer: ByteWriter,
+  slot: number,
+  slotEpoch: number,
+  { localMembers, targetSets }: AppendRouting,
+  payload: PayloadOf<'APPEND'>,
+  rights = unrestricted
+): void {
+  const { archived } = rights
+  writer.u8(archived === undefined ? append.number : amendArchived.number)
+  if (archived !== undefined) archivedTarget.write(writer, archived)
+  writer.u16(slot)
+  writer.varint(slotEpoch)
+  writer.varint(localMembers)
+  writer.u8(targetSets.length)
+  for (let i = 0; i < targetSets.length; i++) writer.string(targetSets[i]!)
+  writer.string(payload.session)
+  writer.string(payload.uid)
+  writer.string(payload.deviceId)
+  writer.varint(payload.clientMsgId)
+  writer.u8(payload.type)
+  messageHeader.write(writer, payload.header)
+  writer.bytes(payload.body)
+  appendOrder.write(writer, payload.order)
+  writer.u8(
+    (rights.isBackEnd ? backEndFlag : 0) |
+      (rights.isToDeactivated ? toDeactivatedFlag : 0) |
+      (rights.blocksPeer ? blocksPeerFlag : 0) |
+      (rights.isOverQuota ? overQuotaFlag : 0)
+  )
+  if (!isContent(payload)) writer.varint(rights.editWindowMs)
+}
+
+/** An append command. Its message is not decoded. */
+interface Append extends SentFields {
+  readonly slot: number
+  readonly slotEpoch: number
+  readonly localMembers: number
+  readonly targetSets: readonly string[]
+  readonly session: string
+  readonly uidEnd: number
+  readonly deviceEnd: number
+  readonly clientMsgId: number
+  readonly kind: number
+  readonly order: AppendOrder | undefined
+  readonly flags: number
+  readonly editWindowMs: number
+}
+
+function readAppend(reader: ByteReader, data: Buffer): Append {
+  const slot = reader.u16()
+  const slotEpoch = reader.varint()
+  const localMembers = reader.varint()
+  const targetSets = new Array<string>(reader.u8())
+  for (let i = 0; i < targetSets.length; i++) targetSets[i] = reader.string(hardLimits.nameBytes)
+  const session = reader.string(hardLimits.sessionBytes)
+  const fromStart = reader.position
+  reader.skipSized()
+  const uidEnd = reader.position
+  reader.skipSized()
+  const deviceEnd = reader.position
+  const clientMsgId = reader.varint()
+  reader.skip(1)
+  const typeEnd = reader.position
+  const headerBytes = reader.varint()
+  const headerEnd = reader.position + headerBytes
+  // The ordinal of a request is ignored.
+  if (headerBytes > 0) reader.varint()
+  const kindStart = reader.position
+  const kind = kindStart === headerEnd ? messageKinds.content : data[kindStart]!
+  reader.skip(headerEnd - kindStart)
+  reader.skipSized()
+  const bodyEnd = reader.position
+  const order = appendOrder.read(reader)
+  const flags = reader.u8()
+  const editWindowMs = kind === messageKinds.content ? 0 : reader.varint()
+  return {
+    slot,
+    slotEpoch,
+    localMembers,
+    targetSets,
+    session,
+    data,
+    fromStart,
+    uidEnd,
+    deviceEnd,
+    clientMsgId,
+    typeEnd,
+    kindStart,
+    kind,
+    headerEnd,
+    bodyEnd,
+    order,
+    flags,
+    editWindowMs
+  }
+}
+
+/** The length of a uid has one byte. */
+function uidOf({ data, fromStart, uidEnd }: Append): string {
+  return data.toString('utf8', fromStart + 1, uidEnd)
+}
+
+/** Who owns the id of a message, and who its order. See `Dedup.get`. */
+function sendersOf({
+  data,
+  fromStart,
+  uidEnd,
+  deviceEnd,
+  clientMsgId,
+  order
+}: Append): [string, string] {
+  const device = data.toString('latin1', fromStart, deviceEnd)
+  const sender = clientMsgId < firstKeyId ? device : `${device.slice(0, uidEnd - fromStart)}\0`
+  // A back end writes for both members, and has one order for them.
+  return [sender, order?.connSeq === 0 ? backEndSender(order.stream) : device]
+}
+
+function executeAppend(
+  state: RouterState,
+  reader: ByteReader,
+  entry: AppliedEntry,
+  archived?: ArchivedTarget
+): AppendResult | CommandError {
+  const { data, rows, wallMs } = entry
+  const sent = readAppend(reader, data)
+  const { slot, localMembers, targetSets, session, clientMsgId, order } = sent
+  const refusal = state.ownership.refusal(rows, slot, sent.slotEpoch)
+  if (refusal !== undefined) return commandError(refusal)
+
+  const row = state.sessions.get(rows, slot, session)
+  const { 0: sender, 1: streamOwner } = sendersOf(sent)
+  const seen = state.dedup.get(rows, row, sender)
+  const before = state.dedup.find(seen, clientMsgId)
+  if (before < 0) return commandError('DUPLICATE_EXPIRED')
+  const streams = order && streamOwner !== sender ? state.dedup.get(rows, row, streamOwner) : seen
+  const outOfTurn = order && orderRefusal(streams, order, wallMs)
+  if (before > 0) {
+    // Another stream may have stored it. The next message of this one must be able to follow.
+    if (order && !outOfTurn) {
+      advanceStream(streams, order, wallMs)
+      state.dedup.save(streams)
+    }
+    return duplicateResult(rows, slot, session, before, sent)
+  }
+  const { kind } = sent
+  if (isGroup(session)) {
+    const uid = uidOf(sent)
+    const at = { groups: state.groups, rows, group: row }
+    const refused = postRefusal(at, uid, kind, wallMs)
+    const isAllowed = refused === 'GROUP_DISSOLVED' && isMarkedRecall(sent)
+    if (refused !== undefined && !isAllowed) return commandError(refused)
+    const isOfUser = (sent.flags & backEndFlag) === 0
+    if (isOfUser && isTooSoon(at, uid, kind, wallMs)) return commandError('SLOW_MODE')
+  }
+  if (outOfTurn) return commandError(outOfTurn)
+  const verdict = judge(state, entry, row, sent, archived)
+  if (typeof verdict === 'string') return commandError(verdict)
+  const mayHaveFiles = sent.headerEnd - sent.kindStart >= fileLimits.idBytes
+  const attach = mayHaveFiles ? attachment(state, entry, row, sent) : undefined
+  if (attach === false) return commandError('FILE_NOT_ATTACHABLE')
+
+  if (state.members.leaving(rows, row, localMembers, entry.space)) {
+    return commandError('SLOT_SEALED')
+  }
+  if (!beginEra(state, entry, row, targetSets)) return commandError('SLOT_SEALED')
+  const msgid = row.latest + 1
+  const ordinal = row.state.ordinal + Number(kind === messageKinds.content)
+  const laid = layTimelineRow(msgid, wallMs, ordinal, sent)
+  const stored = verdict === undefined ? laid : judgedRow(laid, verdict)
+  applyMessage(state, entry, row, localMembers, msgid, stored)
+  attach?.(msgid)
+  state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
+  if (order) advanceStream(streams, order, wallMs)
+  state.dedup.save(seen)
+  if (streams !== seen) state.dedup.save(streams)
+  announce(state, entry, row, stored, targetSets, kind === messageKinds.content)
+  return { msgid, duplicate: false, atMs: wallMs }
+}
+
+function isMarkedRecall(sent: Append): boolean {
+  const { header } = messageIn(layTimelineRow(0, 0, 0, sent))
+  return header?.kind === messageKinds.recall && header.notice === true
+}
+
+/** Binds the files of a message to its msgid. False if it may not have them; undefined for none. */
+function attachment(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  sent: Append
+): ((msgid: number) => void) | false | undefined {
+  const { from, header } = messageIn(layTimelineRow(0, 0, 0, sent))
+  const ids = header?.files
+  if (ids === undefined) return undefined
+  const files = new MessageFiles(state, entry, row)
+  return files.areAttachable(ids, from) && (msgid => files.attach(ids, msgid))
+}
+
+/**
+ * The home passes the newest message of a session to the outboxes, the journal and the files.
+ * @param stored its timeline row.
+ */
+export function announce(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  stored: Buffer,
+  targetSets: readonly string[],
+  isContent = false
+): void {
+  const { slot, session, latest: msgid } = row
+  if (targetSets.length > 0)
+    state.queue(entry.rows, row, msgid, platformBytes.slice(stored, 1, stored.length), targetSets)
+  state.journal.add(entry, slot, { type: 'message', session, msgid })
+  if (!isContent) releaseFiles(state, entry, row, stored.subarray(1))
+}
+
+/** Whether the sender may send this message. @returns how it is stored, unless as it was sent. */
+function judge(
+  state: RouterState,
+  { rows, wallMs }: AppliedEntry,
+  row: SessionRow,
+  sent: Append,
+  archived: ArchivedTarget | undefined
+): Verdict | ErrorCode | undefined {
+  const { kind, flags, editWindowMs } = sent
+  if ((flags & blocksPeerFlag) !== 0 && kind !== messageKinds.recall) return 'USER_BLOCKED'
+  if ((flags & toDeactivatedFlag) !== 0) return 'USER_DEACTIVATED'
+  if ((flags & overQuotaFlag) !== 0) return 'STORAGE_QUOTA_EXCEEDED'
+  if (!isAmendment(kind) && sent.headerEnd === sent.kindStart) return undefined
+  const message = messageIn(layTimelineRow(0, wallMs, 0, sent))
+  const isBackEnd = (flags & backEndFlag) !== 0
+  if (isAmendment(kind)) {
+    return judgeAmendment(state, rows, row, message, { isBackEnd, editWindowMs }, archived)
+  }
+  const at = { groups: state.groups, rows, group: row }
+  if (!isGroup(row.session)) {
+    return message.header?.thread && contentRefusal(at, message, isBackEnd, archived?.target)
+  }
+  const { onBehalfOf } = message.header!
+  const refusal =
+    (onBehalfOf === undefined ? undefined : postRefusal(at, onBehalfOf, kind, wallMs)) ??
+    contentRefusal(at, message, isBackEnd, archived?.target)
+  if (refusal !== undefined || archived === undefined) return refusal
+  const thread = { ...message.header!.thread!, author: archived.target.from }
+  return { hasEffect: true, withheld: false, thread }
+}
+
+function judgedRow(sent: Buffer, { hasEffect, ...marks }: Verdict): Buffer {
+  const message = marked(messageIn(sent), marks)
+  return timelineRow(encodeMessage(hasEffect ? message : voided(message)))
+}
+
+/** Adds the fields of the header that the home decides. */
+function marked(
+  message: Message,
+  { withheld, late, thread, indexed }: Partial<MessageHeader>
+): Message {
+  return {
+    ...message,
+    header: { ...(message.header ?? plainHeader), withheld, late, thread, indexed }
+  }
+}
+
+/** The same id again: returns the first result, unless the content differs. */
+function duplicateResult(
+  rows: Rows,
+  slot: number,
+  session: string,
+  msgid: number,
+  sent: SentFields
+): AppendResult | CommandError {
+  const kept = getMessage(rows, slot, session, msgid)
+  if (kept === undefined) return { msgid, duplicate: true, atMs: 0 }
+  const first = decodeMessage(kept)
+  const ordinal = ordinalOf(first)
+  // Damage has destroyed the message, so its content is unknown.
+  if (ordinal === undefined) return { msgid, duplicate: true, atMs: 0 }
+  const again = messageIn(layTimelineRow(msgid, first.atMs, ordinal, sent))
+  // The leader marks a recall by what it knows of the target at that time.
+  const isRecall = again.header?.kind === messageKinds.recall
+  const header = isRecall ? { ...again.header!, notice: first.header?.notice } : again.header
+  // Another device of the user may repeat an idempotency key.
+  const repeated = marked({ ...again, header, deviceId: first.deviceId }, first.header ?? {})
+  const isErased = isRecalled(first) || first.header?.kind === messageKinds.hidden
+  const isComparable = !isErased && first.header?.rewritten !== true
+  if (isComparable && !encodeMessage(repeated).equals(kept))
+    return commandError('MESSAGE_ID_REUSED')
+  return { msgid, duplicate: true, atMs: first.atMs }
+}
+
+/**
+ * Must precede the assignment of a msgid. In a recovered or restored slot, a session of an earlier
+ * era may have lost messages, also if it has none: their msgids are not assigned again.
+ * @returns false if it has begun to restate a large group: see `isBeingRestated`.
+ */
+export function beginEra(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  targetSets: readonly string[]
+): boolean {
+  const era = state.eras.get(entry.rows, row.slot)
+  if (row.latest >= era * eraMessages) return true
+  if (row.latest === 0) row.first = era * eraMessages
+  appendBreak(state, entry, row, era, targetSets)
+  return state.groups.restatements.next(entry.rows, row) === undefined
+}
+
+/** Continues a session in a new era, with a break message for all its members. */
+export function appendBreak(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  era: number,
+  targetSets: readonly string[]
+): void {
+  const made = breakMessage(era, row.latest, entry.wallMs)
+  const stored = timelineRow(encodeMessage(made))
+  applyMessage(state, entry, row, row.localMembers, made.msgid, stored)
+  announce(state, entry, row, stored, targetSets)
+  if (!isGroup(row.session)) return
+  for (const body of rosterParts({ groups: state.groups, rows: entry.rows, group: row })) {
+    appendRosterPart(state, entry, row, body, targetSets)
+  }
+}
+
+export function appendRosterPart(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  body: Buffer,
+  targetSets: readonly string[]
+): void {
+  const fields = { from: '', clientMsgId: 0, type: messageTypes.bytes, kind: messageKinds.roster }
+  appendOwnMessage(state, entry, row, { ...fields, body }, targetSets)
+}
+
+interface OwnMessage extends Pick<Message, 'from' | 'clientMsgId' | 'type' | 'body'> {
+  readonly kind: number
+  readonly target?: number
+  readonly withheld?: boolean | undefined
+  readonly late?: readonly number[] | undefined
+  readonly thread?: ThreadLink | undefined
+}
+
+/** Appends a message that the router has made. It is not content. */
+export function appendOwnMessage(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  { kind, target = 0, withheld, late, thread, ...fields }: OwnMessage,
+  targetSets: readonly string[]
+): void {
+  const msgid = row.latest + 1
+  const header = {
+    ...plainHeader,
+    kind,
+    target,
+    withheld,
+    late,
+    thread,
+    ordinalOffset: msgid - row.state.ordinal
+  }
+  const made = { ...fields, msgid, deviceId: '', atMs: entry.wallMs, header }
+  const stored = timelineRow(encodeMessage(made))
+  applyMessage(state, entry, row, row.localMembers, msgid, stored)
+  announce(state, entry, row, stored, targetSets)
+}

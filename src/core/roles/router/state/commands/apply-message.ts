@@ -1,0 +1,251 @@
+import { decodeMessage } from '#protocol/content/stored-message.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import { isContent, type MessageHeader, messageKinds } from '#protocol/packets/message-header.ts'
+import { disappearanceIn, expiryIn } from '#protocol/packets/retention-kinds.ts'
+import { isGroup } from '#protocol/session.ts'
+import { slotOfKey } from '#protocol/table/slot-of.ts'
+import { applyToGroup } from '../groups/group-events.ts'
+import { latestFor } from '../groups/member.ts'
+import { deleteExpired } from '../retention/bases.ts'
+import { applyDisappearance } from '../retention/disappearance.ts'
+import { scheduleNewest } from '../retention/schedule.ts'
+import type { RouterState } from '../router-state.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+import { firstMessage, kindOf, messageIn, putMessage, readMessage } from '../sessions/timelines.ts'
+import { involvedBy } from '../threads/pair-threads.ts'
+import { applyToPairThreads, applyToThreads } from '../threads/thread-rules.ts'
+import type { AppliedEntry } from './command.ts'
+
+/*
+ * Every message enters a set through this file: from its sender, through a channel, pulled for a
+ * gap, as a break, or with a slot. An effect of a message belongs in one of the two steps below.
+ */
+
+/**
+ * Adds the next message to a session.
+ * @param localMembers bit i = member i lives in this set.
+ * @param stored the timeline row of the message; see `timelineRow`. It must not change afterwards.
+ */
+export function applyMessage(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  localMembers: number,
+  msgid: number,
+  stored: Buffer
+): void {
+  const decoded = messageIn(stored)
+  const isPlain = isContent(decoded) && decoded.header?.thread === undefined
+  storeMessage(state, entry, row, msgid, stored, isPlain)
+  publishMessage(state, entry, row, localMembers, msgid, decoded)
+}
+
+/**
+ * The first step: writes the rows that depend only on the message. Readers do not see them yet. A
+ * slot move runs this step before the seal, and may repeat it.
+ * @param isPlain it is known to be content outside of threads.
+ */
+export function storeMessage(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  msgid: number,
+  stored: Buffer,
+  isPlain = false
+): void {
+  const { rows } = entry
+  putMessage(rows, row.slot, row.session, msgid, stored)
+  if (isPlain) return
+  const message = stored.subarray(1)
+  if (state.storedBytes.isCounting(rows) && kindOf(message) === messageKinds.recall) {
+    freeRecalled(state, entry, row, decodeMessage(message).header!)
+  }
+  changeEarlier(state, entry, row, message)
+}
+
+/** The effect of a message on earlier ones. */
+function changeEarlier(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  message: Buffer
+): void {
+  const kind = kindOf(message)
+  if (!isGroup(row.session)) changePairThreads(state, entry, row, message)
+  if (kind === messageKinds.disappearance) {
+    applyDisappearance(state, entry, row, disappearanceIn(decodeMessage(message))!)
+  } else if (kind !== messageKinds.content) state.amendments.apply(entry.rows, row, message)
+}
+
+/** A copy of a conversation of two may skip the second step, so its threads belong to the first. */
+function changePairThreads(
+  { groups }: RouterState,
+  { rows }: AppliedEntry,
+  row: SessionRow,
+  encoded: Buffer
+): void {
+  const kind = kindOf(encoded)
+  if (kind !== messageKinds.content && kind !== messageKinds.recall) return
+  const message = decodeMessage(encoded)
+  if (message.header?.thread === undefined) return
+  if (kind === messageKinds.content) applyToPairThreads({ groups, rows, group: row }, message)
+  else groups.threads.withdraw(rows, row, readMessage(rows, row, message.header.target))
+}
+
+/** The bodies of a message and of its edits are about to be erased. */
+function freeRecalled(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  { target, late = [] }: MessageHeader
+): void {
+  const { edits } = state.amendments.ofMessage(entry.rows, row, target)
+  for (const msgid of new Set([target, ...late, ...edits.map(edit => edit.msgid)])) {
+    const message = readMessage(entry.rows, row, msgid)
+    if (message !== undefined) state.storedBytes.free(entry, message, message.body.length)
+  }
+}
+
+/**
+ * The second step: makes a stored message the newest of its session, counts it and reports it for
+ * delivery. A slot move runs this step after the seal. A copy that has no member yet takes the
+ * result from the old set instead: see `advanceSession`. The messages of a group always pass both
+ * steps at once.
+ */
+export function publishMessage(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  localMembers: number,
+  msgid: number,
+  message: Message
+): void {
+  advanceSession(state, entry, row, msgid)
+  if (isGroup(row.session)) changeGroup(state, entry, row, message)
+  else {
+    state.sessions.markWarm(row)
+    state.members.index(entry.rows, row, localMembers, entry.space)
+    if (message.header?.thread) reportInvolved(state, entry, row, involvedBy(row.session, message))
+  }
+  state.count(row, message)
+  if (state.storedBytes.isCounting(entry.rows)) state.storedBytes.add(entry, message)
+  if (message.header?.kind !== messageKinds.expiry) scheduleNewest(state, entry, row)
+  else deleteExpired(state, entry, row, expiryIn(message)!)
+  if (row.localMembers !== 0) state.appended(row, msgid, message)
+}
+
+/** Publishes the messages up to `latest` that a slot move has stored, as far as they exist. */
+export function publishStored(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  latest: number
+): void {
+  for (;;) {
+    const next = firstMessage(entry.rows, row.slot, row.session, row.latest + 1, latest)
+    if (next === undefined) return
+    // Since the import, a channel may have written the original of a recalled message again.
+    changeEarlier(state, entry, row, next.row)
+    publishMessage(state, entry, row, row.localMembers, next.msgid, decodeMessage(next.row))
+  }
+}
+
+function reportInvolved(
+  state: RouterState,
+  { rows, space }: AppliedEntry,
+  row: SessionRow,
+  uids: readonly string[]
+): void {
+  for (const uid of uids) {
+    if (state.ownership.state(rows, slotOfKey(uid, space)) !== 'none') state.ownChanged(row, uid)
+  }
+}
+
+function changeGroup(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  decoded: Message
+): void {
+  const { rows, space } = entry
+  const at = { groups: state.groups, rows, group: row }
+  reportInvolved(state, entry, row, applyToThreads(at, decoded))
+  const uids = applyToGroup(at, decoded, space)
+  if (state.groups.info(rows, row).isLarge) state.listener.largeGroupChanged?.()
+  if (uids?.length === 0) return
+  state.rosterChanged(entry, row, uids)
+  // Heartbeats ignore the changes of a group that their user has left.
+  for (const uid of uids ?? []) {
+    if (state.ownership.state(rows, slotOfKey(uid, space)) === 'none') continue
+    state.changes.addOwn(state.index, uid, row.session)
+  }
+}
+
+/** Makes the stored messages up to `latest` visible. The caller counts them. */
+export function advanceSession(
+  state: RouterState,
+  { rows }: AppliedEntry,
+  row: SessionRow,
+  latest: number
+): void {
+  if (row.latest === 0) state.counters.add(rows, 'sessions', 1)
+  row.first ||= 1
+  row.latest = latest
+  state.sessions.touch(row)
+}
+
+/**
+ * Whether the slot of a user is here and has all its rows. A sealed one has been copied already.
+ */
+export function acceptsIntroductions(
+  { ownership }: RouterState,
+  { rows, space }: AppliedEntry,
+  uid: string
+): boolean {
+  const state = ownership.state(rows, slotOfKey(uid, space))
+  return state === 'owned' || state === 'imported'
+}
+
+/**
+ * Adds a group to the index of a user, unless it is there. See `acceptsIntroductions`.
+ * @returns whether the group is new to the user's slot.
+ */
+export function introduceMember(
+  state: RouterState,
+  { rows, space }: AppliedEntry,
+  row: SessionRow,
+  uid: string
+): boolean {
+  const { copies, counters, groups, users } = state
+  const slot = slotOfKey(uid, space)
+  const listing = copies.listing(rows, slot, uid, row.session)
+  if (listing.listed) return false
+  copies.listings.touch(Object.assign(listing, { listed: true }))
+  if (users.add(rows, slot, uid, row.session)) counters.add(rows, 'users', 1)
+  const isNew = copies.addSlot(rows, row, slot)
+  const member = groups.member(rows, row, uid)
+  if (member === undefined) return isNew
+  // The event of the join was faster. The devices get the newest message, and request the others.
+  state.changes.addOwn(state.index, uid, row.session)
+  state.orders.note(row, uid)
+  state.listener.membersChanged?.(row, [uid])
+  const latest = latestFor(member, row.latest)
+  const message = readMessage(rows, row, latest)
+  if (message !== undefined) state.listener.appended(row, latest, message)
+  return isNew
+}
+
+/**
+ * Adds a session with messages to the index of members that do not have it yet. They get the
+ * newest message, and request the earlier ones.
+ */
+export function introduceSession(
+  state: RouterState,
+  { rows, space }: AppliedEntry,
+  row: SessionRow,
+  localMembers: number
+): void {
+  if (!state.members.index(rows, row, localMembers, space)) return
+  const message = readMessage(rows, row, row.latest)
+  if (message !== undefined) state.appended(row, row.latest, message)
+}

@@ -1,0 +1,99 @@
+import type { ByteReader } from '#base/bytes.ts'
+import { getOrInsert } from '#base/collections/lookup.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { assert } from '#base/errors.ts'
+import { blob, type Field, list, u16, uint } from '#base/fields.ts'
+import { hardLimits, name } from '#protocol/packets/layouts.ts'
+import type { SlotSpace } from '#protocol/table/slot-of.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import type { RouterState } from '../router-state.ts'
+import type { Planning } from './message-rows.ts'
+
+/** The log entry that is being applied. */
+export interface AppliedEntry {
+  readonly data: Buffer
+  readonly rows: Rows
+  /** Wall clock of the leader when it finished the entry. */
+  readonly wallMs: number
+  readonly space: SlotSpace
+}
+
+/** Executes one kind of command. */
+export interface Handler {
+  /** The first byte of the command in the log. A number is never used for another command. */
+  readonly number: number
+  /** Of a command that version 1.1.0 lacks. A leader does not propose it below that level. */
+  readonly level?: number
+  /** Reads the whole command, also if it has no effect. Returns an object or a `CommandError`. */
+  execute(state: RouterState, reader: ByteReader, entry: AppliedEntry): object
+  /** Reads the whole command without any effect, and attempts the reads of `execute`. */
+  plan?(planning: Planning, reader: ByteReader, data: Buffer): void
+}
+
+/** A command whose fields are decoded before it is applied. */
+export interface Command<T> extends Handler {
+  readonly layout: Field<T>
+}
+
+interface Declaration<T> extends Omit<Command<T>, 'execute'> {
+  apply(state: RouterState, command: T, entry: AppliedEntry): object
+}
+
+/** Declares a command. Its layout never changes after a release: logs keep the old bytes. */
+export function command<T>({ apply, ...declared }: Declaration<T>): Command<T> {
+  const { layout, number } = declared
+  assert(!layout.openEnded, 'a command has no length, so it has no added fields', { number })
+  return {
+    plan: (_, reader) => void layout.read(reader),
+    ...declared,
+    execute: (state, reader, entry) => apply(state, layout.read(reader), entry)
+  }
+}
+
+/** The first fields of a command that only the owner of the slot executes. */
+export const owned = { slot: u16(), slotEpoch: uint() }
+
+/**
+ * Declares a command with the fields `owned`. It is refused unless the group owns the slot in that
+ * epoch when the entry is applied (I-3).
+ */
+export function ownerCommand<T extends { slot: number; slotEpoch: number }>(
+  declared: Declaration<T>
+): Command<T> {
+  return command<T>({
+    ...declared,
+    apply(state, fields, entry) {
+      const refusal = state.ownership.refusal(entry.rows, fields.slot, fields.slotEpoch)
+      return refusal === undefined ? declared.apply(state, fields, entry) : commandError(refusal)
+    }
+  })
+}
+
+/** The members of a session in this set, as bits, and the sets of the other members. */
+export const routing = { localMembers: uint(), targetSets: list(name) }
+
+/** A message in its stored form, after its length: it can be read without decoding. */
+export const sizedMessage: Field<Buffer> = {
+  ...blob(hardLimits.frameBytes),
+  minBytes: 4,
+  write: (writer, message) => {
+    writer.u32(message.length)
+    writer.raw(message)
+  },
+  read: reader => reader.raw(reader.u32())
+}
+
+/** Why a command of an entry had no effect. */
+export interface CommandError {
+  readonly error: ErrorCode
+}
+
+const errors = new Map<ErrorCode, CommandError>()
+
+export function commandError(code: ErrorCode): CommandError {
+  return getOrInsert(errors, code, () => ({ error: code }))
+}
+
+export function isCommandError(result: unknown): result is CommandError {
+  return typeof result === 'object' && result !== null && 'error' in result
+}

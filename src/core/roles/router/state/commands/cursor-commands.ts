@@ -1,0 +1,78 @@
+import { struct, u8, u16, uint } from '#base/fields.ts'
+import { session } from '#protocol/packets/layouts.ts'
+import { parseSession } from '#protocol/session.ts'
+import { PairParticipant } from '../participants/pair-participant.ts'
+import { readStateOf } from '../participants/participant.ts'
+import { advanceCursor } from '../sessions/read-cursors.ts'
+import { stateMessage } from '../sessions/session-state.ts'
+import { commandError, type Handler, owned, ownerCommand, routing } from './command.ts'
+
+/** The last message that a member has received or read. `position`: in the session id. */
+const layout = struct({
+  ...owned,
+  ...routing,
+  homeSlot: u16(),
+  session,
+  position: u8(),
+  msgid: uint()
+})
+
+const plan: NonNullable<Handler['plan']> = ({ state, rows, attempt }, reader) => {
+  const { homeSlot, session } = layout.read(reader)
+  attempt(() => state.sessions.get(rows, homeSlot, session))
+}
+
+/** The commands that move the cursors of a member of a session. */
+export const cursorCommands = {
+  /** Moves the read cursor forward, and informs the other member's set. `slot`: of the reader. */
+  read: ownerCommand({
+    number: 20,
+    layout,
+    plan,
+    apply(state, command, entry) {
+      const { rows, space } = entry
+      const { homeSlot, session, localMembers, targetSets, position } = command
+      const row = state.sessions.get(rows, homeSlot, session)
+      const { msgid } = command
+      const member = row.state.members[position]!
+      // A cursor above the newest message is not lowered: each retry would read further messages.
+      if (msgid <= member.readTo || msgid > row.latest)
+        return readStateOf(new PairParticipant(row, position))
+      // The other member may be on the way to another set, which would miss the change.
+      if (state.members.sealed(rows, session, localMembers, space)) {
+        return commandError('SLOT_SEALED')
+      }
+      advanceCursor(rows, row, position, msgid)
+      member.deliveredTo = Math.max(member.deliveredTo, member.readTo)
+      state.changed(row, localMembers)
+      const parts = parseSession(session)
+      if (parts.type === 'p2p') {
+        const fact = { session, uid: parts.members[position]!, msgid: member.readTo }
+        state.journal.add(entry, command.slot, { type: 'read', ...fact })
+      }
+      if (targetSets.length > 0) state.queue(rows, row, 0, stateMessage(row), targetSets)
+      return readStateOf(new PairParticipant(row, position))
+    }
+  }),
+
+  /** A device of the member has all messages up to this one. `slot`: of any member in this set. */
+  receipt: ownerCommand({
+    number: 22,
+    layout,
+    plan,
+    apply(state, command, { rows, space }) {
+      const { homeSlot, session, localMembers, targetSets, position } = command
+      const row = state.sessions.get(rows, homeSlot, session)
+      const msgid = Math.min(command.msgid, row.latest)
+      const member = row.state.members[position]!
+      if (msgid <= member.deliveredTo) return { done: true }
+      if (state.members.sealed(rows, session, localMembers, space)) {
+        return commandError('SLOT_SEALED')
+      }
+      member.deliveredTo = msgid
+      state.changed(row, localMembers & (1 << (1 - position)), true)
+      if (targetSets.length > 0) state.queue(rows, row, 0, stateMessage(row), targetSets)
+      return { done: true }
+    }
+  })
+}

@@ -1,0 +1,392 @@
+import { bool, id48, list, optional, struct, u16, uint, type ValueOf } from '#base/fields.ts'
+import { messageTypes } from '#protocol/content/message-check.ts'
+import { decodeMessage } from '#protocol/content/stored-message.ts'
+import { firstKeyId } from '#protocol/message-key.ts'
+import {
+  encodeGroupEvent,
+  type GroupChange,
+  groupChange,
+  largeGroupsLevel
+} from '#protocol/packets/group-layouts.ts'
+import { name, type ReadState, session, uid } from '#protocol/packets/layouts.ts'
+import { messageKinds } from '#protocol/packets/message-header.ts'
+import { isGroup } from '#protocol/session.ts'
+import { slotOfKey } from '#protocol/table/slot-of.ts'
+import { introductionId } from '../groups/group-copies.ts'
+import { type GroupRows, restatedPart } from '../groups/group-events.ts'
+import { reserveName, updateListing } from '../groups/group-records.ts'
+import {
+  type ChangeRequest,
+  decide,
+  isBeingRestated,
+  retryLater,
+  updateOutsiders
+} from '../groups/group-rules.ts'
+import { isPresent, type Member, mayRead } from '../groups/member.ts'
+import { unpack } from '../groups/packed-members.ts'
+import type { Replacement } from '../groups/replaced-buckets.ts'
+import { GroupParticipant } from '../participants/group-participant.ts'
+import { readStateOf } from '../participants/participant.ts'
+import type { RouterState } from '../router-state.ts'
+import { keyWindow } from '../sessions/dedup.ts'
+import { emptyState } from '../sessions/session-state.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+import { getMessage } from '../sessions/timelines.ts'
+import { FollowedThreads } from '../threads/followed-threads.ts'
+import { pairMember } from '../threads/pair-threads.ts'
+import { appendOwnMessage, appendRosterPart, beginEra } from './append.ts'
+import { acceptsIntroductions, introduceMember } from './apply-message.ts'
+import {
+  type AppliedEntry,
+  type CommandError,
+  command,
+  commandError,
+  owned,
+  ownerCommand
+} from './command.ts'
+
+/** The sets of some slots by the table of `epoch`. The name of this set is empty. */
+const placement = { epoch: uint(), owners: list(struct({ slot: u16(), setId: name })) }
+export interface SlotPlace {
+  readonly slot: number
+  readonly setId: string
+}
+
+interface ChangeResult {
+  readonly msgid: number
+  readonly changed: boolean
+}
+
+/** For `Dedup`. Neither a device nor the stream of a back end has such a name. */
+export const changeSender = (uid: string): string => `\0g${Buffer.from(uid).toString('latin1')}`
+
+const changeFields = {
+  ...owned,
+  ...placement,
+  targetSets: list(name),
+  session,
+  uid,
+  id: id48(),
+  change: groupChange
+}
+const changeLayout = struct(changeFields)
+
+/** Members whose slots one command examines. */
+const introducedPerEntry = 1_024
+/** Parts of a roster that one command appends. */
+const restatedPerEntry = 4
+/** In members. Reading a bucket takes time even if it is empty. */
+const bucketCost = 4
+
+/** The commands for groups: see docs/reference/rules.md. */
+export const groupCommands = {
+  /** `owners`: of the users that may join. `targetSets`: of them and of the members. */
+  groupChange: ownerCommand({
+    number: 162,
+    layout: changeLayout,
+    apply: changeGroup
+  }),
+
+  /** The same with a higher limit of members. With more than `largeAbove` a group becomes large. */
+  largeGroupChange: ownerCommand({
+    number: 38,
+    level: largeGroupsLevel,
+    layout: struct({ ...changeFields, membersMax: uint(), largeAbove: uint() }),
+    apply: changeGroup
+  }),
+
+  /** Introduces the members of slots that have moved: their former set may have been lost. */
+  introduceAgain: ownerCommand({
+    number: 33,
+    layout: struct({ ...owned, ...placement, session }),
+    apply(state, { slot, epoch, owners, session }, entry) {
+      const { groups, sessions } = state
+      const { rows } = entry
+      const row = sessions.get(rows, slot, session)
+      const home = groups.home(rows, row)
+      if (home.introducedEpoch >= epoch) return { done: true }
+      const done = introduceMoved(state, entry, row, [...groups.members(rows, row)], owners)
+      if (done) groups.homes.touch(Object.assign(home, { introducedEpoch: epoch }))
+      return { done }
+    }
+  }),
+
+  /** One step of the same for a large group. The leader continues at the bucket `next`. */
+  introduceSome: ownerCommand({
+    number: 39,
+    level: largeGroupsLevel,
+    layout: struct({ ...owned, ...placement, session, from: u16() }),
+    apply(state, { slot, epoch, owners, session, from }, entry) {
+      const { groups, sessions } = state
+      const { rows } = entry
+      const row = sessions.get(rows, slot, session)
+      const home = groups.home(rows, row)
+      if (home.introducedEpoch >= epoch) return { done: true }
+      const members: Member[] = []
+      let next: number | undefined = from
+      while (next !== undefined && members.length < introducedPerEntry) {
+        const page = groups.page(rows, row, next)
+        members.push(...page.members)
+        next = page.next
+      }
+      if (!introduceMoved(state, entry, row, members, owners)) return { done: false }
+      if (next === undefined) groups.homes.touch(Object.assign(home, { introducedEpoch: epoch }))
+      return { done: true, next }
+    }
+  }),
+
+  /** Works on the queue `Groups.replaced`. */
+  settleBuckets: command({
+    number: 40,
+    level: largeGroupsLevel,
+    layout: struct({ members: uint() }),
+    apply(state, { members }, entry) {
+      for (let left = members; left > 0; ) {
+        const replaced = state.groups.takeReplaced(entry.rows)
+        if (replaced === undefined) break
+        left -= bucketCost + settleBucket(state, entry, replaced)
+      }
+      return { done: true }
+    }
+  }),
+
+  /** Appends the next parts of the roster of a large group, after a break. */
+  restateSome: ownerCommand({
+    number: 41,
+    level: largeGroupsLevel,
+    layout: struct({ ...owned, session, targetSets: list(name) }),
+    apply(state, { slot, session, targetSets }, entry) {
+      const { groups, sessions } = state
+      const { rows } = entry
+      const row = sessions.get(rows, slot, session)
+      beginEra(state, entry, row, targetSets)
+      for (let i = 0; i < restatedPerEntry; i++) {
+        const next = groups.restatements.next(rows, row)
+        if (next === undefined) break
+        const body = restatedPart({ groups, rows, group: row }, next)
+        appendRosterPart(state, entry, row, body, targetSets)
+      }
+      return { done: true }
+    }
+  }),
+
+  /** Moves the read cursor of a member forward. `slot`: of the member. */
+  groupRead: ownerCommand({
+    number: 34,
+    layout: struct({ ...owned, homeSlot: u16(), session, uid, msgid: uint() }),
+    apply(state, { slot, homeSlot, session, uid, msgid }, entry): ReadState {
+      const { rows } = entry
+      const row = state.sessions.get(rows, homeSlot, session)
+      const reader = GroupParticipant.of(state, rows, row, { slot, uid })
+      // The join may be on its way here.
+      if (!reader?.isListed) {
+        return { session, latest: 0, unread: 0, readTo: 0, peerReadTo: 0, peerDeliveredTo: 0 }
+      }
+      if (msgid <= reader.readTo || msgid > reader.latest) return readStateOf(reader)
+      const listing = state.copies.listing(rows, slot, uid, session)
+      state.copies.listings.touch(Object.assign(listing, { readTo: msgid }))
+      state.ownChanged(row, uid)
+      state.journal.add(entry, slot, { type: 'read', session, uid, msgid })
+      return readStateOf(reader)
+    }
+  }),
+
+  /** See THREAD_MARK. `slot`: of the member. */
+  markThread: ownerCommand({
+    number: 45,
+    layout: struct({
+      ...owned,
+      homeSlot: u16(),
+      session,
+      uid,
+      root: uint(),
+      readTo: uint(),
+      version: uint(),
+      following: optional(bool())
+    }),
+    apply(state, change, { rows }) {
+      const row = state.sessions.get(rows, change.homeSlot, change.session)
+      const isPair = !isGroup(row.session)
+      const member = isPair ? pairMember(change.uid) : state.groups.member(rows, row, change.uid)
+      if (member === undefined) return commandError('NOT_MEMBER')
+      const threads = new FollowedThreads(state, rows, row, member, change.slot)
+      // Replicas below `pairThreadsLevel` store no mark, and such a cluster has no reply of two.
+      const mayMark = !isPair || state.groups.threads.hasAny(rows, row)
+      if (mayMark && threads.mark(change)) state.ownChanged(row, change.uid)
+      return threads.stateOf(threads.of(change.root))
+    }
+  }),
+
+  /** Removes groups from the index of a user who is not their member. `slot`: of the user. */
+  markLeftGroups: ownerCommand({
+    number: 37,
+    layout: struct({ ...owned, uid, left: list(struct({ slot: u16(), session })) }),
+    apply({ groups, users }, { slot, uid, left }, { rows }) {
+      const stillLeft = left.filter(group => !isPresent(groups.member(rows, group, uid)))
+      users.markLeft(rows, slot, uid, new Set(stillLeft.map(group => group.session)))
+      return { done: true }
+    }
+  }),
+
+  /** The home has answered a pull that began after the gap got this `renewal`. */
+  gapRenewed: command({
+    number: 35,
+    layout: struct({ slot: u16(), session, renewal: uint(), latest: uint() }),
+    apply({ gaps, sessions }, { slot, session, renewal, latest }, { rows }) {
+      gaps.renewed(rows, session, renewal, latest)
+      gaps.filled(rows, session, sessions.get(rows, slot, session).latest)
+      return { done: true }
+    }
+  })
+}
+
+function changeGroup(
+  state: RouterState,
+  fields: ValueOf<typeof changeLayout> &
+    Pick<ChangeRequest, 'membersMax'> & { largeAbove?: number },
+  entry: AppliedEntry
+): ChangeResult | CommandError {
+  const {
+    slot,
+    epoch,
+    owners,
+    targetSets,
+    session,
+    uid,
+    id,
+    change,
+    largeAbove = Infinity
+  } = fields
+  const { groups, copies, dedup, sessions } = state
+  const { rows, wallMs } = entry
+  const row = sessions.get(rows, slot, session)
+  const clientMsgId = firstKeyId + id
+  const seen = dedup.get(rows, row, changeSender(uid))
+  const before = dedup.find(seen, clientMsgId)
+  const at = { groups, rows, group: row }
+  if (before > 0) return resultFor(at, uid, repeatedResult(entry, row, before, clientMsgId))
+  const request = { ...fields, wallMs }
+  const event = decide(at, request)
+  if (typeof event === 'string') return commandError(event)
+  if (event !== undefined && groups.info(rows, row).isLarge) {
+    beginEra(state, entry, row, targetSets)
+    if (isBeingRestated(at)) return commandError(retryLater)
+  }
+  if (event?.action === 'create' && !reserveName(state, entry, row)) {
+    return commandError('GROUP_EXISTS')
+  }
+  const joins = event !== undefined && ['create', 'add', 'join'].includes(event.action)
+  if (joins && !introduce(state, entry, row, event.uids, owners)) {
+    return commandError('SLOT_SEALED')
+  }
+  updateOutsiders(at, request, event)
+  let changed = event !== undefined
+  if (event !== undefined) {
+    if (event.action === 'create') {
+      copies.addSlot(rows, row, slot)
+      groups.homes.touch(Object.assign(groups.home(rows, row), { introducedEpoch: epoch }))
+    }
+    beginEra(state, entry, row, targetSets)
+    const { isLarge, memberCount } = groups.info(rows, row)
+    const becomesLarge = joins && memberCount + event.uids.length > largeAbove
+    const body = encodeGroupEvent(event, isLarge || becomesLarge)
+    const fields = { from: uid, clientMsgId, type: messageTypes.bytes }
+    const message = { ...fields, kind: messageKinds.membership, body }
+    appendOwnMessage(state, entry, row, message, targetSets)
+  } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
+  const setsListing = ['create', 'update'].includes(change.action) || event?.owner === ''
+  if (setsListing) updateListing(state, entry, row)
+  // Also without a change: a late retry must not undo what has happened since.
+  dedup.add(seen, clientMsgId, row.latest, keyWindow)
+  dedup.save(seen)
+  return resultFor(at, uid, { msgid: row.latest, changed })
+}
+
+/** Introduces those of these members whose slots are among `owners`. See `introduce`. */
+function introduceMoved(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  members: readonly Member[],
+  owners: readonly SlotPlace[]
+): boolean {
+  const moved = new Set(owners.map(owner => owner.slot))
+  const uids = members.map(({ uid }) => uid).filter(uid => moved.has(slotOfKey(uid, entry.space)))
+  return introduce(state, entry, row, uids, owners)
+}
+
+/** Corrects the rows that depend on the members of a bucket. Returns the number of members. */
+function settleBucket(state: RouterState, entry: AppliedEntry, replaced: Replacement): number {
+  const { groups, sessions } = state
+  const { rows } = entry
+  const former = unpack(replaced.before)
+  for (const { uid } of former) {
+    if (!groups.member(rows, replaced, uid)) groups.forgetActivity(rows, replaced, uid)
+  }
+  if (!isGroup(replaced.session)) return former.length
+  const row = sessions.get(rows, replaced.slot, replaced.session)
+  const members = unpack(groups.bucket(rows, row, replaced.bucket))
+  for (const member of members) {
+    // Heartbeats have skipped the group since it was marked.
+    if (state.indexMember(entry, row, member)) state.ownChanged(row, member.uid)
+  }
+  return Math.max(former.length, members.length)
+}
+
+/** A msgid outside the membership would reveal how active the group is. */
+function resultFor(
+  { groups, rows, group }: GroupRows,
+  uid: string,
+  result: ChangeResult
+): ChangeResult {
+  const member = groups.member(rows, group, uid)
+  const isKnown = uid === '' || (member !== undefined && mayRead(member, result.msgid))
+  return isKnown ? result : { ...result, msgid: 0 }
+}
+
+function repeatedResult(
+  { rows }: AppliedEntry,
+  { slot, session }: SessionRow,
+  msgid: number,
+  clientMsgId: number
+): ChangeResult {
+  const kept = getMessage(rows, slot, session, msgid)
+  return { msgid, changed: kept !== undefined && decodeMessage(kept).clientMsgId === clientMsgId }
+}
+
+function replaceInvitation(
+  { groups }: RouterState,
+  { rows }: AppliedEntry,
+  row: SessionRow,
+  { invite, untilMs }: GroupChange
+): boolean {
+  const home = groups.home(rows, row)
+  if (home.invite === invite && home.inviteUntilMs === untilMs) return false
+  groups.homes.touch(Object.assign(home, { invite, inviteUntilMs: untilMs }))
+  return true
+}
+
+/**
+ * Makes the sets of these users list the group. False, without any effect, if the slot of a user
+ * in this set is leaving.
+ */
+function introduce(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  uids: readonly string[],
+  owners: readonly SlotPlace[]
+): boolean {
+  const { rows, space } = entry
+  const setOfSlot = new Map(owners.map(({ slot, setId }) => [slot, setId]))
+  const users = uids.map(uid => ({ uid, setId: setOfSlot.get(slotOfKey(uid, space)) ?? '' }))
+  if (users.some(({ uid, setId }) => setId === '' && !acceptsIntroductions(state, entry, uid))) {
+    return false
+  }
+  for (const { uid, setId } of users) {
+    const session = introductionId({ uid, session: row.session })
+    if (setId === '') introduceMember(state, entry, row, uid)
+    else state.queue(rows, { slot: row.slot, session }, 0, emptyState, [setId])
+  }
+  return true
+}

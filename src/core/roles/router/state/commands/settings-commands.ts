@@ -1,0 +1,132 @@
+import { bool, optional, record, struct, u16, uint, type ValueOf } from '#base/fields.ts'
+import {
+  type ConversationPatch,
+  firstMessage,
+  groupAdds,
+  notifyFeatureLevel,
+  notifyLevel,
+  storedPatchFields
+} from '#protocol/packets/conversation-layouts.ts'
+import { session, uid } from '#protocol/packets/layouts.ts'
+import { p2pSession } from '#protocol/session.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import type { RouterState } from '../router-state.ts'
+import { commandError, owned, ownerCommand } from './command.ts'
+
+const done = { done: true }
+
+/** `slot`: of the user. The leader has lowered `clearedTo` to a message that exists. */
+const changeFields = {
+  ...owned,
+  homeSlot: u16(),
+  uid,
+  session,
+  version: uint(),
+  patch: record(storedPatchFields)
+}
+const settingsChange = struct(changeFields)
+
+const privacyFields = {
+  ...owned,
+  uid,
+  version: uint(),
+  firstMessage: optional(firstMessage),
+  groupAdds: optional(groupAdds)
+}
+
+function changeSettings(
+  state: RouterState,
+  rows: Rows,
+  change: ValueOf<typeof settingsChange> & { readonly patch: ConversationPatch },
+  hasTask: boolean
+): object {
+  const { slot, homeSlot, uid, session } = change
+  const era = state.eras.get(rows, slot)
+  const outcome = state.settings.change(rows, { slot, uid }, session, change, era)
+  if (outcome === 'full') return commandError('TOO_MANY_SETTINGS')
+  if (outcome === 'stale') return done
+  if (hasTask) state.settings.tasks.set(rows, change, true)
+  state.ownChanged(state.sessions.get(rows, homeSlot, session), uid)
+  return done
+}
+
+function settingsCommand(number: number, hasTask: boolean) {
+  return ownerCommand({
+    number,
+    layout: settingsChange,
+    apply: (state, change, { rows }) => changeSettings(state, rows, change, hasTask)
+  })
+}
+
+/** The commands for the settings of users: see docs/reference/rules.md. */
+export const settingsCommands = {
+  settings: settingsCommand(56, false),
+
+  /** A block or a clear, which another slot needs too. */
+  settingsWithTask: settingsCommand(143, true),
+
+  /** Also sets a level that `muted` cannot express. */
+  settingsWithLevel: ownerCommand({
+    number: 210,
+    level: notifyFeatureLevel,
+    layout: struct({ ...changeFields, notify: notifyLevel, hasTask: bool() }),
+    apply: (state, { notify, hasTask, ...change }, { rows }) =>
+      changeSettings(state, rows, { ...change, patch: { ...change.patch, notify } }, hasTask)
+  }),
+
+  /** The other slot has the settings of this version. */
+  endRestrictionTask: ownerCommand({
+    number: 144,
+    layout: struct({ ...owned, uid, session, version: uint() }),
+    apply({ settings }, task, { rows }) {
+      const version = settings.of(rows, task, task.session)?.version ?? 0
+      if (version === task.version) settings.tasks.set(rows, task, false)
+      return done
+    }
+  }),
+
+  /** Adds `count` conversations to the stored order of a user. */
+  buildOrder: ownerCommand({
+    number: 190,
+    layout: struct({ ...owned, uid, count: uint() }),
+    apply({ orders }, { slot, uid, count }, entry) {
+      orders.build(entry, { slot, uid }, count)
+      return done
+    }
+  }),
+
+  privacy: ownerCommand({
+    number: 57,
+    layout: struct(privacyFields),
+    apply({ settings }, change, { rows, wallMs }) {
+      settings.changePrivacy(rows, change.slot, change, wallMs)
+      return done
+    }
+  }),
+
+  /** Devices learn of it by the state of the user's own session, whose home is `homeSlot`. */
+  privacyWithLevel: ownerCommand({
+    number: 211,
+    level: notifyFeatureLevel,
+    layout: struct({ ...privacyFields, homeSlot: u16(), notify: notifyLevel }),
+    apply(state, change, { rows, wallMs }) {
+      const { settings, eras, sessions } = state
+      const { slot, homeSlot, uid, notify } = change
+      if (change.version !== settings.privacy(rows, change).version) return done
+      settings.changePrivacy(rows, slot, change, wallMs)
+      settings.setUserLevel(rows, change, notify, eras.get(rows, slot))
+      state.ownChanged(sessions.get(rows, homeSlot, p2pSession(uid, uid)), uid)
+      return done
+    }
+  }),
+
+  /** `slot`: of the other member, or the home of the group. */
+  restrict: ownerCommand({
+    number: 58,
+    layout: struct({ ...owned, uid, session, version: uint(), blocked: bool(), clearedTo: uint() }),
+    apply({ settings }, change, { rows }) {
+      settings.restrict(rows, change.slot, change)
+      return done
+    }
+  })
+}

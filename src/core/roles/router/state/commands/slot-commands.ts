@@ -1,0 +1,344 @@
+import { assert } from '#base/errors.ts'
+import { blob, list, oneOf, struct, text, u16, uint, type ValueOf } from '#base/fields.ts'
+import { decodeMessage } from '#protocol/content/stored-message.ts'
+import { eraMessages, isBreak, isNext } from '#protocol/eras.ts'
+import { base, hardLimits, name, session, sessionState } from '#protocol/packets/layouts.ts'
+import { messageKinds } from '#protocol/packets/message-header.ts'
+import { isGroup } from '#protocol/session.ts'
+import { slotSteps } from '../ownership.ts'
+import { countAsSeen, dropBase } from '../retention/bases.ts'
+import type { RouterState } from '../router-state.ts'
+import { numberOf, type SlotRowName, slotRowName } from '../rows/row-keys.ts'
+import { noteImportedCopy } from '../sessions/imported-copies.ts'
+import { membersIn } from '../sessions/members.ts'
+import { takeCounts, takeMembers } from '../sessions/session-state.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+import { getMessage, kindOf, readMessage, timelineRow } from '../sessions/timelines.ts'
+import { mayHaveReplies } from '../threads/pair-threads.ts'
+import { dropFromPairThreads, forgetPairThreads } from '../threads/thread-rules.ts'
+import { appendBreak } from './append.ts'
+import { advanceSession, applyMessage, publishStored, storeMessage } from './apply-message.ts'
+import { type AppliedEntry, type Command, command, sizedMessage } from './command.ts'
+import { takeBase } from './retention-commands.ts'
+
+/** A slot that comes to this set, and the epoch of its move. */
+export interface ArrivingSlot {
+  readonly slot: number
+  readonly move: number
+}
+
+const arriving = { slot: u16(), move: uint() }
+const rowKey = text(hardLimits.rowKeyBytes)
+/** `slot`: the home of the session. */
+const movedSession = struct({
+  slot: u16(),
+  session,
+  latest: uint(),
+  state: sessionState,
+  senders: blob(hardLimits.sendersBytes)
+})
+/** A session as known to the set that a slot leaves. */
+export type MovedSession = ValueOf<typeof movedSession>
+
+/**
+ * The commands that change the ownership of slots and move their rows: see
+ * docs/internals/slot-moves.md.
+ */
+export const slotCommands = {
+  own: command({
+    number: 9,
+    layout: struct({ runs: list(struct({ first: uint(), count: uint(), slotEpoch: uint() })) }),
+    apply: ({ ownership }, { runs }, { rows, space }) => ({
+      taken: ownership.own(rows, space.slotCount, runs)
+    })
+  }),
+
+  slotStep: command({
+    number: 10,
+    layout: struct({ step: oneOf(slotSteps), slot: u16(), move: uint(), epoch: uint() }),
+    apply(state, { step, slot, move, epoch }, { rows, space }) {
+      const { ownership, gaps, branches, formerLogs } = state
+      const done = ownership.step(rows, space.slotCount, slot, step, move, epoch)
+      // A lost set may have announced messages that were lost with it.
+      if (done && step === 'take') gaps.closeHome(rows, slot)
+      if (done && step === 'seal') {
+        const slotEpoch = ownership.slotEpoch(rows, slot)
+        formerLogs.sealed(rows, slot, {
+          slotEpoch,
+          sealIndex: state.index,
+          branches: branches.all(rows)
+        })
+      }
+      return { done }
+    }
+  }),
+
+  routeEpoch: command({
+    number: 11,
+    layout: struct({ epoch: uint() }),
+    apply({ ownership }, { epoch }, { rows }) {
+      ownership.raiseRouteEpoch(rows, epoch)
+      return { done: true }
+    }
+  }),
+
+  /** Messages are imported before their session. Those of two users are invisible until then. */
+  importMessages: arrivalCommand({
+    number: 12,
+    layout: struct({
+      ...arriving,
+      messages: list(struct({ slot: u16(), session, msgid: uint(), message: sizedMessage }))
+    }),
+    apply(state, { messages, ...arrival }, entry) {
+      for (const { slot, session, msgid, message } of messages) {
+        const row = state.sessions.get(entry.rows, slot, session)
+        if (isGroup(session)) importGroupMessage(state, entry, arrival.slot, row, message)
+        else if (msgid > row.latest) {
+          noteImportedCopy(entry.rows, arrival, row)
+          storeMessage(state, entry, row, msgid, timelineRow(message))
+          // The base follows from each message, so such a session cannot take the counts later.
+          const expires = kindOf(message) === messageKinds.expiry
+          if (!expires && !state.retention.hasBase(entry.rows, row)) continue
+          publishStored(state, entry, row, msgid)
+          state.gaps.filled(entry.rows, session, row.latest)
+        }
+      }
+    }
+  }),
+
+  /** Precedes the messages of sessions whose older ones the old set has deleted. */
+  importBases: arrivalCommand({
+    number: 104,
+    layout: struct({ ...arriving, bases: list(struct({ slot: u16(), session, base })) }),
+    apply(state, { bases, ...arrival }, entry) {
+      for (const { slot, session, base } of bases) {
+        const row = state.sessions.get(entry.rows, slot, session)
+        if (isGroup(session)) state.copies.addSlot(entry.rows, row, arrival.slot)
+        else noteImportedCopy(entry.rows, arrival, row)
+        takeBase(state, entry, row, base)
+      }
+    }
+  }),
+
+  /** Sessions of the slot, and copies of its users. */
+  importSessions: arrivalCommand({
+    number: 19,
+    layout: struct({ ...arriving, sessions: list(movedSession) }),
+    apply(state, { sessions, ...arrival }, entry) {
+      for (const moved of sessions) importSession(state, entry, arrival, moved)
+    }
+  }),
+
+  /** All other rows of the slot, unchanged. A row without a value is deleted. */
+  importRows: arrivalCommand({
+    number: 14,
+    layout: struct({
+      ...arriving,
+      rows: list(struct({ key: rowKey, value: blob(hardLimits.frameBytes) }))
+    }),
+    apply(state, { slot, rows }, entry) {
+      for (const { key, value } of rows) {
+        const name = slotRowName(key)
+        assert(name.slot === slot, 'an imported row belongs to the arriving slot', { slot })
+        replaceRow(state, entry, name, value.length === 0 ? undefined : Buffer.from(value))
+      }
+    }
+  }),
+
+  /**
+   * The sessions of a slot that comes from a lost set continue in a new era. `era`: how often the
+   * slot was recovered, including this time. `targetSets`: the other sets of the members.
+   */
+  breakSessions: arrivalCommand({
+    number: 17,
+    layout: struct({
+      ...arriving,
+      era: uint(),
+      sessions: list(struct({ session, targetSets: list(name) }))
+    }),
+    apply(state, { slot, era, sessions }, entry) {
+      for (const { session, targetSets } of sessions) {
+        const row = state.sessions.get(entry.rows, slot, session)
+        // A previous leader may have added the break.
+        if (row.latest === 0 || row.latest >= era * eraMessages) continue
+        appendBreak(state, entry, row, era, targetSets)
+      }
+    }
+  }),
+
+  /** Deletes rows of a slot that left, except those that another member here still needs. */
+  dropRows: command({
+    number: 15,
+    layout: struct({ slot: u16(), epoch: uint(), keys: list(rowKey) }),
+    apply(state, { slot, epoch, keys }, entry) {
+      const { ownership } = state
+      const { rows } = entry
+      const arrivals = ownership.count(rows, 'importing') + ownership.count(rows, 'imported')
+      const isGone = ownership.state(rows, slot) === 'gone'
+      const done = isGone && ownership.slotEpoch(rows, slot) === epoch && arrivals === 0
+      if (done) for (const key of keys) dropRow(state, entry, slot, slotRowName(key))
+      return { done }
+    }
+  })
+}
+
+/** Declares a command that has an effect only while its slot arrives with its move. */
+function arrivalCommand<T extends ArrivingSlot>(
+  declared: Omit<Command<T>, 'execute'> & {
+    apply(state: RouterState, command: T, entry: AppliedEntry): void
+  }
+): Command<T> {
+  return command<T>({
+    ...declared,
+    apply(state, fields, entry) {
+      const { ownership } = state
+      const isImporting = ownership.state(entry.rows, fields.slot) === 'importing'
+      const done = isImporting && ownership.move(entry.rows, fields.slot) === fields.move
+      if (done) declared.apply(state, fields, entry)
+      return { done }
+    }
+  })
+}
+
+/** The copy of a group derives its roster from each message, which is too slow after the seal. */
+function importGroupMessage(
+  state: RouterState,
+  entry: AppliedEntry,
+  slot: number,
+  row: SessionRow,
+  stored: Buffer
+): void {
+  const home = state.ownership.state(entry.rows, row.slot)
+  const message = decodeMessage(stored)
+  state.copies.addSlot(entry.rows, row, slot)
+  if (home === 'owned' || home === 'sealed' || !isNext(message, row.latest)) return
+  // A break within an era replaces a damaged message. That may be an event, which the home has.
+  if (row.slot !== slot && isBreak(message) && message.msgid % eraMessages !== 0) return
+  applyMessage(state, entry, row, row.localMembers, message.msgid, timelineRow(stored))
+  state.gaps.filled(entry.rows, row.session, message.msgid)
+}
+
+/** An existing copy is extended. A session whose home is here only gets the new member. */
+function importSession(
+  state: RouterState,
+  entry: AppliedEntry,
+  arrival: ArrivingSlot,
+  moved: MovedSession
+): void {
+  const { rows, space } = entry
+  const { slot } = arrival
+  const row = state.sessions.get(rows, moved.slot, moved.session)
+  const home = state.ownership.state(rows, moved.slot)
+  if (moved.slot === slot) row.senders = moved.senders.toString('latin1')
+  if (isGroup(row.session)) {
+    assert(row.slot !== slot || row.latest >= moved.latest, 'a home has all messages', { slot })
+    state.copies.addSlot(rows, row, slot)
+    state.sessions.touch(row)
+    return
+  }
+  // For a new copy, the import of its messages has done that.
+  if (row.latest > 0) noteImportedCopy(rows, arrival, row)
+  if (home !== 'owned' && home !== 'sealed') publishImported(state, entry, row, moved)
+  const arrivingMembers = membersIn(row.session, slot, space)
+  const { localMembers } = row
+  row.localMembers |= arrivingMembers
+  const owned = state.members.owned(rows, row.session, space)
+  if (takeMembers(row, moved.state, arrivingMembers, owned)) state.changed(row, localMembers)
+  countAsSeen(state, rows, row)
+  state.sessions.touch(row)
+}
+
+/** Users wait for this, so only messages that are new to a member here are read. */
+function publishImported(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  moved: MovedSession
+): void {
+  const { rows } = entry
+  const { slot, session, latest } = moved
+  if (latest <= row.latest) return
+  if (row.localMembers === 0) {
+    const isStored = getMessage(rows, slot, session, latest) !== undefined
+    assert(isStored, 'messages are imported before their session', { latest })
+    advanceSession(state, entry, row, latest)
+    takeCounts(row, moved.state)
+  }
+  publishStored(state, entry, row, latest)
+  assert(row.latest >= latest, 'messages are imported before their session', { latest: row.latest })
+  state.gaps.filled(rows, session, latest)
+}
+
+/** Writes or deletes the stored form of a row, and keeps its cache and its counter correct. */
+function replaceRow(
+  { catalog, counters }: RouterState,
+  { rows }: AppliedEntry,
+  { key, kind: kindName, id }: SlotRowName,
+  value: Buffer | undefined
+): void {
+  const { kind, evict } = catalog.slotRows(kindName)
+  if (kind.counter !== undefined) {
+    const change = Number(value !== undefined) - Number(rows.get(key) !== undefined)
+    if (change !== 0) counters.add(rows, kind.counter, change)
+  }
+  kind.onReplace?.(rows, key, value)
+  evict(id)
+  if (value === undefined) rows.delete(key)
+  else rows.put(key, value)
+}
+
+/** @param slot the slot that left. The row may be a copy that one of its users needed. */
+function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: SlotRowName): void {
+  const { move } = state.catalog.slotRows(name.kind).kind
+  switch (move) {
+    case 'copied':
+    case 'appended':
+    case 'discarded':
+      if (name.slot === slot) replaceRow(state, entry, name, undefined)
+      break
+    case 'derived':
+      break
+    case 'session':
+      dropSession(state, entry, slot, state.sessions.get(entry.rows, name.slot, name.id))
+      break
+    case 'message': {
+      const slash = name.id.lastIndexOf('/')
+      const row = state.sessions.get(entry.rows, name.slot, name.id.slice(0, slash))
+      if (row.latest > 0) break
+      state.retention.timers.putStubs(entry.rows, row, [])
+      const msgid = numberOf(name.id.slice(slash + 1))
+      const message = readMessage(entry.rows, row, msgid)
+      if (isGroup(row.session)) state.groups.threads.remove(entry.rows, row, message)
+      else dropFromPairThreads({ groups: state.groups, rows: entry.rows, group: row }, message)
+      state.amendments.drop(entry.rows, row, msgid)
+      replaceRow(state, entry, name, undefined)
+      break
+    }
+    default:
+      move satisfies never
+  }
+}
+
+function dropSession(
+  state: RouterState,
+  { rows, space }: AppliedEntry,
+  slot: number,
+  row: SessionRow
+): void {
+  const home = state.ownership.state(rows, row.slot)
+  if (isGroup(row.session)) state.copies.dropSlots(rows, row)
+  else row.localMembers &= ~membersIn(row.session, slot, space)
+  if (row.slot === slot) row.senders = ''
+  if (row.localMembers !== 0 || home === 'owned' || home === 'sealed') {
+    state.sessions.touch(row)
+    return
+  }
+  if (row.latest > 0) state.counters.add(rows, 'sessions', -1)
+  state.gaps.close(rows, row.session)
+  dropBase(state, rows, row)
+  if (isGroup(row.session)) {
+    state.groups.clear(rows, row)
+    state.listener.membersChanged?.(row, undefined)
+  } else if (mayHaveReplies(row)) forgetPairThreads({ groups: state.groups, rows, group: row })
+  state.sessions.clear(row)
+}

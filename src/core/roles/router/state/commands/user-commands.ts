@@ -1,0 +1,146 @@
+import { bool, id48, oneOf, struct, u8, uint, type ValueOf } from '#base/fields.ts'
+import type { DisconnectReason } from '#protocol/packets/event-kinds.ts'
+import { name, route, signInIds, uid, userChanges } from '#protocol/packets/layouts.ts'
+import { branchesLevel } from '../branches.ts'
+import type { RouterState } from '../router-state.ts'
+import { type AppliedEntry, command, commandError, owned, ownerCommand } from './command.ts'
+
+const userChange = struct({ ...owned, uid, change: oneOf(userChanges), after: uint() })
+
+/** The commands for the data of users, and for named sequences. */
+export const userCommands = {
+  /** Stores a connection, and the sign-in to which it belongs. */
+  register: ownerCommand({
+    number: 120,
+    layout: struct({ ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() }),
+    apply(state, fields, entry) {
+      const { access, presence, listener } = state
+      const { rows } = entry
+      const { slot, uid, issuedAtMs, devicesMax } = fields
+      if (access.bannedSinceMs(rows, slot, uid) > 0) return commandError('BANNED')
+      if (access.isRevoked(rows, slot, uid, issuedAtMs)) return commandError('TOKEN_REVOKED')
+      reportPresence(state, entry, fields, 'lost')
+      const route = { ...fields.route, signInId: issuedAtMs }
+      const result = presence.register(rows, slot, uid, route, devicesMax)
+      reportPresence(state, entry, fields, 'replaced')
+      if ('replaced' in result) listener.registered(route, result.replaced)
+      return result
+    }
+  }),
+
+  /** See END_SIGN_INS. A repetition has no effect. */
+  endSignIns: ownerCommand({
+    number: 121,
+    layout: struct({ ...owned, uid, ids: signInIds }),
+    apply(state, { slot, uid, ids }, entry) {
+      const { access, presence, listener } = state
+      const { rows } = entry
+      access.endSignIns(rows, slot, uid, ids)
+      const ended = presence
+        .routes(rows, slot, uid)
+        .filter(({ signInId }) => signInId && access.isRevoked(rows, slot, uid, signInId))
+      reportPresence(state, entry, { slot, uid }, 'lost')
+      for (const route of ended) presence.unregister(rows, slot, uid, route)
+      listener.ended(ended, 'signed-out')
+      reportPresence(state, entry, { slot, uid }, 'signed-out')
+      return { connections: ended.length }
+    }
+  }),
+
+  unregister: ownerCommand({
+    number: 3,
+    layout: struct({ ...owned, uid, route }),
+    apply(state, { slot, uid, route }, entry) {
+      state.listener.unregistered(route)
+      reportPresence(state, entry, { slot, uid }, 'lost')
+      const removed = state.presence.unregister(entry.rows, slot, uid, route)
+      reportPresence(state, entry, { slot, uid }, 'closed')
+      return { removed }
+    }
+  }),
+
+  expireTransfer: command({
+    number: 4,
+    layout: struct({ transferId: name, transferBootId: id48() }),
+    apply: ({ transfers }, { transferId, transferBootId }, { rows }) => ({
+      expired: transfers.expire(rows, transferId, transferBootId)
+    })
+  }),
+
+  /** The first command of a leader. The positions of devices name its branch. */
+  beginBranch: command({
+    number: 220,
+    level: branchesLevel,
+    layout: struct({ id: id48() }),
+    apply({ branches, index }, { id }, { rows }) {
+      branches.begin(rows, id, index)
+      return {}
+    }
+  }),
+
+  /** Ends all connections of a user, revokes tokens, or bans and unbans the user. */
+  userChange: ownerCommand({
+    number: 18,
+    layout: userChange,
+    apply: (state, fields, entry) => changeUser(state, entry, fields)
+  }),
+
+  /** A sign-out or ban. It also revokes connected tokens whose issuer's clock was ahead. */
+  revokeUser: ownerCommand({
+    number: 180,
+    layout: userChange,
+    apply(state, fields, entry) {
+      const { slot, uid } = fields
+      const signIns = () =>
+        state.presence.routes(entry.rows, slot, uid).map(({ signInId }) => signInId)
+      const before = signIns()
+      const answer = changeUser(state, entry, fields)
+      // A repeated request closes no connection.
+      if (signIns().length < before.length) state.access.endSignIns(entry.rows, slot, uid, before)
+      return answer
+    }
+  }),
+
+  visibility: ownerCommand({
+    number: 21,
+    layout: struct({ ...owned, uid, visible: bool(), changes: uint() }),
+    apply: ({ access }, { slot, uid, visible, changes }, { rows }) =>
+      access.setVisibility(rows, slot, uid, { visible, changes })
+  }),
+
+  raiseSequence: ownerCommand({
+    number: 8,
+    layout: struct({ ...owned, name, step: uint() }),
+    apply: ({ sequences, eras }, { slot, name, step }, { rows }) =>
+      sequences.raise(rows, slot, name, step, eras.get(rows, slot))
+  })
+}
+
+function changeUser(
+  state: RouterState,
+  entry: AppliedEntry,
+  fields: ValueOf<typeof userChange>
+): object {
+  const { slot, uid, change, after } = fields
+  const { access, presence, listener } = state
+  const { rows, wallMs } = entry
+  const disconnect = (): number => {
+    const ended = presence.clear(rows, slot, uid)
+    const reason = change === 'ban' ? 'banned' : change === 'kick' ? 'kicked' : 'signed-out'
+    listener.ended(ended, reason)
+    reportPresence(state, entry, { slot, uid }, reason)
+    return ended.length
+  }
+  const answer = access.change(rows, slot, uid, { change, after, wallMs }, disconnect)
+  return answer ?? commandError('USER_CHANGED')
+}
+
+/** Adds the changes of a user's connections to the journal. */
+function reportPresence(
+  { journal, presence }: RouterState,
+  entry: AppliedEntry,
+  user: { readonly slot: number; readonly uid: string },
+  reason: DisconnectReason
+): void {
+  journal.addPresence(entry, user, presence.routes(entry.rows, user.slot, user.uid), reason)
+}

@@ -1,0 +1,285 @@
+import { list, struct, u8, uint, type ValueOf } from '#base/fields.ts'
+import { platformBytes } from '#base/platform-bytes.ts'
+import { messageTypes } from '#protocol/content/message-check.ts'
+import { decodeMessage, isRecalled } from '#protocol/content/stored-message.ts'
+import { isBreak } from '#protocol/eras.ts'
+import { emoji, type MessageStatus } from '#protocol/packets/conversation-layouts.ts'
+import { type Message, uid } from '#protocol/packets/layouts.ts'
+import {
+  isAmendment,
+  isContent,
+  isErasure,
+  isUncounted,
+  messageKinds,
+  plainHeader
+} from '#protocol/packets/message-header.ts'
+import { hasDisappeared } from '#protocol/packets/retention-kinds.ts'
+import { isGroup, positionOf } from '#protocol/session.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import { type ErasedRun, erasedRuns, withErased } from '../erasure/erased-runs.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import { kindOf, readMessage, replaceMessage, type SessionRef } from '../sessions/timelines.ts'
+import { LateAmendments } from './late-amendments.ts'
+
+/**
+ * `viewers`, here and below: bit i = member i of a session of two sees it. The members of a group
+ * share bit 0. The bits differ only after an amendment of a blocked user.
+ */
+const shownMessage = struct({ msgid: uint(), viewers: u8() })
+type ShownMessage = ValueOf<typeof shownMessage>
+const allViewers = 0b11
+
+/** The amendments of one message. */
+export interface TargetRow extends Row {
+  /** The newest amendment that is included; 0 = there is none. */
+  asOf: number
+  edits: ShownMessage[]
+  /** Emoji → uid → viewers. */
+  readonly reactions: Map<string, Map<string, number>>
+  reactionCount: number
+}
+
+/** The amendments of a session. */
+export interface AmendedRow extends Row {
+  asOf: number
+  /** No older message has amendments; 0 = no message has. */
+  oldestTarget: number
+  /** Ascending. */
+  pins: ShownMessage[]
+  /** Stored only if there are any. */
+  erased: ErasedRun[]
+}
+
+const targetFields = struct({
+  asOf: uint(),
+  edits: list(shownMessage),
+  reactions: list(struct({ emoji, users: list(struct({ uid, viewers: u8() })) }))
+})
+const amendedFields = storedAs(
+  struct({ asOf: uint(), oldestTarget: uint(), pins: list(shownMessage) })
+)
+
+export const noBody = Buffer.alloc(0)
+export const blankStatus: MessageStatus = {
+  asOf: 0,
+  editedAtMs: 0,
+  recalledAtMs: 0,
+  recalledBy: '',
+  pinned: false,
+  reactions: []
+}
+
+/** The bit of a member in `viewers`. */
+export function viewerBit(session: string, uid: string): number {
+  return 1 << Math.max(positionOf(session, uid), 0)
+}
+
+/**
+ * The results of edits, reactions and pins, which each copy derives from its timeline (ADR 85).
+ * A slot move may apply a message twice, or before it is visible. So each row has the msgid of the
+ * newest amendment that it includes, and ignores older ones.
+ */
+export class Amendments {
+  readonly late: LateAmendments
+  readonly #targets: SlotTable<TargetRow>
+  readonly #sessions: SlotTable<AmendedRow>
+
+  constructor(catalog: RowCatalog) {
+    this.late = new LateAmendments(catalog)
+    this.#targets = new SlotTable<TargetRow>(catalog, {
+      name: 'amended-message',
+      version: 1,
+      move: 'derived',
+      extraBytes: row => 200 + 48 * row.edits.length + 80 * row.reactionCount,
+      isScanned: true,
+      blank: key => ({
+        key,
+        dirty: false,
+        asOf: 0,
+        edits: [],
+        reactions: new Map(),
+        reactionCount: 0
+      }),
+      read: (row, reader) => {
+        const { reactions, ...fields } = targetFields.read(reader)
+        Object.assign(row, fields)
+        for (const { emoji, users } of reactions) {
+          row.reactions.set(emoji, new Map(users.map(({ uid, viewers }) => [uid, viewers])))
+          row.reactionCount += users.length
+        }
+      },
+      write: ({ asOf, edits, reactions }, writer) => {
+        if (asOf === 0) return
+        const lists = [...reactions].map(([emoji, users]) => ({
+          emoji,
+          users: [...users].map(([uid, viewers]) => ({ uid, viewers }))
+        }))
+        targetFields.write(writer, { asOf, edits, reactions: lists })
+      }
+    })
+    this.#sessions = new SlotTable<AmendedRow>(catalog, {
+      name: 'amended-session',
+      version: 1,
+      move: 'derived',
+      extraBytes: row => 48 * (row.pins.length + row.erased.length),
+      blank: key => ({ key, dirty: false, asOf: 0, oldestTarget: 0, pins: [], erased: [] }),
+      read: (row, reader) => {
+        amendedFields.read(row, reader)
+        if (reader.remaining > 0) row.erased = erasedRuns.read(reader)
+      },
+      write: (row, writer) => {
+        if (row.oldestTarget > 0) amendedFields.write(row, writer)
+        if (row.erased.length > 0) erasedRuns.write(writer, row.erased)
+      }
+    })
+  }
+
+  ofSession(rows: RowReader, { slot, session }: SessionRef): Readonly<AmendedRow> {
+    return this.#sessions.peek(rows, slot, session)
+  }
+
+  ofMessage(rows: RowReader, { slot, session }: SessionRef, msgid: number): Readonly<TargetRow> {
+    return this.#targets.peek(rows, slot, `${session}/${msgid}`)
+  }
+
+  /** Applies a stored message if it is an amendment. @param stored in its encoded form. */
+  apply(rows: Rows, at: SessionRef & { readonly first: number }, stored: Buffer): void {
+    if (!isAmendment(kindOf(stored))) return
+    const message = decodeMessage(stored)
+    const { msgid, from } = message
+    const { kind, target: targetId, withheld } = message.header!
+    this.late.add(rows, at, message)
+    this.#erase(rows, at, message.header!.late ?? [], message)
+    if (targetId < at.first) return
+    const viewers = withheld ? viewerBit(at.session, from) : allViewers
+    const target = this.#targets.ofSlot(rows, at.slot, `${at.session}/${targetId}`)
+    this.#targets.touch(target)
+    // Also for an old edit: its body may replace a placeholder, and the recall must find it.
+    if (kind === messageKinds.edit && !target.edits.some(edit => edit.msgid === msgid)) {
+      target.edits.push({ msgid, viewers })
+    }
+    if (kind === messageKinds.recall) {
+      this.#erase(rows, at, [targetId, ...target.edits.map(edit => edit.msgid)], message)
+    }
+    if (msgid > target.asOf) applyToTarget(target, message, viewers)
+    const amended = this.#sessions.ofSlot(rows, at.slot, at.session)
+    this.#sessions.touch(amended)
+    amended.oldestTarget = Math.min(amended.oldestTarget || targetId, targetId)
+    if (msgid <= amended.asOf) return
+    applyToPins(amended, message, viewers)
+    if (isErasure(message)) addErased(amended, at.session, readMessage(rows, at, targetId))
+  }
+
+  /** Replaces a recalled message and its edits in the timeline. */
+  #erase(rows: Rows, at: SessionRef, msgids: readonly number[], recall: Message): void {
+    for (const msgid of msgids) {
+      const stored = readMessage(rows, at, msgid)
+      // Only a marked recall erases a message without a sender.
+      if (stored?.from === '' && isContent(stored) && recall.header!.notice !== true) continue
+      const erased = stored && erasedBy(recall, stored)
+      if (erased === undefined) continue
+      this.late.remove(rows, at, stored!)
+      replaceMessage(rows, at, erased)
+    }
+  }
+
+  /** A message is about to be deleted with its copy. */
+  drop(rows: RowReader, at: SessionRef, msgid: number): void {
+    const message = readMessage(rows, at, msgid)
+    if (message !== undefined) this.late.remove(rows, at, message)
+    if (this.#dropTarget(rows, at, msgid)) this.dropSession(rows, at)
+  }
+
+  dropSession(rows: RowReader, { slot, session }: SessionRef): void {
+    const amended = this.#sessions.ofSlot(rows, slot, session)
+    this.#sessions.touch(Object.assign(amended, { asOf: 0, oldestTarget: 0, pins: [], erased: [] }))
+  }
+
+  /** A message has expired or disappeared. */
+  expire(rows: RowReader, at: SessionRef, msgid: number): void {
+    const amended = this.#sessions.ofSlot(rows, at.slot, at.session)
+    if (amended.oldestTarget === 0 || !this.#dropTarget(rows, at, msgid)) return
+    amended.pins = amended.pins.filter(pin => pin.msgid !== msgid)
+    this.#sessions.touch(amended)
+  }
+
+  /** False if the message has no amendments. */
+  #dropTarget(rows: RowReader, { slot, session }: SessionRef, msgid: number): boolean {
+    const id = `${session}/${msgid}`
+    if (this.#targets.peek(rows, slot, id).asOf === 0) return false
+    const target = this.#targets.ofSlot(rows, slot, id)
+    target.reactions.clear()
+    this.#targets.touch(Object.assign(target, { asOf: 0, edits: [], reactionCount: 0 }))
+    return true
+  }
+}
+
+function applyToTarget(target: TargetRow, message: Message, viewers: number): void {
+  const { msgid, from, header, body } = message
+  const { kind } = header!
+  target.asOf = msgid
+  if (kind === messageKinds.recall) {
+    target.reactions.clear()
+    target.reactionCount = 0
+  }
+  if (kind !== messageKinds.reaction && kind !== messageKinds.unreaction) return
+  const emoji = platformBytes.decode(body)
+  const users = target.reactions.get(emoji) ?? new Map<string, number>()
+  const before = users.get(from) ?? 0
+  const after = kind === messageKinds.reaction ? before | viewers : before & ~viewers
+  target.reactionCount += Number(after !== 0) - Number(before !== 0)
+  if (after === 0) users.delete(from)
+  else users.set(from, after)
+  if (users.size === 0) target.reactions.delete(emoji)
+  else target.reactions.set(emoji, users)
+}
+
+function applyToPins(amended: AmendedRow, { msgid, header }: Message, viewers: number): void {
+  const { kind, target } = header!
+  amended.asOf = msgid
+  const removes = kind === messageKinds.unpin || kind === messageKinds.recall
+  if (kind !== messageKinds.pin && !removes) return
+  const before = amended.pins.find(pin => pin.msgid === target)?.viewers ?? 0
+  const after = removes ? before & ~viewers : before | viewers
+  const pins = amended.pins.filter(pin => pin.msgid !== target)
+  if (after !== 0) pins.push({ msgid: target, viewers: after })
+  amended.pins = pins.sort((a, b) => a.msgid - b.msgid)
+}
+
+/** An erasure also recalls messages that were never unread: edits, and withheld ones. */
+function addErased(amended: AmendedRow, session: string, target: Message | undefined): void {
+  if (target === undefined || !isRecalled(target) || target.header!.withheld === true) return
+  if (isUncounted(target)) return
+  amended.erased = withErased(amended.erased, target.msgid, recipientsOf(session, target.from))
+}
+
+/** The `viewers` for which a message of this sender can be unread. */
+export function recipientsOf(session: string, from: string): number {
+  return isGroup(session) ? allViewers : allViewers & ~viewerBit(session, from)
+}
+
+/**
+ * What a recall leaves of its target, or of an edit of it. The mentions remain, because the copies
+ * of a group count them. Undefined for any other message: damage may have replaced it by a break.
+ */
+export function erasedBy(recall: Message, stored: Message): Message | undefined {
+  if (stored.header?.kind === messageKinds.edit) return voided(stored)
+  if (isBreak(stored) || !isContent(stored) || hasDisappeared(stored)) return undefined
+  const recalled = { asOf: recall.msgid, recalledAtMs: recall.atMs, recalledBy: recall.from }
+  return withoutContent(stored, { ...blankStatus, ...recalled })
+}
+
+/** A content message without its body and its files. */
+export function withoutContent(stored: Message, status: MessageStatus): Message {
+  const { files: _, ...kept } = stored.header ?? plainHeader
+  const header = { ...kept, status }
+  return { ...stored, type: messageTypes.text, header, body: noBody }
+}
+
+/** An amendment without its content and effect. Its sender can still recognise it. */
+export function voided(message: Message): Message {
+  const { ordinalOffset, withheld } = message.header!
+  const header = { ...plainHeader, ordinalOffset, kind: messageKinds.hidden, withheld }
+  return { ...message, type: messageTypes.text, header, body: noBody }
+}

@@ -1,0 +1,53 @@
+import { struct, uint } from '#base/fields.ts'
+import { session, uid } from '#protocol/packets/layouts.ts'
+import { encodeRow } from '#raft/replica/row-format.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import { slotRowKey } from '../rows/row-keys.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+
+export interface RestrictionTask {
+  readonly slot: number
+  readonly uid: string
+  readonly session: string
+}
+
+export const taskRows = {
+  name: 'restriction-task',
+  version: 1,
+  move: 'copied',
+  codec: struct({ uid, session })
+} as const
+
+/** The blocks and clears of a slot's users that the other slot may still lack (ADR 86). */
+export class RestrictionTasks {
+  /** Slots with new tasks. The leader takes them out; they are not a part of the state. */
+  readonly grown = new Set<number>()
+  readonly #counts: SlotTable<Row & { count: number }>
+
+  constructor(catalog: RowCatalog) {
+    catalog.addSlotRows(taskRows)
+    this.#counts = new SlotTable<Row & { count: number }>(catalog, {
+      name: 'restriction-count',
+      version: 1,
+      move: 'copied',
+      blank: key => ({ key, dirty: false, count: 0 }),
+      ...storedAs(struct({ count: uint() }))
+    })
+  }
+
+  count(rows: RowReader, slot: number): number {
+    return this.#counts.peek(rows, slot, `${slot}`).count
+  }
+
+  set(rows: Rows, { slot, uid, session }: RestrictionTask, isOpen: boolean): void {
+    const key = slotRowKey(slot, taskRows.name, `${session}/${uid}`)
+    if (isOpen === (rows.get(key) !== undefined)) return
+    if (isOpen) rows.put(key, encodeRow(taskRows, { uid, session }))
+    else rows.delete(key)
+    const row = this.#counts.ofSlot(rows, slot, `${slot}`)
+    row.count += isOpen ? 1 : -1
+    this.#counts.touch(row)
+    if (isOpen) this.grown.add(slot)
+  }
+}

@@ -1,0 +1,35 @@
+import { struct, uint } from '#base/fields.ts'
+import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
+import { slotRowKey } from './rows/row-keys.ts'
+import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
+import { type RowReader, SlotTable } from './rows/row-table.ts'
+
+interface EraRow extends Row {
+  era: number
+}
+
+const format = { name: 'era', version: 1, codec: struct({ era: uint() }) } as const
+
+/**
+ * Slot → its era. The leader raises it while it imports a slot of a lost set, and the restore of a
+ * backup raises it for all slots.
+ */
+export class Eras extends SlotTable<EraRow> {
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
+      ...format,
+      move: 'copied',
+      blank: key => ({ key, dirty: false, era: 0 }),
+      ...storedAs(format.codec)
+    })
+  }
+
+  get(rows: RowReader, slot: number): number {
+    return this.ofSlot(rows, slot, `${slot}`).era
+  }
+}
+
+export const isEraKey = (key: string): boolean => key.startsWith(`/${format.name}/`, 4)
+export const eraKey = (slot: number): string => slotRowKey(slot, format.name, `${slot}`)
+export const encodeEra = (era: number): Buffer => encodeRow(format, { era })
+export const decodeEra = (row: Buffer): number => decodeRow(format, row).era

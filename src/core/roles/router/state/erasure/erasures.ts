@@ -1,0 +1,100 @@
+import { list, struct, u16, uint, type ValueOf } from '#base/fields.ts'
+import { uid } from '#protocol/packets/layouts.ts'
+import type { UserRef } from '../conversations/user-settings.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+
+/** Unfinished erasures of the users of one slot. */
+export const erasuresPerSlot = 100
+
+/**
+ * - `beginsAtMs`: wall clock. It also tells the erasures of one user apart.
+ * - `position`: the number of the user's sessions that are done.
+ */
+const erasure = struct({ uid, beginsAtMs: uint(), position: uint() })
+export type Erasure = ValueOf<typeof erasure>
+
+const erasureList = list(erasure)
+/** The slots whose rooms a finished erasure has not examined yet, because their set was down. */
+const postponed = struct({ uid, slots: list(u16()) })
+type Postponed = ValueOf<typeof postponed>
+const postponedList = list(postponed)
+
+/** The erasures that are unfinished, and when each erased user's last one has ended (ADR 112). */
+export class Erasures {
+  readonly #running: SlotTable<Row & { erasures: Erasure[] }>
+  readonly #postponed: SlotTable<Row & { users: Postponed[] }>
+  readonly #finished: SlotTable<Row & { atMs: number }>
+
+  constructor(catalog: RowCatalog) {
+    this.#running = new SlotTable<Row & { erasures: Erasure[] }>(catalog, {
+      name: 'erasures',
+      version: 1,
+      move: 'copied',
+      extraBytes: row => 150 * row.erasures.length,
+      blank: key => ({ key, dirty: false, erasures: [] }),
+      read: (row, reader) => Object.assign(row, { erasures: erasureList.read(reader) }),
+      write: ({ erasures }, writer) => erasures.length > 0 && erasureList.write(writer, erasures)
+    })
+    this.#postponed = new SlotTable<Row & { users: Postponed[] }>(catalog, {
+      name: 'postponed-erasures',
+      version: 1,
+      move: 'copied',
+      extraBytes: row => row.users.reduce((sum, { slots }) => sum + 150 + 8 * slots.length, 0),
+      blank: key => ({ key, dirty: false, users: [] }),
+      read: (row, reader) => Object.assign(row, { users: postponedList.read(reader) }),
+      write: ({ users }, writer) => users.length > 0 && postponedList.write(writer, users)
+    })
+    this.#finished = new SlotTable<Row & { atMs: number }>(catalog, {
+      name: 'erased-user',
+      version: 1,
+      move: 'copied',
+      blank: key => ({ key, dirty: false, atMs: 0 }),
+      ...storedAs(struct({ atMs: uint() }))
+    })
+  }
+
+  ofSlot(rows: RowReader, slot: number): readonly Erasure[] {
+    return this.#running.peek(rows, slot, `${slot}`).erasures
+  }
+
+  of(rows: RowReader, { slot, uid }: UserRef): Erasure | undefined {
+    return this.ofSlot(rows, slot).find(erasure => erasure.uid === uid)
+  }
+
+  postponedIn(rows: RowReader, slot: number): readonly Postponed[] {
+    return this.#postponed.peek(rows, slot, `${slot}`).users
+  }
+
+  isPostponed(rows: RowReader, { slot, uid }: UserRef): boolean {
+    return this.postponedIn(rows, slot).some(erasure => erasure.uid === uid)
+  }
+
+  /** @param slots replace those of the user. None: all rooms are done. */
+  postpone(rows: RowReader, { slot, uid }: UserRef, slots: number[]): void {
+    const row = this.#postponed.ofSlot(rows, slot, `${slot}`)
+    row.users = row.users.filter(user => user.uid !== uid)
+    if (slots.length > 0) row.users.push({ uid, slots })
+    this.#postponed.touch(row)
+  }
+
+  /** 0 if no erasure of the user has ended. */
+  finishedAtMs(rows: RowReader, { slot, uid }: UserRef): number {
+    return this.#finished.peek(rows, slot, uid).atMs
+  }
+
+  put(rows: RowReader, slot: number, erasure: Erasure): void {
+    this.#replace(rows, { slot, uid: erasure.uid }, [erasure])
+  }
+
+  finish(rows: RowReader, user: UserRef, atMs: number): void {
+    this.#replace(rows, user, [])
+    this.#finished.touch(Object.assign(this.#finished.ofSlot(rows, user.slot, user.uid), { atMs }))
+  }
+
+  #replace(rows: RowReader, { slot, uid }: UserRef, added: readonly Erasure[]): void {
+    const row = this.#running.ofSlot(rows, slot, `${slot}`)
+    row.erasures = [...row.erasures.filter(erasure => erasure.uid !== uid), ...added]
+    this.#running.touch(row)
+  }
+}

@@ -1,0 +1,126 @@
+import { list, u16 } from '#base/fields.ts'
+import { escapeUid, unescapeUid } from '#protocol/session.ts'
+import { storedRow } from '#raft/replica/row-format.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import type { Ownership } from '../ownership.ts'
+import { slotRowKey } from '../rows/row-keys.ts'
+import type { Row, RowCatalog, SlotRowKind } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import type { SessionRow, Sessions } from '../sessions/sessions.ts'
+import type { GroupRef } from './groups.ts'
+
+interface CopyRow extends Row {
+  /** The slots in this set that need the copy: the home, and those with listed users. */
+  slots: number[]
+}
+
+/** A group of one user. It belongs to the user's slot. */
+export interface ListingRow extends Row {
+  /** The group is in the user's index. */
+  listed: boolean
+  readTo: number
+}
+
+/** One empty row for each group that a slot needs. Its id is the session. */
+export const slotGroupRows: SlotRowKind = { name: 'slot-group', version: 1, move: 'copied' }
+
+const slotList = list(u16())
+
+/** Which groups the slots and the users of this set need. */
+export class GroupCopies {
+  readonly listings: SlotTable<ListingRow>
+  readonly #copies: SlotTable<CopyRow>
+  readonly #ownership: Ownership
+  readonly #sessions: Sessions
+
+  constructor(catalog: RowCatalog, ownership: Ownership, sessions: Sessions) {
+    this.#ownership = ownership
+    this.#sessions = sessions
+    catalog.addSlotRows(slotGroupRows)
+    this.#copies = new SlotTable<CopyRow>(catalog, {
+      name: 'group-copy',
+      version: 1,
+      move: 'derived',
+      extraBytes: row => 8 * row.slots.length,
+      blank: key => ({ key, dirty: false, slots: [] }),
+      read: (row, reader) => {
+        row.slots = slotList.read(reader)
+      },
+      write: ({ slots }, writer) => {
+        if (slots.length > 0) slotList.write(writer, slots)
+      }
+    })
+    this.listings = new SlotTable<ListingRow>(catalog, {
+      name: 'group-listing',
+      version: 1,
+      move: 'copied',
+      blank: key => ({ key, dirty: false, listed: false, readTo: 0 }),
+      read: (row, reader) => Object.assign(row, { listed: true, readTo: reader.varint() }),
+      write: ({ listed, readTo }, writer) => {
+        if (listed) writer.varint(readTo)
+      }
+    })
+  }
+
+  listing(rows: RowReader, userSlot: number, uid: string, session: string): ListingRow {
+    return this.listings.ofSlot(rows, userSlot, `${session}/${uid}`)
+  }
+
+  /** Whether a slot that is here, or is arriving, needs the copy. */
+  isNeeded(rows: RowReader, group: GroupRef): boolean {
+    return this.#copy(rows, group).slots.some(slot => this.#isHere(rows, slot))
+  }
+
+  /** A slot needs the copy. False if that was known. */
+  addSlot(rows: Rows, row: SessionRow, slot: number): boolean {
+    const copy = this.#copy(rows, row)
+    if (copy.slots.includes(slot)) return false
+    copy.slots.push(slot)
+    this.#copies.touch(copy)
+    const key = slotRowKey(slot, slotGroupRows.name, row.session)
+    rows.put(key, storedRow(slotGroupRows, Buffer.alloc(0)))
+    row.localMembers = 1
+    this.#sessions.touch(row)
+    return true
+  }
+
+  /** Forgets the slots that have left. */
+  dropSlots(rows: RowReader, row: SessionRow): void {
+    const copy = this.#copy(rows, row)
+    copy.slots = copy.slots.filter(slot => this.#isHere(rows, slot))
+    this.#copies.touch(copy)
+    row.localMembers = Math.min(copy.slots.length, 1)
+  }
+
+  #isHere(rows: RowReader, slot: number): boolean {
+    const state = this.#ownership.state(rows, slot)
+    return state !== 'gone' && state !== 'none'
+  }
+
+  #copy(rows: RowReader, { slot, session }: GroupRef): CopyRow {
+    return this.#copies.ofSlot(rows, slot, session)
+  }
+}
+
+/** An item of a channel that makes the set of a user list a group for the user. */
+export interface Introduction {
+  readonly uid: string
+  readonly session: string
+}
+
+const introductionPrefix = 'member/'
+
+/** What an introduction has in place of a session id. Clients cannot name it. */
+export function introductionId({ uid, session }: Introduction): string {
+  return `${introductionPrefix}${escapeUid(uid)}/${session}`
+}
+
+/** Undefined for the id of a session. */
+export function introductionOf(id: string): Introduction | undefined {
+  if (!id.startsWith(introductionPrefix)) return undefined
+  const slash = id.indexOf('/', introductionPrefix.length)
+  return {
+    uid: unescapeUid(id.slice(introductionPrefix.length, slash)),
+    session: id.slice(slash + 1)
+  }
+}

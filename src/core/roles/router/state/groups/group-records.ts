@@ -1,0 +1,48 @@
+import { encodeValue, keyIn, recordFields } from '#protocol/records/declaration.ts'
+import { teamRecords } from '#protocol/records/team-records.ts'
+import { parseSession } from '#protocol/session.ts'
+import type { AppliedEntry } from '../commands/command.ts'
+import type { RouterState } from '../router-state.ts'
+import type { GroupRef } from './groups.ts'
+
+/* The records that the home of a group writes with its changes (ADR 190). */
+
+export const groupNameKey = keyIn(teamRecords.groupName)
+/** JSON may need six bytes for a character, and a record has 4 KiB. */
+const descriptionLength = 512
+
+export const lastingContent = (value: object) => ({
+  value: encodeValue(value),
+  dueAtMs: 0,
+  isTask: false
+})
+
+const ownerOf = ({ slot, session }: GroupRef) => ({ slot, owner: parseSession(session).routingKey })
+
+/** False if a group with another spelling has reserved the name. */
+export function reserveName(
+  { records }: RouterState,
+  entry: AppliedEntry,
+  group: GroupRef
+): boolean {
+  const at = ownerOf(group)
+  const found = records.get(entry.rows, at, groupNameKey)
+  if (found) return recordFields(teamRecords.groupName, found.value)?.name === at.owner
+  records.put(entry, at, groupNameKey, lastingContent({ name: at.owner }))
+  return true
+}
+
+/** Makes the entry in the directory of open groups agree with the group. */
+export function updateListing(
+  { groups, records }: RouterState,
+  entry: AppliedEntry,
+  group: GroupRef
+): void {
+  const at = ownerOf(group)
+  const key = keyIn(teamRecords.openGroup, at.owner)
+  const { settings, dissolved } = groups.info(entry.rows, group)
+  if (settings.joining === 'open' && settings.status === 'active' && !dissolved) {
+    const description = settings.description.slice(0, descriptionLength)
+    records.put(entry, at, key, lastingContent({ title: settings.title, description }))
+  } else if (records.get(entry.rows, at, key)) records.put(entry, at, key, undefined)
+}

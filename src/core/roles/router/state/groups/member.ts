@@ -1,0 +1,108 @@
+import { bool, list, struct, uint } from '#base/fields.ts'
+import {
+  type GroupRole,
+  groupRole,
+  type MemberState,
+  type MsgidRange
+} from '#protocol/packets/group-layouts.ts'
+import { type Message, uid } from '#protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
+import { hasDisappeared } from '#protocol/packets/retention-kinds.ts'
+
+/** The end of the interval of a present member. */
+export const endless = Number.MAX_SAFE_INTEGER
+
+/** A present or former member of a group. A change replaces the object. */
+export interface Member {
+  readonly uid: string
+  readonly role: GroupRole
+  /** Wall clock. */
+  readonly mutedUntilMs: number
+  /** An admin has ended the last membership. */
+  readonly removed: boolean
+  /** Time of the last join or leave. */
+  readonly changedAtMs: number
+  /** The member may also read all messages up to this one. */
+  readonly historyTo: number
+  /** From the event of each join to that of the leave, ascending. Never empty. */
+  readonly intervals: MsgidRange[]
+}
+
+export const memberFields = struct({
+  uid,
+  role: groupRole,
+  mutedUntilMs: uint(),
+  removed: bool(),
+  changedAtMs: uint(),
+  historyTo: uint(),
+  intervals: list(struct({ from: uint(), to: uint() }))
+})
+export const memberList = list(memberFields)
+
+export function lastInterval({ intervals }: Member): MsgidRange {
+  return intervals[intervals.length - 1]!
+}
+
+export function isPresent(member: Member | undefined): boolean {
+  return member !== undefined && lastInterval(member).to === endless
+}
+
+export function stateOf(member: Member | undefined): MemberState {
+  if (member === undefined) return 'none'
+  if (isPresent(member)) return 'member'
+  return member.removed ? 'removed' : 'left'
+}
+
+/** The newest of the messages up to `latest` that the member may know of. */
+export function latestFor(member: Member, latest: number): number {
+  return Math.min(latest, lastInterval(member).to)
+}
+
+export function wasMemberAt({ intervals }: Member, msgid: number): boolean {
+  return intervals.some(({ from, to }) => from <= msgid && msgid <= to)
+}
+
+export function mayRead(member: Member, msgid: number): boolean {
+  return msgid <= member.historyTo || wasMemberAt(member, msgid)
+}
+
+/** The messages that the member may read, ascending. */
+export function readableRanges({ intervals, historyTo }: Member): readonly MsgidRange[] {
+  if (historyTo === 0) return intervals
+  // The history ends at a join. The interval of that join may be forgotten.
+  const joined = intervals.find(({ from }) => from === historyTo)
+  const later = intervals.filter(({ from }) => from > historyTo)
+  return [{ from: 1, to: joined?.to ?? historyTo }, ...later]
+}
+
+/** The message, or a placeholder if the member must not see it. */
+export function shownTo(member: Member, message: Message): Message {
+  const { header } = message
+  if (header === undefined) return message
+  const isHidden =
+    header.kind === messageKinds.roster ||
+    hasDisappeared(message) ||
+    (header.kind !== messageKinds.content && header.target !== 0 && !mayRead(member, header.target))
+  if (isHidden) return placeholderFor(message)
+  if (!header.thread?.author) return message
+  // Only routers need the author of the root, and the member may have joined after the root.
+  return { ...message, header: { ...header, thread: { ...header.thread, author: '' } } }
+}
+
+/** Stands for a message that a reader must not see, so that the msgids have no gap. */
+export function placeholderFor({
+  msgid,
+  atMs,
+  header = plainHeader
+}: Pick<Message, 'msgid' | 'atMs' | 'header'>): Message {
+  return {
+    msgid,
+    from: '',
+    deviceId: '',
+    clientMsgId: 0,
+    type: 0,
+    atMs,
+    header: { ...plainHeader, ordinalOffset: header.ordinalOffset, kind: messageKinds.hidden },
+    body: Buffer.alloc(0)
+  }
+}

@@ -1,0 +1,83 @@
+import { ByteReader, ByteWriter } from '#base/bytes.ts'
+import { assert } from '#base/errors.ts'
+import type { MemberFilter } from '#protocol/packets/group-layouts.ts'
+import { botSuffix } from '#protocol/session.ts'
+import { type Member, memberFields } from './member.ts'
+
+/*
+ * Members that stay encoded: each is one byte with its size, and then `memberFields`, which begin
+ * with the length of the uid, the uid and the role. A change returns a new buffer.
+ */
+
+export const noMembers: Buffer = Buffer.alloc(0)
+
+const uidOffset = 2
+const caseBit = 0x20
+const botEnding = Buffer.from(botSuffix)
+const writer = new ByteWriter(4_096)
+
+const endOf = (packed: Buffer, at: number): number => at + 1 + packed[at]!
+
+const decodeAt = (packed: Buffer, at: number): Member =>
+  memberFields.read(new ByteReader(packed, at + 1, endOf(packed, at)))
+
+/** Compares from the end, because uids often begin alike. */
+function hasAt(packed: Buffer, start: number, bytes: Buffer): boolean {
+  for (let i = bytes.length - 1; i >= 0; i--) if (packed[start + i] !== bytes[i]) return false
+  return true
+}
+
+/** The length of the buffer if the user is not in it. */
+function offsetOf(packed: Buffer, uid: string): number {
+  const bytes = Buffer.from(uid)
+  let at = 0
+  for (; at < packed.length; at = endOf(packed, at)) {
+    if (packed[at + 1] === bytes.length && hasAt(packed, at + uidOffset, bytes)) break
+  }
+  return at
+}
+
+export function pack(members: readonly Member[]): Buffer {
+  writer.reset()
+  for (const member of members) {
+    const at = writer.length
+    writer.u8(0)
+    memberFields.write(writer, member)
+    // The longest uid with all intervals has 220 bytes.
+    const sizeBytes = writer.length - at - 1
+    assert(sizeBytes <= 0xff, 'the size of a packed member fits in one byte', { sizeBytes })
+    writer.target[at] = sizeBytes
+  }
+  return writer.copy()
+}
+
+export function findPacked(packed: Buffer, uid: string): Member | undefined {
+  const at = offsetOf(packed, uid)
+  return at < packed.length ? decodeAt(packed, at) : undefined
+}
+
+/** @param member undefined: deletes the user. */
+export function replacePacked(packed: Buffer, uid: string, member: Member | undefined): Buffer {
+  const at = offsetOf(packed, uid)
+  const rest = at < packed.length ? packed.subarray(endOf(packed, at)) : noMembers
+  return Buffer.concat([packed.subarray(0, at), member ? pack([member]) : noMembers, rest])
+}
+
+/** @param filter most members who do not match it are skipped without being decoded. */
+export function unpack(
+  packed: Buffer,
+  { prefix = '', only }: Partial<MemberFilter> = {}
+): Member[] {
+  const beginning = Buffer.from(/^[ -~]*/.exec(prefix)![0])
+  const members: Member[] = []
+  for (let at = 0; at < packed.length; at = endOf(packed, at)) {
+    const start = at + uidOffset
+    const end = start + packed[at + 1]!
+    if (only === 'admins' && packed[end] === 0) continue
+    if (only === 'bots' && !hasAt(packed, end - botEnding.length, botEnding)) continue
+    let i = beginning.length - 1
+    while (i >= 0 && (packed[start + i]! | caseBit) === (beginning[i]! | caseBit)) i--
+    if (i < 0) members.push(decodeAt(packed, at))
+  }
+  return members
+}

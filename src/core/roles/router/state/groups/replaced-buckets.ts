@@ -1,0 +1,87 @@
+import { blob, optional, struct, text, u16, uint, type ValueOf } from '#base/fields.ts'
+import { hardLimits } from '#protocol/packets/layouts.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader } from '../rows/row-table.ts'
+
+/**
+ * `session` may name a base. `before`: the packed members that the bucket had. With `area`, the
+ * item stands for all buckets up to this one, and their former members are still in that area.
+ */
+const replacement = struct({
+  slot: u16(),
+  session: text(hardLimits.rowKeyBytes),
+  bucket: u16(),
+  before: blob(hardLimits.frameBytes),
+  area: optional(uint())
+})
+export type Replacement = ValueOf<typeof replacement>
+
+interface EndsRow extends Row {
+  taken: number
+  added: number
+  /** The last area that was assigned. */
+  areas: number
+}
+
+interface ItemRow extends Row {
+  item: Replacement | undefined
+}
+
+/**
+ * A queue of the buckets of large rosters that were replaced as a whole. The other rows of their
+ * members are corrected later, a few buckets in each entry (ADR 238).
+ */
+export class ReplacedBuckets {
+  readonly #ends: GroupTable<EndsRow>
+  readonly #items: GroupTable<ItemRow>
+
+  constructor(catalog: RowCatalog) {
+    this.#ends = new GroupTable<EndsRow>(catalog, {
+      name: 'replaced-buckets',
+      version: 1,
+      blank: key => ({ key, dirty: false, taken: 0, added: 0, areas: 0 }),
+      ...storedAs(struct({ taken: uint(), added: uint(), areas: uint() }))
+    })
+    this.#items = new GroupTable<ItemRow>(catalog, {
+      name: 'replaced-bucket',
+      version: 1,
+      extraBytes: ({ item }) => 200 + (item?.before.length ?? 0),
+      blank: key => ({ key, dirty: false, item: undefined }),
+      read: (row, reader) => Object.assign(row, { item: replacement.read(reader) }),
+      write: ({ item }, writer) => {
+        if (item !== undefined) replacement.write(writer, item)
+      }
+    })
+  }
+
+  size(rows: RowReader): number {
+    const { added, taken } = this.#ends.ofGroup(rows)
+    return added - taken
+  }
+
+  /** A number for the rows of a roster. Earlier rosters of its group may still have rows. */
+  newArea(rows: RowReader): number {
+    const ends = this.#ends.ofGroup(rows)
+    this.#ends.touch(ends)
+    return ++ends.areas
+  }
+
+  add(rows: RowReader, item: Replacement): void {
+    const ends = this.#ends.ofGroup(rows)
+    this.#items.touch(Object.assign(this.#items.ofGroup(rows, `${ends.added++}`), { item }))
+    this.#ends.touch(ends)
+  }
+
+  /** Returns one bucket. */
+  take(rows: RowReader): Replacement | undefined {
+    if (this.size(rows) === 0) return undefined
+    const ends = this.#ends.ofGroup(rows)
+    const row = this.#items.ofGroup(rows, `${ends.taken}`)
+    const item = row.item!
+    const hasMore = item.area !== undefined && item.bucket > 0
+    row.item = hasMore ? { ...item, bucket: item.bucket - 1 } : undefined
+    this.#items.touch(row)
+    if (!hasMore) this.#ends.touch(Object.assign(ends, { taken: ends.taken + 1 }))
+    return item
+  }
+}

@@ -1,0 +1,47 @@
+import { list, struct, u16, type ValueOf } from '#base/fields.ts'
+import { session } from '#protocol/packets/layouts.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import type { SessionRef } from '../sessions/timelines.ts'
+
+/** `next`: the first bucket that is not restated yet. */
+const restatement = struct({ slot: u16(), session, next: u16() })
+type Restatement = ValueOf<typeof restatement>
+const stored = list(restatement)
+
+/**
+ * The large groups whose timelines have only the first parts of a roster. Each copy derives this,
+ * so the home can move before it has written the others.
+ */
+export class Restatements {
+  readonly #table: GroupTable<Row & { items: Restatement[] }>
+
+  constructor(catalog: RowCatalog) {
+    this.#table = new GroupTable<Row & { items: Restatement[] }>(catalog, {
+      name: 'restatements',
+      version: 1,
+      blank: key => ({ key, dirty: false, items: [] }),
+      read: (row, reader) => Object.assign(row, { items: stored.read(reader) }),
+      write: ({ items }, writer) => {
+        if (items.length > 0) stored.write(writer, items)
+      }
+    })
+  }
+
+  all(rows: RowReader): readonly Restatement[] {
+    return this.#table.ofGroup(rows).items
+  }
+
+  /** The first bucket that is not restated yet; undefined if no part is missing. */
+  next(rows: RowReader, group: SessionRef): number | undefined {
+    return this.all(rows).find(item => item.session === group.session)?.next
+  }
+
+  set(rows: RowReader, { slot, session }: SessionRef, next: number | undefined): void {
+    const row = this.#table.ofGroup(rows)
+    const others = row.items.filter(item => item.session !== session)
+    if (next === undefined && others.length === row.items.length) return
+    row.items = next === undefined ? others : [...others, { slot, session, next }]
+    this.#table.touch(row)
+  }
+}

@@ -1,0 +1,140 @@
+import { ByteReader, ByteWriter } from '#base/bytes.ts'
+import { bool, id48, list, optional, struct, text, uint, type ValueOf } from '#base/fields.ts'
+import { type JournalItem, journalItem, setAsideFields } from '#protocol/packets/event-kinds.ts'
+import { device, hardLimits, name } from '#protocol/packets/layouts.ts'
+import { slotRowKey, sortable } from '../rows/row-keys.ts'
+import { type CachedRowKind, type Row, type SlotRowKind, storedAs } from '../rows/row-kind.ts'
+
+/** Block n has the positions n × 32 + 1 to n × 32 + 32, without those that were deleted. */
+export const blockItems = 32
+export const blockOf = (position: number): number => Math.floor((position - 1) / blockItems)
+
+export const blockRows: SlotRowKind = { name: 'journal-block', version: 1, move: 'appended' }
+export const blockKey = (slot: number, block: number): string =>
+  slotRowKey(slot, blockRows.name, sortable(block))
+
+export function decodeItems(bytes: Buffer): JournalItem[] {
+  const reader = new ByteReader(bytes)
+  const items: JournalItem[] = []
+  while (reader.remaining > 0) items.push(journalItem.read(reader))
+  return items
+}
+
+export function encodeItems(items: readonly JournalItem[]): ByteWriter {
+  const writer = new ByteWriter(64)
+  for (const item of items) journalItem.write(writer, item)
+  return writer
+}
+
+/**
+ * How far a sink has got in a slot.
+ * - `position`: the sink has all events up to it.
+ * - `scanAfter`, `scanEra`: an archive first gets all stored messages of the slot, and again in
+ *   each era. The key is that of the last message that it has; none when the scan is complete.
+ * - `missed`: events that were deleted, or whose messages were, before the sink got them.
+ */
+const cursor = struct({
+  sink: name,
+  generation: uint(),
+  position: uint(),
+  scanAfter: optional(text(hardLimits.rowKeyBytes)),
+  scanEra: uint(),
+  missed: uint()
+})
+export type SinkCursor = ValueOf<typeof cursor>
+
+/**
+ * - `deleted`, `latest`: the journal has the positions above the first, up to the second.
+ * - `newestMs`: the time of the newest item.
+ * - `skewMs`: how far the clock of a leader was behind `newestMs`, last at `skewPosition`.
+ */
+const headFields = struct({
+  deleted: uint(),
+  latest: uint(),
+  newestMs: uint(),
+  skewMs: uint(),
+  skewPosition: uint(),
+  cursors: list(cursor)
+})
+
+/** The journal of a slot, without its full blocks. `tail`: the items of the last block. */
+export type HeadRow = Row & ValueOf<typeof headFields> & { tail: ByteWriter }
+
+export const headRows: CachedRowKind<HeadRow> & SlotRowKind = {
+  name: 'journal',
+  version: 1,
+  move: 'copied',
+  extraBytes: row => 300 + 2 * row.tail.length + 150 * row.cursors.length,
+  blank: key => ({
+    key,
+    dirty: false,
+    deleted: 0,
+    latest: 0,
+    newestMs: 0,
+    skewMs: 0,
+    skewPosition: 0,
+    cursors: [],
+    tail: new ByteWriter(64)
+  }),
+  read(row, reader) {
+    Object.assign(row, headFields.read(reader))
+    row.tail.raw(reader.raw(reader.remaining))
+  },
+  write(row, writer) {
+    headFields.write(writer, row)
+    writer.raw(row.tail.target.subarray(0, row.tail.length))
+  }
+}
+
+/** `isArchive`: the sink keeps the messages, so it also gets those from before the journal. */
+export const journalSettings = struct({
+  enabled: bool(),
+  sinks: list(struct({ id: name, isArchive: bool() }))
+})
+export type JournalSettings = ValueOf<typeof journalSettings>
+
+export const settingsRows: CachedRowKind<Row & JournalSettings> = {
+  name: 'journal-settings',
+  version: 1,
+  blank: key => ({ key, dirty: false, enabled: false, sinks: [] }),
+  ...storedAs(journalSettings)
+}
+
+const setAsideEvents = list(struct({ sink: name, ...setAsideFields }))
+export type SetAsideRow = Row & { events: ValueOf<typeof setAsideEvents> }
+
+/** The events of a slot that receivers have refused, by position. They have no bodies (ADR 140). */
+export const setAsideRows: CachedRowKind<SetAsideRow> & SlotRowKind = {
+  name: 'journal-aside',
+  version: 1,
+  move: 'copied',
+  extraBytes: row => 600 * row.events.length,
+  blank: key => ({ key, dirty: false, events: [] }),
+  read(row, reader) {
+    row.events = setAsideEvents.read(reader)
+  },
+  write(row, writer) {
+    if (row.events.length > 0) setAsideEvents.write(writer, row.events)
+  }
+}
+
+const connections = list(struct({ device, transferBootId: id48(), connId: uint() }))
+export type ReportedRow = Row & { connections: ValueOf<typeof connections> }
+
+/**
+ * uid → the connections whose beginning is in the journal, and whose end is not. Presence itself is
+ * dropped without a visit of its users when a gateway fails or a slot moves.
+ */
+export const reportedRows: CachedRowKind<ReportedRow> & SlotRowKind = {
+  name: 'journal-presence',
+  version: 1,
+  move: 'copied',
+  extraBytes: row => 200 * row.connections.length,
+  blank: key => ({ key, dirty: false, connections: [] }),
+  read(row, reader) {
+    row.connections = connections.read(reader)
+  },
+  write(row, writer) {
+    if (row.connections.length > 0) connections.write(writer, row.connections)
+  }
+}

@@ -1,0 +1,275 @@
+import {
+  type DisconnectReason,
+  type EventFact,
+  type JournalItem,
+  journalItem
+} from '#protocol/packets/event-kinds.ts'
+import type { Route } from '#protocol/packets/layouts.ts'
+import { rowContent, storedRow } from '#raft/replica/row-format.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import type { Eras } from '../eras.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
+import {
+  blockItems,
+  blockKey,
+  blockOf,
+  blockRows,
+  decodeItems,
+  encodeItems,
+  type HeadRow,
+  headRows,
+  type JournalSettings,
+  type ReportedRow,
+  reportedRows,
+  type SetAsideRow,
+  type SinkCursor,
+  setAsideRows,
+  settingsRows
+} from './journal-rows.ts'
+
+/** The log entry that adds an event. */
+interface Moment {
+  readonly rows: Rows
+  readonly wallMs: number
+}
+
+export interface PlacedItem {
+  readonly position: number
+  readonly item: JournalItem
+}
+
+type Connection = ReportedRow['connections'][number]
+
+/**
+ * The events of each slot in their order, and how far each sink has got: see docs/build/events.md
+ * and ADR 103. An event refers to its message, so the journal has no bodies.
+ */
+export class Journal {
+  /** Slots with new events. The leader takes them out; they are not a part of the state. */
+  readonly grown = new Set<number>()
+  readonly heads: SlotTable<HeadRow>
+  readonly settings: GroupTable<Row & JournalSettings>
+  readonly #reported: SlotTable<ReportedRow>
+  readonly #setAside: SlotTable<SetAsideRow>
+  readonly #eras: Eras
+
+  constructor(catalog: RowCatalog, eras: Eras) {
+    this.heads = new SlotTable(catalog, headRows)
+    this.settings = new GroupTable(catalog, settingsRows)
+    this.#reported = new SlotTable(catalog, reportedRows)
+    this.#setAside = new SlotTable(catalog, setAsideRows)
+    this.#eras = eras
+    catalog.addSlotRows(blockRows)
+  }
+
+  head(rows: RowReader, slot: number): HeadRow {
+    return this.heads.ofSlot(rows, slot, `${slot}`)
+  }
+
+  /** Adds an event, unless the journal is off. The set must own the slot. */
+  add({ rows, wallMs }: Moment, slot: number, fact: EventFact): void {
+    if (!this.settings.ofGroup(rows).enabled) return
+    const head = this.head(rows, slot)
+    head.latest++
+    if (wallMs >= head.newestMs) head.newestMs = wallMs
+    else {
+      head.skewMs = Math.max(head.skewMs, head.newestMs - wallMs)
+      head.skewPosition = head.latest
+    }
+    journalItem.write(head.tail, { atMs: head.newestMs, era: this.#eras.get(rows, slot), fact })
+    if (head.latest % blockItems === 0) {
+      rows.put(blockKey(slot, blockOf(head.latest)), storedRow(blockRows, head.tail.copy()))
+      head.tail.reset()
+    }
+    this.heads.touch(head)
+    this.grown.add(slot)
+  }
+
+  /**
+   * Adds an event for each connection of a user that has begun or ended since the last call.
+   * @param routes the connections now.
+   */
+  addPresence(
+    moment: Moment,
+    { slot, uid }: { readonly slot: number; readonly uid: string },
+    routes: readonly Route[],
+    reason: DisconnectReason
+  ): void {
+    if (!this.settings.ofGroup(moment.rows).enabled) return
+    const row = this.#reported.ofSlot(moment.rows, slot, uid)
+    const now = routes.map(connectionOf)
+    const devices = routes.map(route => route.deviceId)
+    const ended = row.connections.filter(connection => !includes(now, connection))
+    const begun = now.filter(connection => !includes(row.connections, connection))
+    if (ended.length + begun.length === 0) return
+    for (const { device } of ended) {
+      this.add(moment, slot, { type: 'disconnected', uid, device, devices, reason })
+    }
+    for (const { device } of begun) {
+      this.add(moment, slot, { type: 'connected', uid, device, devices })
+    }
+    row.connections = now
+    this.#reported.touch(row)
+  }
+
+  /** Whether a connection of the user has ended without an event. */
+  hasUnreportedEnd(rows: RowReader, slot: number, uid: string, routes: readonly Route[]): boolean {
+    const now = routes.map(connectionOf)
+    return this.#reported
+      .peek(rows, slot, uid)
+      .connections.some(connection => !includes(now, connection))
+  }
+
+  /**
+   * The next items after a position, up to the end of their block; none at the end of the journal.
+   * They begin later if items were deleted, or destroyed with a lost set.
+   */
+  itemsAfter(rows: RowReader, slot: number, after: number): PlacedItem[] {
+    const { deleted, latest, tail } = this.head(rows, slot)
+    for (let from = Math.max(after, deleted) + 1; from <= latest; ) {
+      const block = blockOf(from)
+      const end = (block + 1) * blockItems
+      const stored = end > latest ? undefined : rows.get(blockKey(slot, block))
+      const bytes = end > latest ? tail.copy() : stored && rowContent(blockRows, stored)
+      if (bytes !== undefined) {
+        const items = decodeItems(bytes)
+        const first = Math.min(end, latest) - items.length + 1
+        return items
+          .map((item, i) => ({ position: first + i, item }))
+          .filter(({ position }) => position >= from)
+      }
+      from = end + 1
+    }
+    return []
+  }
+
+  /** The position of the last event before a time, also if that event is deleted. */
+  positionBefore(rows: RowReader, slot: number, timeMs: number): number {
+    const { deleted, latest, newestMs } = this.head(rows, slot)
+    if (newestMs < timeMs) return latest
+    let low = deleted
+    let high = latest
+    while (low < high) {
+      const items = this.itemsAfter(rows, slot, Math.floor((low + high) / 2))
+      const earlier = items.findLast(({ item }) => item.atMs < timeMs)
+      if (earlier === undefined) high = Math.floor((low + high) / 2)
+      else if (earlier === items.at(-1)) low = earlier.position
+      else return earlier.position
+    }
+    return low
+  }
+
+  /** Deletes the events up to a position. */
+  deleteTo(rows: Rows, slot: number, position: number): void {
+    const head = this.head(rows, slot)
+    const kept = this.itemsAfter(rows, slot, position)
+    const block = blockOf(position + 1)
+    // A slot move may have copied earlier blocks just before they were deleted in the old set.
+    const oldest = blockOf(head.deleted + 1)
+    for (let at = block - 1; at >= 0; at--) {
+      if (at < oldest && rows.get(blockKey(slot, at)) === undefined) break
+      rows.delete(blockKey(slot, at))
+    }
+    const rest = encodeItems(kept.filter(item => blockOf(item.position) === block).map(k => k.item))
+    if ((block + 1) * blockItems > head.latest) head.tail = rest
+    else if (rest.length > 0) rows.put(blockKey(slot, block), storedRow(blockRows, rest.copy()))
+    head.deleted = position
+    this.heads.touch(head)
+  }
+
+  /** The cursor of a sink. A new sink begins with the oldest event. */
+  cursor(rows: RowReader, slot: number, sink: string): Readonly<SinkCursor> {
+    const { cursors, deleted } = this.head(rows, slot)
+    const scanEra = this.#eras.get(rows, slot)
+    const scanAfter = this.isArchive(rows, sink) ? '' : undefined
+    const stored = cursors.find(cursor => cursor.sink === sink)
+    if (stored === undefined) {
+      return { sink, generation: 0, position: deleted, scanAfter, scanEra, missed: 0 }
+    }
+    // After the loss of a set, a slot can have messages that its journal lacks.
+    return stored.scanEra === scanEra ? stored : { ...stored, scanAfter, scanEra }
+  }
+
+  /** Whether the confirmation of a batch may move the cursor of its sink. */
+  accepts(
+    rows: RowReader,
+    slot: number,
+    to: Pick<SinkCursor, 'sink' | 'generation' | 'position'>
+  ): boolean {
+    const { generation, position } = this.cursor(rows, slot, to.sink)
+    const isAhead = to.position >= position && to.position <= this.head(rows, slot).latest
+    return isAhead && to.generation === generation
+  }
+
+  setCursor(rows: RowReader, slot: number, cursor: SinkCursor): void {
+    const head = this.head(rows, slot)
+    head.cursors = [...head.cursors.filter(({ sink }) => sink !== cursor.sink), cursor]
+    if (this.exportedTo(rows, slot) >= head.skewPosition) head.skewMs = 0
+    this.heads.touch(head)
+  }
+
+  /** The events that are set aside for a sink, or for any. */
+  setAside(rows: RowReader, slot: number, sink?: string): SetAsideRow['events'] {
+    const { events } = this.#setAside.ofSlot(rows, slot, `${slot}`)
+    return events.filter(event => event.sink === (sink ?? event.sink))
+  }
+
+  replaceSetAside(rows: RowReader, slot: number, sink: string, own: SetAsideRow['events']): void {
+    const row = this.#setAside.ofSlot(rows, slot, `${slot}`)
+    const others = row.events.filter(event => event.sink !== sink)
+    row.events = [...others, ...own].sort((a, b) => a.position - b.position)
+    this.#setAside.touch(row)
+    this.grown.add(slot)
+  }
+
+  isArchive(rows: RowReader, sink: string): boolean {
+    return this.settings.ofGroup(rows).sinks.some(({ id, isArchive }) => isArchive && id === sink)
+  }
+
+  hasArchive(rows: RowReader): boolean {
+    return this.settings.ofGroup(rows).sinks.some(({ isArchive }) => isArchive)
+  }
+
+  /** The position up to which all sinks have the events of a slot. */
+  exportedTo(rows: RowReader, slot: number): number {
+    const { sinks } = this.settings.ofGroup(rows)
+    const positions = sinks.map(({ id }) => this.cursor(rows, slot, id).position)
+    return Math.min(this.head(rows, slot).latest, ...positions)
+  }
+
+  /**
+   * The archive has each message whose home is the slot and whose `atMs` is below the result.
+   * Infinity if it lacks none, and without an archive.
+   */
+  archivedBeforeMs(rows: RowReader, slot: number): number {
+    const archive = this.settings.ofGroup(rows).sinks.find(({ isArchive }) => isArchive)
+    if (archive === undefined) return Number.POSITIVE_INFINITY
+    const { position, scanAfter } = this.cursor(rows, slot, archive.id)
+    return scanAfter === undefined ? this.#timeAfter(rows, slot, position) : 0
+  }
+
+  /** The same for the events of messages, and all sinks. */
+  exportedBeforeMs(rows: RowReader, slot: number): number {
+    return this.#timeAfter(rows, slot, this.exportedTo(rows, slot))
+  }
+
+  #timeAfter(rows: RowReader, slot: number, position: number): number {
+    const [next] = this.itemsAfter(rows, slot, position)
+    if (next === undefined) return Number.POSITIVE_INFINITY
+    return next.item.atMs - this.head(rows, slot).skewMs
+  }
+}
+
+function connectionOf({ deviceId, class: deviceClass, transferBootId, connId }: Route): Connection {
+  return { device: { deviceId, class: deviceClass }, transferBootId, connId }
+}
+
+function includes(connections: readonly Connection[], connection: Connection): boolean {
+  return connections.some(
+    ({ device, transferBootId, connId }) =>
+      connId === connection.connId &&
+      transferBootId === connection.transferBootId &&
+      device.deviceId === connection.device.deviceId
+  )
+}

@@ -1,0 +1,360 @@
+import { ByteReader, ByteWriter } from '#base/bytes.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { assert } from '#base/errors.ts'
+import { list, struct, uint } from '#base/fields.ts'
+import { uid } from '#protocol/packets/layouts.ts'
+import type { SlotSpace } from '#protocol/table/slot-of.ts'
+import type { SlotRange, SlotRun } from '#protocol/table/table.ts'
+import { type RowFormat, rowContent, storedRow } from '#raft/replica/row-format.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import { groupPrefix } from './rows/row-keys.ts'
+import type { RowCache, RowCatalog } from './rows/row-kind.ts'
+import type { RowReader } from './rows/row-table.ts'
+
+/**
+ * The state of a slot according to the group's own log; see docs/internals/slot-moves.md. The order
+ * is part of the row format.
+ */
+export const slotStates = ['none', 'owned', 'sealed', 'importing', 'gone', 'imported'] as const
+export type SlotState = (typeof slotStates)[number]
+
+const stateNumbers = { none: 0, owned: 1, sealed: 2, importing: 3, gone: 4, imported: 5 } as const
+/** Set in a state's byte when the epoch of a move follows. */
+const moveBit = 0x80
+
+/**
+ * A step of moving a slot out of this group or into it. A step has no effect unless the slot is in
+ * the state where it begins.
+ */
+export const slotSteps = [
+  'import',
+  'imported',
+  'take',
+  'settle',
+  'seal',
+  'unseal',
+  'leave',
+  'drop',
+  'forget',
+  'rescue'
+] as const
+export type SlotStep = (typeof slotSteps)[number]
+
+/** The slots of each tenant. */
+export const tenantSlots = list(struct({ prefix: uid, first: uint(), count: uint() }))
+
+const slotsPerRow = 256
+const writer = new ByteWriter(4_096)
+/** One row with the slot count, the route epoch and the tenants, and one per page of slots. */
+const format: RowFormat = { name: 'ownership', version: 1 }
+const metaKey = `${groupPrefix}/${format.name}`
+const pageKey = (page: number): string => `${metaKey}/${page}`
+
+/**
+ * Slot → state and ownership epoch, logged by the group itself (E-5), and the epoch of the current
+ * move. All slots are kept in typed arrays; a row packs 256 slots as runs.
+ */
+export class Ownership implements RowCache {
+  #states = new Uint8Array(0)
+  #epochs = new Float64Array(0)
+  #moves = new Float64Array(0)
+  #tenants: readonly SlotRange[] = []
+  #routeEpoch = 0
+  #loaded = false
+  #metaDirty = false
+  readonly #dirtyPages = new Set<number>()
+  /** Slots in each state. */
+  readonly #counts = slotStates.map(() => 0)
+  /** Slots that have the epoch of a move. */
+  #moving = 0
+  /** The changes that this process has applied. */
+  changes = 0
+  /** Called for each change, in the order of the log. */
+  onChange: ((slot: number, state: SlotState, slotEpoch: number) => void) | undefined
+
+  constructor(catalog: RowCatalog) {
+    catalog.addGroupRows(format, this)
+  }
+
+  /** 0 before the group has its first slots. */
+  slotCount(rows: RowReader): number {
+    if (!this.#loaded) this.#load(rows)
+    return this.#states.length
+  }
+
+  /** The tenants in the log; none before they are logged, and in a cluster without tenants. */
+  tenants(rows: RowReader): readonly SlotRange[] {
+    if (!this.#loaded) this.#load(rows)
+    return this.#tenants
+  }
+
+  /**
+   * The mapping of keys to slots according to the log.
+   * @param logged tenants in the entry that is being applied; stored permanently.
+   */
+  space(rows: RowReader, slotCount: number, logged: readonly SlotRange[]): SlotSpace {
+    if (this.tenants(rows).length === 0 && logged.length > 0) {
+      this.#tenants = logged
+      this.#metaDirty = true
+    }
+    return { slotCount, tenants: this.#tenants }
+  }
+
+  state(rows: RowReader, slot: number): SlotState {
+    if (!this.#loaded) this.#load(rows)
+    return slotStates[this.#states[slot] ?? 0]!
+  }
+
+  /**
+   * Ownership epoch of the slot in this group, 0 if it was never here. For an arriving slot: the
+   * epoch of its move.
+   */
+  slotEpoch(rows: RowReader, slot: number): number {
+    if (!this.#loaded) this.#load(rows)
+    return this.#epochs[slot] ?? 0
+  }
+
+  /**
+   * Epoch of the slot's current move, 0 if there is none. An owned slot with an epoch came with
+   * that move and is not settled yet.
+   */
+  move(rows: RowReader, slot: number): number {
+    if (!this.#loaded) this.#load(rows)
+    return this.#moves[slot] ?? 0
+  }
+
+  /** No message may be routed by an older table than this: the group has acted on a later one. */
+  routeEpoch(rows: RowReader): number {
+    if (!this.#loaded) this.#load(rows)
+    return this.#routeEpoch
+  }
+
+  raiseRouteEpoch(rows: RowReader, epoch: number): void {
+    if (!this.#loaded) this.#load(rows)
+    if (epoch <= this.#routeEpoch) return
+    this.#routeEpoch = epoch
+    this.#metaDirty = true
+  }
+
+  /**
+   * Why a command for the slot must not execute here, or undefined. Checked again at apply, because
+   * a seal may commit in between.
+   */
+  refusal(rows: RowReader, slot: number, slotEpoch: number): ErrorCode | undefined {
+    if (!this.#loaded) this.#load(rows)
+    const state = this.#states[slot] ?? 0
+    const own = this.#epochs[slot] ?? 0
+    if (state === stateNumbers.owned) {
+      if (slotEpoch === own) return undefined
+      return slotEpoch < own ? 'STALE_SLOT' : 'ROUTER_BEHIND'
+    }
+    if (state === stateNumbers.sealed) return 'SLOT_SEALED'
+    return state !== stateNumbers.none && slotEpoch > own ? 'ROUTER_BEHIND' : 'MOVED'
+  }
+
+  /**
+   * Takes slots that never had an owner. Slots that this group already knows keep their row.
+   * Returns the number of taken slots.
+   */
+  own(rows: RowReader, slotCount: number, runs: readonly Omit<SlotRun, 'setId'>[]): number {
+    this.#begin(rows, slotCount)
+    let taken = 0
+    for (const { first, count, slotEpoch } of runs) {
+      assert(first + count <= slotCount, 'a run ends inside the table')
+      for (let slot = first; slot < first + count; slot++) {
+        // A slot that was here and left has an epoch.
+        if (this.#states[slot] !== stateNumbers.none || this.#epochs[slot] !== 0) continue
+        this.#set(slot, 'owned', slotEpoch, 0)
+        taken++
+      }
+    }
+    return taken
+  }
+
+  /**
+   * Executes a step of the move that began at table epoch `move`. @param epoch for `take` and
+   * `leave`, of the table that ended the move; for `settle` and `forget`, of the slot. False: the
+   * slot is not in the state where the step begins, and there was no effect.
+   */
+  step(
+    rows: RowReader,
+    slotCount: number,
+    slot: number,
+    step: SlotStep,
+    move: number,
+    epoch: number
+  ): boolean {
+    this.#begin(rows, slotCount)
+    assert(slot < slotCount, 'a step belongs to a slot of the table', { slot })
+    const state = slotStates[this.#states[slot]!]!
+    const own = this.#epochs[slot]!
+    const same = this.#moves[slot] === move
+    switch (step) {
+      case 'import':
+        // Rows of slots that left must be deleted before another slot arrives.
+        if (state !== 'none' || own >= move || this.count(rows, 'gone') > 0) return false
+        return this.#set(slot, 'importing', move, move)
+      case 'rescue':
+        // The slot comes from a lost set. Its users wait, and the rows that remain here may depend
+        // on that set, so they need not be deleted first. A remaining session has all its messages
+        // and continues.
+        if ((state !== 'none' && state !== 'gone') || own >= move) return false
+        return this.#set(slot, 'importing', move, move)
+      case 'imported':
+        return state === 'importing' && same && this.#set(slot, 'imported', move, move)
+      case 'take':
+        if (state !== 'imported' || !same) return false
+        this.raiseRouteEpoch(rows, epoch)
+        return this.#set(slot, 'owned', epoch, move)
+      case 'settle':
+        return state === 'owned' && own === epoch && this.#set(slot, 'owned', own, 0)
+      case 'seal':
+        return state === 'owned' && own < move && this.#set(slot, 'sealed', own, move)
+      case 'unseal':
+        // The slot may have been unsettled before the seal.
+        return state === 'sealed' && same && this.#set(slot, 'owned', own, move)
+      case 'leave':
+        if (state !== 'sealed' || !same) return false
+        this.raiseRouteEpoch(rows, epoch)
+        return this.#set(slot, 'gone', epoch, 0)
+      case 'drop':
+        if ((state !== 'importing' && state !== 'imported') || !same) return false
+        return this.#set(slot, 'gone', move, 0)
+      case 'forget':
+        return state === 'gone' && own === epoch && this.#set(slot, 'none', own, 0)
+    }
+  }
+
+  /** How many slots are in `state`. */
+  count(rows: RowReader, state: SlotState): number {
+    if (!this.#loaded) this.#load(rows)
+    return this.#counts[stateNumbers[state]]!
+  }
+
+  slotsIn(rows: RowReader, state: SlotState): number[] {
+    if (!this.#loaded) this.#load(rows)
+    return [...this.#states.keys()].filter(slot => this.#states[slot] === stateNumbers[state])
+  }
+
+  /**
+   * Slots that are leaving or arriving, that have arrived and are not settled, or that have left
+   * and are not forgotten.
+   */
+  unsettled(rows: RowReader): number[] {
+    if (!this.#loaded) this.#load(rows)
+    const found: number[] = []
+    if (this.#moving + this.#counts[stateNumbers.gone]! === 0) return found
+    for (let slot = 0; slot < this.#states.length; slot++) {
+      if (this.#moves[slot] !== 0 || this.#states[slot] === stateNumbers.gone) found.push(slot)
+    }
+    return found
+  }
+
+  flush(rows: Rows): void {
+    if (this.#dirtyPages.size === 0 && !this.#metaDirty) return
+    writer.reset()
+    writer.varint(this.#states.length)
+    if (this.#routeEpoch > 0 || this.#tenants.length > 0) writer.varint(this.#routeEpoch)
+    if (this.#tenants.length > 0) tenantSlots.write(writer, [...this.#tenants])
+    rows.put(metaKey, storedRow(format, writer.finish()))
+    for (const page of this.#dirtyPages) {
+      writer.reset()
+      this.#writePage(page * slotsPerRow)
+      rows.put(pageKey(page), storedRow(format, writer.finish()))
+    }
+    this.#dirtyPages.clear()
+    this.#metaDirty = false
+  }
+
+  reset(): void {
+    this.#loaded = false
+    this.#metaDirty = false
+    this.#dirtyPages.clear()
+  }
+
+  #set(slot: number, state: SlotState, slotEpoch: number, move: number): true {
+    this.#counts[this.#states[slot]!]!--
+    this.#states[slot] = stateNumbers[state]
+    this.#counts[stateNumbers[state]]!++
+    this.#epochs[slot] = slotEpoch
+    this.#moving += Number(move !== 0) - Number(this.#moves[slot] !== 0)
+    this.#moves[slot] = move
+    this.#dirtyPages.add(Math.floor(slot / slotsPerRow))
+    this.changes++
+    this.onChange?.(slot, state, slotEpoch)
+    return true
+  }
+
+  #begin(rows: RowReader, slotCount: number): void {
+    if (!this.#loaded) this.#load(rows)
+    if (this.#states.length === 0) this.#size(slotCount)
+    assert(this.#states.length === slotCount, 'the slot count never changes')
+  }
+
+  #size(slotCount: number): void {
+    this.#states = new Uint8Array(slotCount)
+    this.#epochs = new Float64Array(slotCount)
+    this.#moves = new Float64Array(slotCount)
+    this.#moving = 0
+    this.#counts.fill(0)
+    this.#counts[stateNumbers.none] = slotCount
+  }
+
+  /** An `Attempt` may end it at any read, so it changes nothing before the last one. */
+  #load(rows: RowReader): void {
+    const meta = rows.get(metaKey)
+    const reader = meta === undefined ? undefined : new ByteReader(rowContent(format, meta))
+    const slotCount = reader?.varint() ?? 0
+    const length = Math.ceil(slotCount / slotsPerRow)
+    const pages = Array.from({ length }, (_, page) => rows.get(pageKey(page)))
+    this.#loaded = true
+    this.#routeEpoch = reader !== undefined && reader.remaining > 0 ? reader.varint() : 0
+    this.#tenants = reader !== undefined && reader.remaining > 0 ? tenantSlots.read(reader) : []
+    this.#size(slotCount)
+    for (const [page, bytes] of pages.entries()) {
+      if (bytes === undefined) continue
+      this.#readPage(new ByteReader(rowContent(format, bytes)), page * slotsPerRow)
+    }
+  }
+
+  #readPage(reader: ByteReader, first: number): void {
+    let slot = first
+    while (reader.remaining > 0) {
+      const end = slot + reader.varint()
+      const byte = reader.u8()
+      const state = byte & ~moveBit
+      const slotEpoch = reader.varint()
+      const move = (byte & moveBit) === 0 ? 0 : reader.varint()
+      this.#counts[stateNumbers.none]! -= end - slot
+      this.#counts[state]! += end - slot
+      this.#states.fill(state, slot, end)
+      this.#epochs.fill(slotEpoch, slot, end)
+      this.#moves.fill(move, slot, end)
+      if (move !== 0) this.#moving += end - slot
+      slot = end
+    }
+  }
+
+  #writePage(first: number): void {
+    const end = Math.min(first + slotsPerRow, this.#states.length)
+    let slot = first
+    while (slot < end) {
+      const start = slot
+      const state = this.#states[slot]!
+      const slotEpoch = this.#epochs[slot]!
+      const move = this.#moves[slot]!
+      while (
+        slot < end &&
+        this.#states[slot] === state &&
+        this.#epochs[slot] === slotEpoch &&
+        this.#moves[slot] === move
+      ) {
+        slot++
+      }
+      writer.varint(slot - start)
+      writer.u8(move === 0 ? state : state | moveBit)
+      writer.varint(slotEpoch)
+      if (move !== 0) writer.varint(move)
+    }
+  }
+}

@@ -1,0 +1,70 @@
+import type { GroupSummary, MsgidRange } from '#protocol/packets/group-layouts.ts'
+import type { Message, ReadState } from '#protocol/packets/layouts.ts'
+import type { Member } from '../groups/member.ts'
+import type { RowReader } from '../rows/row-table.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+
+/**
+ * How far one user has read a sequence of messages. Nothing here assumes that the sequence is a
+ * whole conversation, or says where the numbers are stored (ADR 162).
+ */
+export interface ReadProgress {
+  /** The newest message that the user may know of. */
+  readonly latest: number
+  /** The read cursor. */
+  readonly readTo: number
+  /** The user's own newest content message; 0 for none. */
+  readonly sentTo: number
+  /** The number of content messages of others above the cursor. */
+  unread(): number
+  /** The unread messages that mention the user, ascending. Undefined: they are not counted. */
+  mentions(): readonly number[] | undefined
+}
+
+/** The message that stands for a conversation in the list. */
+export interface Preview {
+  readonly msgid: number
+  readonly atMs: number
+}
+
+/**
+ * A present or former member of a conversation of any kind. It is a view of the rows, and is valid
+ * until the next entry is applied. Only the set of the user has the read cursor.
+ */
+export interface Participant extends ReadProgress {
+  readonly row: SessionRow
+  /** False after the user has left. */
+  readonly isPresent: boolean
+  /** False while the user's set has the event of a join, but not yet the introduction. */
+  readonly isListed: boolean
+  /** The role and the periods of membership, if the conversation has a roster. */
+  readonly member: Member | undefined
+  /** The messages that the user's devices receive, ascending. */
+  readonly received: readonly MsgidRange[]
+  /** The messages that the user may read, ascending. */
+  readonly readable: readonly MsgidRange[]
+  /** Whether changes of the read state are reported to the user: see `isContact`. */
+  readonly isInformed: boolean
+  /** The cursors of the other side, if the user may see any. */
+  readonly peer: { readonly readTo: number; readonly deliveredTo: number } | undefined
+  /** Undefined if there is nothing to show. */
+  preview(rows: RowReader): Preview | undefined
+  /** What the conversation list adds to the preview. */
+  summary(preview: Message): GroupSummary | undefined
+}
+
+/** The stored read state, without the effects of the user's settings. */
+export function readStateOf(participant: Participant): ReadState {
+  const { row, latest, readTo, peer } = participant
+  const mentions = participant.mentions()
+  const state: ReadState = {
+    session: row.session,
+    latest,
+    unread: participant.unread(),
+    readTo,
+    peerReadTo: peer?.readTo ?? 0,
+    peerDeliveredTo: peer?.deliveredTo ?? 0
+  }
+  if (mentions !== undefined) state.mentions = mentions.length
+  return state
+}

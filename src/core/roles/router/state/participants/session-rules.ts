@@ -1,0 +1,75 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { isGroup, positionOf } from '#protocol/session.ts'
+import type { UserRef } from '../conversations/user-settings.ts'
+import type { GroupRows } from '../groups/group-events.ts'
+import { memberRefusal, postRefusal } from '../groups/group-rules.ts'
+import type { Member } from '../groups/member.ts'
+import type { RowReader } from '../rows/row-table.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+import type { GroupTables } from './group-participant.ts'
+import { GroupParticipant } from './group-participant.ts'
+import { PairParticipant } from './pair-participant.ts'
+import type { Participant } from './participant.ts'
+
+/** A conversation in the rows of one set. */
+interface SessionRows extends GroupRows {
+  readonly group: SessionRow
+}
+
+/**
+ * How the kinds of conversations differ for their members. The refusals assume that `mayInclude`
+ * holds for the user. `uid` is empty for a back end.
+ */
+interface SessionRules {
+  /** The answer to a user who is no participant. */
+  readonly strangerError: ErrorCode
+  /** Whether the id of the session allows that the user is a member. */
+  mayInclude(session: string, uid: string): boolean
+  participant(
+    tables: GroupTables,
+    rows: RowReader,
+    row: SessionRow,
+    user: UserRef
+  ): Participant | undefined
+  /** The user's entry in the roster, if there is one. */
+  member(at: SessionRows, uid: string): Member | undefined
+  title(at: SessionRows): string
+  /** Why the user cannot act as a member. */
+  memberRefusal(at: SessionRows, uid: string): ErrorCode | undefined
+  /** Why the user cannot send a message of this kind. */
+  postRefusal(at: SessionRows, uid: string, kind: number, wallMs: number): ErrorCode | undefined
+  /** Why the user cannot set a retention policy. */
+  policyRefusal(at: SessionRows, uid: string): ErrorCode | undefined
+}
+
+const pairRules: SessionRules = {
+  strangerError: 'FORBIDDEN',
+  mayInclude: (session, uid) => positionOf(session, uid) >= 0,
+  participant: (_tables, _rows, row, { uid }) => {
+    const position = positionOf(row.session, uid)
+    return position < 0 ? undefined : new PairParticipant(row, position)
+  },
+  member: () => undefined,
+  title: () => '',
+  memberRefusal: () => undefined,
+  postRefusal: () => undefined,
+  // A policy must not begin a conversation.
+  policyRefusal: ({ group: row }) => (row.latest === 0 ? 'CONVERSATION_EMPTY' : undefined)
+}
+
+const groupRules: SessionRules = {
+  strangerError: 'NOT_MEMBER',
+  mayInclude: () => true,
+  participant: GroupParticipant.of,
+  member: ({ groups, rows, group }, uid) => groups.member(rows, group, uid),
+  title: ({ groups, rows, group }) => groups.info(rows, group).settings.title,
+  memberRefusal,
+  postRefusal,
+  policyRefusal: (at, uid) =>
+    memberRefusal(at, uid) ??
+    (groupRules.member(at, uid)?.role === 'member' ? 'NOT_ADMIN' : undefined)
+}
+
+export function rulesOf(session: string): SessionRules {
+  return isGroup(session) ? groupRules : pairRules
+}

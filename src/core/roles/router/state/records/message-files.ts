@@ -1,0 +1,105 @@
+import { decodeMessage } from '#protocol/content/stored-message.ts'
+import { messageKinds } from '#protocol/packets/message-header.ts'
+import { recordLimits } from '#protocol/packets/record-kinds.ts'
+import { expiryIn } from '#protocol/packets/retention-kinds.ts'
+import {
+  type Declaration,
+  encodeValue,
+  keyIn,
+  recordFields
+} from '#protocol/records/declaration.ts'
+import { fileRecords, messageFilesKey } from '#protocol/records/file-records.ts'
+import { parseSession } from '#protocol/session.ts'
+import type { AppliedEntry } from '../commands/command.ts'
+import type { RouterState } from '../router-state.ts'
+import { kindOf, type SessionRef } from '../sessions/timelines.ts'
+import type { RecordOwner } from './records.ts'
+
+/** A value leaves this much room for the fields that are added here. */
+const addedBytes = 64
+
+/**
+ * The records of the files of one session, at its home (ADR 119). They change in the same entry as
+ * the timeline, so the life of a file follows that of its message after any crash or move.
+ */
+export class MessageFiles {
+  readonly #state: RouterState
+  readonly #entry: AppliedEntry
+  readonly #session: string
+  readonly #at: RecordOwner
+
+  constructor(state: RouterState, entry: AppliedEntry, { slot, session }: SessionRef) {
+    this.#state = state
+    this.#entry = entry
+    this.#session = session
+    this.#at = { slot, owner: parseSession(session).routingKey }
+  }
+
+  /** Whether all are complete uploads of the user to this session that no message has. */
+  areAttachable(ids: readonly string[], uid: string): boolean {
+    return ids.every(id => {
+      const file = this.#read(fileRecords.file, id)
+      return file?.state === 'ready' && file.uid === uid && file.session === this.#session
+    })
+  }
+
+  attach(ids: readonly string[], msgid: number): void {
+    for (const id of ids) {
+      this.#write(fileRecords.file, id, {
+        ...this.#read(fileRecords.file, id),
+        state: 'attached',
+        msgid
+      })
+    }
+    this.#write(fileRecords.message, messageFilesKey(this.#session, msgid), { ids })
+    this.#write(fileRecords.session, this.#session, { latest: msgid })
+  }
+
+  release(msgid: number): void {
+    const key = messageFilesKey(this.#session, msgid)
+    const files = this.#read(fileRecords.message, key)
+    if (files !== undefined) this.#write(fileRecords.message, key, files, this.#entry.wallMs)
+  }
+
+  /** Also those of messages in the archive. A command cannot list records, so a task does that. */
+  releaseBefore(msgid: number): void {
+    const { latest } = this.#read(fileRecords.session, this.#session) ?? {}
+    if (latest === undefined) return
+    this.#write(fileRecords.sweep, this.#session, { before: msgid }, this.#entry.wallMs)
+    if (latest < msgid) this.#write(fileRecords.session, this.#session, undefined)
+  }
+
+  #read<T>(collection: Declaration<T>, key: string): Partial<T> | undefined {
+    const record = this.#state.records.get(this.#entry.rows, this.#at, keyIn(collection, key))
+    const value = record && recordFields(collection, record.value)
+    const fits = value && encodeValue(value).length + addedBytes <= recordLimits.valueBytes
+    return fits ? value : undefined
+  }
+
+  #write<T>(
+    collection: Declaration<T>,
+    key: string,
+    value: Partial<NoInfer<T>> | undefined,
+    dueAtMs = 0
+  ): void {
+    const content = value && { value: encodeValue(value), dueAtMs, isTask: true }
+    this.#state.records.put(this.#entry, this.#at, keyIn(collection, key), content)
+  }
+}
+
+/** The home has appended a message. Schedules the deletion of the files that it makes obsolete. */
+export function releaseFiles(
+  state: RouterState,
+  entry: AppliedEntry,
+  at: SessionRef,
+  stored: Buffer
+): void {
+  const kind = kindOf(stored)
+  const { recall, expiry } = messageKinds
+  if (kind !== recall && kind !== expiry) return
+  const message = decodeMessage(stored)
+  const files = new MessageFiles(state, entry, at)
+  const expired = expiryIn(message)
+  if (kind === recall) files.release(message.header!.target)
+  else if (expired && expired.outcome !== 'archived') files.releaseBefore(expired.first)
+}

@@ -1,0 +1,24 @@
+import { list, struct, uint } from '#base/fields.ts'
+import { recordLimits, recordWrite } from '#protocol/packets/record-kinds.ts'
+import { commandError, owned, ownerCommand } from '../commands/command.ts'
+import { recordQuotaLevel } from './record-counts.ts'
+
+export const recordCommands = {
+  /** See RECORDS_WRITE. */
+  writeRecords: ownerCommand({
+    number: 116,
+    layout: struct({ ...owned, ...recordWrite }),
+    apply: ({ records }, write, entry) => ({ isApplied: records.write(entry, write) })
+  }),
+
+  /** The same, if the write stores a record of a collection with a quota. */
+  writeCountedRecords: ownerCommand({
+    number: 250,
+    level: recordQuotaLevel,
+    layout: struct({ ...owned, ...recordWrite, quotas: list(uint(), recordLimits.changes) }),
+    apply({ records }, write, entry) {
+      if (records.exceedsQuota(entry.rows, write)) return commandError('STORAGE_QUOTA_EXCEEDED')
+      return { isApplied: records.write(entry, write) }
+    }
+  })
+}

@@ -1,0 +1,196 @@
+import { id48, list, struct, uint } from '#base/fields.ts'
+import {
+  isLocalKey,
+  type RecordChange,
+  type RecordContent,
+  recordContent,
+  type StoredRecord
+} from '#protocol/packets/record-kinds.ts'
+import { decodeRow, encodeRow, storedRow } from '#raft/replica/row-format.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import { groupPrefix, slotRowKey, slotRowName, sortable } from '../rows/row-keys.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import { Deactivated } from '../users/deactivated.ts'
+import { collectionPrefixOf, RecordCounts } from './record-counts.ts'
+
+/** A slot recognises a repetition of this many of its last writes, for this time. */
+export const recentWrites = { count: 256, ageMs: 60_000 } as const
+
+export const recordRows = {
+  name: 'record',
+  version: 1,
+  move: 'copied',
+  codec: struct({ version: id48(), content: recordContent })
+} as const
+
+/** One empty row for each record with a time, ordered by that time. */
+const dueRows = { name: 'record-due', version: 1 } as const
+export const duePrefix = `${groupPrefix}/${dueRows.name}/`
+
+/** One empty row for each record with `isLocalKey`, ordered by the key and then the owner. */
+const localRows = { name: 'record-local', version: 1 } as const
+export const localPrefix = `${groupPrefix}/${localRows.name}/`
+
+/** Ends the owner and the key in the id of a row. It sorts before all characters of both. */
+export const recordSeparator = '\x01'
+
+export interface RecordOwner {
+  readonly slot: number
+  readonly owner: string
+}
+
+/** All rows of the records whose keys begin with `prefix` follow this text. */
+export const recordRowPrefix = ({ slot, owner }: RecordOwner, prefix: string): string =>
+  slotRowKey(slot, recordRows.name, owner + recordSeparator + prefix)
+
+export function decodeRecord(rowKey: string, row: Buffer): StoredRecord {
+  const [owner, key] = slotRowName(rowKey).id.split(recordSeparator) as [string, string]
+  const { version, content } = decodeRow(recordRows, row)
+  return { owner, key, version, ...content }
+}
+
+export interface RecordListener {
+  /** A record with this time of the wall clock was written, or has arrived with its slot. */
+  recordDue?(dueAtMs: number): void
+  /** A command has written or deleted a record. */
+  recordChanged?(at: RecordOwner, key: string, exists: boolean): void
+}
+
+interface Write extends RecordOwner {
+  readonly id: number
+  readonly changes: readonly RecordChange[]
+  /** For each change, the quota of its collection; 0 for none. */
+  readonly quotas?: readonly number[]
+}
+
+interface WritesRow extends Row {
+  writes: { id: number; atMs: number }[]
+}
+
+/** The records of the services (docs/internals/records.md). Their rows are not cached. */
+export class Records {
+  readonly deactivated: Deactivated
+  readonly #counts: RecordCounts
+  readonly #writes: SlotTable<WritesRow>
+  readonly #listener: RecordListener
+
+  constructor(catalog: RowCatalog, listener: RecordListener) {
+    this.#listener = listener
+    this.deactivated = new Deactivated(catalog)
+    this.#counts = new RecordCounts(catalog)
+    catalog.addSlotRows({
+      ...recordRows,
+      onReplace: (rows, key, row) => this.#reindex(rows, key, row)
+    })
+    for (const kind of [dueRows, localRows]) catalog.addGroupRows(kind)
+    this.#writes = new SlotTable<WritesRow>(catalog, {
+      name: 'record-writes',
+      version: 1,
+      move: 'copied',
+      blank: key => ({ key, dirty: false, writes: [] }),
+      extraBytes: row => 64 * row.writes.length,
+      ...storedAs(struct({ writes: list(struct({ id: id48(), atMs: uint() })) }))
+    })
+  }
+
+  /** @param key a result of `recordKey`. */
+  get(rows: RowReader, at: RecordOwner, key: string): StoredRecord | undefined {
+    const rowKey = recordRowPrefix(at, key) + recordSeparator
+    const row = rows.get(rowKey)
+    return row && decodeRecord(rowKey, row)
+  }
+
+  /**
+   * Writes or deletes a record on behalf of another command. The set must own the slot.
+   * @param content its value is JSON; none deletes the record.
+   */
+  put(
+    { rows, wallMs }: { readonly rows: Rows; readonly wallMs: number },
+    at: RecordOwner,
+    key: string,
+    content: RecordContent | undefined
+  ): void {
+    const version = ((this.get(rows, at, key)?.version ?? wallMs) % (2 ** 48 - 1)) + 1
+    this.#replace(rows, at, { key, content }, version)
+  }
+
+  /** Whether `write` would apply changes that add records above a quota. */
+  exceedsQuota(rows: RowReader, write: Write): boolean {
+    const { slot, id, changes, quotas = [] } = write
+    const isRepeated = this.#writes.peek(rows, slot, `${slot}`).writes.some(one => one.id === id)
+    if (isRepeated || !this.#versionsMatch(rows, write)) return false
+    const added = new Map<string, number>()
+    // Of several changes of one record, the last one counts.
+    for (const { key, content } of new Map(changes.map(change => [change.key, change])).values()) {
+      const difference = Number(content !== undefined) - Number(!!this.get(rows, write, key))
+      const prefix = collectionPrefixOf(key)
+      added.set(prefix, (added.get(prefix) ?? 0) + difference)
+    }
+    return changes.some(({ key }, i) => {
+      const [count, quota = 0] = [added.get(collectionPrefixOf(key))!, quotas[i]]
+      return quota > 0 && count > 0 && this.#counts.of(rows, write, key) + count > quota
+    })
+  }
+
+  /** Applies all changes, or none. A repetition of an applied write has no effect. */
+  write({ rows, wallMs }: { readonly rows: Rows; readonly wallMs: number }, write: Write): boolean {
+    const { slot, id, changes } = write
+    const recent = this.#writes.ofSlot(rows, slot, `${slot}`)
+    if (recent.writes.some(write => write.id === id)) return true
+    if (!this.#versionsMatch(rows, write)) return false
+    for (const [i, change] of changes.entries()) {
+      const isCounted = write.quotas?.[i] && change.content && !this.get(rows, write, change.key)
+      if (isCounted) this.#counts.add(rows, write, change.key, 1)
+      this.#replace(rows, write, change, id)
+      this.deactivated.onWrite(rows, change)
+    }
+    recent.writes = [...recent.writes, { id, atMs: wallMs }]
+      .filter(({ atMs }) => atMs > wallMs - recentWrites.ageMs)
+      .slice(-recentWrites.count)
+    this.#writes.touch(recent)
+    return true
+  }
+
+  #versionsMatch(rows: RowReader, write: Write): boolean {
+    return write.changes.every(
+      ({ key, version }) =>
+        version === undefined || version === (this.get(rows, write, key)?.version ?? 0)
+    )
+  }
+
+  #replace(
+    rows: Rows,
+    at: RecordOwner,
+    { key, content }: Pick<RecordChange, 'key' | 'content'>,
+    version: number
+  ): void {
+    const rowKey = recordRowPrefix(at, key) + recordSeparator
+    const row = content && encodeRow(recordRows, { version, content })
+    this.#reindex(rows, rowKey, row)
+    if (row === undefined && rows.get(rowKey)) this.#counts.add(rows, at, key, -1)
+    if (row === undefined) rows.delete(rowKey)
+    else rows.put(rowKey, row)
+    this.#listener.recordChanged?.(at, key, row !== undefined)
+  }
+
+  /** Called before the row of a record is replaced. */
+  #reindex(rows: Rows, rowKey: string, row: Buffer | undefined): void {
+    const [owner, key = ''] = slotRowName(rowKey).id.split(recordSeparator)
+    if (isLocalKey(key)) {
+      const indexKey = localPrefix + key + recordSeparator + owner
+      if (row === undefined) rows.delete(indexKey)
+      else rows.put(indexKey, storedRow(localRows, Buffer.alloc(0)))
+    }
+    const oldMs = dueOf(rows.get(rowKey))
+    const newMs = dueOf(row)
+    if (oldMs === newMs) return
+    if (oldMs > 0) rows.delete(`${duePrefix}${sortable(oldMs)}/${rowKey}`)
+    if (newMs === 0) return
+    rows.put(`${duePrefix}${sortable(newMs)}/${rowKey}`, storedRow(dueRows, Buffer.alloc(0)))
+    this.#listener.recordDue?.(newMs)
+  }
+}
+
+const dueOf = (row: Buffer | undefined): number =>
+  row === undefined ? 0 : decodeRow(recordRows, row).content.dueAtMs

@@ -1,0 +1,69 @@
+import { isBreak, ordinalOf } from '#protocol/eras.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import {
+  isContent,
+  isUncounted,
+  messageKinds,
+  plainHeader
+} from '#protocol/packets/message-header.ts'
+import { type Disappearance, hasDisappeared } from '#protocol/packets/retention-kinds.ts'
+import { isGroup } from '#protocol/session.ts'
+import type { AppliedEntry } from '../commands/command.ts'
+import { blankStatus, recipientsOf, voided, withoutContent } from '../conversations/amendments.ts'
+import { countErased, withErased } from '../erasure/erased-runs.ts'
+import type { RouterState } from '../router-state.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+import { messagesOf, readMessage, replaceMessage } from '../sessions/timelines.ts'
+
+/**
+ * What a `disappearance` leaves of a stored message: of a content message in its range, or of an
+ * edit of one, which may come after the range. Undefined if the message stays as it is. A stub
+ * keeps what the copies count, and readers get a placeholder for it.
+ */
+export function stubOf(
+  { first, last }: Pick<Disappearance, 'first' | 'last'>,
+  stored: Message
+): Message | undefined {
+  const { msgid, atMs, header = plainHeader } = stored
+  const isEdit = header.kind === messageKinds.edit
+  const subject = isEdit ? header.target : msgid
+  if (subject < first || subject > last) return undefined
+  if (isEdit) return voided(stored)
+  if (!isContent(stored) || isBreak(stored) || hasDisappeared(stored)) return undefined
+  return withoutContent(stored, { ...blankStatus, recalledAtMs: atMs })
+}
+
+/** Applies a message of the kind `disappearance` to a copy. A repetition has no effect. */
+export function applyDisappearance(
+  { amendments, groups, retention, storedBytes }: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  range: Disappearance
+): void {
+  const { rows } = entry
+  const { erased } = amendments.ofSession(rows, row)
+  const replace = (stored: Message | undefined): void => {
+    const stub = stored && stubOf(range, stored)
+    if (stored === undefined || stub === undefined) return
+    const sizeBytes = isContent(stored) ? undefined : stored.body.length
+    // A slot move stores messages before it counts them.
+    if (stored.msgid <= row.latest) storedBytes.free(entry, stored, sizeBytes)
+    replaceMessage(rows, row, stub)
+  }
+  let runs = retention.timers.stubs(rows, row)
+  for (const message of messagesOf(rows, row, Math.max(range.stepFirst, row.first), range.last)) {
+    replace(message)
+    if (!isContent(message) || isBreak(message)) continue
+    const { msgid, from, header } = message
+    for (const edit of amendments.ofMessage(rows, row, msgid).edits) {
+      replace(readMessage(rows, row, edit.msgid))
+    }
+    amendments.expire(rows, row, msgid)
+    groups.threads.remove(rows, row, message)
+    if (header?.withheld === true || countErased(erased, msgid, msgid) > 0) continue
+    // In a group, it was omitted from the count only until now.
+    if (isUncounted(message) && !isGroup(row.session)) continue
+    runs = withErased(runs, ordinalOf(message)!, recipientsOf(row.session, from))
+  }
+  retention.timers.putStubs(rows, row, runs)
+}

@@ -1,0 +1,224 @@
+import { bool, struct, uint } from '#base/fields.ts'
+import type { MsgidRange } from '#protocol/packets/group-layouts.ts'
+import { sessionState } from '#protocol/packets/layouts.ts'
+import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
+import { storedRow } from '#raft/replica/row-format.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import { groupPrefix, numberOf, slotPrefix, sortable } from '../rows/row-keys.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
+import { newState, type OwnState, type SessionRow } from '../sessions/sessions.ts'
+import type { SessionRef } from '../sessions/timelines.ts'
+import { hasMessages, type Timer, Timers } from './timers.ts'
+import { tombstoneRows } from './tombstones.ts'
+
+type Policy = { -readonly [K in keyof RetentionPolicy]: RetentionPolicy[K] }
+
+/** The policy of the cluster or the tenant for the sessions of a slot. */
+export interface SlotPolicyRow extends Row, Policy {
+  /** Of the table with these settings. A leader with an older table does not change them. */
+  tableEpoch: number
+  /** A session of the slot has had a policy of its own. */
+  hasOwnPolicies: boolean
+  /** One more than the epoch of the slot in which all its sessions were scheduled. */
+  scheduledIn: number
+}
+
+/** The retention of a session in its home. Its limits are in `Timers`: those here are always 0. */
+export interface SessionPolicyRow extends Row, Policy {
+  version: number
+  /** The time of the session in the schedule; 0 = it is not there. */
+  dueMs: number
+  /** When the deduplication rows are examined, and the session's range when that was decided. */
+  sendersDueMs: number
+  sendersFirst: number
+  sendersLatest: number
+}
+
+/** What a copy knows about its deleted messages. A new copy begins with it (ADR 106). */
+export interface BaseRow extends Row {
+  /** The oldest msgid that is not deleted; 0 = none is deleted. */
+  first: number
+  /** The archive has the messages from this one up to `first`. */
+  readableFrom: number
+  /** The counts of the session before `first`. */
+  state: OwnState
+}
+
+export const baseRows = { name: 'base', version: 1 } as const
+
+/** What a slot remembers about the archive. */
+interface ArchiveUseRow extends Row {
+  /** It stays true if the sink is removed. */
+  isUsed: boolean
+  /** When the archive was last found to have lost rows; 0 = never. */
+  behindAtMs: number
+}
+
+/** One empty row for each session with work, in the order of the times. It stays in the set. */
+const scheduleRows = { name: 'expiry', version: 1 } as const
+export const schedulePrefix = `${groupPrefix}/${scheduleRows.name}/`
+
+export const scheduleKey = (dueMs: number, session: string): string =>
+  `${schedulePrefix}${sortable(dueMs)}/${session}`
+
+export function readScheduleKey(key: string): { dueMs: number; session: string } {
+  const slash = key.indexOf('/', schedulePrefix.length)
+  return { dueMs: numberOf(key.slice(schedulePrefix.length, slash)), session: key.slice(slash + 1) }
+}
+
+export const isLimited = ({ maxAgeMs, maxCount }: RetentionPolicy): boolean =>
+  maxAgeMs > 0 || maxCount > 0
+
+/** The smaller of two limits, where 0 is none. */
+export const lowerLimit = (a: number, b: number): number => Math.min(a || b, b || a)
+
+const policyFields = { maxAgeMs: uint(), maxCount: uint() }
+const noPolicy = { maxAgeMs: 0, maxCount: 0 }
+const noTimers: readonly Timer[] = []
+const slotFields = struct({
+  ...policyFields,
+  tableEpoch: uint(),
+  hasOwnPolicies: bool(),
+  scheduledIn: uint()
+})
+const sessionFields = struct({
+  ...policyFields,
+  version: uint(),
+  dueMs: uint(),
+  sendersDueMs: uint(),
+  sendersFirst: uint(),
+  sendersLatest: uint()
+})
+export const baseFields = struct({ first: uint(), readableFrom: uint(), state: sessionState })
+
+/** The policies, the schedule and the bases of sessions: see docs/operate/retention.md. */
+export class Retention {
+  readonly slots: SlotTable<SlotPolicyRow>
+  readonly sessions: SlotTable<SessionPolicyRow>
+  readonly bases: SlotTable<BaseRow>
+  readonly timers: Timers
+  /** A recent time that a leader has trusted; 0 = none yet. */
+  readonly clock: GroupTable<Row & { wallMs: number }>
+  /** The limits by which the journal is trimmed. The settings may be shorter for a while. */
+  readonly journalLimits: GroupTable<Row & { keepMs: number; backlogMs: number }>
+  readonly archiveUses: SlotTable<ArchiveUseRow>
+
+  constructor(catalog: RowCatalog) {
+    catalog.addGroupRows(scheduleRows)
+    this.timers = new Timers(catalog)
+    this.clock = new GroupTable<Row & { wallMs: number }>(catalog, {
+      name: 'clock',
+      version: 1,
+      blank: key => ({ key, dirty: false, wallMs: 0 }),
+      ...storedAs(struct({ wallMs: uint() }))
+    })
+    this.journalLimits = new GroupTable<Row & { keepMs: number; backlogMs: number }>(catalog, {
+      name: 'journal-limits',
+      version: 1,
+      blank: key => ({ key, dirty: false, keepMs: 0, backlogMs: 0 }),
+      ...storedAs(struct({ keepMs: uint(), backlogMs: uint() }))
+    })
+    this.slots = new SlotTable<SlotPolicyRow>(catalog, {
+      name: 'slot-retention',
+      version: 1,
+      move: 'copied',
+      blank: key => ({
+        key,
+        dirty: false,
+        ...noPolicy,
+        tableEpoch: 0,
+        hasOwnPolicies: false,
+        scheduledIn: 0
+      }),
+      ...storedAs(slotFields)
+    })
+    this.sessions = new SlotTable<SessionPolicyRow>(catalog, {
+      name: 'retention',
+      version: 1,
+      move: 'copied',
+      blank: key => ({
+        key,
+        dirty: false,
+        ...noPolicy,
+        version: 0,
+        dueMs: 0,
+        sendersDueMs: 0,
+        sendersFirst: 0,
+        sendersLatest: 0
+      }),
+      ...storedAs(sessionFields)
+    })
+    catalog.addSlotRows(tombstoneRows)
+    this.archiveUses = new SlotTable<ArchiveUseRow>(catalog, {
+      name: 'archive-use',
+      version: 1,
+      move: 'copied',
+      blank: key => ({ key, dirty: false, isUsed: false, behindAtMs: 0 }),
+      ...storedAs(struct({ isUsed: bool(), behindAtMs: uint() }))
+    })
+    this.bases = new SlotTable<BaseRow>(catalog, {
+      ...baseRows,
+      move: 'derived',
+      extraBytes: () => 300,
+      blank: key => ({ key, dirty: false, first: 0, readableFrom: 1, state: newState() }),
+      read: (row, reader) => Object.assign(row, baseFields.read(reader)),
+      write: (row, writer) => {
+        if (row.first > 0) baseFields.write(writer, row)
+      }
+    })
+  }
+
+  ofSlot(rows: RowReader, slot: number): SlotPolicyRow {
+    return this.slots.ofSlot(rows, slot, slotPrefix(slot))
+  }
+
+  ofSession(rows: RowReader, { slot, session }: SessionRef): SessionPolicyRow {
+    return this.sessions.ofSlot(rows, slot, session)
+  }
+
+  base(rows: RowReader, { slot, session }: SessionRef): BaseRow {
+    return this.bases.ofSlot(rows, slot, session)
+  }
+
+  archiveUse(rows: RowReader, slot: number): ArchiveUseRow {
+    return this.archiveUses.ofSlot(rows, slot, slotPrefix(slot))
+  }
+
+  /** The messages that only the archive has. */
+  archivedRange(rows: RowReader, at: SessionRef): MsgidRange | undefined {
+    const { first, readableFrom } = this.bases.peek(rows, at.slot, at.session)
+    return readableFrom < first ? { from: readableFrom, to: first - 1 } : undefined
+  }
+
+  /** Whether messages of this copy have expired. `first` is also above 1 after a lost set. */
+  hasBase(rows: RowReader, row: SessionRow): boolean {
+    return row.first > 1 && this.base(rows, row).first > 0
+  }
+
+  /** The policy of the conversation for its next message. */
+  ownPolicy(rows: RowReader, at: SessionRef): RetentionPolicy {
+    const open = this.timers.of(rows, at).find(({ last }) => last === 0)
+    const { maxAgeMs, maxCount } = open ?? noPolicy
+    return { maxAgeMs, maxCount }
+  }
+
+  /** The timers for which messages wait, ascending. */
+  runningTimers(rows: RowReader, row: SessionRow): readonly Timer[] {
+    if (!this.ofSlot(rows, row.slot).hasOwnPolicies) return noTimers
+    return this.timers.of(rows, row).filter(timer => hasMessages(timer, row))
+  }
+
+  /** Moves a session in the schedule. @param dueMs 0 removes it. */
+  schedule(rows: Rows, at: SessionRef, dueMs: number): void {
+    const row = this.ofSession(rows, at)
+    if (row.dueMs === 0 && dueMs === 0) return
+    if (row.dueMs !== 0) rows.delete(scheduleKey(row.dueMs, at.session))
+    if (dueMs !== 0) this.putDue(rows, at.session, dueMs)
+    this.sessions.touch(Object.assign(row, { dueMs }))
+  }
+
+  putDue(rows: Rows, session: string, dueMs: number): void {
+    rows.put(scheduleKey(dueMs, session), storedRow(scheduleRows, Buffer.alloc(0)))
+  }
+}

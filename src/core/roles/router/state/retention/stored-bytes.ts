@@ -1,0 +1,95 @@
+import { bool, struct, uint } from '#base/fields.ts'
+import { storedAtMs } from '#protocol/content/stored-message.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import { hasDisappeared } from '#protocol/packets/retention-kinds.ts'
+import { type SlotSpace, slotOfKey } from '#protocol/table/slot-of.ts'
+import type { Ownership } from '../ownership.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
+
+/** What a message costs in addition to its body. */
+export const storedOverheadBytes = 64
+
+interface UsageRow extends Row {
+  usedBytes: number
+  /** The time of the oldest message that was counted; 0 = none was. */
+  sinceMs: number
+}
+
+interface SwitchRow extends Row {
+  isCounting: boolean
+}
+
+interface Applying {
+  readonly rows: RowReader
+  readonly space: SlotSpace
+}
+
+/**
+ * The size of the stored messages of each user. The user's set has a copy of all of them, and
+ * counts them as they arrive and expire. It misses those of the moment in which the user's slot is
+ * sealed.
+ */
+export class StoredBytes {
+  readonly #usage: SlotTable<UsageRow>
+  readonly #switch: GroupTable<SwitchRow>
+  readonly #ownership: Ownership
+
+  constructor(catalog: RowCatalog, ownership: Ownership) {
+    this.#ownership = ownership
+    this.#usage = new SlotTable<UsageRow>(catalog, {
+      name: 'stored-bytes',
+      version: 1,
+      move: 'copied',
+      blank: key => ({ key, dirty: false, usedBytes: 0, sinceMs: 0 }),
+      ...storedAs(struct({ usedBytes: uint(), sinceMs: uint() }))
+    })
+    this.#switch = new GroupTable<SwitchRow>(catalog, {
+      name: 'counts-bytes',
+      version: 1,
+      blank: key => ({ key, dirty: false, isCounting: false }),
+      ...storedAs(struct({ isCounting: bool() }))
+    })
+  }
+
+  /** Counting costs a row for each message, so it begins with the first quota. It never ends. */
+  isCounting(rows: RowReader): boolean {
+    return this.#switch.ofGroup(rows).isCounting
+  }
+
+  start(rows: RowReader): void {
+    this.#switch.touch(Object.assign(this.#switch.ofGroup(rows), { isCounting: true }))
+  }
+
+  of(rows: RowReader, slot: number, uid: string): number {
+    return this.#usage.ofSlot(rows, slot, uid).usedBytes
+  }
+
+  add(at: Applying, message: Message): void {
+    const row = this.#rowOf(at, message)
+    if (row === undefined) return
+    row.usedBytes += message.body.length + storedOverheadBytes
+    row.sinceMs = Math.min(row.sinceMs || storedAtMs(message), storedAtMs(message))
+    this.#usage.touch(row)
+  }
+
+  /** @param sizeBytes default: the whole message. */
+  free(
+    at: Applying,
+    message: Message,
+    sizeBytes = message.body.length + storedOverheadBytes
+  ): void {
+    const row = this.#rowOf(at, message)
+    if (row === undefined || row.sinceMs === 0 || storedAtMs(message) < row.sinceMs) return
+    row.usedBytes = Math.max(row.usedBytes - sizeBytes, 0)
+    this.#usage.touch(row)
+  }
+
+  #rowOf({ rows, space }: Applying, message: Message): UsageRow | undefined {
+    const from = message.header?.onBehalfOf ?? message.from
+    if (from === '' || hasDisappeared(message) || !this.isCounting(rows)) return undefined
+    const slot = slotOfKey(from, space)
+    const isHere = this.#ownership.state(rows, slot) === 'owned'
+    return isHere ? this.#usage.ofSlot(rows, slot, from) : undefined
+  }
+}

@@ -1,0 +1,98 @@
+import { list, struct, uint, type ValueOf } from '#base/fields.ts'
+import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
+import { type ErasedRun, erasedRuns } from '../erasure/erased-runs.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+import type { SessionRef } from '../sessions/timelines.ts'
+
+/** Limit of the timers of one session that still have messages. */
+export const timersMax = 64
+
+/** The messages that were sent under one policy of their conversation. */
+const timer = struct({
+  maxAgeMs: uint(),
+  maxCount: uint(),
+  first: uint(),
+  /** The last message, and its ordinal. Both are 0 while the policy is in force. */
+  last: uint(),
+  lastOrdinal: uint(),
+  /** The oldest message that was not examined yet, and the number of content messages before it. */
+  next: uint(),
+  ordinal: uint(),
+  /** See `disappearance`. */
+  emptyFrom: uint()
+})
+export type Timer = ValueOf<typeof timer>
+const timerList = list(timer)
+
+/** A timer for the messages from `first` on. @param ordinal the content messages before it. */
+export function newTimer(
+  { maxAgeMs, maxCount }: RetentionPolicy,
+  first: number,
+  ordinal: number
+): Timer {
+  return {
+    maxAgeMs,
+    maxCount,
+    first,
+    last: 0,
+    lastOrdinal: 0,
+    next: first,
+    ordinal,
+    emptyFrom: first
+  }
+}
+
+/** Whether content messages wait for this timer. */
+export function hasMessages({ last, lastOrdinal, ordinal }: Timer, { state }: SessionRow): boolean {
+  return ordinal < (last === 0 ? state.ordinal : lastOrdinal)
+}
+
+/** The timers of sessions in their home, and what has disappeared from each copy (ADR 135). */
+export class Timers {
+  readonly #timers: SlotTable<Row & { timers: Timer[] }>
+  readonly #stubs: SlotTable<Row & { runs: ErasedRun[] }>
+
+  constructor(catalog: RowCatalog) {
+    this.#timers = new SlotTable<Row & { timers: Timer[] }>(catalog, {
+      name: 'timers',
+      version: 1,
+      move: 'copied',
+      extraBytes: row => 100 * row.timers.length,
+      blank: key => ({ key, dirty: false, timers: [] }),
+      read: (row, reader) => Object.assign(row, { timers: timerList.read(reader) }),
+      write: ({ timers }, writer) => timers.length > 0 && timerList.write(writer, timers)
+    })
+    this.#stubs = new SlotTable<Row & { runs: ErasedRun[] }>(catalog, {
+      name: 'stubs',
+      version: 1,
+      move: 'derived',
+      extraBytes: row => 48 * row.runs.length,
+      blank: key => ({ key, dirty: false, runs: [] }),
+      read: (row, reader) => Object.assign(row, { runs: erasedRuns.read(reader) }),
+      write: ({ runs }, writer) => runs.length > 0 && erasedRuns.write(writer, runs)
+    })
+  }
+
+  /** Ascending. */
+  of(rows: RowReader, { slot, session }: SessionRef): readonly Timer[] {
+    return this.#timers.ofSlot(rows, slot, session).timers
+  }
+
+  /** Drops the timers that have ended and have no messages. */
+  put(rows: RowReader, row: SessionRow, all: readonly Timer[]): void {
+    const timers = all.filter(timer => timer.last === 0 || hasMessages(timer, row))
+    this.#timers.touch(Object.assign(this.#timers.ofSlot(rows, row.slot, row.session), { timers }))
+  }
+
+  /** The ordinals of the stubs that the counters of unread messages include. */
+  stubs(rows: RowReader, { slot, session }: SessionRef): ErasedRun[] {
+    return this.#stubs.peek(rows, slot, session).runs
+  }
+
+  putStubs(rows: RowReader, at: SessionRef, runs: ErasedRun[]): void {
+    if (runs.length === 0 && this.stubs(rows, at).length === 0) return
+    this.#stubs.touch(Object.assign(this.#stubs.ofSlot(rows, at.slot, at.session), { runs }))
+  }
+}

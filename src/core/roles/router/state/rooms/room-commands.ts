@@ -1,0 +1,58 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { bool, struct } from '#base/fields.ts'
+import {
+  type RoomSettings,
+  roomChange,
+  roomLimits,
+  roomPublication
+} from '#protocol/packets/room-kinds.ts'
+import { commandError, owned, ownerCommand } from '../commands/command.ts'
+
+/** The result of `roomPublish`. */
+export interface Published {
+  readonly id: number
+  readonly atMs: number
+  /** False: an earlier attempt had succeeded. */
+  readonly isNew: boolean
+}
+
+/** Why a user may not send to a room. Back ends may always send. */
+export function senderRefusal(settings: RoomSettings, uid: string): ErrorCode | undefined {
+  if (settings.banned.includes(uid)) return 'ROOM_BANNED'
+  return settings.readOnly ? 'ROOM_READ_ONLY' : undefined
+}
+
+export const roomCommands = {
+  roomPublish: ownerCommand({
+    number: 72,
+    layout: struct({ ...owned, ...roomPublication, isFromUser: bool() }),
+    apply({ rooms, eras }, publication, { rows, wallMs }) {
+      const { slot, room, uid, type, body, isFromUser } = publication
+      const earlier = rooms.earlier(rows, publication)
+      if (earlier !== undefined) return { ...earlier, isNew: false } satisfies Published
+      const refusal = isFromUser ? senderRefusal(rooms.settings(rows, slot, room), uid) : undefined
+      if (refusal !== undefined) return commandError(refusal)
+      const accepted = rooms.accept(rows, publication, wallMs, eras.get(rows, slot))
+      rooms.keep(rows, slot, room, { ...accepted, from: uid, type, body })
+      return { ...accepted, isNew: true } satisfies Published
+    }
+  }),
+
+  /** Returns the settings. */
+  roomChange: ownerCommand({
+    number: 73,
+    layout: struct({ ...owned, ...roomChange }),
+    apply({ rooms, eras }, change, { rows, wallMs }) {
+      const { slot, room } = change
+      const request = { ...change, uid: '' }
+      const before = rooms.settings(rows, slot, room)
+      if (rooms.earlier(rows, request) !== undefined) return before
+      const banned = new Set([...before.banned, ...change.ban])
+      for (const uid of change.unban) banned.delete(uid)
+      if (banned.size > roomLimits.bannedUsers) return commandError('TOO_MANY_ROOM_BANS')
+      const { id } = rooms.accept(rows, request, wallMs, eras.get(rows, slot))
+      const { keep = before.keep, readOnly = before.readOnly } = change
+      return rooms.configure(rows, slot, room, { id, keep, readOnly, banned: [...banned] })
+    }
+  })
+}

@@ -1,0 +1,52 @@
+import { ByteReader } from '#base/bytes.ts'
+import type { Attempt, Rows, StateMachine } from '#raft/replica/state-machine.ts'
+import { handlerOf, readEntryHeader } from './commands.ts'
+import { RouterState } from './router-state.ts'
+import type { RowReader } from './rows/row-table.ts'
+import { CountedRows } from './rows/row-work.ts'
+
+/** Applies log entries to the state of a set: see docs/architecture.md. */
+export class RouterMachine extends RouterState implements StateMachine {
+  #counted: CountedRows | undefined
+
+  /** Returns one result per command, a plain object or a `CommandError`. */
+  apply(index: number, data: Buffer, stored: Rows): unknown[] {
+    const { work } = this.catalog
+    if (this.#counted?.rows !== stored) this.#counted = new CountedRows(stored, work)
+    const rows = this.#counted
+    this.index = index
+    const reader = new ByteReader(data)
+    const { wallMs, slotCount, count, tenants } = readEntryHeader(reader)
+    const entry = { data, rows, wallMs, space: this.ownership.space(rows, slotCount, tenants) }
+    const results = new Array<unknown>(count)
+    for (let i = 0; i < count; i++) {
+      const startBytes = work.bytes
+      results[i] = handlerOf(reader.u8()).execute(this, reader, entry)
+      work.ofCommands[i] = work.bytes - startBytes
+    }
+    reader.end()
+    this.orders.update(entry)
+    this.catalog.flush(rows)
+    return results
+  }
+
+  /** Commands have no length, so this ends at the first one without a plan. */
+  plan(data: Buffer, rows: RowReader, attempt: Attempt): void {
+    const reader = new ByteReader(data)
+    const { slotCount, count } = readEntryHeader(reader)
+    // The log has the tenants before it assigns slots. Without them, a plan would look for a user
+    // in the wrong slot, and leave that row in the cache.
+    if (this.ownership.slotCount(rows) === 0) return
+    const space = { slotCount, tenants: this.ownership.tenants(rows) }
+    const planning = { state: this, rows, space, attempt }
+    for (let i = 0; i < count; i++) {
+      const { plan } = handlerOf(reader.u8())
+      if (plan === undefined) return
+      plan(planning, reader, data)
+    }
+  }
+
+  reset(): void {
+    this.catalog.reset()
+  }
+}

@@ -1,0 +1,220 @@
+import type { Message, Route } from '#protocol/packets/layouts.ts'
+import type { SlotSpace } from '#protocol/table/slot-of.ts'
+import { slotOfKey } from '#protocol/table/slot-of.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import { Branches, FormerLogs } from './branches.ts'
+import { ChangeLog } from './change-log.ts'
+import { Channels } from './channels.ts'
+import { Amendments } from './conversations/amendments.ts'
+import { UserSettings } from './conversations/user-settings.ts'
+import { CountersTable } from './counters.ts'
+import { Eras } from './eras.ts'
+import { Erasures } from './erasure/erasures.ts'
+import { GroupCopies } from './groups/group-copies.ts'
+import { Groups } from './groups/groups.ts'
+import { isPresent, type Member } from './groups/member.ts'
+import { Journal } from './journal/journal.ts'
+import { Ownership } from './ownership.ts'
+import { type RecordListener, Records } from './records/records.ts'
+import { Retention } from './retention/retention.ts'
+import { StoredBytes } from './retention/stored-bytes.ts'
+import { Rooms } from './rooms/rooms.ts'
+import { RowCatalog } from './rows/row-kind.ts'
+import { Sequences } from './sequences.ts'
+import { Dedup } from './sessions/dedup.ts'
+import { Gaps } from './sessions/gaps.ts'
+import { importedCopyRows } from './sessions/imported-copies.ts'
+import { Members } from './sessions/members.ts'
+import { isContact } from './sessions/read-cursors.ts'
+import { countMessage } from './sessions/session-state.ts'
+import { type SessionRow, Sessions } from './sessions/sessions.ts'
+import { timelineRows } from './sessions/timelines.ts'
+import { Access } from './users/access.ts'
+import { Presence } from './users/presence.ts'
+import { StoredOrders } from './users/stored-orders.ts'
+import { Transfers } from './users/transfers.ts'
+import { UserIndex } from './users/user-index.ts'
+
+const bothMembers = 0b11
+
+/** Observes entries while they are applied. Must not change rows. */
+export interface MachineListener extends RecordListener {
+  /**
+   * A message was added to a timeline, or is the first for a member here. Never change `message`.
+   */
+  appended(row: SessionRow, msgid: number, message: Message): void
+  /** Positions in a session have changed. @param members bit i = member i sees the change. */
+  changed(row: SessionRow, members: number, isReceipt: boolean): void
+  queued(targetSet: string, position: number, session: string, message: Buffer): void
+  /** @param replaced the connections that the route replaced. */
+  registered(route: Route, replaced: readonly Route[]): void
+  /** An operator has ended these connections. */
+  ended(routes: readonly Route[], reason: 'kicked' | 'banned' | 'signed-out'): void
+  /** The connection has ended, whether it still had a route or not. */
+  unregistered(route: Route): void
+  /** A user has a new connection, or has lost one. */
+  connectionsChanged?(slot: number, uid: string): void
+  /** A conversation was added to the index of a user. */
+  indexed?(slot: number, uid: string): void
+  /** These users have joined or left a group, or were introduced. Undefined: any user. */
+  membersChanged?(row: SessionRow, uids: readonly string[] | undefined): void
+  /** A large group has got a message. */
+  largeGroupChanged?(): void
+  /** Only this user sees a change: of settings, or of the read state in a group. */
+  ownChanged?(row: SessionRow, uid: string): void
+  /** Messages of a session are to be deleted at this time of the wall clock. */
+  scheduled?(dueMs: number): void
+}
+
+/**
+ * The tables of a set. Commands change them, and the leader reads them. The tables know neither
+ * commands nor this class.
+ */
+export class RouterState {
+  readonly listener: MachineListener
+  readonly catalog: RowCatalog
+  readonly ownership: Ownership
+  readonly counters: CountersTable
+  readonly eras: Eras
+  readonly sessions: Sessions
+  readonly dedup: Dedup
+  readonly gaps: Gaps
+  readonly channels: Channels
+  readonly changes: ChangeLog
+  readonly branches: Branches
+  readonly formerLogs: FormerLogs
+  readonly transfers: Transfers
+  readonly presence: Presence
+  readonly access: Access
+  readonly users: UserIndex
+  readonly sequences: Sequences
+  readonly rooms: Rooms
+  readonly journal: Journal
+  readonly members: Members
+  readonly groups: Groups
+  readonly copies: GroupCopies
+  readonly amendments: Amendments
+  readonly settings: UserSettings
+  readonly retention: Retention
+  readonly storedBytes: StoredBytes
+  readonly erasures: Erasures
+  readonly records: Records
+  readonly orders: StoredOrders
+  /** Index of the entry that is being applied, or that was applied last; 0 after a start. */
+  index = 0
+
+  /** @param cacheBytes memory for the decoded rows of all kinds. */
+  constructor(listener: MachineListener, cacheBytes?: number) {
+    const catalog = new RowCatalog(cacheBytes)
+    this.listener = listener
+    this.catalog = catalog
+    this.ownership = new Ownership(catalog)
+    this.counters = new CountersTable(catalog)
+    this.eras = new Eras(catalog)
+    this.sessions = new Sessions(catalog)
+    catalog.addSlotRows(timelineRows)
+    catalog.addSlotRows(importedCopyRows)
+    this.dedup = new Dedup(catalog, this.sessions)
+    this.gaps = new Gaps(catalog)
+    this.channels = new Channels(catalog)
+    this.changes = new ChangeLog(catalog)
+    this.branches = new Branches(catalog)
+    this.formerLogs = new FormerLogs(catalog)
+    this.transfers = new Transfers(catalog)
+    this.presence = new Presence(catalog, this.transfers, (slot, uid) =>
+      listener.connectionsChanged?.(slot, uid)
+    )
+    this.access = new Access(catalog)
+    this.users = new UserIndex(catalog, (slot, uid) => listener.indexed?.(slot, uid))
+    this.sequences = new Sequences(catalog)
+    this.rooms = new Rooms(catalog)
+    this.journal = new Journal(catalog, this.eras)
+    this.members = new Members(this)
+    this.groups = new Groups(catalog)
+    this.copies = new GroupCopies(catalog, this.ownership, this.sessions)
+    this.amendments = new Amendments(catalog)
+    this.settings = new UserSettings(catalog)
+    this.retention = new Retention(catalog)
+    this.storedBytes = new StoredBytes(catalog, this.ownership)
+    this.erasures = new Erasures(catalog)
+    this.records = new Records(catalog, listener)
+    this.orders = new StoredOrders(this)
+  }
+
+  /**
+   * The current entry has changed positions of members of a session.
+   * @param members bit i = member i sees the change.
+   */
+  changed(row: SessionRow, members: number, isReceipt = false): void {
+    this.sessions.touch(row)
+    // A user who has only written to another one must not learn when that one is active.
+    const observers = members & (Number(isContact(row, 0)) | (Number(isContact(row, 1)) << 1))
+    if (observers !== 0) this.changes.add(this.index, row.session, observers)
+    this.listener.changed(row, members, isReceipt)
+  }
+
+  /** The current entry has changed the settings of one member, or the read state in a group. */
+  ownChanged(row: SessionRow, uid: string): void {
+    this.changes.addOwn(this.index, uid, row.session)
+    this.orders.note(row, uid)
+    this.listener.ownChanged?.(row, uid)
+  }
+
+  /** These users have joined or left a group. Undefined: any user. */
+  rosterChanged(
+    entry: { rows: Rows; space: SlotSpace },
+    row: SessionRow,
+    uids: readonly string[] | undefined
+  ): void {
+    const { groups } = this
+    const { rows } = entry
+    // The members in replaced buckets are indexed later.
+    const all = groups.info(rows, row).isLarge ? [] : groups.members(rows, row)
+    for (const member of uids?.map(uid => groups.member(rows, row, uid)) ?? all) {
+      if (member !== undefined) this.indexMember(entry, row, member)
+    }
+    this.listener.membersChanged?.(row, uids)
+  }
+
+  /** Makes the indexes of a user agree with the roster. True if the group was marked as left. */
+  indexMember(
+    { rows, space }: { rows: Rows; space: SlotSpace },
+    row: SessionRow,
+    member: Member
+  ): boolean {
+    this.orders.note(row, member.uid)
+    if (!isPresent(member)) return false
+    const slot = slotOfKey(member.uid, space)
+    const state = this.ownership.state(rows, slot)
+    if (state !== 'owned' && state !== 'sealed') return false
+    return this.users.unmarkLeft(rows, slot, member.uid, row.session)
+  }
+
+  /** A message was added to a timeline, or is the first for a member here. */
+  appended(row: SessionRow, msgid: number, message: Message): void {
+    this.changes.add(this.index, row.session, bothMembers)
+    this.orders.note(row)
+    this.listener.appended(row, msgid, message)
+  }
+
+  /** Counts a message that was added to the timeline. */
+  count(row: SessionRow, message: Message): void {
+    const informed = countMessage(row, message) & row.localMembers
+    if (informed !== 0) this.changed(row, informed)
+  }
+
+  /** Adds a message to the outboxes for these sets. @param msgid 0 for `stateMessage`. */
+  queue(
+    rows: Rows,
+    { slot, session }: Pick<SessionRow, 'slot' | 'session'>,
+    msgid: number,
+    message: Buffer,
+    targetSets: readonly string[]
+  ): void {
+    for (let i = 0; i < targetSets.length; i++) {
+      const targetSet = targetSets[i]!
+      const position = this.channels.push(rows, targetSet, { slot, session, msgid })
+      this.listener.queued(targetSet, position, session, message)
+    }
+  }
+}

@@ -1,0 +1,188 @@
+import type { ByteReader, ByteWriter } from '#base/bytes.ts'
+import { Queue } from '#base/collections/queue.ts'
+import { assert } from '#base/errors.ts'
+import type { Codec } from '#base/fields.ts'
+import type { RowFormat } from '#raft/replica/row-format.ts'
+import type { LiveRow, Rows } from '#raft/replica/state-machine.ts'
+import { RowWork } from './row-work.ts'
+
+/** What a table keeps about a row in its cache. */
+export interface CachedRow extends LiveRow {
+  /** Estimated memory of the row, as of its last change. */
+  sizeBytes: number
+}
+
+/** A decoded row. It is mutable: code that changes it calls `touch` in the same entry. */
+export interface Row {
+  readonly key: string
+  /** Changed by the entry that is being applied. */
+  dirty: boolean
+  /** Set by the table. */
+  live?: CachedRow
+}
+
+/**
+ * What happens to a row when its slot moves to another set; see docs/internals/slot-moves.md.
+ * - `copied`: copied unchanged after the seal, and deleted in the old set.
+ * - `appended`: the same, but new rows have higher keys, so most are copied before the seal.
+ * - `discarded`: deleted in the old set, and not copied.
+ * - `derived`: computed by each copy of a session from its messages. Never copied, and deleted with
+ *   the copy.
+ * - `session`, `message`: merged with the copy that the new set may have. The old set keeps them
+ *   while one of its users is a member.
+ */
+type Move =
+  | { readonly move: 'copied' | 'appended' | 'discarded' | 'derived' }
+  // Slot moves merge only these two kinds. They would not copy another kind with these rules.
+  | { readonly move: 'session'; readonly name: 'session' }
+  | { readonly move: 'message'; readonly name: 'timeline' }
+export type MoveRule = Move['move']
+
+/** A kind of row whose keys are `<slot>/<name>/<id>`. */
+export type SlotRowKind = RowFormat &
+  Move & {
+    /** The counter that has the number of these rows. Slot moves keep it correct. */
+    readonly counter?: 'users'
+    /** Called before a slot move writes or deletes a row, to keep an index of the group correct. */
+    onReplace?(rows: Rows, key: string, row: Buffer | undefined): void
+  }
+
+/** A kind of row that is used in decoded form. Its `name` is its part of the keys. */
+export type CachedRowKind<T extends Row> = RowFormat & {
+  /**
+   * Estimated memory of the objects, lists and strings that the row refers to. A kind whose rows
+   * have only a few numbers needs none.
+   */
+  extraBytes?(row: T): number
+  /** Its users go through all of it, so a use costs as much work as its decoding. */
+  readonly isScanned?: boolean
+  /** The value of a row that is not stored. */
+  blank(key: string): T
+  read(row: T, reader: ByteReader): void
+  /** If nothing is written, the row is deleted. */
+  write(row: T, writer: ByteWriter): void
+}
+
+/** For rows that are stored as these fields. */
+export function storedAs<T extends object>(
+  fields: Codec<T>
+): Pick<CachedRowKind<Row & T>, 'read' | 'write'> {
+  return {
+    read: (row, reader) => Object.assign(row, fields.read(reader)),
+    write: (row, writer) => fields.write(writer, row)
+  }
+}
+
+/** Holds rows in memory, and their changes until the end of an entry. */
+export interface RowCache {
+  /** If set, `flush` is called only after `RowCatalog.changed`. */
+  readonly reportsChanges?: boolean
+  /** Puts the rows that the entry has changed. */
+  flush(rows: Rows): void
+  /** Between entries: drops the rows that were not used since the previous call. */
+  rotate?(): void
+  /** Drops everything, because all rows were replaced. */
+  reset(): void
+}
+
+/** A declared kind of a slot's rows. */
+export interface DeclaredSlotRows {
+  readonly kind: SlotRowKind
+  /** Drops a row from the cache, because a slot move has replaced or deleted its stored form. */
+  evict(id: string): void
+}
+
+const defaultCacheBytes = 64 * 1024 * 1024
+
+/**
+ * All kinds of rows of a router. A table adds itself when it is constructed. Flushes, resets and
+ * slot moves use this catalog, so they cannot miss a kind.
+ *
+ * All tables share one budget of memory. Each has two generations of rows. When the younger
+ * generations together reach half of the budget, all tables drop their older one (ADR 76).
+ */
+export class RowCatalog {
+  readonly work: RowWork
+  readonly #cacheBytes: number
+  #youngBytes = 0
+  readonly #caches: RowCache[] = []
+  readonly #alwaysFlushed: RowCache[] = []
+  readonly #changed = new Queue<RowCache>()
+  readonly #groupNames = new Set<string>()
+  readonly #slotRows = new Map<string, DeclaredSlotRows>()
+
+  /** @param cacheBytes memory for the decoded rows of all kinds. */
+  constructor(cacheBytes = defaultCacheBytes, work = new RowWork()) {
+    this.work = work
+    this.#cacheBytes = cacheBytes
+  }
+
+  /** The younger generation of a table has grown, or shrunk if the number is negative. */
+  charge(sizeBytes: number): void {
+    this.#youngBytes += sizeBytes
+  }
+
+  /** Declares rows that belong to the whole group and stay in it when slots move. */
+  addGroupRows({ name }: RowFormat, cache?: RowCache): void {
+    assert(!this.#groupNames.has(name), 'a kind of row is declared once', { name })
+    this.#groupNames.add(name)
+    if (cache !== undefined) this.addCache(cache)
+  }
+
+  /** Adds a cache without rows of its own. */
+  addCache(cache: RowCache): void {
+    this.#caches.push(cache)
+    if (!cache.reportsChanges) this.#alwaysFlushed.push(cache)
+  }
+
+  /** The present entry has changed a row of this cache for the first time. */
+  changed(cache: RowCache): void {
+    this.#changed.push(cache)
+  }
+
+  /** Declares rows that belong to a slot. @param cache none for rows that are never decoded. */
+  addSlotRows(kind: SlotRowKind, cache?: RowCache & Pick<DeclaredSlotRows, 'evict'>): void {
+    const { name } = kind
+    assert(!this.#slotRows.has(name), 'a kind of row is declared once', { name })
+    this.#slotRows.set(name, { kind, evict: id => cache?.evict(id) })
+    if (cache !== undefined) this.addCache(cache)
+  }
+
+  slotRows(name: string): DeclaredSlotRows {
+    const declared = this.#slotRows.get(name)
+    assert(declared !== undefined, 'a row of a slot is of a declared kind', { name })
+    return declared
+  }
+
+  /** The names of all kinds. */
+  names(): string[] {
+    return [...this.#groupNames, ...this.#slotRows.keys()]
+  }
+
+  /** The names of the kinds with this rule, in the order of their keys. */
+  namesOf(move: MoveRule): string[] {
+    return [...this.#slotRows.values()]
+      .filter(({ kind }) => kind.move === move)
+      .map(({ kind }) => kind.name)
+      .sort((a, b) => (`${a}/` < `${b}/` ? -1 : 1))
+  }
+
+  flush(rows: Rows): void {
+    // These may change rows of tables.
+    for (let i = 0; i < this.#alwaysFlushed.length; i++) this.#alwaysFlushed[i]!.flush(rows)
+    while (this.#changed.size > 0) this.#changed.shift()!.flush(rows)
+    this.trim()
+  }
+
+  /** Between entries: keeps the caches within their budget. */
+  trim(): void {
+    if (this.#youngBytes < this.#cacheBytes / 2) return
+    this.#youngBytes = 0
+    for (const cache of this.#caches) cache.rotate?.()
+  }
+
+  reset(): void {
+    this.#youngBytes = 0
+    for (const cache of this.#caches) cache.reset()
+  }
+}

@@ -1,0 +1,84 @@
+import { prices, type WorkMeter } from '#protocol/work/work.ts'
+import type { LiveRow, Rows } from '#raft/replica/state-machine.ts'
+
+/**
+ * Counts the work of a router on its rows, and says which part of it belongs to the request that is
+ * being served (ADR 255). The count depends on the caches, so a command must never read it.
+ */
+export class RowWork implements WorkMeter {
+  /** All work since the start of the router. */
+  bytes = 0
+  /** Rows that were read from the store. The router reports and resets it. */
+  storedRows = 0
+  /** The work of each command of the entry that was applied last. */
+  readonly ofCommands: number[] = []
+  /** The count at which the present request would have had no work. Undefined between requests. */
+  #zeroBytes: number | undefined
+
+  /** The work of the present request so far; 0 between requests. */
+  get ofRequest(): number {
+    return this.bytes - (this.#zeroBytes ?? this.bytes)
+  }
+
+  /**
+   * The work until `end` belongs to one request.
+   * @param earlierBytes its work in earlier turns.
+   */
+  begin(earlierBytes: number): void {
+    this.#zeroBytes = this.bytes - earlierBytes
+  }
+
+  /** @returns the work of the request. */
+  end(): number {
+    const bytes = this.ofRequest
+    this.#zeroBytes = undefined
+    return bytes
+  }
+
+  /** Counts a row that was read from the store, or found missing there, and returns it. */
+  read(row: Buffer | undefined): Buffer | undefined {
+    this.storedRows++
+    this.bytes += prices.storedRow + (row?.length ?? 0) * prices.storedByte
+    return row
+  }
+
+  /** A callback that continues the present request in a later turn. */
+  continuing<T>(callback: (result: T) => void): (result: T) => void {
+    const earlierBytes = this.ofRequest
+    return result => {
+      const outerBytes = this.#zeroBytes
+      this.begin(earlierBytes)
+      callback(result)
+      this.#zeroBytes = outerBytes
+    }
+  }
+}
+
+/** The rows of the entries that are applied, with a count of the reads. */
+export class CountedRows implements Rows {
+  readonly rows: Rows
+  readonly #work: RowWork
+
+  constructor(rows: Rows, work: RowWork) {
+    this.rows = rows
+    this.#work = work
+  }
+
+  get(key: string): Buffer | undefined {
+    return this.#work.read(this.rows.get(key))
+  }
+
+  put(key: string, value: Buffer | LiveRow): void {
+    this.rows.put(key, value)
+  }
+
+  add(key: string, value: Buffer): void {
+    this.#work.bytes += prices.writtenRow
+    this.rows.add(key, value)
+  }
+
+  delete(key: string): void {
+    this.#work.bytes += prices.writtenRow
+    this.rows.delete(key)
+  }
+}

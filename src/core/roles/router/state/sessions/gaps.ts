@@ -1,0 +1,119 @@
+import { list, struct, u16, uint } from '#base/fields.ts'
+import { session } from '#protocol/packets/layouts.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader } from '../rows/row-table.ts'
+
+/** A copy that lacks messages of its home set. They are pulled from there. */
+export interface Gap {
+  readonly slot: number
+  readonly session: string
+  /** Newest msgid known to exist in the home set. */
+  wanted: number
+  localMembers: number
+  /**
+   * Above 0, the home may have further messages. This is the index of the log entry since which
+   * that is so: only a later pull can tell.
+   */
+  renewal: number
+}
+
+interface GapsRow extends Row {
+  readonly gaps: Map<string, Gap>
+}
+
+const stored = list(
+  struct({ slot: u16(), session, wanted: uint(), localMembers: uint(), renewal: uint() })
+)
+/** With this many sessions to pull, the channels wait until some gaps are filled. */
+export const gapsMax = 4_096
+
+/**
+ * Copies with a gap, in one row. Gaps occur after a slot move or a redirection of messages, and
+ * when a slot gets its first member of a group.
+ */
+export class Gaps extends GroupTable<GapsRow> {
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
+      name: 'gaps',
+      version: 1,
+      blank: key => ({ key, dirty: false, gaps: new Map() }),
+      read: ({ gaps }, reader) => {
+        for (const gap of stored.read(reader)) gaps.set(gap.session, gap)
+      },
+      write: ({ gaps }, writer) => {
+        if (gaps.size > 0) stored.write(writer, [...gaps.values()])
+      }
+    })
+  }
+
+  all(rows: RowReader): ReadonlyMap<string, Gap> {
+    return this.ofGroup(rows).gaps
+  }
+
+  /** False: the limit is reached. */
+  open(
+    rows: RowReader,
+    slot: number,
+    session: string,
+    wanted: number,
+    localMembers: number,
+    renewal = 0
+  ): boolean {
+    const row = this.ofGroup(rows)
+    const known = row.gaps.get(session)
+    if (known === undefined) {
+      if (row.gaps.size >= gapsMax) return false
+      row.gaps.set(session, { slot, session, wanted, localMembers, renewal })
+    } else {
+      known.wanted = Math.max(known.wanted, wanted)
+      known.localMembers |= localMembers
+      known.renewal = Math.max(known.renewal, renewal)
+    }
+    this.touch(row)
+    return true
+  }
+
+  /** Whether `open` would succeed. */
+  hasRoom(rows: RowReader, session: string): boolean {
+    const { gaps } = this.ofGroup(rows)
+    return gaps.size < gapsMax || gaps.has(session)
+  }
+
+  /** A pull that began at this `renewal` has found `latest` at the home; 0 for a lost group. */
+  renewed(rows: RowReader, session: string, renewal: number, latest: number): void {
+    const row = this.ofGroup(rows)
+    const known = row.gaps.get(session)
+    if (known?.renewal !== renewal) return
+    known.renewal = 0
+    known.wanted = latest === 0 ? 0 : Math.max(known.wanted, latest)
+    this.touch(row)
+  }
+
+  /** The copy now has everything up to `latest`. */
+  filled(rows: RowReader, session: string, latest: number): void {
+    const row = this.ofGroup(rows)
+    const known = row.gaps.get(session)
+    if (known === undefined || known.wanted > latest || known.renewal > 0) return
+    row.gaps.delete(session)
+    this.touch(row)
+  }
+
+  /** No member needs the copy any more. */
+  close(rows: RowReader, session: string): void {
+    const row = this.ofGroup(rows)
+    if (!row.gaps.delete(session)) return
+    this.touch(row)
+  }
+
+  /**
+   * This set is now the home of the sessions in `slot`: no other set has their missing messages.
+   */
+  closeHome(rows: RowReader, slot: number): void {
+    const row = this.ofGroup(rows)
+    for (const [session, gap] of row.gaps) {
+      if (gap.slot !== slot) continue
+      row.gaps.delete(session)
+      this.touch(row)
+    }
+  }
+}

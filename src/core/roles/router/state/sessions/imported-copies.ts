@@ -1,0 +1,29 @@
+import { uint } from '#base/fields.ts'
+import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import { slotRowKey } from '../rows/row-keys.ts'
+import type { SessionRef } from './timelines.ts'
+
+/**
+ * One row for each copy of a session of two that a move has brought for the users of a slot. If the
+ * move is aborted before the user index arrives, only this row leads to the copy. The copy must be
+ * deleted then, because no recall would reach it. The id is the session, the content the move.
+ */
+export const importedCopyRows = {
+  name: 'imported-copy',
+  version: 1,
+  move: 'discarded',
+  codec: uint()
+} as const
+
+export function noteImportedCopy(
+  rows: Rows,
+  { slot, move }: { readonly slot: number; readonly move: number },
+  copy: SessionRef
+): void {
+  // The rows of the slot's own sessions are found by their keys.
+  if (copy.slot === slot) return
+  rows.put(slotRowKey(slot, importedCopyRows.name, copy.session), encodeRow(importedCopyRows, move))
+}
+
+export const moveOfImportedCopy = (row: Buffer): number => decodeRow(importedCopyRows, row)

@@ -1,0 +1,93 @@
+import { isGroup, parseSession } from '#protocol/session.ts'
+import { type SlotSpace, slotOfKey } from '#protocol/table/slot-of.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import type { CountersTable } from '../counters.ts'
+import type { Ownership } from '../ownership.ts'
+import type { UserIndex } from '../users/user-index.ts'
+import type { SessionRow, Sessions } from './sessions.ts'
+
+interface Tables {
+  readonly ownership: Ownership
+  readonly sessions: Sessions
+  readonly users: UserIndex
+  readonly counters: CountersTable
+  readonly orders: { note(row: SessionRow): void }
+}
+
+/** Which members of a session of two users live in this set and have it in their index. */
+export class Members {
+  readonly #tables: Tables
+
+  constructor(tables: Tables) {
+    this.#tables = tables
+  }
+
+  /**
+   * Adds the session to the index of those `localMembers` that do not have it yet. False: all have
+   * it.
+   */
+  index(rows: Rows, row: SessionRow, localMembers: number, space: SlotSpace): boolean {
+    if ((localMembers & ~row.localMembers) === 0 || isGroup(row.session)) return false
+    const { sessions, users, counters, orders } = this.#tables
+    sessions.touch(row)
+    orders.note(row)
+    const parts = parseSession(row.session)
+    const members = parts.type === 'p2p' ? parts.members : []
+    for (const [i, uid] of members.entries()) {
+      const bit = 1 << i
+      if ((localMembers & bit) === 0 || (row.localMembers & bit) !== 0) continue
+      row.localMembers |= bit
+      // A conversation with oneself has the same member twice.
+      if (i > 0 && members[0] === uid && (row.localMembers & 1) !== 0) continue
+      if (users.add(rows, slotOfKey(uid, space), uid, row.session)) counters.add(rows, 'users', 1)
+    }
+    return true
+  }
+
+  /**
+   * Bit i = the group owns the slot of member i, so that only its own data about the member is
+   * authoritative. The row may still name members whose move here was aborted.
+   */
+  owned(rows: Rows, session: string, space: SlotSpace): number {
+    const parts = parseSession(session)
+    let bits = 0
+    if (parts.type !== 'p2p') return bits
+    for (const [i, uid] of parts.members.entries()) {
+      const state = this.#tables.ownership.state(rows, slotOfKey(uid, space))
+      if (state === 'owned' || state === 'sealed') bits |= 1 << i
+    }
+    return bits
+  }
+
+  /** Whether one of these members is moving to another set, which has the member's data already. */
+  sealed(rows: Rows, session: string, members: number, space: SlotSpace): boolean {
+    const { ownership } = this.#tables
+    if (members === 0 || ownership.count(rows, 'sealed') === 0) return false
+    const parts = parseSession(session)
+    if (parts.type !== 'p2p') return false
+    return parts.members.some((uid, i) => {
+      const sealed = ownership.state(rows, slotOfKey(uid, space)) === 'sealed'
+      return sealed && (members & (1 << i)) !== 0
+    })
+  }
+
+  /**
+   * Whether a member that does not have the session yet is moving to another set: the index has
+   * been copied already.
+   */
+  leaving(rows: Rows, row: SessionRow, localMembers: number, space: SlotSpace): boolean {
+    const arriving = localMembers & ~row.localMembers
+    return arriving !== 0 && this.sealed(rows, row.session, arriving, space)
+  }
+}
+
+/** Bit i = member i of the session lives in the slot. */
+export function membersIn(session: string, slot: number, space: SlotSpace): number {
+  const parts = parseSession(session)
+  let bits = 0
+  if (parts.type !== 'p2p') return bits
+  for (const [i, uid] of parts.members.entries()) {
+    if (slotOfKey(uid, space) === slot) bits |= 1 << i
+  }
+  return bits
+}

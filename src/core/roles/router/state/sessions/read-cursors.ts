@@ -1,0 +1,58 @@
+import { decodeMessage } from '#protocol/content/stored-message.ts'
+import { isContent, isUncounted } from '#protocol/packets/message-header.ts'
+import { positionOf } from '#protocol/session.ts'
+import type { Rows } from '#raft/replica/state-machine.ts'
+import type { SessionRow } from './sessions.ts'
+import { firstMessage } from './timelines.ts'
+
+/** One command examines this many messages at most. The leader repeats it until it is complete. */
+export const examinedMax = 512
+
+/**
+ * Whether the other member is a contact of the member at `position`: has written here. Others could
+ * be observed by anyone who sends them a message, so they show neither receipts nor that they have
+ * changed.
+ */
+export function isContact({ state }: SessionRow, position: number): boolean {
+  return state.members[1 - position]!.sent > 0
+}
+
+/**
+ * Moves a read cursor forward. Counts the messages of the other member that it passes, or those
+ * that remain above it if they are fewer. No message is examined more often than it is passed.
+ */
+export function advanceCursor(rows: Rows, row: SessionRow, position: number, msgid: number): void {
+  const member = row.state.members[position]!
+  const { sent } = row.state.members[1 - position]!
+  const above = row.latest - msgid
+  if (above <= examinedMax && above < msgid - member.readTo) {
+    member.seen = Math.max(sent - countPeer(rows, row, position, msgid, row.latest).count, 0)
+    member.readTo = msgid
+  } else {
+    const { count, reached } = countPeer(rows, row, position, member.readTo, msgid)
+    member.seen += count
+    member.readTo = reached
+  }
+}
+
+/** Counts the peer's content messages after `from`, up to `to` or to the limit. */
+function countPeer(
+  rows: Rows,
+  { slot, session, first }: SessionRow,
+  position: number,
+  from: number,
+  to: number
+): { readonly count: number; readonly reached: number } {
+  let count = 0
+  // Expired messages count as seen already.
+  let reached = Math.min(Math.max(from, first - 1), to)
+  for (let examined = 0; examined < examinedMax && reached < to; examined++) {
+    const found = firstMessage(rows, slot, session, reached + 1, to)
+    if (found === undefined) return { count, reached: to }
+    const message = decodeMessage(found.row)
+    const isCounted = isContent(message) && !message.header?.withheld && !isUncounted(message)
+    if (isCounted && positionOf(session, message.from) === 1 - position) count++
+    reached = found.msgid
+  }
+  return { count, reached }
+}

@@ -1,0 +1,115 @@
+import { ByteReader, ByteWriter } from '#base/bytes.ts'
+import { decodeMessage, encodeMessage } from '#protocol/content/stored-message.ts'
+import { type Message, type SessionState, sessionState } from '#protocol/packets/layouts.ts'
+import { isContent, isThreadOnly } from '#protocol/packets/message-header.ts'
+import { positionOf } from '#protocol/session.ts'
+import type { RowReader } from '../rows/row-table.ts'
+import { newState, type OwnState, type SessionRow } from './sessions.ts'
+import { getMessage } from './timelines.ts'
+
+/** A copy for a packet: packets never change. */
+export function copyOf(state: OwnState): SessionState {
+  return { ...state, members: state.members.map(member => ({ ...member })) }
+}
+
+/**
+ * Counts a message that was added to the timeline. Only a content message is unread, becomes the
+ * preview or makes its sender a contact. A withheld one is only the newest of its sender.
+ * @returns bit i = member i can see the receipts of the other member from now on; see `isContact`.
+ */
+export function countMessage(
+  { session, state }: Pick<SessionRow, 'session' | 'state'>,
+  message: Message
+): number {
+  const { msgid, from, atMs, header } = message
+  // Breaks have neither a sender nor an ordinal.
+  if (from !== '' || header !== undefined) state.ordinal = msgid - (header?.ordinalOffset ?? 0)
+  if (!isContent(message) || isThreadOnly(message)) return 0
+  const position = positionOf(session, from)
+  const member = state.members[position]
+  if (member !== undefined) member.newest = msgid
+  if (header?.withheld === true) return 0
+  state.preview = msgid
+  state.atMs = atMs
+  if (member === undefined || header?.uncounted) return 0
+  member.sent++
+  const isAnswer = member.sent === 1 && state.members[1 - position]!.sent > 0
+  return isAnswer ? 1 << (1 - position) : 0
+}
+
+/** Takes the counts of another set's copy, which has more messages. */
+export function takeCounts(
+  { state }: Pick<SessionRow, 'state'>,
+  { members, ...counts }: SessionState
+): void {
+  Object.assign(state, counts)
+  for (const [i, member] of state.members.entries()) {
+    const { sent, newest } = members[i]!
+    Object.assign(member, { sent, newest })
+  }
+}
+
+/**
+ * Adds what another set knows about the members of a session.
+ * @param arriving bit i = member i moves here from that set, whose data is authoritative.
+ * @param owned bit i = this group has the authoritative data of member i.
+ * @returns whether anything has changed.
+ */
+export function takeMembers(
+  { state }: SessionRow,
+  from: SessionState,
+  arriving: number,
+  owned: number
+): boolean {
+  let changed = false
+  for (const [i, member] of state.members.entries()) {
+    const { readTo, seen, deliveredTo } = from.members[i]!
+    const bit = 1 << i
+    const before = { ...member }
+    if ((arriving & bit) !== 0) Object.assign(member, { readTo, seen })
+    else if ((owned & bit) === 0) member.readTo = Math.max(member.readTo, readTo)
+    // Either set may have the newer position.
+    member.deliveredTo = Math.max(member.deliveredTo, deliveredTo)
+    changed ||= member.readTo !== before.readTo || member.deliveredTo !== before.deliveredTo
+  }
+  return changed
+}
+
+/** Whether a position of a member is higher than the other set has stored. */
+export function knowsMore({ state }: SessionRow, than: SessionState): boolean {
+  return state.members.some(({ readTo, deliveredTo }, i) => {
+    const known = than.members[i]!
+    return readTo > known.readTo || deliveredTo > known.deliveredTo
+  })
+}
+
+/**
+ * The state as an item of a channel: a message without a number, which only sets exchange. The
+ * other set needs `readTo` and `deliveredTo`.
+ */
+export function stateMessage({ state }: Pick<SessionRow, 'state'>): Buffer {
+  const body = new ByteWriter(64)
+  sessionState.write(body, state)
+  const from = { from: '', deviceId: '', clientMsgId: 0 }
+  return encodeMessage({ ...from, msgid: 0, type: 0, atMs: 0, body: body.finish() })
+}
+
+/**
+ * What an item of an outbox sends. The state replaces a message that has expired meanwhile: the
+ * notice of the expiry follows, and makes the copy pull the base.
+ */
+export function outboxMessage(rows: RowReader, row: SessionRow, msgid: number): Buffer | undefined {
+  const hasMessage = msgid > 0 && msgid >= row.first
+  return hasMessage ? getMessage(rows, row.slot, row.session, msgid) : stateMessage(row)
+}
+
+/** The content of an item whose id says everything. */
+export const emptyState = stateMessage({ state: newState() })
+
+/** Whether an item of a channel is not a message: messages have numbers from 1 on. */
+export const isState = (item: Buffer): boolean => item[0] === 0
+
+/** The state in such an item. */
+export function stateIn(message: Buffer): SessionState {
+  return sessionState.read(new ByteReader(decodeMessage(message).body))
+}

@@ -1,0 +1,189 @@
+import type { ByteReader, ByteWriter } from '#base/bytes.ts'
+import { hardLimits, type SessionState } from '#protocol/packets/layouts.ts'
+import { slotRowKey } from '../rows/row-keys.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import { hasSenderRows } from './recent-senders.ts'
+
+type Writable<T> = { -readonly [K in keyof T]: T[K] }
+
+/** A member of a session, as stored: see `memberState` in layouts.ts. */
+type Member = Writable<SessionState['members'][number]>
+
+/** The state of a session that its row owns and changes. */
+export interface OwnState {
+  preview: number
+  atMs: number
+  ordinal: number
+  readonly members: Member[]
+}
+
+const newMember = (): Member => ({ sent: 0, newest: 0, readTo: 0, seen: 0, deliveredTo: 0 })
+
+/** The state of a session without messages. */
+export const newState = (): OwnState => ({
+  preview: 0,
+  atMs: 0,
+  ordinal: 0,
+  members: [newMember(), newMember()]
+})
+
+/**
+ * A session in this group. In its home set this row assigns msgids, elsewhere it is a copy. The row
+ * belongs to the home slot in both cases.
+ */
+export interface SessionRow extends Row {
+  readonly session: string
+  readonly slot: number
+  /** Newest msgid here; 0 = no message yet. */
+  latest: number
+  /** Oldest remaining msgid; 0 = no message yet. */
+  first: number
+  /**
+   * Bit i = member i of the session id lives in this set and has the session in its index. For a
+   * group, 1 if any slot here needs it.
+   */
+  localMembers: number
+  state: OwnState
+  /** Deduplication data, only in the home set: see recent-senders.ts. */
+  senders: string
+  /** Not stored, and not for commands: what the leader has derived from the id. */
+  route: unknown
+  /** Not stored, and only for `isWarm`: the period of its last message. */
+  warmIn: number
+}
+
+const kindName = 'session'
+/** Memory of an `OwnState`, and of a route. */
+const stateBytes = 500
+
+export const sessionKey = (slot: number, session: string): string =>
+  slotRowKey(slot, kindName, session)
+
+export class Sessions extends SlotTable<SessionRow> {
+  #period = 1
+
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
+      name: kindName,
+      version: 1,
+      move: 'session',
+      extraBytes: row => stateBytes + row.senders.length,
+      blank: key => ({
+        key,
+        dirty: false,
+        session: key.slice(key.indexOf('/', 5) + 1),
+        slot: Number.parseInt(key.slice(0, 4), 16),
+        latest: 0,
+        first: 0,
+        localMembers: 0,
+        state: newState(),
+        senders: '',
+        route: undefined,
+        warmIn: 0
+      }),
+      read: readSession,
+      write: writeSession
+    })
+  }
+
+  get(rows: RowReader, slot: number, session: string): SessionRow {
+    return this.ofSlot(rows, slot, session)
+  }
+
+  /** Undefined unless the row is in the cache. */
+  ifCached(session: string): SessionRow | undefined {
+    return this.cached(session)
+  }
+
+  /**
+   * Whether the next message needs no read plan. Its session has had one since the caches last
+   * dropped rows, and that has brought the rows which all messages of the session need.
+   */
+  isWarm(session: string): boolean {
+    const row = this.young.get(session)
+    return row?.warmIn === this.#period && !hasSenderRows(row.senders)
+  }
+
+  /** A message of two users has been applied. Those of a group need rows of their senders. */
+  markWarm(row: SessionRow): void {
+    row.warmIn = this.#period
+  }
+
+  /** No session is warm any more. */
+  coolDown(): void {
+    this.#period++
+  }
+
+  override rotate(): void {
+    super.rotate()
+    this.coolDown()
+  }
+
+  /** No member lives in this set any more. */
+  clear(row: SessionRow): void {
+    Object.assign(row, { latest: 0, first: 0, localMembers: 0, state: newState(), senders: '' })
+    this.touch(row)
+  }
+}
+
+function readSession(row: SessionRow, reader: ByteReader): void {
+  row.latest = reader.varint()
+  row.first = reader.varint()
+  row.localMembers = reader.varint()
+  readState(row.state, reader)
+  row.senders = reader.bytes(hardLimits.sendersBytes).toString('latin1')
+}
+
+function writeSession(row: SessionRow, writer: ByteWriter): void {
+  // No member lives in this set.
+  if (row.latest === 0 && row.localMembers === 0) return
+  writer.varint(row.latest)
+  writer.varint(row.first)
+  writer.varint(row.localMembers)
+  writeState(row.state, writer)
+  writer.varint(row.senders.length)
+  writer.latin1(row.senders)
+}
+
+/**
+ * The layout of `sessionState`. The generic decoder would build objects of twice the size, and most
+ * of the cache consists of them.
+ */
+function readState(state: OwnState, reader: ByteReader): void {
+  const rowEnd = reader.beginSized()
+  state.preview = reader.varint()
+  state.atMs = reader.varint()
+  state.ordinal = reader.varint()
+  const count = reader.varint()
+  for (let i = 0; i < count; i++) {
+    const member = state.members[i]!
+    const stateEnd = reader.beginSized()
+    member.sent = reader.varint()
+    member.newest = reader.varint()
+    member.readTo = reader.varint()
+    member.seen = reader.varint()
+    member.deliveredTo = reader.varint()
+    reader.endSized(stateEnd)
+  }
+  reader.endSized(rowEnd)
+}
+
+function writeState(state: OwnState, writer: ByteWriter): void {
+  const stateStart = writer.beginSized()
+  writer.varint(state.preview)
+  writer.varint(state.atMs)
+  writer.varint(state.ordinal)
+  writer.varint(state.members.length)
+  for (let i = 0; i < state.members.length; i++) {
+    const member = state.members[i]!
+    const memberStart = writer.beginSized()
+    writer.varint(member.sent)
+    writer.varint(member.newest)
+    writer.varint(member.readTo)
+    writer.varint(member.seen)
+    writer.varint(member.deliveredTo)
+    writer.endSized(memberStart)
+  }
+  writer.endSized(stateStart)
+}

@@ -1,0 +1,81 @@
+import type { ByteReader, ByteWriter } from '#base/bytes.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { AppendOrder } from '#protocol/message-order.ts'
+
+/** Number of streams of one device in one session that are remembered. Each tab has its own. */
+export const streamsMax = 8
+/**
+ * A connection that writes to a session excludes the older ones of its device for this time, far
+ * longer than a gateway retries their messages. It ends, because `connSeq` may come from a clock
+ * that was set back.
+ */
+export const fenceMs = 300_000
+
+interface Stream {
+  readonly id: number
+  position: number
+}
+
+/** How far the ordered messages of one sender to one session are stored: see ADR 70. */
+export interface Streams {
+  /** The last stored position of each stream. The stream that wrote last is at the end. */
+  streams: Stream[]
+  /** The connection that wrote last, and the time of its first message. */
+  connSeq: number
+  connSinceMs: number
+}
+
+/** Why a new message must not be stored now; undefined if it is the turn of the message. */
+export function orderRefusal(
+  row: Streams,
+  { stream, position, after, connSeq }: AppendOrder,
+  wallMs: number
+): ErrorCode | undefined {
+  let stored = 0
+  for (let i = 0; i < row.streams.length; i++) {
+    if (row.streams[i]!.id === stream) stored = row.streams[i]!.position
+  }
+  if (position <= stored) return 'DUPLICATE_EXPIRED'
+  const isFenced = connSeq < row.connSeq && Math.abs(wallMs - row.connSinceMs) < fenceMs
+  return isFenced || after > stored ? 'OUT_OF_ORDER' : undefined
+}
+
+/** Records a message without an `orderRefusal` as stored. */
+export function advanceStream(
+  row: Streams,
+  { stream, position, connSeq }: AppendOrder,
+  wallMs: number
+): void {
+  if (connSeq !== row.connSeq) {
+    row.connSeq = connSeq
+    row.connSinceMs = wallMs
+  }
+  const newest = row.streams.at(-1)
+  if (newest?.id === stream) newest.position = position
+  else row.streams = withNewest(row.streams, { id: stream, position })
+}
+
+function withNewest(streams: readonly Stream[], newest: Stream): Stream[] {
+  if (streams.length === 0) return [newest]
+  return [...streams.filter(({ id }) => id !== newest.id), newest].slice(-streamsMax)
+}
+
+export function readStreams(row: Streams, reader: ByteReader): void {
+  const count = reader.u8()
+  row.streams = new Array<Stream>(count)
+  if (count === 0) return
+  row.connSeq = reader.varint()
+  row.connSinceMs = reader.varint()
+  for (let i = 0; i < count; i++) row.streams[i] = { id: reader.u48(), position: reader.varint() }
+}
+
+export function writeStreams({ streams, connSeq, connSinceMs }: Streams, writer: ByteWriter): void {
+  writer.u8(streams.length)
+  if (streams.length === 0) return
+  writer.varint(connSeq)
+  writer.varint(connSinceMs)
+  for (let i = 0; i < streams.length; i++) {
+    writer.u48(streams[i]!.id)
+    writer.varint(streams[i]!.position)
+  }
+}

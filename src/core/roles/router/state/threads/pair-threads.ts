@@ -1,0 +1,42 @@
+import { eraMessages } from '#protocol/eras.ts'
+import type { Message } from '#protocol/packets/layouts.ts'
+import { parseSession } from '#protocol/session.ts'
+import { endless, type Member } from '../groups/member.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+
+/* Threads in a conversation of two use the rows of the threads of groups (ADR 235). */
+
+export const pairThreadsLevel = 4
+
+/** Empty for a group. */
+export function pairOf(session: string): readonly string[] {
+  const parts = parseSession(session)
+  return parts.type === 'p2p' ? [...new Set(parts.members)] : []
+}
+
+/** The members who get a reply. */
+export function involvedBy(session: string, { from, header }: Message): readonly string[] {
+  return header?.withheld ? [from] : pairOf(session)
+}
+
+/** Each of the two is a member from the beginning, and never leaves. */
+export function pairMember(uid: string): Member {
+  const intervals = [{ from: 0, to: endless }]
+  return {
+    uid,
+    role: 'member',
+    mutedUntilMs: 0,
+    removed: false,
+    changedAtMs: 0,
+    historyTo: 0,
+    intervals
+  }
+}
+
+/**
+ * False spares most conversations of two a look-up: a reply has an ordinal, but does not count as
+ * sent. After a break, ordinals may repeat.
+ */
+export function mayHaveReplies({ state, latest }: SessionRow): boolean {
+  return state.ordinal !== state.members[0]!.sent + state.members[1]!.sent || latest >= eraMessages
+}

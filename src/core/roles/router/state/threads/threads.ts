@@ -1,0 +1,189 @@
+import { bool, struct, uint, type ValueOf } from '#base/fields.ts'
+import { isRecalled } from '#protocol/content/stored-message.ts'
+import { type Message, uid } from '#protocol/packets/layouts.ts'
+import { isThreadOnly, isUncounted } from '#protocol/packets/message-header.ts'
+import { isGroup, parseSession } from '#protocol/session.ts'
+import type { Attempt } from '#raft/replica/state-machine.ts'
+import { ListTable } from '../rows/list-table.ts'
+import type { RowCatalog } from '../rows/row-kind.ts'
+import type { RowReader } from '../rows/row-table.ts'
+import type { SessionRef } from '../sessions/timelines.ts'
+
+/** What a set keeps for one member of one group. The oldest entries are dropped first. */
+export const threadLimits = { involvements: 200, marks: 500, listedMentions: 100 } as const
+
+const reply = struct({ msgid: uint(), from: uid })
+export type Reply = ValueOf<typeof reply>
+
+/**
+ * A member has written the root or a reply, or a reply has mentioned the member.
+ * - `seenTo`: the replies up to this msgid are not unread.
+ * - `last`: the newest of these messages.
+ * - `by`: the user whose mentions are the only cause; otherwise empty.
+ */
+export const involvement = struct({ root: uint(), seenTo: uint(), last: uint(), by: uid })
+type Involvement = ValueOf<typeof involvement>
+
+/**
+ * What a member has set for a thread. `chosenAt`: the newest msgid of the group when the member
+ * last set `following`. `version`: the number of these choices. `serial`: rises with each change of
+ * the member's marks in the group.
+ */
+const mark = struct({
+  root: uint(),
+  readTo: uint(),
+  following: bool(),
+  chosenAt: uint(),
+  version: uint(),
+  serial: uint()
+})
+export type ThreadMark = ValueOf<typeof mark>
+
+const mention = struct({ msgid: uint(), atMs: uint() })
+/** `count`: the replies of a block that the main timeline omits. */
+const block = struct({ number: uint(), count: uint() })
+/** Consecutive msgids of one block. Part of the storage format. */
+const blockSize = 2_048
+const blockOf = (msgid: number): number => Math.floor(msgid / blockSize)
+
+/** Only its sender has a withheld reply. */
+const listOf = ({ from, header }: Message): string | number =>
+  header!.withheld ? `${header!.thread!.root}/${from}` : header!.thread!.root
+
+/** In place of a uid: the entry concerns all members. */
+export const allMembers = ''
+
+/**
+ * The threads and the mentions of conversations (ADR 193). Each copy derives them from its
+ * timeline; only `marks` belongs to the slot of a user. A repeated message has no effect.
+ */
+export class Threads {
+  /** By root, ascending. Without recalled ones. */
+  readonly replies: ListTable<Reply>
+  /** By uid, the most recent last. */
+  readonly involvements: ListTable<Involvement>
+  /** By uid, the most recently changed last. */
+  readonly marks: ListTable<ThreadMark>
+  /** By uid, ascending. Also those that were read. */
+  readonly mentions: ListTable<ValueOf<typeof mention>>
+  /** The blocks of a group. It is empty only while the group has had no reply. */
+  readonly #blocks: ListTable<ValueOf<typeof block>>
+  /** By block: the msgids that `count` counts. */
+  readonly #omitted: ListTable<number>
+
+  constructor(catalog: RowCatalog) {
+    this.replies = new ListTable(catalog, 'thread-replies', 'derived', reply, { isScanned: true })
+    this.involvements = new ListTable(catalog, 'thread-involvements', 'derived', involvement)
+    this.marks = new ListTable(catalog, 'thread-marks', 'copied', mark)
+    this.mentions = new ListTable(catalog, 'group-mentions', 'derived', mention)
+    this.#blocks = new ListTable(catalog, 'thread-blocks', 'derived', block)
+    this.#omitted = new ListTable(catalog, 'thread-block', 'derived', uint())
+  }
+
+  /** False spares a group without threads all other look-ups. */
+  hasAny(rows: RowReader, group: SessionRef): boolean {
+    return this.#blocks.get(rows, group, allMembers).length > 0
+  }
+
+  /** Attempts the reads for a reply, whose sender is the first of `uids`. See `planMessage`. */
+  plan(
+    attempt: Attempt,
+    rows: RowReader,
+    at: SessionRef,
+    reply: { readonly root: number; readonly msgid: number; readonly uids: readonly string[] }
+  ): void {
+    attempt(() => this.hasAny(rows, at))
+    attempt(() => this.#omitted.get(rows, at, blockOf(reply.msgid)))
+    attempt(() => this.repliesFor(rows, at, reply.root, reply.uids[0]!, 'get'))
+    const id = parseSession(at.session)
+    for (const uid of id.type === 'p2p' ? id.members : reply.uids) {
+      attempt(() => this.involvements.get(rows, at, uid))
+    }
+  }
+
+  /** The replies to a message, with the withheld ones of this user. Ascending. */
+  repliesFor(
+    rows: RowReader,
+    at: SessionRef,
+    root: number,
+    uid: string,
+    read: 'get' | 'peek' = 'peek'
+  ): readonly Reply[] {
+    const shared = this.replies[read](rows, at, root)
+    const withheld = isGroup(at.session) ? [] : this.replies.peek(rows, at, `${root}/${uid}`)
+    return withheld.length === 0
+      ? shared
+      : [...shared, ...withheld].sort((a, b) => a.msgid - b.msgid)
+  }
+
+  /** The number of messages from `first` to `last` that the main timeline does not count. */
+  countOmitted(rows: RowReader, group: SessionRef, first: number, last: number): number {
+    let sum = 0
+    for (const { number, count } of this.#blocks.get(rows, group, allMembers)) {
+      if (number > blockOf(first) && number < blockOf(last)) sum += count
+      else if (number === blockOf(first) || number === blockOf(last)) {
+        sum += this.#omitted.get(rows, group, number).filter(id => id >= first && id <= last).length
+      }
+    }
+    return sum
+  }
+
+  /** Those of the replies that the main timeline shows too. */
+  broadcastsAmong(rows: RowReader, group: SessionRef, replies: readonly Reply[]): Reply[] {
+    const numbers = new Set(replies.map(({ msgid }) => blockOf(msgid)))
+    const omitted = new Set([...numbers].flatMap(number => this.#omitted.get(rows, group, number)))
+    return replies.filter(({ msgid }) => !omitted.has(msgid))
+  }
+
+  /** Omits an `uncounted` notice from the unread count. */
+  omit(rows: RowReader, group: SessionRef, msgid: number): void {
+    this.#setOmitted(rows, group, msgid, true)
+  }
+
+  add(rows: RowReader, group: SessionRef, message: Message): void {
+    const { msgid, from } = message
+    this.#setOmitted(rows, group, msgid, isThreadOnly(message))
+    this.withdraw(rows, group, message)
+    if (isRecalled(message)) return
+    this.replies.update(rows, group, listOf(message), replies =>
+      replies.toSpliced(replies.findLastIndex(reply => reply.msgid < msgid) + 1, 0, { msgid, from })
+    )
+  }
+
+  /**
+   * A message of any kind was recalled. It keeps its ordinal, so it is still counted as omitted.
+   */
+  withdraw(rows: RowReader, group: SessionRef, message: Message | undefined): void {
+    if (message?.header?.thread === undefined) return
+    this.replies.update(rows, group, listOf(message), all =>
+      all.filter(reply => reply.msgid !== message.msgid)
+    )
+  }
+
+  /** A message of any kind has expired or disappeared, or is deleted with its copy. */
+  remove(rows: RowReader, group: SessionRef, message: Message | undefined): void {
+    this.withdraw(rows, group, message)
+    if (message === undefined || !isUncounted(message)) return
+    const isDeleted = !this.hasAny(rows, group)
+    this.#setOmitted(rows, group, message.msgid, false)
+    if (isDeleted) this.#blocks.update(rows, group, allMembers, () => [])
+  }
+
+  /** Deletes the derived rows of a member, or those for `allMembers`. */
+  forget(rows: RowReader, group: SessionRef, uid: string): void {
+    this.mentions.update(rows, group, uid, () => [])
+    if (uid === allMembers) this.#blocks.update(rows, group, uid, () => [])
+    else this.involvements.update(rows, group, uid, () => [])
+  }
+
+  #setOmitted(rows: RowReader, group: SessionRef, msgid: number, isOmitted: boolean): void {
+    const number = blockOf(msgid)
+    const { length: count } = this.#omitted.update(rows, group, number, msgids =>
+      msgids.filter(id => id !== msgid).concat(isOmitted ? msgid : [])
+    )
+    this.#blocks.update(rows, group, allMembers, blocks => [
+      ...blocks.filter(block => block.number !== number && block.count > 0),
+      { number, count }
+    ])
+  }
+}

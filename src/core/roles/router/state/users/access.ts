@@ -1,0 +1,170 @@
+import { bool, list, oneOf, struct, uint } from '#base/fields.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import {
+  signInLimits,
+  type UserChange,
+  userChanges,
+  type Visibility,
+  visibility
+} from '#protocol/packets/layouts.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+
+type Answer = PayloadOf<'USER_CHANGE_OK'>
+
+interface AccessRow extends Row {
+  /** 0 = not banned. */
+  sinceMs: number
+  /** Tokens and renewal secrets that were issued earlier are revoked. Never decreases. */
+  notBeforeMs: number
+  /** Number of changes so far: a request names the number that it is based on. */
+  changes: number
+  /** The latest change, and its answer, for repeated requests. */
+  change: UserChange
+  answer: Answer
+  /** Set by the user. */
+  visibility: Visibility
+  /** Times of issue whose tokens are revoked: ascending, and none below `notBeforeMs`. */
+  endedSignIns: readonly number[]
+}
+
+const answer = struct({ changed: bool(), connections: uint() })
+const stored = struct({
+  sinceMs: uint(),
+  notBeforeMs: uint(),
+  changes: uint(),
+  change: oneOf(userChanges),
+  answer,
+  visibility
+})
+
+/** Follows `stored` unless it is empty. */
+const ended = list(uint(), signInLimits.ended)
+const noneEnded: readonly number[] = []
+
+const initialVisibility: Visibility = { visible: true, changes: 0 }
+
+/**
+ * Which users may not connect or need new tokens, and which are not shown as online. One row per
+ * user for whom this was ever changed. It is in the user's slot, so that it moves with the slot.
+ */
+export class Access extends SlotTable<AccessRow> {
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
+      name: 'access',
+      version: 1,
+      move: 'copied',
+      extraBytes: row => 8 * row.endedSignIns.length,
+      blank: key => ({
+        key,
+        dirty: false,
+        sinceMs: 0,
+        notBeforeMs: 0,
+        changes: 0,
+        change: 'unban',
+        answer: { changed: false, connections: 0 },
+        visibility: initialVisibility,
+        endedSignIns: noneEnded
+      }),
+      read: (row, reader) => {
+        Object.assign(row, stored.read(reader))
+        if (reader.remaining > 0) row.endedSignIns = ended.read(reader)
+      },
+      write: (row, writer) => {
+        stored.write(writer, row)
+        if (row.endedSignIns.length > 0) ended.write(writer, [...row.endedSignIns])
+      }
+    })
+  }
+
+  /** Time at which the leader accepted the ban; 0 for a user who may connect. */
+  bannedSinceMs(rows: RowReader, slot: number, uid: string): number {
+    return this.ofSlot(rows, slot, uid).sinceMs
+  }
+
+  /** Time of the last sign-out or ban; 0 if there was none. */
+  notBeforeMs(rows: RowReader, slot: number, uid: string): number {
+    return this.ofSlot(rows, slot, uid).notBeforeMs
+  }
+
+  endedSignIns(rows: RowReader, slot: number, uid: string): readonly number[] {
+    return this.ofSlot(rows, slot, uid).endedSignIns
+  }
+
+  isRevoked(rows: RowReader, slot: number, uid: string, issuedAtMs: number): boolean {
+    const row = this.ofSlot(rows, slot, uid)
+    return issuedAtMs < row.notBeforeMs || row.endedSignIns.includes(issuedAtMs)
+  }
+
+  /**
+   * Revokes the tokens with these times of issue. Above the limit, `notBeforeMs` replaces the
+   * oldest ones: that also ends older sign-ins, but never lets an ended one return.
+   */
+  endSignIns(rows: RowReader, slot: number, uid: string, ids: readonly number[]): void {
+    const row = this.ofSlot(rows, slot, uid)
+    const all = [...new Set([...row.endedSignIns, ...ids])].filter(id => id >= row.notBeforeMs)
+    const excess = all.sort((a, b) => a - b).splice(0, Math.max(0, all.length - signInLimits.ended))
+    if (excess.length > 0) row.notBeforeMs = excess.at(-1)! + 1
+    row.endedSignIns = all
+    this.touch(row)
+  }
+
+  /** Number of changes so far. */
+  changes(rows: RowReader, slot: number, uid: string): number {
+    return this.ofSlot(rows, slot, uid).changes
+  }
+
+  /** Whether contacts of the user see when the user is online. */
+  visibility(rows: RowReader, slot: number, uid: string): Visibility {
+    return this.ofSlot(rows, slot, uid).visibility
+  }
+
+  /** A late request has no effect, because it names an earlier number of changes. */
+  setVisibility(
+    rows: RowReader,
+    slot: number,
+    uid: string,
+    { visible, changes }: Visibility
+  ): Visibility {
+    const row = this.ofSlot(rows, slot, uid)
+    if (changes === row.visibility.changes && visible !== row.visibility.visible) {
+      row.visibility = { visible, changes: changes + 1 }
+      this.touch(row)
+    }
+    return row.visibility
+  }
+
+  /**
+   * Applies the change of an operator. Undefined: another change came after number `after`.
+   * @param disconnect ends the connections of the user, and returns their number.
+   */
+  change(
+    rows: RowReader,
+    slot: number,
+    uid: string,
+    { change, after, wallMs }: { change: UserChange; after: number; wallMs: number },
+    disconnect: () => number
+  ): Answer | undefined {
+    const row = this.ofSlot(rows, slot, uid)
+    if (row.changes !== after) {
+      // A repeated request must not undo a later change.
+      const repeated = row.changes === after + 1 && row.change === change
+      return repeated ? row.answer : undefined
+    }
+    const before = row.sinceMs
+    if (change === 'unban') row.sinceMs = 0
+    else if (change === 'ban') row.sinceMs ||= wallMs
+    if (change === 'ban' || change === 'sign-out') {
+      row.notBeforeMs = Math.max(row.notBeforeMs, wallMs)
+      row.endedSignIns = row.endedSignIns.filter(id => id >= row.notBeforeMs)
+    }
+    const connections = change === 'unban' ? 0 : disconnect()
+    const changed =
+      change === 'kick' ? connections > 0 : change === 'sign-out' || row.sinceMs !== before
+    row.answer = { changed, connections }
+    row.changes++
+    row.change = change
+    this.touch(row)
+    return row.answer
+  }
+}

@@ -1,0 +1,194 @@
+import type { ByteReader, ByteWriter } from '#base/bytes.ts'
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { uint } from '#base/fields.ts'
+import { type Route, route as routeField } from '#protocol/packets/layouts.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import type { Transfers } from './transfers.ts'
+
+/** `signInId`: the time of issue of its token. */
+export type SignedInRoute = Route & { readonly signInId: number }
+
+interface PresenceRow extends Row {
+  routes: SignedInRoute[]
+  /**
+   * For each class: the connection that was last replaced by another device. Only while there are
+   * routes.
+   */
+  lastReplaced: readonly Route[]
+}
+
+/**
+ * The result of a registration: the replaced routes, or the reason for a refusal. `newerConnSeq`
+ * belongs to the device's current connection.
+ */
+export type Registration =
+  | { readonly replaced: readonly Route[] }
+  | { readonly newerConnSeq: number }
+  | { readonly error: ErrorCode }
+
+/** Memory of a route with its strings. */
+const routeBytes = 320
+const signInId = uint()
+const noRoutes: readonly SignedInRoute[] = []
+
+export const presenceRows = 'presence'
+
+/** uid → connections of its devices. */
+export class Presence extends SlotTable<PresenceRow> {
+  readonly #transfers: Transfers
+  readonly #onChange: (slot: number, uid: string) => void
+
+  constructor(
+    catalog: RowCatalog,
+    transfers: Transfers,
+    onChange: (slot: number, uid: string) => void
+  ) {
+    super(catalog, {
+      name: presenceRows,
+      version: 1,
+      // Connections end with the move.
+      move: 'discarded',
+      extraBytes: row => routeBytes * (row.routes.length + row.lastReplaced.length),
+      blank: key => ({ key, dirty: false, routes: [], lastReplaced: noRoutes }),
+      read: readPresence,
+      write: writePresence
+    })
+    this.#transfers = transfers
+    this.#onChange = onChange
+  }
+
+  /** Routes through live gateway instances. */
+  routes(rows: RowReader, slot: number, uid: string): readonly SignedInRoute[] {
+    const { routes } = this.ofSlot(rows, slot, uid)
+    if (routes.length === 0) return noRoutes
+    for (let i = 0; i < routes.length; i++) {
+      if (!this.#alive(rows, routes[i]!)) return this.#onlyAlive(rows, routes)
+    }
+    return routes
+  }
+
+  #onlyAlive(rows: RowReader, routes: readonly SignedInRoute[]): SignedInRoute[] {
+    return routes.filter(route => this.#alive(rows, route))
+  }
+
+  /**
+   * The newest connection of a device wins: a lower connSeq never overwrites a higher one. If the
+   * user has more than `devicesMax` devices of the class, the new one replaces the oldest. A late
+   * request of the connection that was replaced last, or of an earlier connection of that device,
+   * is refused. Routes of dead instances never cause a refusal.
+   */
+  register(
+    rows: RowReader,
+    slot: number,
+    uid: string,
+    route: SignedInRoute,
+    devicesMax: number
+  ): Registration {
+    const admitted = this.#transfers.admit(rows, route.transferId, route.transferBootId)
+    if (admitted === undefined) return { error: 'OVERLOADED' }
+    if (!admitted) return { error: 'TRANSFER_EXPIRED' }
+    const row = this.ofSlot(rows, slot, uid)
+    if (row.lastReplaced.some(other => isNoLater(route, other))) return { error: 'DEVICE_REPLACED' }
+    const kept: SignedInRoute[] = []
+    const replaced: Route[] = []
+    for (const other of row.routes) {
+      if (!this.#alive(rows, other)) continue
+      if (other.deviceId === route.deviceId) {
+        if (other.connSeq > route.connSeq) return { newerConnSeq: other.connSeq }
+        if (!sameConnection(other, route)) replaced.push(other)
+      } else {
+        kept.push(other)
+      }
+    }
+    // In the order of their registration.
+    const ofClass = kept.filter(other => other.class === route.class)
+    const oldest = ofClass.slice(0, Math.max(0, ofClass.length + 1 - devicesMax))
+    if (oldest.length > 0) {
+      const others = row.lastReplaced.filter(replaced => replaced.class !== route.class)
+      row.lastReplaced = [...others, oldest.at(-1)!]
+    }
+    row.routes = [...kept.filter(other => !oldest.includes(other)), route]
+    this.touch(row)
+    this.#onChange(slot, uid)
+    return { replaced: [...replaced, ...oldest] }
+  }
+
+  /** Compare-and-delete on all four ids. False: this exact connection is not registered. */
+  unregister(rows: RowReader, slot: number, uid: string, route: Route): boolean {
+    const row = this.ofSlot(rows, slot, uid)
+    const kept = row.routes.filter(
+      other =>
+        this.#alive(rows, other) &&
+        !(other.deviceId === route.deviceId && sameConnection(other, route))
+    )
+    const removed = row.routes.some(
+      other => other.deviceId === route.deviceId && sameConnection(other, route)
+    )
+    if (kept.length !== row.routes.length) {
+      row.routes = kept
+      if (kept.length === 0) row.lastReplaced = noRoutes
+      this.touch(row)
+      this.#onChange(slot, uid)
+    }
+    return removed
+  }
+
+  /** Removes all routes of a user. Returns those through live instances. */
+  clear(rows: RowReader, slot: number, uid: string): readonly Route[] {
+    const row = this.ofSlot(rows, slot, uid)
+    const alive = this.routes(rows, slot, uid)
+    if (row.routes.length === 0) return alive
+    row.routes = []
+    row.lastReplaced = noRoutes
+    this.touch(row)
+    this.#onChange(slot, uid)
+    return alive
+  }
+
+  #alive(rows: RowReader, route: Route): boolean {
+    return this.#transfers.alive(rows, route.transferId, route.transferBootId)
+  }
+}
+
+export function sameConnection(a: Route, b: Route): boolean {
+  return (
+    a.connId === b.connId &&
+    a.connSeq === b.connSeq &&
+    a.transferBootId === b.transferBootId &&
+    a.transferId === b.transferId
+  )
+}
+
+/**
+ * Whether `route` is the connection `than` or an earlier one of the same device. If the device's
+ * clock went back, the times of the gateways decide.
+ */
+function isNoLater(route: Route, than: Route): boolean {
+  if (sameConnection(route, than)) return true
+  const { deviceId, connSeq, sinceMs } = than
+  return route.deviceId === deviceId && route.connSeq < connSeq && route.sinceMs <= sinceMs
+}
+
+function readPresence(row: PresenceRow, reader: ByteReader): void {
+  const routes = readRoutes(reader)
+  row.lastReplaced = readRoutes(reader)
+  row.routes = routes.map(route => ({ ...route, signInId: signInId.read(reader) }))
+}
+
+function readRoutes(reader: ByteReader): Route[] {
+  const count = reader.u8()
+  return Array.from({ length: count }, () => routeField.read(reader))
+}
+
+function writePresence(row: PresenceRow, writer: ByteWriter): void {
+  if (row.routes.length === 0) return
+  writeRoutes(writer, row.routes)
+  writeRoutes(writer, row.lastReplaced)
+  for (const route of row.routes) signInId.write(writer, route.signInId)
+}
+
+function writeRoutes(writer: ByteWriter, routes: readonly Route[]): void {
+  writer.u8(routes.length)
+  for (const route of routes) routeField.write(writer, route)
+}

@@ -1,0 +1,107 @@
+import { bool, id48, list, struct } from '#base/fields.ts'
+import { name } from '#protocol/packets/layouts.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader } from '../rows/row-table.ts'
+
+/** One run of a gateway process. */
+export interface TransferInstance {
+  readonly transferId: string
+  readonly transferBootId: number
+  alive: boolean
+}
+
+interface TransfersRow extends Row {
+  readonly instances: Map<string, TransferInstance>
+}
+
+const stored = list(struct({ transferId: name, transferBootId: id48(), alive: bool() }))
+/** Maximum number of stored instances; those that died first are dropped first. */
+export const instancesMax = 2_048
+
+/** By boot id. Each delivery needs an id, and writing a number of 48 bits as text is slow. */
+const knownIds = new Map<number, { readonly transferId: string; readonly id: string }>()
+
+export function instanceId(transferId: string, transferBootId: number): string {
+  const known = knownIds.get(transferBootId)
+  if (known?.transferId === transferId) return known.id
+  if (knownIds.size >= instancesMax) knownIds.clear()
+  const id = `${transferBootId}/${transferId}`
+  knownIds.set(transferBootId, { transferId, id })
+  return id
+}
+
+/**
+ * All gateway instances that ever registered a route here, in one row: an entry that marks an
+ * instance dead drops all its routes at once.
+ */
+export class Transfers extends GroupTable<TransfersRow> {
+  /** The instances that this process has seen expire. Not a part of the state. */
+  expiries = 0
+
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
+      name: 'transfers',
+      version: 1,
+      blank: key => ({ key, dirty: false, instances: new Map() }),
+      read: ({ instances }, reader) => {
+        for (const instance of stored.read(reader)) {
+          instances.set(instanceId(instance.transferId, instance.transferBootId), instance)
+        }
+      },
+      write: ({ instances }, writer) => stored.write(writer, [...instances.values()])
+    })
+  }
+
+  alive(rows: RowReader, transferId: string, transferBootId: number): boolean {
+    return this.ofGroup(rows).instances.get(instanceId(transferId, transferBootId))?.alive === true
+  }
+
+  dead(rows: RowReader, transferId: string, transferBootId: number): boolean {
+    return this.ofGroup(rows).instances.get(instanceId(transferId, transferBootId))?.alive === false
+  }
+
+  all(rows: RowReader): Iterable<TransferInstance> {
+    return this.ofGroup(rows).instances.values()
+  }
+
+  /** Adds an instance. False: it is dead. Undefined: there is no room for another live instance. */
+  admit(rows: RowReader, transferId: string, transferBootId: number): boolean | undefined {
+    const row = this.ofGroup(rows)
+    const known = row.instances.get(instanceId(transferId, transferBootId))
+    if (known !== undefined) return known.alive
+    if (!makeRoom(row)) return undefined
+    row.instances.set(instanceId(transferId, transferBootId), {
+      transferId,
+      transferBootId,
+      alive: true
+    })
+    this.touch(row)
+    return true
+  }
+
+  /** Marks the instance dead permanently. False: it was not known to be alive. */
+  expire(rows: RowReader, transferId: string, transferBootId: number): boolean {
+    const row = this.ofGroup(rows)
+    const id = instanceId(transferId, transferBootId)
+    const known = row.instances.get(id)
+    if (known === undefined || !known.alive) return false
+    known.alive = false
+    this.expiries++
+    // Dead instances are ordered by time of death, so that the oldest is dropped first.
+    row.instances.delete(id)
+    row.instances.set(id, known)
+    this.touch(row)
+    return true
+  }
+}
+
+/** A route of a dropped instance counts as dead: only known live instances are alive. */
+function makeRoom(row: TransfersRow): boolean {
+  if (row.instances.size < instancesMax) return true
+  for (const [id, instance] of row.instances) {
+    if (instance.alive) continue
+    row.instances.delete(id)
+    return true
+  }
+  return false
+}

@@ -1,0 +1,237 @@
+import { added, list, struct, uint } from '#base/fields.ts'
+import { session } from '#protocol/packets/layouts.ts'
+import { isGroup } from '#protocol/session.ts'
+import { decodeRow } from '#raft/replica/row-format.ts'
+import type { Attempt } from '#raft/replica/state-machine.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+
+export const userRows = 'user'
+const sessionsPerRow = 32
+
+interface UserRow extends Row {
+  /** Sessions of two users. */
+  sessionCount: number
+  groupCount: number
+}
+
+type Count = 'sessionCount' | 'groupCount'
+
+interface UserPageRow extends Row {
+  sessions: string[]
+}
+
+/** The positions of the groups that a user has left: `from` up to, but without, `to`. Ascending. */
+interface LeftRunsRow extends Row {
+  runs: { from: number; to: number }[]
+}
+
+/** Exists for each group in the runs. */
+interface LeftGroupRow extends Row {
+  position: number | undefined
+}
+
+const runList = list(struct({ from: uint(), to: uint() }))
+
+const userPage = {
+  name: 'user-page',
+  version: 1,
+  codec: struct({ sessions: list(session) })
+} as const
+
+/** @param page a stored row with some of the sessions of a user. */
+export function sessionsOfPage(page: Buffer): string[] {
+  return decodeRow(userPage, page).sessions
+}
+
+/**
+ * uid → sessions, in the order in which they were added. Paged, so that a new session of a user
+ * with many sessions writes one small row. Groups have pages of their own: slot moves find them by
+ * slot, and heartbeats need them without the others. `groups` skips those that the user has left.
+ * Their names stay, because search, export and erasure must find their messages (ADR 164).
+ */
+export class UserIndex {
+  readonly #users: SlotTable<UserRow>
+  readonly #pages: Readonly<Record<Count, SlotTable<UserPageRow>>>
+  readonly #leftRuns: SlotTable<LeftRunsRow>
+  readonly #leftGroups: SlotTable<LeftGroupRow>
+  readonly #onAdded: ((slot: number, uid: string) => void) | undefined
+
+  constructor(catalog: RowCatalog, onAdded?: (slot: number, uid: string) => void) {
+    this.#onAdded = onAdded
+    this.#users = new SlotTable<UserRow>(catalog, {
+      name: userRows,
+      version: 1,
+      move: 'copied',
+      counter: 'users',
+      blank: key => ({ key, dirty: false, sessionCount: 0, groupCount: 0 }),
+      ...storedAs(struct({ sessionCount: uint(), groupCount: added(uint(), 0) }))
+    })
+    const pages = (name: string) =>
+      new SlotTable<UserPageRow>(catalog, {
+        ...userPage,
+        name,
+        move: 'copied',
+        extraBytes: row => memoryOf(row.sessions),
+        blank: key => ({ key, dirty: false, sessions: [] }),
+        ...storedAs(userPage.codec)
+      })
+    this.#pages = { sessionCount: pages(userPage.name), groupCount: pages('user-group-page') }
+    // Both match the rosters in this set, so they do not move to another one.
+    this.#leftRuns = new SlotTable<LeftRunsRow>(catalog, {
+      name: 'user-left-runs',
+      version: 1,
+      move: 'discarded',
+      extraBytes: row => 48 * row.runs.length,
+      blank: key => ({ key, dirty: false, runs: [] }),
+      read: (row, reader) => Object.assign(row, { runs: runList.read(reader) }),
+      write: ({ runs }, writer) => {
+        if (runs.length > 0) runList.write(writer, runs)
+      }
+    })
+    this.#leftGroups = new SlotTable<LeftGroupRow>(catalog, {
+      name: 'user-left-group',
+      version: 1,
+      move: 'discarded',
+      blank: key => ({ key, dirty: false, position: undefined }),
+      read: (row, reader) => Object.assign(row, { position: reader.varint() }),
+      write: ({ position }, writer) => {
+        if (position !== undefined) writer.varint(position)
+      }
+    })
+  }
+
+  /** Including the groups that the user has left. */
+  counts(rows: RowReader, slot: number, uid: string): Readonly<Record<Count, number>> {
+    return this.#user(rows, slot, uid)
+  }
+
+  /**
+   * The caller knows that the session is not in the index yet. True when it is the user's first.
+   */
+  add(rows: RowReader, slot: number, uid: string, session: string): boolean {
+    const count = isGroup(session) ? 'groupCount' : 'sessionCount'
+    const user = this.#user(rows, slot, uid)
+    const number = Math.floor(user[count] / sessionsPerRow)
+    const page = this.#pages[count].ofSlot(rows, slot, `${number}/${uid}`)
+    page.sessions.push(session)
+    user[count]++
+    this.#pages[count].touch(page)
+    this.#users.touch(user)
+    this.#onAdded?.(slot, uid)
+    return user.sessionCount + user.groupCount === 1
+  }
+
+  /** Attempts the reads of `add` for a session of two. Most users have only their first page. */
+  planAdd(attempt: Attempt, rows: RowReader, slot: number, uid: string): void {
+    const count = attempt(() => this.#user(rows, slot, uid).sessionCount) ?? 0
+    const id = `${Math.floor(count / sessionsPerRow)}/${uid}`
+    attempt(() => this.#pages.sessionCount.ofSlot(rows, slot, id))
+  }
+
+  /**
+   * The sessions with other users, then the groups. The iteration may last over several entries:
+   * entries never remove sessions.
+   *
+   * @param skip the number of sessions to begin after.
+   */
+  *sessions(rows: RowReader, slot: number, uid: string, skip = 0): Generator<string, void> {
+    const { sessionCount } = this.#user(rows, slot, uid)
+    yield* this.#list(rows, slot, uid, 'sessionCount', skip)
+    yield* this.#list(rows, slot, uid, 'groupCount', Math.max(skip - sessionCount, 0))
+  }
+
+  /** All groups of which the user is a member, and others that are not marked as left yet. */
+  *groups(rows: RowReader, slot: number, uid: string): Generator<string, void> {
+    for (const [, session] of this.#unmarkedGroups(rows, slot, uid)) yield session
+  }
+
+  /** The first position of a group, from this one on, that is not marked as left. */
+  skipLeft(rows: RowReader, slot: number, uid: string, position: number): number {
+    const { runs } = this.#leftRuns.ofSlot(rows, slot, uid)
+    return runs.find(({ from, to }) => from <= position && position < to)?.to ?? position
+  }
+
+  isMarkedLeft(rows: RowReader, slot: number, uid: string, session: string): boolean {
+    return this.#leftGroups.peek(rows, slot, `${session}/${uid}`).position !== undefined
+  }
+
+  /** Removes groups from `groups`. The user must not be a member by their rosters in this set. */
+  markLeft(rows: RowReader, slot: number, uid: string, sessions: ReadonlySet<string>): void {
+    const row = this.#leftRuns.ofSlot(rows, slot, uid)
+    const all = [...row.runs]
+    for (const [position, session] of this.#unmarkedGroups(rows, slot, uid)) {
+      if (!sessions.has(session)) continue
+      const mark = this.#leftGroups.ofSlot(rows, slot, `${session}/${uid}`)
+      this.#leftGroups.touch(Object.assign(mark, { position }))
+      all.push({ from: position, to: position + 1 })
+    }
+    row.runs = []
+    for (const run of all.sort((a, b) => a.from - b.from)) {
+      const last = row.runs.at(-1)
+      if (last?.to === run.from) last.to = run.to
+      else row.runs.push({ ...run })
+    }
+    this.#leftRuns.touch(row)
+  }
+
+  /** Undoes `markLeft`. False, without a write, for a group without a mark. */
+  unmarkLeft(rows: RowReader, slot: number, uid: string, session: string): boolean {
+    if (!this.isMarkedLeft(rows, slot, uid, session)) return false
+    const mark = this.#leftGroups.ofSlot(rows, slot, `${session}/${uid}`)
+    const position = mark.position!
+    this.#leftGroups.touch(Object.assign(mark, { position: undefined }))
+    const row = this.#leftRuns.ofSlot(rows, slot, uid)
+    row.runs = row.runs
+      .flatMap(({ from, to }) => [
+        { from, to: Math.min(to, position) },
+        { from: Math.max(from, position + 1), to }
+      ])
+      .filter(({ from, to }) => from < to)
+    this.#leftRuns.touch(row)
+    return true
+  }
+
+  /** With their positions. Reads no page that has only groups that were left. */
+  *#unmarkedGroups(rows: RowReader, slot: number, uid: string): Generator<[number, string], void> {
+    const { groupCount } = this.#user(rows, slot, uid)
+    if (groupCount === 0) return
+    const { runs } = this.#leftRuns.ofSlot(rows, slot, uid)
+    let position = 0
+    for (const { from, to } of [...runs, { from: groupCount, to: groupCount }]) {
+      const sessions = this.#list(rows, slot, uid, 'groupCount', position)
+      for (; position < from; position++) yield [position, sessions.next().value!]
+      position = to
+    }
+  }
+
+  /** Only the groups, or only the other sessions. Their positions never change. */
+  ofType(rows: RowReader, slot: number, uid: string, groups: boolean, skip: number) {
+    return this.#list(rows, slot, uid, groups ? 'groupCount' : 'sessionCount', skip)
+  }
+
+  *#list(
+    rows: RowReader,
+    slot: number,
+    uid: string,
+    count: Count,
+    skip: number
+  ): Generator<string, void> {
+    let page = Math.floor(skip / sessionsPerRow)
+    let at = skip % sessionsPerRow
+    for (; page * sessionsPerRow < this.#user(rows, slot, uid)[count]; page++) {
+      yield* this.#pages[count].ofSlot(rows, slot, `${page}/${uid}`).sessions.slice(at)
+      at = 0
+    }
+  }
+
+  #user(rows: RowReader, slot: number, uid: string): UserRow {
+    return this.#users.ofSlot(rows, slot, uid)
+  }
+}
+
+function memoryOf(sessions: readonly string[]): number {
+  let bytes = 40 * sessions.length
+  for (let i = 0; i < sessions.length; i++) bytes += sessions[i]!.length
+  return bytes
+}

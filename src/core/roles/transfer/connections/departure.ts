@@ -1,0 +1,213 @@
+import { type ClientScheme, clientSchemes } from '#base/host-port.ts'
+import type { ClientLinks } from '#protocol/client-links.ts'
+import { packet } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { addressesOf } from '../gateway-addresses.ts'
+import type { Connection } from './connection.ts'
+import type { ConnectionTable } from './connection-table.ts'
+import { Drain, reconnectWindowMs } from './drain.ts'
+
+/** A client leaves within this time after it was asked to. */
+const withinMs = 200
+/** A client that was asked to leave and stays gets this time for its last packets. */
+const graceMs = 3_000
+/** Window in which the clients of an isolated gateway leave. */
+const cutOffWindowMs = 500
+
+export interface DepartureOptions {
+  readonly id: string
+  readonly setId: string
+  readonly standbys: readonly string[] | undefined
+  /** Clients leave within this window when the process stops. */
+  readonly stopMs: number
+  /** Wakes the connection at `atMs` at the latest. */
+  watch(connection: Connection, atMs: number): void
+  /** Announces to the arbiters whether the gateway is leaving. */
+  announce(): void
+}
+
+/**
+ * Sends the clients of a gateway to others: because an operator drains it, because it has lost
+ * contact with its set, or because its process stops. A drain lasts until the process stops or the
+ * drain is cancelled. While no other gateway of the set is up that they can connect to, an unforced
+ * drain keeps its clients and accepts new ones.
+ */
+export class Departure {
+  readonly #env: RoleEnv
+  readonly #links: ClientLinks
+  readonly #connections: ConnectionTable
+  readonly #options: DepartureOptions
+  /** The current drain, by the scheme of the clients. */
+  #drains: ReadonlyMap<ClientScheme, Drain> | undefined
+  /** Send clients away even if the set has no other gateway. */
+  #forced = false
+  /** Connections that were asked to leave and are closed. */
+  #moved = 0
+  /** The current drain started automatically; it ends when the set is reachable again. */
+  #cutOff = false
+  #stopAtMs: number | undefined
+
+  constructor(
+    env: RoleEnv,
+    links: ClientLinks,
+    connections: ConnectionTable,
+    options: DepartureOptions
+  ) {
+    this.#env = env
+    this.#links = links
+    this.#connections = connections
+    this.#options = options
+  }
+
+  /** Whether clients should use other gateways; the routing table calls this draining. */
+  get leaving(): boolean {
+    return this.#drains !== undefined || this.stopping
+  }
+
+  get state(): 'up' | 'draining' | 'stopping' {
+    if (this.stopping) return 'stopping'
+    return this.leaving ? 'draining' : 'up'
+  }
+
+  get cutOff(): boolean {
+    return this.#cutOff
+  }
+
+  get stopping(): boolean {
+    return this.#stopAtMs !== undefined
+  }
+
+  /** Connections that have left because of the drain; undefined while there is no drain. */
+  get moved(): number | undefined {
+    return this.#drains === undefined ? undefined : this.#moved
+  }
+
+  /**
+   * Accepts no more clients and sends the existing ones to other gateways of the set, evenly over
+   * `windowMs` (undefined: a window that depends on their number).
+   * @param forced even if there is no other gateway. @returns false when the same drain is already
+   * in progress.
+   */
+  drain(windowMs: number | undefined, forced: boolean): boolean {
+    if (this.#drains !== undefined) {
+      const own = this.#cutOff
+      this.#cutOff = false
+      if (!forced || this.#forced) return own
+      this.#forced = true
+      return true
+    }
+    const open = this.#connections
+      .all()
+      .filter(({ phase }) => phase === 'open' || phase === 'forwarded')
+    const window = windowMs ?? reconnectWindowMs(open.length)
+    const now = this.#env.nowMs()
+    this.#forced = forced
+    this.#moved = 0
+    this.#drains = new Map(
+      clientSchemes.map(scheme => {
+        return [
+          scheme,
+          new Drain(
+            now,
+            window,
+            open.filter(connection => connection.scheme === scheme)
+          )
+        ]
+      })
+    )
+    this.#options.announce()
+    return true
+  }
+
+  /**
+   * Cancels the drain. Clients that were asked to leave still go; the others stay.
+   * @returns false when there was no drain.
+   */
+  undrain(): boolean {
+    if (this.#drains === undefined) return false
+    this.#drains = undefined
+    this.#cutOff = false
+    for (const connection of this.#connections.all()) connection.leaveByMs = 0
+    this.#options.announce()
+    return true
+  }
+
+  /**
+   * The gateway has lost contact with its set: starts an unforced drain, unless there is one
+   * already. Or contact is restored.
+   */
+  setCutOff(cutOff: boolean): void {
+    if (!cutOff) {
+      if (this.#cutOff) this.undrain()
+    } else if (this.#drains === undefined) {
+      this.drain(cutOffWindowMs, false)
+      this.#cutOff = true
+    }
+  }
+
+  /** Other gateways for a client that has just connected; undefined: it may stay. */
+  elsewhere(scheme: ClientScheme): string[] | undefined {
+    if (this.#drains === undefined) return undefined
+    const addresses = this.#otherGateways(scheme)
+    return addresses.length > 0 || this.#forced ? addresses : undefined
+  }
+
+  opened(connection: Connection): void {
+    this.#drains?.get(connection.scheme)?.add(connection)
+  }
+
+  closed(connection: Connection): void {
+    if (this.#drains === undefined) return
+    if (connection.leaveByMs > 0) this.#moved++
+    else this.#drains.get(connection.scheme)?.remove(connection)
+  }
+
+  tick(): void {
+    if (this.#drains === undefined) return
+    for (const [scheme, drain] of this.#drains) this.#send(scheme, drain)
+  }
+
+  #send(scheme: ClientScheme, drain: Drain): void {
+    const now = this.#env.nowMs()
+    const addresses = this.#otherGateways(scheme)
+    const due = drain.due(now, addresses.length === 0 && !this.#forced)
+    if (due.length === 0) return
+    const leave = packet('RECONNECT', { withinMs, addresses })
+    for (const connection of due) {
+      connection.leaveByMs = now + withinMs + graceMs
+      this.#links.send(connection.connId, leave)
+      this.#options.watch(connection, connection.leaveByMs)
+    }
+  }
+
+  /**
+   * The process stops; the first call asks all clients to leave. `asked`: they have time · `over`:
+   * close the remaining connections · `late`: stop waiting.
+   */
+  stop(): 'asked' | 'over' | 'late' {
+    const { stopMs } = this.#options
+    const now = this.#env.nowMs()
+    if (this.#stopAtMs === undefined) {
+      this.#stopAtMs = now + stopMs
+      this.reconnect(this.#connections.all(), stopMs)
+      this.#options.announce()
+    }
+    if (now < this.#stopAtMs) return 'asked'
+    return now < this.#stopAtMs + graceMs ? 'over' : 'late'
+  }
+
+  /** Asks clients to reconnect within a time, each at a moment of its choice. */
+  reconnect(connections: readonly Connection[], within: number): void {
+    const packets = clientSchemes.map(scheme =>
+      packet('RECONNECT', { withinMs: within, addresses: this.#otherGateways(scheme) })
+    )
+    for (const { connId, scheme } of connections) {
+      this.#links.send(connId, packets[clientSchemes.indexOf(scheme)]!)
+    }
+  }
+
+  #otherGateways(scheme: ClientScheme): string[] {
+    const { id, setId, standbys } = this.#options
+    return addressesOf(this.#env.table(), setId, scheme, standbys, id)
+  }
+}

@@ -1,0 +1,125 @@
+import { errorCodes } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { Metrics } from '#base/ports.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import type { LogicCaller, LogicResult } from '../requests/logic-caller.ts'
+import type { Connection } from './connection.ts'
+
+/** Maximum number of stored unregistered routes. */
+const recentMax = 10_000
+/** Maximum number of routes that wait for a retry. */
+const waitingMax = 100_000
+/** Maximum number of simultaneous retries. */
+const retriesMax = 16
+/** If REGISTER took this long, it was perhaps repeated, and a copy may still be on its way. */
+const doubtMs = 300
+/** The copy has arrived after this time. */
+const copyMs = 10_000
+
+/**
+ * Registers the routes of connections. Unregisters those of closed ones, and retries until the set
+ * has done it. Otherwise the user would be shown online until the gateway stops.
+ */
+export class RouteCloser {
+  readonly #caller: LogicCaller
+  readonly #metrics: Metrics
+  readonly #nowMs: () => number
+  readonly #deadlineMs: number
+  readonly #recent = new Map<number, Connection>()
+  /** Oldest first. */
+  readonly #waiting = new Set<Connection>()
+  /** Until when a copy of the REGISTER of a connection may arrive. */
+  readonly #copies = new WeakMap<Connection, number>()
+  /** Closed connections with such a copy, oldest first: they are unregistered once more. */
+  readonly #doubtful = new Set<Connection>()
+  #retries = 0
+
+  constructor(caller: LogicCaller, env: RoleEnv, deadlineMs: number) {
+    this.#caller = caller
+    this.#metrics = env.metrics
+    this.#nowMs = () => env.nowMs()
+    this.#deadlineMs = deadlineMs
+  }
+
+  /**
+   * `issuedAtMs` is that of the connect token.
+   * @param deadlineMs default: that of other requests.
+   */
+  open(
+    connection: Connection,
+    { issuedAtMs, highWaterMark }: Omit<PayloadOf<'REGISTER'>, 'uid' | 'route'>,
+    onDone: (result: LogicResult<'REGISTER'>) => void,
+    deadlineMs = this.#deadlineMs
+  ): void {
+    const { uid, route } = connection
+    const sinceMs = this.#nowMs()
+    const payload = { uid, route: route!, issuedAtMs, highWaterMark }
+    this.#caller.request('REGISTER', payload, deadlineMs, result => {
+      const nowMs = this.#nowMs()
+      if (nowMs - sinceMs >= doubtMs) this.#copies.set(connection, nowMs + copyMs)
+      onDone(result)
+    })
+  }
+
+  close(connection: Connection): void {
+    this.#ask(connection, () => {})
+  }
+
+  /**
+   * The router still has an unregistered route: UNREGISTER was overtaken by a late copy of
+   * REGISTER.
+   */
+  closeAgain(connId: number): void {
+    const connection = this.#recent.get(connId)
+    if (connection === undefined) return
+    this.#recent.delete(connId)
+    this.close(connection)
+  }
+
+  /** The gateway has a new id: the routes of the former one have ended with its lease. */
+  forget(): void {
+    this.#recent.clear()
+    this.#waiting.clear()
+    this.#doubtful.clear()
+  }
+
+  tick(): void {
+    if (this.#doubtful.size + this.#waiting.size === 0) return
+    for (const connection of this.#doubtful) {
+      if (this.#nowMs() < this.#copies.get(connection)!) break
+      this.#doubtful.delete(connection)
+      this.#waiting.add(connection)
+    }
+    let free = retriesMax - this.#retries
+    for (const connection of this.#waiting) {
+      if (free-- <= 0) return
+      this.#waiting.delete(connection)
+      this.#retries++
+      this.#ask(connection, () => this.#retries--)
+    }
+  }
+
+  #ask(connection: Connection, onDone: () => void): void {
+    const { uid, route } = connection
+    this.#caller.request('UNREGISTER', { uid, route: route! }, this.#deadlineMs, result => {
+      onDone()
+      const failed = result instanceof RingsetError
+      if (failed) this.#metrics.count('transfer_close_failures_total')
+      if (failed && errorCodes[result.code].retry) {
+        this.#waiting.add(connection)
+        if (this.#waiting.size > waitingMax) dropFirst(this.#waiting)
+      } else {
+        if (this.#nowMs() < (this.#copies.get(connection) ?? 0)) this.#doubtful.add(connection)
+        if (this.#doubtful.size > recentMax) dropFirst(this.#doubtful)
+        this.#recent.set(connection.connId, connection)
+        if (this.#recent.size > recentMax) dropFirst(this.#recent)
+      }
+    })
+  }
+}
+
+function dropFirst<K>(kept: Map<K, unknown> | Set<K>): void {
+  const [first] = kept.keys()
+  if (first !== undefined) kept.delete(first)
+}

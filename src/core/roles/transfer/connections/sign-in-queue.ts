@@ -1,0 +1,170 @@
+import { RingsetError } from '#base/errors.ts'
+import type { ClientLinks } from '#protocol/client-links.ts'
+import { packet } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { AdmissionWindow } from './admission-window.ts'
+import type { Connection } from './connection.ts'
+
+/** A client gives up after 8 s, and a registration may take some of them. */
+export const signInWaitMs = 3_000
+/** QUEUED promises the next packet within this time. It is repeated well before. */
+export const queuedMs = 60_000
+const repeatMs = 40_000
+/** Behind this many windows of sign-ins, a client gets QUEUED at once. */
+const longQueueWindows = 4
+/** Connections that one tick notifies or refuses. */
+const duePerTick = 256
+
+const queued = packet('QUEUED', { withinMs: queuedMs, mayHurry: true })
+
+/**
+ * - `urgent`: a user waits for the connection, or it has something to send.
+ * - `impatient`: the client does not understand QUEUED, or cannot pass it on.
+ * - `idle`: all others.
+ */
+export type Urgency = 'urgent' | 'impatient' | 'idle'
+
+/** Who is first in each turn. No class waits for ever, because any client can claim any class. */
+const turns: readonly Urgency[] = ['urgent', 'impatient', 'urgent', 'impatient', 'urgent', 'idle']
+
+/** Calls `onDone` with whether the set has answered. */
+type Register = (onDone: (isAnswered: boolean) => void) => void
+
+export interface SignInPorts {
+  /** Whether the leader of the set has answered this gateway lately. */
+  isSetWorking(): boolean
+  refuse(connection: Connection, error: RingsetError): void
+}
+
+/**
+ * The one queue in which sign-ins wait for the `AdmissionWindow`. A client that understands QUEUED
+ * keeps its place while the set works, because a refusal costs almost as much as a success
+ * (ADR 245, ADR 248).
+ */
+export class SignInQueue {
+  readonly #env: RoleEnv
+  readonly #links: ClientLinks
+  readonly #ports: SignInPorts
+  readonly #window = new AdmissionWindow()
+  /** Oldest first. */
+  readonly #queues: Readonly<Record<Urgency, Map<Connection, Register>>> = {
+    urgent: new Map(),
+    impatient: new Map(),
+    idle: new Map()
+  }
+  /**
+   * When connections need a packet, in that order: their first one, and later ones. A client that
+   * can wait stays here while it is being registered.
+   */
+  readonly #firstDue = new Map<Connection, number>()
+  readonly #laterDue = new Map<Connection, number>()
+  #running = 0
+  #turn = 0
+  #isStarting = false
+
+  constructor(env: RoleEnv, links: ClientLinks, ports: SignInPorts) {
+    this.#env = env
+    this.#links = links
+    this.#ports = ports
+  }
+
+  /** Sign-ins that wait for their turn. */
+  get size(): number {
+    const { urgent, impatient, idle } = this.#queues
+    return urgent.size + impatient.size + idle.size
+  }
+
+  add(connection: Connection, urgency: Urgency, register: Register): void {
+    const nowMs = this.#env.nowMs()
+    if (this.#running + this.size === 0) this.#window.restart()
+    const isLong = this.size >= longQueueWindows * this.#window.sizeAt(nowMs)
+    this.#queues[urgency].set(connection, register)
+    if (isLong && urgency !== 'impatient') this.#promise(connection, nowMs)
+    else this.#firstDue.set(connection, nowMs + signInWaitMs)
+    this.#start()
+  }
+
+  /** The sign-in has become urgent. It has no effect on a connection that does not wait. */
+  hurry(connection: Connection): void {
+    const { idle, urgent } = this.#queues
+    const register = idle.get(connection)
+    if (register !== undefined && idle.delete(connection)) urgent.set(connection, register)
+  }
+
+  remove(connection: Connection): void {
+    for (const queue of Object.values(this.#queues)) queue.delete(connection)
+    this.#firstDue.delete(connection)
+    this.#laterDue.delete(connection)
+  }
+
+  /** The set of this gateway has acknowledged a message of a connected user. */
+  messageAnswered(tookMs: number): void {
+    this.#window.messageAnswered(tookMs, this.#env.nowMs())
+  }
+
+  tick(nowMs: number): void {
+    if (this.#firstDue.size + this.#laterDue.size === 0) return
+    this.#start()
+    const isSetWorking = this.#ports.isSetWorking()
+    let room = duePerTick
+    for (const due of [this.#firstDue, this.#laterDue]) {
+      for (const [connection, atMs] of due) {
+        const isDue = atMs <= nowMs || (!isSetWorking && due === this.#laterDue)
+        if (!isDue || room-- <= 0) break
+        due.delete(connection)
+        if (isSetWorking && !this.#queues.impatient.has(connection))
+          this.#promise(connection, nowMs)
+        else this.#refuse(connection, isSetWorking)
+      }
+    }
+  }
+
+  #promise(connection: Connection, nowMs: number): void {
+    this.#laterDue.set(connection, nowMs + repeatMs)
+    this.#links.send(connection.connId, queued)
+  }
+
+  /** After OVERLOADED a client waits longer, which must not delay it after an outage. */
+  #refuse(connection: Connection, isSetWorking: boolean): void {
+    this.remove(connection)
+    this.#env.metrics.count('transfer_shed_requests_total')
+    const error = isSetWorking
+      ? new RingsetError('OVERLOADED', undefined, { retryAfterMs: signInWaitMs })
+      : new RingsetError('SET_UNAVAILABLE')
+    this.#ports.refuse(connection, error)
+  }
+
+  #start(): void {
+    // A registration may fail at once. It keeps its room until the next call, so that one refusal
+    // does not empty the queue.
+    if (this.#isStarting) return
+    this.#isStarting = true
+    const startedMs = this.#env.nowMs()
+    const room = this.#window.sizeAt(startedMs) - this.#running
+    for (let left = Math.min(room, this.size); left > 0 && this.size > 0; left--) {
+      const queue = this.#nextQueue()
+      const [connection, register] = queue.entries().next().value!
+      if (queue === this.#queues.impatient) this.remove(connection)
+      else queue.delete(connection)
+      this.#running++
+      register(isAnswered => this.#done(connection, startedMs, isAnswered))
+    }
+    this.#isStarting = false
+  }
+
+  #nextQueue(): Map<Connection, Register> {
+    const { urgent, impatient, idle } = this.#queues
+    this.#turn = (this.#turn + 1) % turns.length
+    return (
+      [this.#queues[turns[this.#turn]!], urgent, impatient].find(({ size }) => size > 0) ?? idle
+    )
+  }
+
+  #done(connection: Connection, startedMs: number, isAnswered: boolean): void {
+    const nowMs = this.#env.nowMs()
+    this.#running--
+    this.remove(connection)
+    if (isAnswered) this.#window.signInAnswered(nowMs - startedMs, nowMs, this.size > 0)
+    this.#start()
+  }
+}

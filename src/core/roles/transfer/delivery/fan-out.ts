@@ -1,0 +1,107 @@
+import { TokenBucket } from '#base/token-bucket.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+
+/**
+ * Packets that all rooms and large groups of a gateway may write, in a second and in one turn. The
+ * remaining time of the process belongs to other conversations.
+ */
+const writesPerSecond = 40_000
+const writesPerTurn = 128
+/** After writing for this long, the gateway leaves `pauseMs` to other work. */
+const turnMs = 3
+const pauseMs = 1
+/** Writes of one source before the next source has its turn. */
+const writesPerSlice = 32
+/** This many bytes cost as much as one more write. */
+const bytesPerWrite = 16 * 1024
+/** Time between the beginnings of two rounds of a source, in which its messages are collected. */
+const roundIntervalMs = 50
+
+/** Calls `writeOne` for packets of this size until it returns false or the slice ends. */
+export type Write = (sizeBytes: number, writeOne: () => boolean) => void
+
+export interface FanOutSource {
+  /** Puts all waiting messages into a new round. False if there are none, or a round is open. */
+  beginRound(): boolean
+  /** Writes one slice. Returns whether there is more to write. */
+  write(write: Write): boolean
+}
+
+/**
+ * Spreads the writes of rooms and large groups over the turns of a gateway, at a limited rate. A
+ * round takes longer when there are more listeners, and the next round then has more messages in
+ * each packet. So the cost of a delivery falls as the load rises.
+ */
+export class FanOut {
+  readonly #env: RoleEnv
+  readonly #budget: TokenBucket
+  /** In the order of their next slices. */
+  readonly #ready = new Set<FanOutSource>()
+  /** Sources that may not begin a round before the given time, in the order of these times. */
+  readonly #collecting = new Map<FanOutSource, number>()
+  #pausesUntilMs = 0
+  #wakesAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(env: RoleEnv) {
+    this.#env = env
+    const rate = { perSecond: writesPerSecond, capacity: writesPerTurn }
+    this.#budget = new TokenBucket(rate, env.nowMs())
+  }
+
+  /** The source may have something to write. */
+  add(source: FanOutSource): void {
+    this.#ready.add(source)
+  }
+
+  flush(): void {
+    if (this.#ready.size + this.#collecting.size === 0) return
+    const nowMs = this.#env.runningMs()
+    for (const [source, untilMs] of this.#collecting) {
+      if (untilMs > nowMs) break
+      this.#collecting.delete(source)
+      this.#ready.add(source)
+    }
+    if (nowMs >= this.#pausesUntilMs) this.#serveReady(nowMs)
+    this.#scheduleFlush()
+  }
+
+  #serveReady(nowMs: number): void {
+    this.#budget.refill(nowMs)
+    for (const source of this.#ready) {
+      this.#ready.delete(source)
+      if (this.#serve(source, nowMs)) this.#ready.add(source)
+      const endMs = this.#env.runningMs()
+      if (this.#budget.tokens >= 1 && endMs < nowMs + turnMs) continue
+      this.#pausesUntilMs = endMs + Math.max(pauseMs, this.#budget.waitMs - (endMs - nowMs))
+      return
+    }
+  }
+
+  #scheduleFlush(): void {
+    const nowMs = this.#env.runningMs()
+    const [collectsUntilMs] = this.#collecting.values()
+    const dueAtMs = this.#ready.size > 0 ? this.#pausesUntilMs : collectsUntilMs
+    if (dueAtMs === undefined || (nowMs < this.#wakesAtMs && this.#wakesAtMs <= dueAtMs)) return
+    this.#wakesAtMs = dueAtMs
+    this.#env.flushIn(Math.max(0, dueAtMs - nowMs))
+  }
+
+  /** Returns whether the source has more to write. */
+  #serve(source: FanOutSource, nowMs: number): boolean {
+    this.#begin(source, nowMs)
+    return source.write(this.#write) || this.#begin(source, nowMs)
+  }
+
+  #begin(source: FanOutSource, nowMs: number): boolean {
+    if (this.#collecting.has(source) || !source.beginRound()) return false
+    this.#collecting.set(source, nowMs + roundIntervalMs)
+    return true
+  }
+
+  readonly #write: Write = (sizeBytes, writeOne) => {
+    const cost = 1 + sizeBytes / bytesPerWrite
+    for (let spent = 0; spent < writesPerSlice && writeOne(); spent += cost) {
+      this.#budget.tokens -= cost
+    }
+  }
+}

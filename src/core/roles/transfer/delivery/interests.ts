@@ -1,0 +1,75 @@
+import { usersConcerned } from '#protocol/content/summary.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { groupLimits, type Interest } from '#protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { Page } from '#protocol/packets/layouts.ts'
+import { packet } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import type { Connection } from '../connections/connection.ts'
+
+/** Further reports of a turn are dropped. The next page causes them again. */
+const reportsMax = 65_536
+
+/**
+ * The gateway knows what each connection wants of a large group, and the leader only assumes it.
+ * Each page states the assumption, and the gateway reports those that are wrong (ADR 244).
+ */
+export class Interests {
+  readonly #env: RoleEnv
+  /** The sender of the newest page of a large group. */
+  #leader: EndpointId | undefined
+  #reports: PayloadOf<'INTEREST'>['items'] = []
+
+  constructor(env: RoleEnv) {
+    this.#env = env
+  }
+
+  /** A PING has named the groups that a passive device shows; undefined: it is not passive. */
+  update(connection: Connection, shown: readonly string[] | undefined): void {
+    const before = connection.shown
+    connection.shown = shown?.length === 0 ? nothing : shown
+    if (this.#leader === undefined) return
+    for (const session of shown ?? nothing) {
+      if (before?.includes(session) === false) this.#report(connection, session, 'shown')
+    }
+  }
+
+  /** The connections that get a page, among those for which the leader has made it. */
+  receivers(leader: EndpointId, page: Page, assumed: Interest, all: Connection[]): Connection[] {
+    this.#leader = leader
+    const { session, messages } = page
+    let concerned: ReadonlySet<string> | undefined
+    const mentionsAll = messages.some(({ header }) => header?.mentionsAll)
+    return all.filter(connection => {
+      const interest = interestOf(connection, session)
+      if (interest === assumed) return true
+      this.#report(connection, session, interest)
+      if (interest !== 'hidden') return assumed === 'all'
+      // The digest of the leader may be sent before the report arrives.
+      concerned ??= new Set(messages.flatMap(usersConcerned))
+      return mentionsAll || concerned.has(connection.uid)
+    })
+  }
+
+  flush(): void {
+    const reports = this.#reports
+    if (reports.length === 0) return
+    this.#reports = []
+    for (let at = 0; at < reports.length; at += groupLimits.reportedInterests) {
+      const items = reports.slice(at, at + groupLimits.reportedInterests)
+      this.#env.send(this.#leader!, packet('INTEREST', { items }))
+    }
+  }
+
+  #report({ uid, connId, route }: Connection, session: string, interest: Interest): void {
+    if (this.#reports.length >= reportsMax) return
+    this.#reports.push({ session, uid, transferBootId: route!.transferBootId, connId, interest })
+  }
+}
+
+const nothing: readonly string[] = []
+
+function interestOf({ shown }: Connection, session: string): Interest {
+  if (shown === undefined) return 'all'
+  return shown.includes(session) ? 'shown' : 'hidden'
+}

@@ -1,0 +1,134 @@
+import { Queue } from '#base/collections/queue.ts'
+import type { Metrics } from '#base/ports.ts'
+import type { ClientLinks } from '#protocol/client-links.ts'
+import type { LogMark, Page } from '#protocol/packets/layouts.ts'
+import { messageBytes } from '#protocol/packets/message-header.ts'
+import { type Packet, packet } from '#protocol/packets/packet.ts'
+import type { Connection } from '../connections/connection.ts'
+
+const messageOverheadBytes = 48
+
+/**
+ * The pushes of one turn. All pages for one connection are merged into one PUSH (up to a size). A
+ * page that goes alone to many connections is one packet object for all of them, so that it is
+ * encoded once.
+ */
+export class Pushes {
+  /** That of the last DELIVER. A push carries it, because it may have messages up to there. */
+  mark: LogMark | undefined
+  readonly #links: ClientLinks
+  readonly #metrics: Metrics
+  readonly #maxBytes: number
+  readonly #due = new Queue<Connection>()
+  /** The last page that was sent alone, and its packets. Its receivers are adjacent. */
+  #page: Page | undefined
+  #pushes: Packet<'PUSH'>[] = []
+
+  constructor(links: ClientLinks, metrics: Metrics, maxBytes: number) {
+    this.#links = links
+    this.#metrics = metrics
+    this.#maxBytes = maxBytes
+  }
+
+  add(connection: Connection, page: Page): void {
+    if (connection.turnPages !== undefined) connection.turnPages.push(page)
+    else {
+      connection.turnPages = [page]
+      this.#due.push(connection)
+    }
+  }
+
+  /**
+   * Sends the collected pages of one connection, because another packet must follow them. False
+   * when any of them was dropped.
+   */
+  flushOne(connection: Connection): boolean {
+    const pages = connection.turnPages
+    if (pages === undefined) return true
+    connection.turnPages = undefined
+    const isAlone = pages.length === 1
+    const pushes = isAlone && pages[0] === this.#page ? this.#pushes : this.pack(pages)
+    if (isAlone) {
+      this.#page = pages[0]
+      this.#pushes = pushes
+    }
+    let whole = true
+    for (let i = 0; i < pushes.length; i++) whole = this.send(connection, pushes[i]!) && whole
+    return whole
+  }
+
+  /** Sends all pages at the end of the turn. */
+  flush(): void {
+    while (this.#due.size > 0) {
+      const connection = this.#due.shift()!
+      if (connection.phase === 'open') this.flushOne(connection)
+      else connection.turnPages = undefined
+    }
+  }
+
+  /** The pages in their order, in packets of bounded size. */
+  pack(pages: Page[]): Packet<'PUSH'>[] {
+    const { mark } = this
+    if (pages.length === 1 && pageBytes(pages[0]!) <= this.#maxBytes)
+      return [packet('PUSH', { pages, mark })]
+    const pushes: Packet<'PUSH'>[] = []
+    let roomBytes = -1
+    for (const page of pages) {
+      const sizeBytes = pageBytes(page)
+      if (sizeBytes <= roomBytes) {
+        pushes.at(-1)!.payload.pages.push(page)
+        roomBytes -= sizeBytes
+        continue
+      }
+      const parts = sizeBytes > this.#maxBytes ? splitPage(page, this.#maxBytes) : [page]
+      for (const part of parts) pushes.push(packet('PUSH', { pages: [part], mark }))
+      roomBytes = this.#maxBytes - sizeBytes
+    }
+    return pushes
+  }
+
+  /** Sends a packet at once. False when it was dropped. */
+  send(connection: Connection, push: Packet<'PUSH'>): boolean {
+    const sent = this.#links.send(connection.connId, push)
+    if (sent) {
+      let messages = 0
+      const { pages } = push.payload
+      for (let i = 0; i < pages.length; i++) {
+        messages += pages[i]!.messages.length
+        connection.recentPushes?.add(pages[i]!)
+      }
+      this.#metrics.count('transfer_pushed_messages_total', messages)
+    }
+    this.#metrics.count(sent ? 'transfer_pushes_total' : 'transfer_pushes_dropped_total')
+    return sent
+  }
+}
+
+export function pushSizeBytes({ payload }: Packet<'PUSH'>): number {
+  return payload.pages.reduce((sum, page) => sum + pageBytes(page), 0)
+}
+
+export function pageBytes({ session, messages }: Page): number {
+  let bytes = session.length + 24
+  for (let i = 0; i < messages.length; i++)
+    bytes += messageBytes(messages[i]!) + messageOverheadBytes
+  return bytes
+}
+
+function splitPage(page: Page, maxBytes: number): Page[] {
+  const parts: Page[] = []
+  let messages: Page['messages'] = []
+  let bytes = 0
+  for (const message of page.messages) {
+    const size = messageBytes(message) + messageOverheadBytes
+    if (bytes + size > maxBytes && messages.length > 0) {
+      parts.push({ ...page, messages })
+      messages = []
+      bytes = 0
+    }
+    messages.push(message)
+    bytes += size
+  }
+  parts.push({ ...page, messages })
+  return parts
+}

@@ -1,0 +1,132 @@
+import { routerEndpoint } from '#protocol/endpoint.ts'
+import { packet, priorities } from '#protocol/packets/packet.ts'
+import { type NotificationRef, notificationLimits } from '#protocol/push/notification-kinds.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import type { RouteClient } from '../../route/route-client.ts'
+import type { Connection } from '../connections/connection.ts'
+
+/** The newest message that a device of the user has. */
+interface Receipt {
+  readonly uid: string
+  readonly session: string
+  msgid: number
+  dueAtMs: number
+}
+
+/**
+ * A receipt waits up to this time, so that it covers the messages that follow closely. With a
+ * notice for each message, the throughput would be a fifth lower.
+ */
+const delayMs = 200
+/** Receipts are due at multiples of this time, so that they share packets. */
+const gridMs = 100
+/** Under a higher load receipts wait longer, and each one then covers more messages. */
+const receiptsPerSecond = 1_000
+/** While messages wait longer than this in queues, the rate of receipts falls in proportion. */
+const toleratedDelayMs = 25
+/**
+ * Limit of one packet. Each receipt causes a write to the connection of a sender, and messages
+ * wait for these writes.
+ */
+const itemsMax = 50
+/** Longer than a router needs to store a receipt. */
+const keptMs = 40_000
+/** Further receipts are dropped. The PINGs of the devices repeat them. */
+const receiptsMax = 10_000
+
+/**
+ * Reports up to which message devices have their sessions to the leader of the set. A new leader
+ * gets the latest reports again, because the previous one may not have stored them. What is lost
+ * nevertheless is repeated by the next PING of the device.
+ */
+export class Receipts {
+  readonly #env: RoleEnv
+  readonly #route: RouteClient
+  readonly #setId: string
+  /** By user and session: the receipts of the present period of `keptMs`, and of the one before. */
+  #recent = new Map<string, Receipt>()
+  #older = new Map<string, Receipt>()
+  #periodAtMs = 0
+  /** Not sent yet, oldest first. */
+  #waiting = new Set<Receipt>()
+  readonly #missing: NotificationRef[] = []
+  #leader = 0
+  #tickedAtMs = 0
+
+  constructor(env: RoleEnv, route: RouteClient, setId: string) {
+    this.#env = env
+    this.#route = route
+    this.#setId = setId
+  }
+
+  /** A device of the user has all messages of the session up to `msgid`. */
+  add(uid: string, session: string, msgid: number): void {
+    const key = `${uid} ${session}`
+    let item = this.#recent.get(key)
+    if (item === undefined) {
+      item = { uid, session, msgid, dueAtMs: 0 }
+      if (this.#recent.size >= receiptsMax) this.#beginPeriod()
+      this.#recent.set(key, item)
+    } else item.msgid = msgid
+    if (this.#waiting.size >= receiptsMax || this.#waiting.has(item)) return
+    item.dueAtMs = Math.floor((this.#env.nowMs() + delayMs) / gridMs) * gridMs
+    this.#waiting.add(item)
+  }
+
+  /**
+   * A device has not acknowledged the messages from `msgid` on. It may need a push notification.
+   */
+  addMissing({ uid, route }: Connection, session: string, msgid: number): void {
+    if (route === undefined || this.#missing.length >= receiptsMax) return
+    this.#missing.push({ uid, deviceId: route.deviceId, session, msgid })
+  }
+
+  /** Returns the time until the next receipts are due. */
+  tick(queueDelayMs: number): number {
+    const nowMs = this.#env.nowMs()
+    const share = toleratedDelayMs / Math.max(queueDelayMs, toleratedDelayMs)
+    const room =
+      share * Math.min(((nowMs - this.#tickedAtMs) * receiptsPerSecond) / 1_000, itemsMax)
+    this.#tickedAtMs = nowMs
+    if (nowMs - this.#periodAtMs >= keptMs) this.#beginPeriod()
+    this.#send(nowMs, room)
+    if (this.#missing.length > 0 && this.#leader !== 0) this.#sendMissing()
+    const [next] = this.#waiting
+    const isBehind = this.#missing.length > 0 || (next !== undefined && next.dueAtMs <= nowMs)
+    return isBehind ? 0 : gridMs - (nowMs % gridMs)
+  }
+
+  #sendMissing(): void {
+    const items = this.#missing.splice(0, notificationLimits.items)
+    const report = packet('UNACKNOWLEDGED', { items }, { priority: priorities.low })
+    this.#env.send(routerEndpoint(this.#setId, this.#leader), report)
+  }
+
+  #beginPeriod(): void {
+    this.#periodAtMs = this.#env.nowMs()
+    this.#older = this.#recent
+    this.#recent = new Map()
+  }
+
+  #send(nowMs: number, room: number): void {
+    const leader = this.#route.leaderOf(this.#setId)
+    if (leader !== this.#leader) {
+      this.#leader = leader
+      this.#waiting = new Set([...this.#older.values(), ...this.#recent.values()])
+    }
+    if (leader === 0 || this.#waiting.size === 0) return
+    const items: Omit<Receipt, 'dueAtMs'>[] = []
+    for (const { uid, session, msgid, dueAtMs } of this.#waiting) {
+      if (items.length >= room || dueAtMs > nowMs) break
+      items.push({ uid, session, msgid })
+    }
+    if (items.length === 0) return
+    const sent = packet('RECEIPTS', { items }, { priority: priorities.low })
+    if (!this.#env.send(routerEndpoint(this.#setId, leader), sent)) return
+    let left = items.length
+    for (const item of this.#waiting) {
+      if (left-- === 0) break
+      this.#waiting.delete(item)
+    }
+  }
+}

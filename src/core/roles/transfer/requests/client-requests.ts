@@ -1,0 +1,485 @@
+import { SmallMap } from '#base/collections/small-map.ts'
+import { Tally } from '#base/collections/tally.ts'
+import { restMs, type Ticking } from '#base/collections/tick-list.ts'
+import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { ClientLinks } from '#protocol/client-links.ts'
+import { clientError } from '#protocol/packets/client-errors.ts'
+import {
+  type AnswerKind,
+  answerTo,
+  type KindName,
+  type PayloadOf,
+  requestsWith
+} from '#protocol/packets/kinds.ts'
+import type { Page } from '#protocol/packets/layouts.ts'
+import { messageBytes } from '#protocol/packets/message-header.ts'
+import { answer, errorPayload, type Packet } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { isGroup } from '#protocol/session.ts'
+import { prices, workOfValue } from '#protocol/work/work.ts'
+import type { RouteClient } from '../../route/route-client.ts'
+import type { Connection } from '../connections/connection.ts'
+import { RecentPushes } from '../connections/recent-pushes.ts'
+import type { FanOut } from '../delivery/fan-out.ts'
+import { Interests } from '../delivery/interests.ts'
+import { Notices } from '../delivery/notices.ts'
+import { PushRepeats, repeatAfterMs } from '../delivery/push-repeats.ts'
+import { Pushes } from '../delivery/pushes.ts'
+import { Receipts } from '../delivery/receipts.ts'
+import { Signals } from '../delivery/signals.ts'
+import { Watches } from '../delivery/watches.ts'
+import type { TransferOptions } from '../transfer-options.ts'
+import type { LogicCaller, LogicRequest, LogicResult } from './logic-caller.ts'
+import { UserBudgets } from './user-budgets.ts'
+
+/** The price of one contact whose presence is read until the next heartbeat. */
+const watchedCostBytes = 64
+const historyMessages = 1_000
+/**
+ * A request of a few bytes returns a page of about 256 KiB: the limit prevents that one user keeps
+ * the set busy.
+ */
+const readsAtOnce = 4
+/** No further part of a SYNC is read above this, so that the heads of all parts fit into PONG. */
+const headsMax = 5_000
+
+/**
+ * Periodic heartbeats wait this long for others, up to this number. Together they share the turns
+ * of each process on the way, and one round of ReadIndex.
+ */
+const heartbeatDelayMs = 200
+const heartbeatsAtOnce = 32
+
+/** Requests that go to a logic as they are. */
+const forwarded = requestsWith('users')
+
+interface Read {
+  readonly connection: Connection
+  readonly request: Packet<'HISTORY' | 'PING' | 'WATCH' | LogicRequest>
+  readonly costBytes: number
+}
+
+type Changes = Omit<PayloadOf<'PONG'>, 'serverTimeMs' | 'more'>
+
+/** The router compares many cursors in several parts, between which other work gets its turn. */
+interface SyncPart extends Read {
+  readonly request: Packet<'PING'>
+  /** Number of sessions that were examined before. */
+  readonly skip: number
+  /** Size of the messages that were found before. */
+  readonly pagesBytes: number
+  /** The other results of the earlier parts. */
+  readonly found: Changes | undefined
+}
+
+/**
+ * Requests of authenticated clients: each packet becomes one request to logic, each answer one
+ * packet to the client.
+ */
+export class ClientRequests {
+  readonly interests: Interests
+  readonly notices: Notices
+  readonly pushes: Pushes
+  readonly repeats: PushRepeats
+  readonly watches: Watches
+  readonly #env: RoleEnv
+  readonly #links: ClientLinks
+  readonly #caller: LogicCaller
+  readonly #options: TransferOptions
+  /** Size of the unanswered messages of each user, including the cost of each message. */
+  readonly #heldBytes = new Tally()
+  readonly #reads: UserBudgets<Read>
+  readonly #signals: Signals
+  readonly #receipts: Receipts
+  #heartbeats: SyncPart[] = []
+  #heartbeatsDueAtMs = Number.POSITIVE_INFINITY
+
+  constructor(
+    env: RoleEnv,
+    links: ClientLinks,
+    route: RouteClient,
+    caller: LogicCaller,
+    fanOut: FanOut,
+    options: TransferOptions
+  ) {
+    this.#env = env
+    this.#links = links
+    this.#caller = caller
+    this.pushes = new Pushes(links, env.metrics, options.limits.pushBytes)
+    this.#receipts = new Receipts(env, route, options.setId)
+    this.repeats = new PushRepeats(env, caller, this.pushes, fanOut, this.#receipts, options)
+    this.interests = new Interests(env)
+    this.notices = new Notices(links, env.metrics)
+    this.#options = options
+    this.#signals = new Signals(env, caller)
+    this.watches = new Watches(env, links, caller)
+    this.#reads = new UserBudgets({
+      get bytesPerSecond() {
+        return options.limits.readBytesPerSecond
+      },
+      atOnce: readsAtOnce,
+      start: asked => this.#read(asked)
+    })
+  }
+
+  /** The parts with timeouts or background work. */
+  ticking(): Ticking[] {
+    const heartbeats = (nowMs: number): number => {
+      if (nowMs >= this.#heartbeatsDueAtMs) this.#startHeartbeats()
+      return Math.min(this.#heartbeatsDueAtMs - nowMs, heartbeatDelayMs)
+    }
+    const expiries = (): number => {
+      this.repeats.tick()
+      this.#signals.tick()
+      return restMs
+    }
+    const receipts = (): number => this.#receipts.tick(this.#caller.queueDelayMs)
+    return [this.#reads, { tick: heartbeats }, { tick: expiries }, this.watches, { tick: receipts }]
+  }
+
+  /** Handles a packet of an open connection. */
+  serve(connection: Connection, received: Packet): void {
+    switch (received.kind) {
+      case 'SEND':
+        this.#send(connection, received)
+        break
+      case 'PUSH_ACK':
+        this.#acked(connection, received.payload)
+        break
+      case 'PING':
+        this.#ping(connection, received)
+        break
+      case 'HISTORY':
+      case 'WATCH':
+        this.#query(connection, received)
+        break
+      case 'SIGNAL': {
+        const refusal = this.#signals.forward(connection, received)
+        if (refusal !== undefined) this.refuse(connection, received, refusal, 0)
+        break
+      }
+      default:
+        this.#forward(connection, received)
+    }
+  }
+
+  #acked(connection: Connection, { cursors }: PayloadOf<'PUSH_ACK'>): void {
+    const dueAtMs = connection.heardAtMs + repeatAfterMs[0]
+    for (let i = 0; i < cursors.length; i++) {
+      const { session, msgid } = cursors[i]!
+      const isReceipt = connection.acked(session, msgid, dueAtMs)
+      if (isReceipt && !isGroup(session)) this.#receipts.add(connection.uid, session, msgid)
+    }
+  }
+
+  #send(connection: Connection, request: Packet<'SEND'>): void {
+    const { limits } = this.#options
+    const { uid } = connection
+    const { body } = request.payload
+    if (body.length > limits.bodyBytes) {
+      this.refuse(connection, request, 'BODY_TOO_LARGE', 0)
+      return
+    }
+    // The answer to the message in progress also answers its retry.
+    const first = connection.sends?.get(request.sequence)
+    if (first !== undefined && isRetryOf(first, request)) return
+    const retryAfterMs = this.#caller.retryAfterMs(connection, request.payload.session)
+    if (retryAfterMs > 0) {
+      this.#env.metrics.count('transfer_shed_messages_total')
+      this.refuse(connection, request, this.#overloadCode(), retryAfterMs, '')
+      return
+    }
+    const costBytes = messageBytes(request.payload) + prices.request
+    if (this.#heldBytes.get(uid) + costBytes > limits.heldBytesPerUser) {
+      this.refuse(connection, request, 'OVERLOADED', 200)
+      return
+    }
+    if (!this.#admit(connection, request)) return
+    this.#heldBytes.add(uid, costBytes)
+    this.#submit(connection, request, costBytes)
+  }
+
+  #submit(connection: Connection, request: Packet<'SEND'>, costBytes: number): void {
+    const { uid, heardAtMs } = connection
+    const { deviceId, connSeq } = connection.route!
+    const { clientMsgId, session, type, header, body, order: own } = request.payload
+    const order = own && {
+      stream: own.stream,
+      position: own.position,
+      after: own.after,
+      window: own.window,
+      // Routers take connSeq 0 for a back end.
+      connSeq: connSeq || 1
+    }
+    const submit = { session, uid, deviceId, clientMsgId, type, header, body, order }
+    connection.sends ??= new SmallMap()
+    connection.sends.set(request.sequence, request)
+    this.#env.metrics.count('transfer_sends_total')
+    this.#caller.request(
+      'APPEND',
+      submit,
+      this.#options.times.submitDeadlineMs,
+      (result, workBytes) => {
+        this.#links.charge(uid, workBytes)
+        this.#env.metrics.observe('transfer_ack_ms', this.#env.nowMs() - heardAtMs)
+        this.#heldBytes.add(connection.uid, -costBytes)
+        this.#submitted(connection, request, result)
+      }
+    )
+  }
+
+  #submitted(connection: Connection, request: Packet<'SEND'>, result: LogicResult<'APPEND'>): void {
+    const { sends } = connection
+    if (sends?.get(request.sequence) === request) sends.delete(request.sequence)
+    connection.inFlight--
+    if (connection.phase !== 'open') return
+    if (result instanceof RingsetError) {
+      const isOverload = result.code === 'OVERLOADED'
+      const error = isOverload ? new RingsetError(this.#overloadCode(), '', result.facts) : result
+      this.#fail(connection, request, error)
+      return
+    }
+    const { clientMsgId, session } = request.payload
+    const { msgid, duplicate, atMs, rewritten } = result.payload
+    const ack = { clientMsgId, session, msgid, duplicate, atMs, rewritten }
+    this.#env.metrics.count('transfer_acks_total')
+    this.#links.send(connection.connId, answer(request, 'ACK', ack))
+  }
+
+  /**
+   * After OVERLOADED a client pauses all its messages, which one of several sets must not cause.
+   */
+  #overloadCode(): ErrorCode {
+    return this.#env.table().table?.sets.length === 1 ? 'OVERLOADED' : 'SET_OVERLOADED'
+  }
+
+  #ping(connection: Connection, request: Packet<'PING'>): void {
+    const { heartbeatMinMs, heartbeatMaxMs } = this.#options.times
+    const { intervalMs } = request.payload
+    connection.idleMs = 2 * Math.min(Math.max(intervalMs, heartbeatMinMs), heartbeatMaxMs)
+    if (connection.pinging) {
+      this.refuse(connection, request, 'RATE_LIMITED', 1_000)
+      return
+    }
+    if (!this.#admit(connection, request)) return
+    connection.pinging = true
+    this.interests.update(connection, request.payload.shown)
+    if (request.payload.periodic) connection.recentPushes = new RecentPushes()
+    // It also pays for the contacts that are watched until the next heartbeat.
+    const costBytes = prices.request + watchedCostBytes * (connection.watch?.contacts.length ?? 0)
+    const part = { connection, request, costBytes, skip: 0, pagesBytes: 0, found: undefined }
+    if (!request.payload.periodic) this.#sync(part)
+    else if (this.#heartbeats.push(part) >= heartbeatsAtOnce) this.#startHeartbeats()
+    else if (this.#heartbeats.length === 1) {
+      this.#heartbeatsDueAtMs = this.#env.nowMs() + heartbeatDelayMs
+    }
+  }
+
+  #startHeartbeats(): void {
+    const heartbeats = this.#heartbeats
+    this.#heartbeats = []
+    this.#heartbeatsDueAtMs = Number.POSITIVE_INFINITY
+    for (const part of heartbeats) this.#sync(part)
+  }
+
+  /** A heartbeat is answered before the history requests of the user's other devices. */
+  #sync(part: SyncPart): void {
+    this.#reads.run(part.connection.uid, part, part.costBytes, this.#env.nowMs(), true)
+  }
+
+  #forward(connection: Connection, received: Packet): void {
+    if (!forwarded.has(received.kind)) {
+      this.refuse(connection, received, 'UNEXPECTED_PACKET', 0)
+      return
+    }
+    const request = received as Packet<LogicRequest>
+    if (request.payload.uid === connection.uid) this.#query(connection, request)
+    else this.refuse(connection, request, 'FORBIDDEN', 0)
+  }
+
+  #query(connection: Connection, request: Read['request']): void {
+    const { uid } = connection
+    const nowMs = this.#env.nowMs()
+    const costBytes = this.#reads.expectedBytes(uid)
+    const retryAfterMs = this.#reads.retryAfterMs(uid, costBytes, nowMs)
+    if (retryAfterMs > 0) this.#rateLimit(connection, request, retryAfterMs)
+    else if (this.#admit(connection, request)) {
+      this.#reads.run(uid, { connection, request, costBytes }, costBytes, nowMs)
+    }
+  }
+
+  #read(read: Read): boolean {
+    const { connection, request } = read
+    if (connection.phase !== 'open') return false
+    if (request.kind === 'PING') this.#catchUp(read as SyncPart)
+    else if (request.kind === 'HISTORY') {
+      const { session, from, limit } = request.payload
+      const { uid } = connection
+      const range = { uid, session, from, limit: Math.min(limit, historyMessages), copy: false }
+      this.#ask(read, 'HISTORY_READ', range, 'HISTORY_OK')
+    } else if (request.kind === 'WATCH') {
+      const { uids } = request.payload
+      const subscribed = this.watches.subscribe(connection, uids)
+      this.#ask(read, 'CONTACTS', { uid: connection.uid, uids }, 'WATCH_OK', subscribed)
+    } else this.#ask(read, request.kind, request.payload, answerTo[request.kind])
+    return true
+  }
+
+  #catchUp(part: SyncPart): void {
+    const { connection, request, costBytes, skip } = part
+    const { uid } = connection
+    const { share, cursors, fromNewest, position, startMs, shown } = request.payload
+    const catchUp = { uid, share, cursors, fromNewest, position, startMs, shown, skip }
+    this.#caller.request(
+      'SYNC',
+      catchUp,
+      this.#options.times.requestDeadlineMs,
+      (result, workBytes) => {
+        const failed = result instanceof RingsetError
+        this.#finished(part, costBytes + costOf(result, workBytes))
+        if (connection.phase === 'open' && !failed) {
+          const next = this.#synced(part, result.payload)
+          if (next !== undefined) {
+            this.#sync(next)
+            return
+          }
+        }
+        connection.inFlight--
+        connection.endPing(this.#env.nowMs())
+        if (connection.phase === 'open' && failed) this.#fail(connection, request, result)
+      }
+    )
+  }
+
+  /** Sends the messages that one part has found. @returns the next part, if one follows. */
+  #synced(part: SyncPart, result: PayloadOf<'SYNC_OK'>): SyncPart | undefined {
+    const { connection, request } = part
+    const { pages, next } = result
+    const pagesBytes = part.pagesBytes + workOfValue(pages)
+    for (const page of pages) this.push(connection, connection.recentPushes?.omitFrom(page) ?? page)
+    // PONG ends the pages, so they are sent before it. If some were dropped, the client has to ask
+    // again.
+    const whole = this.pushes.flushOne(connection)
+    const { pushBytes } = this.#options.limits
+    const { position, compare, startMs } = part.found ?? result
+    const reads = part.found?.reads.concat(result.reads) ?? result.reads
+    const heads = part.found?.heads.concat(result.heads) ?? result.heads
+    const found = { heads, reads, position, compare, startMs }
+    if (next > 0 && whole && pagesBytes < pushBytes && heads.length + reads.length < headsMax) {
+      return { ...part, skip: next, pagesBytes, found }
+    }
+    const more = result.more || next > 0 || !whole
+    const pong = { serverTimeMs: this.#env.wallMs(), more, ...found }
+    this.#links.send(connection.connId, answer(request, 'PONG', pong))
+    return undefined
+  }
+
+  /**
+   * @param kind of the request to logic, whose answer goes to the client as `answerKind`.
+   * @param onDone gets that answer after it was sent; undefined: none was sent.
+   */
+  #ask<K extends LogicRequest>(
+    read: Read,
+    kind: K,
+    payload: PayloadOf<K>,
+    answerKind: KindName,
+    onDone?: (sent: PayloadOf<AnswerKind<K>> | undefined) => void
+  ): void {
+    const { connection, request } = read
+    const { uid } = connection
+    this.#caller.request(
+      kind,
+      payload,
+      this.#options.times.requestDeadlineMs,
+      (result, workBytes) => {
+        const failed = result instanceof RingsetError
+        connection.inFlight--
+        // The set does not answer: each waiting request would wait for the whole timeout again.
+        if (failed && errorCodes[result.code].retry) this.#failWaiting(uid, result)
+        this.#finished(read, costOf(result, workBytes))
+        const isOpen = connection.phase === 'open'
+        if (isOpen && !failed) {
+          this.#links.send(connection.connId, answer(request, answerKind, result.payload))
+          onDone?.(result.payload as PayloadOf<AnswerKind<K>>)
+          return
+        }
+        if (isOpen && failed) this.#fail(connection, request, result)
+        onDone?.(undefined)
+      }
+    )
+  }
+
+  #finished({ connection, costBytes }: Read, workBytes: number): void {
+    this.#env.metrics.count('user_work_bytes_total', workBytes)
+    this.#reads.finished(connection.uid, costBytes, workBytes, this.#env.nowMs())
+  }
+
+  #failWaiting(uid: string, error: RingsetError): void {
+    for (const { connection, request } of this.#reads.withdraw(uid)) {
+      connection.inFlight--
+      if (request.kind === 'PING') connection.endPing(this.#env.nowMs())
+      if (connection.phase === 'open') this.#fail(connection, request, error)
+    }
+  }
+
+  #rateLimit(connection: Connection, request: Packet, retryAfterMs: number): void {
+    this.#env.metrics.count('transfer_rate_limited_total')
+    this.refuse(connection, request, 'RATE_LIMITED', retryAfterMs)
+  }
+
+  /** Pushes a page at the end of the turn, and waits for its acknowledgement. */
+  push(connection: Connection, page: Page, dueAtMs?: number): void {
+    this.pushes.add(connection, page)
+    this.watches.received(connection, page)
+    this.repeats.watch(connection, page, dueAtMs)
+  }
+
+  /** Sends ERROR with the request's sequence. */
+  refuse(
+    connection: Connection,
+    request: Packet,
+    code: ErrorCode,
+    retryAfterMs: number,
+    text?: string
+  ): void {
+    const payload = errorPayload(code, text, retryAfterMs)
+    this.#links.send(connection.connId, answer(request, 'ERROR', payload))
+  }
+
+  #fail(connection: Connection, request: Packet, error: RingsetError): void {
+    const { code, message, facts } = clientError(error)
+    this.refuse(connection, request, code, Number(facts.retryAfterMs ?? 0), message)
+    // The packet that closes the connection was lost, or has not arrived yet.
+    if (code === 'BANNED') this.#links.close(connection.connId, 'BANNED')
+  }
+
+  #admit(connection: Connection, request: Packet): boolean {
+    if (connection.inFlight >= this.#options.limits.unackedPerConnection) {
+      this.refuse(connection, request, 'OVERLOADED', 100)
+      return false
+    }
+    connection.inFlight++
+    return true
+  }
+}
+
+/** The work of the sets for a request, and that of the gateway for its answer. */
+function costOf(result: { readonly payload: unknown } | RingsetError, workBytes: number): number {
+  const answerBytes = result instanceof RingsetError ? 0 : workOfValue(result.payload)
+  return Math.max(workBytes, prices.request) + answerBytes
+}
+
+/** A retry with another predecessor is a new request: it may succeed where the first one fails. */
+function isRetryOf(first: Packet<'SEND'>, { bootId, payload }: Packet<'SEND'>): boolean {
+  if (first.bootId !== bootId) return false
+  const { clientMsgId, session, type, header, body, order } = first.payload
+  return (
+    clientMsgId === payload.clientMsgId &&
+    session === payload.session &&
+    type === payload.type &&
+    order?.after === payload.order?.after &&
+    JSON.stringify(header) === JSON.stringify(payload.header) &&
+    body.equals(payload.body)
+  )
+}

@@ -1,0 +1,264 @@
+import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
+import type { ClientLinks } from '#protocol/client-links.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { answer, type Packet, packet, priorities } from '#protocol/packets/packet.ts'
+import { type RoomMessage, roomLimits } from '#protocol/packets/room-kinds.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { newestWithin, sizeBytesOf } from '#protocol/room.ts'
+import type { Connection, JoinedRoom } from '../connections/connection.ts'
+import type { FanOut, FanOutSource, Write } from '../delivery/fan-out.ts'
+
+/** Above this size of messages that wait for the next round, the oldest ones are dropped. */
+const pendingBytes = 256 * 1024
+/**
+ * A new number of listeners alone causes a round only after this time per listener of the gateway,
+ * so that N joins cost O(N) packets.
+ */
+const recountMsPerListener = 1
+
+export interface LocalRoomPorts {
+  readonly env: RoleEnv
+  readonly links: ClientLinks
+  readonly fanOut: FanOut
+  /** @param change of the number of connections in the room; 0 if only the total has changed. */
+  onCount(room: LocalRoom, change: number): void
+  refuse(connection: Connection, request: Packet, code: ErrorCode): void
+}
+
+interface Join {
+  readonly connection: Connection
+  readonly request: Packet<'ROOM_JOIN'>
+}
+
+/** One packet on its way to all listeners. */
+interface Round {
+  readonly push: Packet<'ROOM_PUSH'>
+  readonly sizeBytes: number
+  readonly receivers: Connection[]
+}
+
+/** The part of a room in one gateway: its listeners, and the messages that they will receive. */
+export class LocalRoom implements JoinedRoom, FanOutSource {
+  readonly name: string
+  /** The newest id of a message, and the id of the settings, that a lease has confirmed. */
+  readonly confirmed = { after: 0, settingsId: 0 }
+  /** The home sends the messages of the room to this gateway. */
+  isSubscribed = false
+  /** The number of local listeners that the total of the home includes. */
+  reported = 0
+  readonly #ports: LocalRoomPorts
+  /** All connections, and those of them whose join was answered. */
+  readonly #members = new Set<Connection>()
+  readonly #listeners = new Set<Connection>()
+  /** Waiting joins. `#answering` has the older ones, in reverse order. */
+  #joins: Join[] = []
+  #answering: Join[] = []
+  /** Why the room has ended at this gateway. */
+  #endCode: ErrorCode | undefined
+  #total = 0
+  #keep = 0
+  #readOnly = false
+  #banned = new Set<string>()
+  #kept: RoomMessage[] = []
+  #pending: RoomMessage[] = []
+  #newestId = 0
+  #round: Round | undefined
+  /** What the last round has shown. */
+  #shown = { listeners: 0, readOnly: false, atMs: 0 }
+  #needsRound = false
+
+  constructor(name: string, ports: LocalRoomPorts) {
+    this.name = name
+    this.#ports = ports
+  }
+
+  get size(): number {
+    return this.#members.size
+  }
+
+  get #count(): number {
+    return Math.max(0, this.#total - this.reported) + this.size
+  }
+
+  /** The connection is a member at once. The answer waits for the subscription. */
+  join(connection: Connection, request: Packet<'ROOM_JOIN'>): void {
+    this.#joins.push({ connection, request })
+    this.#ports.fanOut.add(this)
+    if (this.#members.has(connection)) return
+    this.#members.add(connection)
+    connection.rooms ??= new Set()
+    connection.rooms.add(this)
+    this.#ports.onCount(this, 1)
+  }
+
+  leave(connection: Connection): void {
+    if (!this.#members.delete(connection)) return
+    this.#listeners.delete(connection)
+    connection.rooms?.delete(this)
+    this.#ports.onCount(this, -1)
+  }
+
+  /** The home is out of reach: the following turns tell all members that they have left. */
+  end(code: ErrorCode): void {
+    this.#endCode = code
+    this.#round = undefined
+    this.#ports.fanOut.add(this)
+  }
+
+  /** The answer of the home. @param reported the number of listeners in the request. */
+  onLease(reported: number, lease: PayloadOf<'ROOM_LEASE_OK'>): void {
+    const { settings, messages } = lease
+    const { confirmed } = this
+    this.isSubscribed = reported > 0
+    this.reported = reported
+    if (settings !== undefined) {
+      this.#keep = settings.keep
+      this.#readOnly = settings.readOnly
+      this.#ban(settings.banned)
+      Object.assign(confirmed, { after: 0, settingsId: settings.id })
+    }
+    // The answer replaces the kept messages of broadcasts, which may have gaps.
+    const older = this.#kept.filter(({ id }) => id <= confirmed.after)
+    confirmed.after = messages.at(-1)?.id ?? confirmed.after
+    const newer = this.#keep === 0 ? [] : this.#kept.filter(({ id }) => id > confirmed.after)
+    this.#setKept([...older, ...messages, ...newer])
+    this.#accept(messages, lease.listeners)
+  }
+
+  onBroadcast({ messages, listeners, banned }: PayloadOf<'ROOM_BROADCAST'>): void {
+    if (!this.isSubscribed) return
+    if (banned.length > 0) this.#ban(banned)
+    const accepted = this.#accept(messages, listeners)
+    if (this.#keep > 0 && accepted.length > 0) this.#setKept([...this.#kept, ...accepted])
+  }
+
+  /** Schedules a round for a changed number of listeners. False if it is too early for that. */
+  showCount(nowMs: number): boolean {
+    if (this.#count === this.#shown.listeners) return true
+    if (nowMs < this.#shown.atMs + this.size * recountMsPerListener) return false
+    this.#needsRound = true
+    this.#ports.fanOut.add(this)
+    return true
+  }
+
+  beginRound(): boolean {
+    if (this.#round !== undefined || this.#endCode !== undefined || !this.#needsRound) return false
+    const messages = this.#pending
+    const state = { listeners: this.#count, readOnly: this.#readOnly }
+    const update = { room: this.name, ...state, messages }
+    const push = packet('ROOM_PUSH', update, { priority: priorities.low })
+    this.#round = { push, sizeBytes: sizeBytesOf(messages), receivers: [...this.#listeners] }
+    this.#shown = { ...state, atMs: this.#ports.env.nowMs() }
+    this.#pending = []
+    this.#needsRound = false
+    return true
+  }
+
+  write(write: Write): boolean {
+    // Joins and a round take turns, so that neither stops the other.
+    const hasJoins = this.#answerJoins(write)
+    if (this.#endCode !== undefined) return hasJoins || this.#dismiss(write, this.#endCode)
+    return this.#continueRound(write) || hasJoins
+  }
+
+  #accept(messages: readonly RoomMessage[], total: number): RoomMessage[] {
+    const { env, fanOut, onCount } = this.#ports
+    const accepted = messages.filter(({ id }) => id > this.#newestId)
+    this.#newestId = accepted.at(-1)?.id ?? this.#newestId
+    this.#total = total
+    if (this.#count !== this.#shown.listeners) onCount(this, 0)
+    if (this.#listeners.size > 0) {
+      const pending = this.#pending.concat(accepted)
+      this.#pending = newestWithin(pending, pending.length, pendingBytes)
+      const dropped = pending.length - this.#pending.length
+      if (dropped > 0) env.metrics.count('room_skipped_total', dropped * this.#listeners.size)
+      this.#needsRound ||= accepted.length > 0 || this.#readOnly !== this.#shown.readOnly
+    }
+    fanOut.add(this)
+    return accepted
+  }
+
+  #setKept(messages: readonly RoomMessage[]): void {
+    this.#kept = newestWithin(messages, this.#keep, roomLimits.keptBytes)
+  }
+
+  #ban(uids: readonly string[]): void {
+    this.#banned = new Set(uids)
+    if (uids.length === 0) return
+    for (const connection of this.#listeners) {
+      if (this.#banned.has(connection.uid)) this.#remove(connection, 'ROOM_BANNED')
+    }
+  }
+
+  #remove(connection: Connection, code: ErrorCode): void {
+    const left = packet('ROOM_LEFT', { room: this.name, code: errorCodes[code].number })
+    this.#ports.links.send(connection.connId, left)
+    this.leave(connection)
+  }
+
+  /** Each of the following three methods returns whether it has more to write. */
+  #dismiss(write: Write, code: ErrorCode): boolean {
+    const listeners = this.#listeners.values()
+    write(0, () => {
+      const connection = listeners.next().value
+      if (connection !== undefined) this.#remove(connection, code)
+      return connection !== undefined
+    })
+    return this.#listeners.size > 0
+  }
+
+  #answerJoins(write: Write): boolean {
+    if (!this.isSubscribed && this.#endCode === undefined && this.size > 0) return false
+    if (this.#answering.length === 0) {
+      if (this.#joins.length === 0) return false
+      this.#answering = this.#joins.reverse()
+      this.#joins = []
+    }
+    write(sizeBytesOf(this.#kept), () => {
+      const join = this.#answering.pop()
+      if (join !== undefined) this.#answer(join)
+      return join !== undefined
+    })
+    return this.#answering.length + this.#joins.length > 0
+  }
+
+  #answer({ connection, request }: Join): void {
+    const { links, refuse } = this.#ports
+    const isBanned = this.#banned.has(connection.uid)
+    const refusal = this.#endCode ?? (isBanned ? 'ROOM_BANNED' : undefined)
+    if (refusal !== undefined || !this.#members.has(connection)) {
+      refuse(connection, request, refusal ?? 'CANCELLED')
+      if (!this.#listeners.has(connection)) this.leave(connection)
+      return
+    }
+    this.#listeners.add(connection)
+    // The listeners now know different numbers.
+    if (this.#count !== this.#shown.listeners) this.#shown.listeners = -1
+    // The next round brings the pending messages.
+    const pendingId = this.#pending[0]?.id ?? Number.POSITIVE_INFINITY
+    const messages = this.#kept.filter(({ id }) => id > request.payload.after && id < pendingId)
+    const update = { room: this.name, listeners: this.#count, readOnly: this.#readOnly, messages }
+    links.send(connection.connId, answer(request, 'ROOM_JOIN_OK', update))
+  }
+
+  #continueRound(write: Write): boolean {
+    if (this.#round === undefined) return false
+    const { push, sizeBytes, receivers } = this.#round
+    const { env, links } = this.#ports
+    let sent = 0
+    let skipped = 0
+    write(sizeBytes, () => {
+      const connection = receivers.pop()
+      if (connection === undefined) return false
+      if (!this.#listeners.has(connection)) return true
+      if (links.send(connection.connId, push)) sent++
+      else skipped++
+      return true
+    })
+    const { length } = push.payload.messages
+    env.metrics.count('room_deliveries_total', sent * length)
+    if (skipped > 0) env.metrics.count('room_skipped_total', skipped * length)
+    if (receivers.length === 0) this.#round = undefined
+    return receivers.length > 0
+  }
+}

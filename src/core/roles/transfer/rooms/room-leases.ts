@@ -1,0 +1,177 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import type { RouteClient } from '../../route/route-client.ts'
+import type { RouteResult } from '../../route/route-types.ts'
+import type { LocalRoom } from './local-room.ts'
+
+/** A home set is asked at least this often, so that a new leader is noticed. */
+const heartbeatMs = 500
+/** The listeners leave a room whose home does not answer in this time. */
+const leaseDeadlineMs = 5_000
+/** Requests in flight to one set. */
+const requestsAtOnce = 64
+
+/** The rooms of this gateway that have their home in one set. */
+interface Home {
+  /** The room with the oldest request comes first. */
+  readonly rooms: Set<RoomLease>
+  /** Rooms that need a request. */
+  readonly due: Set<RoomLease>
+  requests: number
+  leaseId: number
+  askedAtMs: number
+  heardAtMs: number
+}
+
+interface RoomLease {
+  readonly room: LocalRoom
+  readonly slot: number
+  slotEpoch: number
+  home: Home
+  isAsking: boolean
+}
+
+/**
+ * The rooms of a gateway, and their subscriptions at the leaders of their home sets. A room needs a
+ * request when it changes. The heartbeat of a set is the request of one room after the other, so
+ * its cost does not depend on the number of rooms.
+ */
+export class RoomLeases {
+  readonly #env: RoleEnv
+  readonly #route: RouteClient
+  readonly #entries = new Map<string, RoomLease>()
+  readonly #homes = new Map<string, Home>()
+
+  constructor(env: RoleEnv, route: RouteClient) {
+    this.#env = env
+    this.#route = route
+  }
+
+  get size(): number {
+    return this.#entries.size
+  }
+
+  get(name: string): LocalRoom | undefined {
+    return this.#entries.get(name)?.room
+  }
+
+  /** The room is dropped when its home has confirmed that it has no listeners here. */
+  add(room: LocalRoom): void {
+    const slot = this.#env.table().slotOf(room.name)
+    const entry = { room, slot, ...this.#placeOf(slot), isAsking: false }
+    this.#entries.set(room.name, entry)
+    entry.home.rooms.add(entry)
+    entry.home.due.add(entry)
+  }
+
+  /** Schedules a request for the room. */
+  renew(room: LocalRoom): void {
+    const entry = this.#entries.get(room.name)
+    if (entry?.room === room) entry.home.due.add(entry)
+  }
+
+  tick(): void {
+    const nowMs = this.#env.nowMs()
+    for (const [setId, { rooms, due, askedAtMs, requests }] of this.#homes) {
+      if (rooms.size + requests === 0) this.#homes.delete(setId)
+      if (nowMs < askedAtMs + heartbeatMs) continue
+      for (const entry of rooms) {
+        if (entry.isAsking) continue
+        due.add(entry)
+        break
+      }
+    }
+  }
+
+  /** Rooms follow their slots. */
+  onTable(): void {
+    const view = this.#env.table()
+    for (const entry of this.#entries.values()) {
+      if (view.owner(entry.slot)?.slotEpoch === entry.slotEpoch) continue
+      entry.home.rooms.delete(entry)
+      entry.home.due.delete(entry)
+      Object.assign(entry, this.#placeOf(entry.slot))
+      entry.home.rooms.add(entry)
+      entry.home.due.add(entry)
+    }
+  }
+
+  flush(): void {
+    if (this.#homes.size === 0) return
+    for (const home of this.#homes.values()) {
+      for (const entry of home.due) {
+        if (home.requests >= requestsAtOnce) break
+        if (!entry.isAsking) this.#ask(entry, home)
+      }
+    }
+  }
+
+  #placeOf(slot: number): Pick<RoomLease, 'home' | 'slotEpoch'> {
+    const { setId = '', slotEpoch = 0 } = this.#env.table().owner(slot) ?? {}
+    const nowMs = this.#env.nowMs()
+    const home = this.#homes.get(setId) ?? {
+      rooms: new Set(),
+      due: new Set(),
+      requests: 0,
+      leaseId: 0,
+      askedAtMs: nowMs,
+      heardAtMs: nowMs
+    }
+    this.#homes.set(setId, home)
+    return { home, slotEpoch }
+  }
+
+  #ask(entry: RoomLease, home: Home): void {
+    const { room, slot } = entry
+    const listeners = room.size
+    home.due.delete(entry)
+    home.rooms.delete(entry)
+    home.rooms.add(entry)
+    home.requests++
+    home.askedAtMs = this.#env.nowMs()
+    entry.isAsking = true
+    if (listeners === 0) room.isSubscribed = false
+    const payload = { room: room.name, listeners, ...room.confirmed }
+    this.#route.request({ slot }, 'ROOM_LEASE', payload, {
+      deadlineMs: leaseDeadlineMs,
+      onDone: result => {
+        home.requests--
+        entry.isAsking = false
+        if (this.#entries.get(room.name) === entry) this.#onResult(entry, home, listeners, result)
+      }
+    })
+  }
+
+  #onResult(
+    entry: RoomLease,
+    asked: Home,
+    listeners: number,
+    result: RouteResult<'ROOM_LEASE'>
+  ): void {
+    const { room, home } = entry
+    const nowMs = this.#env.nowMs()
+    // The slot has moved, and the room is due at its new home.
+    if (home !== asked) return
+    if (result instanceof RingsetError) {
+      const isSilent = nowMs - home.heardAtMs >= leaseDeadlineMs
+      for (const lost of isSilent ? home.rooms : [entry]) this.#drop(lost, 'SET_UNAVAILABLE')
+      return
+    }
+    home.heardAtMs = nowMs
+    if (home.leaseId !== result.payload.leaseId) {
+      home.leaseId = result.payload.leaseId
+      for (const other of home.rooms) if (other !== entry) home.due.add(other)
+    }
+    room.onLease(listeners, result.payload)
+    if (listeners === 0 && room.size === 0) this.#drop(entry, 'CANCELLED')
+    else if (listeners === 0) home.due.add(entry)
+  }
+
+  #drop(entry: RoomLease, code: ErrorCode): void {
+    entry.home.rooms.delete(entry)
+    entry.home.due.delete(entry)
+    this.#entries.delete(entry.room.name)
+    entry.room.end(code)
+  }
+}

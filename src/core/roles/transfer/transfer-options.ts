@@ -1,0 +1,105 @@
+import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+
+/** The user and the expiry of a valid connect token. */
+export interface TokenClaim {
+  readonly uid: string
+  /** Wall clock, like the expiry. */
+  readonly issuedAtMs: number
+  readonly expiresAtMs: number
+}
+
+/** Checks a connect token. Returns an error code if it is refused. */
+export type VerifyToken = (token: string) => TokenClaim | ErrorCode
+
+export interface TransferLimits {
+  /** Client connections. The listener enforces it. */
+  readonly connections: number
+  readonly handshakeTimeoutMs: number
+  /** An estimate of the capacity of this gateway, until it has measured a higher one. */
+  readonly signInsPerSecond: number
+  /** Unanswered requests of one connection. */
+  readonly unackedPerConnection: number
+  /**
+   * Rate at which a user may read through this gateway: message bodies and a cost per message;
+   * 0 = no limit.
+   */
+  readonly readBytesPerSecond: number
+  readonly bodyBytes: number
+  /** Only announced to clients; routers enforce it. */
+  readonly editWindowMs: number
+  /** Requests to logic in flight or waiting, for all connections together. */
+  readonly pending: number
+  /** Size of unanswered messages, for all connections together. */
+  readonly heldBytes: number
+  /** The same for one user, including the cost of each message. */
+  readonly heldBytesPerUser: number
+  /** Payload size at which a PUSH is complete and the next one begins. */
+  readonly pushBytes: number
+  /** Sessions of one connection whose pushes are watched for an acknowledgement. */
+  readonly watchedSessions: number
+  /** Whether users must stay within their tenants. */
+  readonly isolatesTenants: boolean
+}
+
+export interface TransferTimes {
+  readonly heartbeatMinMs: number
+  readonly heartbeatMaxMs: number
+  /** How long APPEND is retried before the client gets TIMEOUT. */
+  readonly submitDeadlineMs: number
+  /** Deadline of REGISTER, SYNC, HISTORY_READ, and of one attempt at UNREGISTER. */
+  readonly requestDeadlineMs: number
+  /** Shortest timeout of an attempt at one logic; slow answers raise it up to four times. */
+  readonly attemptMs: number
+  readonly renewMs: number
+  readonly announceMs: number
+  /** Clients leave within this window when the gateway stops. */
+  readonly drainMs: number
+}
+
+export interface TransferOptions {
+  readonly id: string
+  readonly setId: string
+  readonly nodeId: string
+  /** `host:port` of the node's peer listener. */
+  readonly address: string
+  /** `tcp://host:port` of each client listener. */
+  readonly clientAddresses: readonly string[]
+  /** Ids of the standby gateways of all sets. */
+  readonly standbys?: readonly string[]
+  readonly version: string
+  /** Arbiters to contact before a table names them. */
+  readonly arbiters: readonly EndpointId[]
+  readonly limits: TransferLimits
+  readonly times: TransferTimes
+}
+
+/** Sign-ins per second that a slow core takes beside its other work, with all roles on it. */
+export const signInsPerCore = 350
+
+export const defaultTransferLimits: TransferLimits = {
+  connections: 50_000,
+  handshakeTimeoutMs: 5_000,
+  signInsPerSecond: 2 * signInsPerCore,
+  unackedPerConnection: 1_000,
+  readBytesPerSecond: 2 * 1024 * 1024,
+  bodyBytes: 64 * 1024,
+  editWindowMs: 0,
+  pending: 100_000,
+  heldBytes: 256 * 1024 * 1024,
+  heldBytesPerUser: 8 * 1024 * 1024,
+  pushBytes: 256 * 1024,
+  watchedSessions: 32,
+  isolatesTenants: false
+}
+
+export const defaultTransferTimes: TransferTimes = {
+  heartbeatMinMs: 10_000,
+  heartbeatMaxMs: 300_000,
+  submitDeadlineMs: 20_000,
+  requestDeadlineMs: 5_000,
+  attemptMs: 2_000,
+  renewMs: 1_000,
+  announceMs: 1_000,
+  drainMs: 2_000
+}

@@ -1,0 +1,156 @@
+import cors from '@fastify/cors'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { within } from '@ringset/core/base/wait.ts'
+import { isAllowedPage, originRefusal } from '@ringset/net/clients/allowed-pages.ts'
+import { consoleSecret, hashOfApiKey } from '@ringset/net/clients/token.ts'
+import { isEncrypted } from '@ringset/server/config/node-ports.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { NodeParts } from '@ringset/server/node/node-parts.ts'
+import { allowedPages } from '@ringset/server/node/services/entry-points.ts'
+import { bearerOf, type Callers } from '@ringset/server/services/entry/service/callers.ts'
+import type { Directory } from '@ringset/server/services/foundation/directory/directory.ts'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { LRUCache } from 'lru-cache'
+import { consoleHeader, type Operator } from './api/console-api.ts'
+import type { Action, Issue } from './api/orders.ts'
+
+/** More would only lengthen the header with the policy. */
+const originsMax = 8
+
+/** The entry points to which the page may fail over. Behind a proxy, the proxy does that. */
+export function failoverOrigins(config: ClusterConfig): string[] {
+  if (config.entry.publicUrl !== undefined || config.entry.trustedProxies.length > 0) return []
+  const scheme = isEncrypted(config) ? 'https' : 'http'
+  return allowedPages(config)
+    .entryPoints.filter(({ host }) => !host.includes(':'))
+    .slice(0, originsMax)
+    .map(({ host, port }) => new URL(`${scheme}://${hostPort(host, port)}`).origin)
+}
+
+export function pagePolicy(config: ClusterConfig): string {
+  return [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src 'self'",
+    "font-src 'self'",
+    ["connect-src 'self'", ...failoverOrigins(config)].join(' '),
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+    "require-trusted-types-for 'script'",
+    "trusted-types 'none'"
+  ].join('; ')
+}
+
+/**
+ * Accepts calls only from pages that an entry point has served. That excludes `cluster.origins`
+ * and, unlike the API of demo users, all other ports of loopback.
+ */
+export async function refuseOtherPages(app: FastifyInstance, config: ClusterConfig): Promise<void> {
+  const isOwnPage = ({ headers, host }: FastifyRequest): boolean => {
+    const { origin } = headers
+    if (origin === undefined || headers['sec-fetch-site'] === 'same-origin') return true
+    const { entryPoints } = allowedPages(config)
+    return isAllowedPage(origin, host, { origins: [], loopback: false, entryPoints })
+  }
+  app.addHook('onRequest', async request => {
+    if (!isOwnPage(request)) throw originRefusal(request.headers.origin!)
+  })
+  await app.register(cors, {
+    origin: true,
+    methods: ['GET', 'POST'],
+    allowedHeaders: ['authorization', 'content-type', consoleHeader],
+    maxAge: 600
+  })
+  app.addHook('onRequest', async ({ headers }) => {
+    if (headers[consoleHeader] !== undefined) return
+    throw new RingsetError('BAD_REQUEST', `the header ${consoleHeader} is missing`)
+  })
+}
+
+/** A read does not wait longer for the set of an operator who is already known. */
+const recheckMs = 300
+const knownMax = 256
+/** Destructive actions need a sign-in of at most this age. */
+const recentSignInMs = 900_000
+/** All other actions count as destructive. */
+const harmless: readonly (Action | Issue)['do'][] = [
+  'undrain',
+  'restore',
+  'traffic',
+  'trace',
+  'backup'
+]
+
+/** Decides who may use the console. */
+export class Operators {
+  readonly #config: ClusterConfig
+  readonly #parts: NodeParts
+  readonly #callers: Callers
+  readonly #directory: Directory
+  /** Token → the result of its last check, if that has succeeded. */
+  readonly #known = new LRUCache<string, Operator>({ max: knownMax })
+
+  constructor(parts: NodeParts, callers: Callers, directory: Directory) {
+    this.#parts = parts
+    this.#config = parts.config
+    this.#callers = callers
+    this.#directory = directory
+  }
+
+  /** Rejects with the errors of `Callers.authenticate`, and with FORBIDDEN. */
+  async of(request: FastifyRequest): Promise<Operator> {
+    if (this.#config.entry.signIn === 'demo') {
+      this.#requireSecret(request)
+      return { uid: 'demo', name: 'demo', role: 'administrator' }
+    }
+    const known = this.#known.get(bearerOf(request))
+    const checked = this.#check(request)
+    if (request.method !== 'POST') {
+      // The page must stay live when it matters most: while that set has no majority.
+      return known === undefined ? checked : ((await within(recheckMs, checked)) ?? known)
+    }
+    const operator = await checked
+    if (operator.role === 'administrator') return operator
+    throw new RingsetError('FORBIDDEN', 'a read-only administrator cannot change the cluster')
+  }
+
+  /** Rejects with SIGN_IN_TOO_OLD. */
+  async requireRecent(request: FastifyRequest, action: Action | Issue): Promise<void> {
+    if (this.#config.entry.signIn === 'demo' || harmless.includes(action.do)) return
+    const { signInId } = await this.#callers.authenticate(request)
+    if (this.#parts.clock.wallMs() - signInId > recentSignInMs)
+      throw new RingsetError('SIGN_IN_TOO_OLD')
+  }
+
+  /** A proxy that adds no header makes any visitor look like a user of this machine. */
+  #requireSecret(request: FastifyRequest): void {
+    // The time to compare hashes reveals nothing about the secret.
+    const accepted = this.#parts.secrets.tokenKeys.value.map(consoleSecret).map(hashOfApiKey)
+    if (accepted.includes(hashOfApiKey(bearerOf(request)))) return
+    this.#callers.limitAddress(request)
+    throw new RingsetError('CONSOLE_SECRET_WRONG')
+  }
+
+  async #check(request: FastifyRequest): Promise<Operator> {
+    const token = bearerOf(request)
+    try {
+      const caller = await this.#callers.authenticate(request)
+      const { uid } = caller
+      const role = await this.#callers.roleOf(caller)
+      if (role === 'none') {
+        throw new RingsetError('FORBIDDEN', `the user ${uid} is not an administrator`)
+      }
+      const isOpaque = this.#config.entry.signIn === 'oidc'
+      const name =
+        this.#known.get(token)?.name ?? (isOpaque ? await this.#directory.displayName(uid) : uid)
+      this.#known.set(token, { uid, name, role })
+      return { uid, name, role }
+    } catch (error) {
+      this.#known.delete(token)
+      throw error
+    }
+  }
+}

@@ -1,0 +1,385 @@
+/**
+ * What the console's page and its server exchange below `/console/api/`. Both come from one
+ * release, so this is no stable interface. Times that end in `AtMs` are in ms since 1970.
+ */
+
+import type { Alert, AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
+import type { ApiKey } from '@ringset/core/protocol/table/api-keys.ts'
+import type { TraceEvent } from '@ringset/server/services/control/control-source.ts'
+import type { RelayView, SinkView } from '@ringset/server/services/control/service-views.ts'
+import type { Finding } from '../../doctor/finding.ts'
+import type { Action, ApiAction, Fault, Issue } from './orders.ts'
+
+/** Every call has this header, so a browser sends none from another site without asking first. */
+export const consoleHeader = 'x-ringset-console'
+
+/** The only answer that needs no sign-in. */
+export interface Greeting {
+  readonly cluster: string
+  /** The value of `entry.signIn`. */
+  readonly signIn: string
+  /** The value of `entry.oidc.name`. */
+  readonly provider: string | undefined
+  /** Origins of the entry points that the page may use when its own fails. */
+  readonly origins: readonly string[]
+}
+
+export interface Operator {
+  /** `demo` without sign-in. */
+  readonly uid: string
+  /** The uid, unless an identity provider has made that unreadable. */
+  readonly name: string
+  readonly role: 'administrator' | 'viewer'
+}
+
+export interface Verdict {
+  /**
+   * `degraded`: something has failed, but every set tolerates a further failure. `exposed`: a set
+   * does not. `critical`: users are not served, a set has no majority, or data may be wrong.
+   */
+  readonly level: 'safe' | 'degraded' | 'exposed' | 'critical'
+  /** Whether users are served. `title` is about the data. */
+  readonly service: string
+  readonly title: string
+  readonly detail: string
+  /** As in `ringset status`. */
+  readonly problems: readonly string[]
+  readonly warnings: readonly string[]
+}
+
+export interface Replica {
+  readonly id: number
+  /** See `ReplicaView.role`; also `isolated`. */
+  readonly role: string
+  /** Committed entries that it lacks; null if that is unknown. */
+  readonly lag: number | null
+}
+
+export interface Gateway {
+  readonly id: string
+  readonly state: string
+  readonly connections: number
+  /** The schemes of its listeners. */
+  readonly protocols: readonly string[]
+}
+
+/** The roles that one node has in one group. */
+export interface Member {
+  readonly node: string
+  readonly replica: Replica | null
+  readonly gateways: readonly Gateway[]
+  readonly logics: readonly { readonly id: string; readonly state: string }[]
+}
+
+export interface Group {
+  /** Empty for the arbiters. */
+  readonly id: string
+  readonly state: string
+  readonly leader: string | null
+  readonly term: number
+  /** Further voters that may fail; negative without a majority. */
+  readonly spare: number
+  readonly slots: number
+  readonly users: number
+  readonly acksPerSecond: number
+  readonly members: readonly Member[]
+}
+
+export interface ClusterNode {
+  readonly id: string
+  readonly state: string
+  readonly zone: string
+  readonly version: string
+  readonly epoch: number
+  /** When it got the table of that epoch, by its own clock; 0: before its start. */
+  readonly adoptedAtMs: number
+  /** Its roles that belong to no set, such as `entry e1`. */
+  readonly services: readonly string[]
+  readonly cores: number
+  readonly rssBytes: number
+  /** Shares from 0 to 1: of its machine, and of the connections that its gateways accept. */
+  readonly usage: Readonly<Record<Resource, number>>
+}
+
+export type Resource = 'cpu' | 'memory' | 'disk' | 'connections'
+
+export const apiAction = (method: string, request: ApiAction['request']): ApiAction => ({
+  do: 'call',
+  method,
+  request
+})
+
+/** A secret that begins with `#` is a link, relative to the chat page. */
+export interface Issued {
+  readonly secret: string
+  readonly note: string
+}
+
+export interface ListPage<T> {
+  readonly items: readonly T[]
+  readonly next?: string | undefined
+  readonly isPartial: boolean
+}
+
+export interface ListedPerson extends Person {
+  readonly state: string
+  readonly role: string
+  /** False without a built-in account, and if the settings give the role. */
+  readonly canChangeRole: boolean
+}
+
+export interface ListedGroup {
+  readonly name: string
+  readonly title: string
+  readonly owner: Person
+  readonly memberCount: number
+  /** `dissolved`, `archived`, or the value of `joining`. */
+  readonly state: string
+  readonly isDefault: boolean
+}
+
+export interface ListedLink {
+  readonly id: string
+  readonly used: number
+  readonly limit: number
+  readonly expiresAtMs: number
+  readonly createdBy: string
+}
+
+/** What the forms offer. */
+export interface Choices {
+  readonly scopes: Readonly<Record<string, string>>
+  readonly tenants: readonly { readonly id: string; readonly prefix: string }[]
+  readonly webhooks: readonly {
+    readonly id: string
+    readonly host: string
+    readonly types: readonly string[]
+    readonly prefixes: readonly string[]
+  }[]
+}
+
+/** What an action will do. Nothing has changed yet. */
+export interface Plan {
+  readonly title: string
+  readonly effects: readonly string[]
+  /** The action with everything that the server has chosen. */
+  readonly action: Action
+}
+
+/** An entry of the audit log. */
+export interface Task extends Omit<AuditEntry, 'updatedAtMs' | 'state' | 'action'> {
+  readonly state: AuditEntry['state'] | 'interrupted'
+  /** The action that continues it. */
+  readonly again?: Action | undefined
+}
+
+/** The result of the checker for some messages. */
+export interface Checked {
+  readonly messages: number
+  readonly lost: number
+  readonly duplicated: number
+}
+
+export interface Incident {
+  readonly atMs: number
+  readonly fault: Fault
+  readonly node: string
+  /** Empty unless the order has failed. */
+  readonly error: string
+  /** The groups that the node led. `afterMs`: null while there is no new leader. */
+  readonly elections: readonly {
+    readonly set: string
+    readonly leader: string | null
+    readonly afterMs: number | null
+  }[]
+  /** The longest wait for an acknowledgement around it; null without traffic. */
+  readonly longestWaitMs: number | null
+  /** Null until the checker has seen the messages around it. */
+  readonly checked: Checked | null
+}
+
+export interface LabState {
+  readonly traffic: 'off' | 'starting' | 'on' | 'checking'
+  readonly acked: number
+  readonly checked: Checked
+  /** Errors of the traffic, and findings of the checker. */
+  readonly findings: readonly string[]
+  /** Time, and the longest wait of the messages that were due then. */
+  readonly waits: readonly (readonly [atMs: number, waitMs: number])[]
+  /** Newest first. */
+  readonly incidents: readonly Incident[]
+  /** Node → the fault that is in effect. */
+  readonly faults: Readonly<Record<string, Fault>>
+}
+
+export interface Ring {
+  readonly epoch: number
+  readonly slotCount: number
+  /** Consecutive slots from 0 on. */
+  readonly runs: readonly (readonly [count: number, set: string])[]
+  readonly moves: readonly (readonly [slot: number, to: string])[]
+}
+
+export interface Overview {
+  readonly atMs: number
+  readonly servedBy: string
+  readonly operator: Operator
+  readonly mode: 'production' | 'trial' | 'replaced'
+  readonly verdict: Verdict
+  /** What `ringset autoscale` recommends, if anything. */
+  readonly scaling?: string | undefined
+  /** Absent if the page has named this epoch. */
+  readonly ring?: Ring | undefined
+  readonly arbiters: Group
+  readonly sets: readonly Group[]
+  readonly nodes: readonly ClusterNode[]
+  readonly usersOnline: number
+  readonly watermarks: Readonly<Record<Resource, number>>
+  /** 0: none. */
+  readonly backupAtMs: number
+  readonly relays: readonly RelayView[]
+  readonly sinks: readonly SinkView[]
+  readonly alerts: readonly Alert[]
+  /** The newest entries of the audit log. */
+  readonly tasks: readonly Task[]
+  /** Null unless `ringset up` has started the cluster. */
+  readonly lab: (LabState & { readonly canCut: boolean }) | null
+}
+
+/** Columns of equal length. Null: no value. */
+export interface History {
+  readonly atMs: readonly number[]
+  readonly columns: Readonly<Record<string, readonly (number | null)[]>>
+}
+
+export interface Person {
+  readonly uid: string
+  /** Both are empty for a user without a profile. */
+  readonly name: string
+  readonly handle: string
+  /** `invited` or `deactivated`. */
+  readonly state?: string | undefined
+}
+
+export interface UserFacts extends Person {
+  readonly set: string
+  readonly slot: number
+  readonly movingTo: string
+  /** 0: not banned, or never signed out. */
+  readonly bannedAtMs: number
+  readonly signedOutAtMs: number
+  readonly devices: readonly {
+    readonly id: string
+    readonly class: string
+    readonly gateway: string
+    readonly connectedAtMs: number
+  }[]
+  readonly conversationCount: number
+  /** The newest ones. */
+  readonly conversations: readonly {
+    readonly kind: 'user' | 'group'
+    readonly name: string
+    /** The name in the profile of a user, or empty. */
+    readonly title: string
+    readonly unread: number
+    readonly newestAtMs: number
+  }[]
+}
+
+export interface GroupFacts {
+  readonly name: string
+  readonly title: string
+  readonly set: string
+  readonly owner: string
+  readonly createdAtMs: number
+  readonly dissolved: boolean
+  readonly isDefault: boolean
+  /** The settings other than title and description. */
+  readonly choices: Readonly<Record<string, string>>
+  readonly memberCount: number
+}
+
+export interface ListedMember extends Person {
+  readonly role: string
+  readonly joinedAtMs: number
+}
+
+export interface Trace {
+  /** 0: none. */
+  readonly untilMs: number
+  readonly events: readonly (TraceEvent & { readonly gateway: string })[]
+}
+
+export type ApiKeyFacts = Pick<ApiKey, 'name' | 'scopes' | 'tenant' | 'createdAtMs' | 'expiresAtMs'>
+
+export interface SettingsFacts {
+  readonly version: number
+  /** Values are JSON or have a unit. `fileValue`: null unless a setting overrides the file. */
+  readonly settings: readonly {
+    readonly name: string
+    readonly title: string
+    readonly value: string
+    readonly about: string
+    readonly fileValue: string | null
+  }[]
+  /** Newest first; null while the arbiters have no leader. */
+  readonly history:
+    | readonly {
+        readonly version: number
+        readonly atMs: number
+        readonly comment: string
+        readonly changes: readonly string[]
+      }[]
+    | null
+}
+
+export interface DrillReport {
+  readonly name: string
+  readonly atMs: number
+  /** From its title, such as `leader-kill: pass`. */
+  readonly title: string
+  /** Relative to the entry point. It works for some minutes without sign-in. */
+  readonly path: string
+}
+
+export interface ListedCall {
+  readonly kind: string
+  /** The group or the room; empty for other calls. */
+  readonly name: string
+  readonly state: string
+  readonly startedAtMs: number
+  readonly server: string
+  readonly members: readonly Person[]
+}
+
+/** Name of a call with GET → its answer. */
+export interface Reads {
+  readonly hello: Greeting
+  readonly overview: Overview
+  readonly history: History
+  readonly 'past-alerts': readonly Alert[]
+  readonly doctor: readonly Finding[]
+  readonly people: readonly Person[]
+  readonly 'all-people': ListPage<ListedPerson>
+  readonly groups: ListPage<ListedGroup>
+  readonly 'team-links': ListPage<ListedLink>
+  readonly calls: ListPage<ListedCall>
+  readonly choices: Choices
+  readonly user: UserFacts
+  readonly group: GroupFacts
+  /** The name is a query string: `group`, `find`, and `after` from `next`. */
+  readonly 'group-members': ListPage<ListedMember>
+  readonly trace: Trace
+  readonly keys: readonly ApiKeyFacts[]
+  readonly settings: SettingsFacts
+  readonly audit: { readonly tasks: readonly Task[]; readonly isPartial: boolean }
+  readonly reports: { readonly folder: string; readonly reports: readonly DrillReport[] }
+}
+
+/** Name of a call with POST → its body and answer. */
+export interface Writes {
+  readonly plan: readonly [Action, Plan]
+  readonly issue: readonly [Issue, Issued]
+  readonly run: readonly [Action, Task]
+  readonly stop: readonly [{ readonly id: string }, object]
+}

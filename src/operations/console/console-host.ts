@@ -1,0 +1,103 @@
+import type { ApiCalls, ApiOperator } from '@ringset/net/rpc/api-calls.ts'
+import { checkConfigText } from '@ringset/server/config/config.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { readCredential } from '@ringset/server/config/secrets.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import type { RouteHandler } from '@ringset/server/node/control/route-handler.ts'
+import type { NodeParts } from '@ringset/server/node/node-parts.ts'
+import type { Administration } from '@ringset/server/node/services/administration.ts'
+import type { PlannedCall } from '@ringset/server/services/api/dispatcher.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import type { Directory } from '@ringset/server/services/foundation/directory/directory.ts'
+import { placesOf } from '../launch/running-cluster.ts'
+import type { ApiAction } from './api/orders.ts'
+
+export interface PlaceOptions {
+  readonly parts: NodeParts
+  readonly routes: RouteHandler
+  readonly directory: Directory
+  readonly administration: Administration
+  readonly dataDirectory: string
+  readonly configFile: string
+  /** `ringset up` has started the nodes, so the console can start and stop them too. */
+  readonly isLocal: boolean
+}
+
+/** The node that serves the console, and its way to the others. */
+export class ConsoleHost {
+  readonly parts: NodeParts
+  readonly routes: RouteHandler
+  readonly directory: Directory
+  readonly folder
+  readonly isLocal: boolean
+  readonly configFile: string
+  readonly #administration: Administration
+  #read: { readonly text: string; readonly config: ClusterConfig } | undefined
+
+  constructor({
+    parts,
+    routes,
+    directory,
+    administration,
+    dataDirectory,
+    configFile,
+    isLocal
+  }: PlaceOptions) {
+    this.parts = parts
+    this.routes = routes
+    this.directory = directory
+    this.#administration = administration
+    this.folder = dataFolder(dataDirectory)
+    this.isLocal = isLocal
+    this.configFile = configFile
+  }
+
+  /** The server API, for a user whose role the console has checked. */
+  async api(name: string, facts: Pick<ApiOperator, 'uid'> = {}): Promise<ApiCalls> {
+    const dispatcher = await this.#administration.dispatcher()
+    return dispatcher.callsOf({ name, via: 'console', isPerson: true, ...facts })
+  }
+
+  async planCall(
+    { actor: name, uid }: { readonly actor: string; readonly uid: string | undefined },
+    { method, request }: ApiAction
+  ): Promise<PlannedCall> {
+    const dispatcher = await this.#administration.dispatcher()
+    return await dispatcher.plan({ name, uid, via: 'console', isPerson: true }, method, request)
+  }
+
+  /** For a change that is neither an action nor a call of the server API. */
+  audited<T>(actor: string, title: string, work: () => Promise<T>): Promise<T> {
+    return this.#administration.audit.record(
+      { actor, via: 'console', node: this.parts.node.id, title },
+      work
+    )
+  }
+
+  /** The file may have got sets and nodes since this node started. An invalid file is ignored. */
+  fileConfig(): ClusterConfig {
+    const text = textOf(this.configFile)
+    if (text !== undefined && text !== this.#read?.text) {
+      const { config = this.#read?.config ?? this.parts.config } = checkConfigText(text)
+      this.#read = { text, config }
+    }
+    return this.#read?.config ?? this.parts.config
+  }
+
+  /** Connects with the present certificate of this node. The caller closes the result. */
+  connect(options: { timeoutMs?: number; staleAfterMs?: number } = {}): ClusterControl {
+    const credential = readCredential(this.parts.secrets.credentialFile)
+    const nodes = placesOf(this.fileConfig())
+    return new ClusterControl({ nodes, credential, follow: true, timeoutMs: 2_000, ...options })
+  }
+
+  async withControl<T>(work: (control: ClusterControl) => Promise<T>): Promise<T> {
+    const control = this.connect()
+    try {
+      return await work(control)
+    } finally {
+      control.close()
+    }
+  }
+}

@@ -1,0 +1,169 @@
+import { readFileSync } from 'node:fs'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { loadConfig } from '@ringset/server/config/config.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import { ackQuantileMs, ClusterHistory } from '@ringset/server/services/control/history.ts'
+import { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { statusWith } from '@ringset/test/support/control-messages.ts'
+import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
+import { describe, expect, it } from 'vitest'
+import { parse } from 'yaml'
+import { alertRules } from './alert-rules.ts'
+import { Alerts } from './alerts.ts'
+import { historyColumns, verdictOf } from './overview.ts'
+import { withoutSecrets } from './without-secrets.ts'
+
+/** One set and the arbiters on n1, n2 and so on. Replica 1 leads while a majority runs. */
+function sampleOf(count: number, down: readonly number[] = []): ClusterSample {
+  const voters = Array.from({ length: count }, (_, i) => i + 1)
+  const entries = voters.map(id => ({ replicaId: id, nodeId: `n${id}`, role: 'voter' }))
+  const table = {
+    epoch: 1,
+    moves: [],
+    arbiters: entries,
+    runs: [{ first: 0, count: 16, setId: 's1' }],
+    sets: [{ id: 's1', state: 'active', routers: entries, transfers: [], logics: [] }]
+  } as unknown as RoutingTable
+  const nodes = voters.map(replica => {
+    const role = replica === 1 && 2 * down.length < count ? 'leader' : 'follower'
+    const raft = { replica, role, term: 1, voters, membership: 'voter' }
+    const status = statusWith({
+      nodeId: `n${replica}`,
+      state: 'running',
+      epoch: 1,
+      wallMs: Date.now(),
+      routers: [{ set: 's1', raft }],
+      arbiters: [{ raft }],
+      transfers: [{ set: 's1', state: 'up' }],
+      logics: [{ set: 's1' }],
+      metrics: { backup_last_success_timestamp_seconds: Date.now() / 1_000 }
+    })
+    const place = { id: status.nodeId, controlAddress: `host${replica}:1`, error: undefined }
+    return { ...place, status: down.includes(replica) ? undefined : status }
+  })
+  return { atMs: 0, nodes, table }
+}
+
+describe('the verdict', () => {
+  it.each([
+    [3, [], 'safe'],
+    [5, [2], 'degraded'],
+    [3, [2], 'exposed'],
+    [1, [], 'exposed'],
+    [3, [2, 3], 'critical']
+  ])('of %i replicas without %j is %s', (count, down, level) => {
+    expect(verdictOf(sampleOf(count, down)).level).toBe(level)
+  })
+
+  it('says whether users are served', () => {
+    const sample = sampleOf(3)
+    const { transfers, routers } = sample.nodes[0]!.status!
+    Object.assign(transfers[0]!, { recentRequests: 1_000, recentUnserved: 10 })
+    expect(verdictOf(sample)).toMatchObject({ level: 'safe', service: 'Users are served' })
+    Object.assign(transfers[0]!, { recentUnserved: 100 })
+    Object.assign(routers[0]!.raft!, { recentElections: 35 })
+    expect(verdictOf(sample)).toMatchObject({
+      level: 'critical',
+      service: 'Users have delays or errors',
+      problems: [expect.stringContaining('100 of 1000 requests')],
+      warnings: ['set s1: 35 elections in five minutes']
+    })
+    expect(verdictOf(sampleOf(3, [2, 3])).service).toBe('Users are not served')
+  })
+
+  it('warns if scheduled backups have stopped', () => {
+    const sample = sampleOf(1)
+    const { metrics } = sample.nodes[0]!.status!
+    Object.assign(metrics, { backup_scheduled: 1, backup_last_success_timestamp_seconds: 0 })
+    expect(verdictOf(sample).warnings).toEqual(['there is no backup yet'])
+    Object.assign(metrics, { backup_last_success_timestamp_seconds: Date.now() / 1_000 })
+    expect(verdictOf(sample).warnings).toEqual([])
+    Object.assign(metrics, { backup_last_success_timestamp_seconds: 1 })
+    expect(verdictOf(sample)).toMatchObject({
+      level: 'exposed',
+      problems: [expect.stringContaining('no backup')]
+    })
+  })
+
+  it('does not count a replica in quarantine', () => {
+    const sample = sampleOf(3)
+    Object.assign(sample.nodes[2]!.status!.routers[0]!.raft!, { quarantined: true })
+    expect(verdictOf(sample).level).toBe('exposed')
+  })
+})
+
+describe('alerts', () => {
+  it('have the names, severities and delays of those for Prometheus', () => {
+    const { groups } = parse(readFileSync('cluster-configs/monitoring/alerts.yml', 'utf8'))
+    const units: Record<string, number> = { s: 1_000, m: 60_000, h: 3_600_000 }
+    const shipped = (groups as { rules: { alert: string; for?: string; labels: object }[] }[])
+      .flatMap(({ rules }) => rules)
+      .map(({ alert, for: time = '0s', labels }) => {
+        return { alert, ...labels, forMs: Number.parseInt(time, 10) * units[time.at(-1)!]! }
+      })
+    const own = Object.entries(alertRules).map(([name, { severity, forMs }]) => {
+      return { alert: `Ringset${name}`, severity, forMs }
+    })
+    expect(own).toEqual(shipped)
+  })
+
+  it('fire after their delay, are shared by entry points, and end once', async () => {
+    const config = loadConfig('cluster-configs/local.yaml')
+    const records = new Records(new MemoryRecords(Date.now))
+    const first = new Alerts(records)
+    const second = new Alerts(records)
+    const startMs = Date.now()
+    const evaluate = async (alerts: Alerts, down: number[], afterMs: number) => {
+      const sample = sampleOf(3, down)
+      const seen = {
+        sample,
+        status: clusterStatus(sample),
+        history: new ClusterHistory(),
+        rates: new Map()
+      }
+      await alerts.evaluate(seen, config, startMs + afterMs).stored
+      const { alerts: current, stored } = alerts.evaluate(seen, config, startMs + afterMs)
+      await stored
+      return current.filter(({ firing }) => firing).map(({ name, subject }) => `${name} ${subject}`)
+    }
+    expect(await evaluate(first, [3], 0)).toEqual([])
+    expect(await evaluate(first, [3], 60_000)).toEqual(['NodeDown n3'])
+    expect(await evaluate(second, [3], 70_000)).toEqual(['NodeDown n3'])
+    await Promise.all([evaluate(first, [], 80_000), evaluate(second, [], 80_001)])
+    expect(await first.past()).toMatchObject([{ name: 'NodeDown', beganAtMs: startMs }])
+  })
+})
+
+describe('the history', () => {
+  it('adds up the nodes, counts each point once, and keeps those of a stopped node', async () => {
+    const atMs = Math.floor(Date.now() / 5_000) * 5_000 - 10_000
+    const readHistory = async ({ afterMs }: { afterMs: number }) => ({
+      points: [atMs - 15_000, atMs]
+        .filter(one => one > afterMs)
+        .map(one => ({ atMs: one, values: { users: 2, cpuShare: 0.5, 'ack/4': 10 } }))
+    })
+    const control = { node: () => ({ calls: { readHistory } }) } as unknown as ClusterControl
+    const history = new ClusterHistory()
+    await history.fetch(control, sampleOf(3))
+    await history.fetch(control, sampleOf(3, [3]))
+    expect(historyColumns(history.points(), 0).columns).toMatchObject({
+      users: [6, null, 6],
+      cpuShare: [0.5, null, 0.5],
+      p50: [3, null, 3]
+    })
+    expect(ackQuantileMs({ 'ack/1': 98, 'ack/512': 2 }, 0.99)).toBe(384)
+  })
+})
+
+it('only the host of a URL is shown', () => {
+  const text = 'postgres://me:p@ss@db:5432/x and "https://hooks.example/T0/key?x=1" or http://a/'
+  expect(withoutSecrets(text)).toBe(
+    'postgres://db:5432/… and "https://hooks.example/…" or http://a/'
+  )
+  const unclear = 'https://host?mail=a@b&key=secret nats://me:sec/ret@host'
+  expect(withoutSecrets(unclear)).toBe('https://… nats://…')
+})

@@ -1,0 +1,126 @@
+import { spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import {
+  closeSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync
+} from 'node:fs'
+import { join } from 'node:path'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import type { DataFolder } from '@ringset/server/config/data-folder.ts'
+import { textOf } from '@ringset/server/config/text-of.ts'
+import { programArguments } from '../../launch/entry.ts'
+import { holderLives, tryLock } from '../../launch/launch-lock.ts'
+import type { LabState } from '../api/console-api.ts'
+import type { LabOrder } from '../api/orders.ts'
+
+export const idleLab: LabState = {
+  traffic: 'off',
+  acked: 0,
+  checked: { messages: 0, lost: 0, duplicated: 0 },
+  findings: [],
+  waits: [],
+  incidents: [],
+  faults: {}
+}
+
+const ordersMax = 32
+/** An order that no process has taken within this time is dropped. */
+const orderMs = 30_000
+
+/**
+ * The files through which all entry points of a local cluster reach the lab. It is a process of its
+ * own, so it continues when any node is killed.
+ */
+export class LabFiles {
+  readonly #folder: DataFolder
+  readonly #lock: string
+  readonly #state: string
+  readonly #orders: string
+
+  constructor(folder: DataFolder) {
+    this.#folder = folder
+    this.#lock = join(folder.labFolder, 'lock')
+    this.#state = join(folder.labFolder, 'state.json')
+    this.#orders = join(folder.labFolder, 'orders')
+  }
+
+  /** Without a process, it is the result of the last one. */
+  state(): LabState {
+    const state = parseJson<LabState>(textOf(this.#state)) ?? idleLab
+    return this.#isRunning() ? state : { ...state, traffic: 'off', faults: {} }
+  }
+
+  /**
+   * Starts the process if there is none. Throws OVERLOADED.
+   * @param delayMs before the lab may take the order.
+   */
+  order(order: LabOrder, delayMs: number): void {
+    mkdirSync(this.#orders, { recursive: true, mode: 0o700 })
+    if (this.#waiting().length >= ordersMax) {
+      throw new RingsetError('OVERLOADED', 'the lab has not taken the earlier orders')
+    }
+    const name = `${Date.now() + delayMs}-${randomBytes(4).toString('hex')}`
+    this.#write(join(this.#orders, name), order)
+    if (this.#isRunning()) return
+    const output = openSync(join(this.#folder.labFolder, 'lab.log'), 'w', 0o600)
+    const words = [...programArguments(), 'lab', '--data', this.#folder.root]
+    const child = spawn(process.execPath, words, {
+      detached: true,
+      stdio: ['ignore', output, output]
+    })
+    child.on('error', () => {}).unref()
+    closeSync(output)
+  }
+
+  /** False if another process is the lab. */
+  lock(): boolean {
+    mkdirSync(this.#orders, { recursive: true, mode: 0o700 })
+    // The first try only removes the lock of a dead process.
+    return tryLock(this.#lock) || tryLock(this.#lock)
+  }
+
+  /** Returns whether an order has arrived that no process will take. */
+  unlock(): boolean {
+    rmSync(this.#lock, { force: true })
+    return this.#waiting().length > 0
+  }
+
+  takeOrders(): LabOrder[] {
+    const nowMs = Date.now()
+    const due = this.#waiting().filter(name => Number.parseInt(name, 10) <= nowMs)
+    return due.flatMap(name => {
+      const order = parseJson<LabOrder>(textOf(join(this.#orders, name)))
+      rmSync(join(this.#orders, name), { force: true })
+      return order && nowMs - Number.parseInt(name, 10) < orderMs ? order : []
+    })
+  }
+
+  publish(state: LabState): void {
+    this.#write(this.#state, state)
+  }
+
+  remove(): void {
+    rmSync(this.#folder.labFolder, { recursive: true, force: true })
+  }
+
+  #waiting(): string[] {
+    return readdirSync(this.#orders).sort()
+  }
+
+  #isRunning(): boolean {
+    return holderLives(textOf(this.#lock) ?? '')
+  }
+
+  /** Atomic, but without the sync of `replaceFile`, which would delay the nodes on this disk. */
+  #write(path: string, value: object): void {
+    const draft = join(this.#folder.labFolder, `draft-${process.pid}`)
+    writeFileSync(draft, JSON.stringify(value), { mode: 0o600 })
+    renameSync(draft, path)
+  }
+}

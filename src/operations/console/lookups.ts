@@ -1,0 +1,208 @@
+import { isDeepStrictEqual } from 'node:util'
+import { within } from '@ringset/core/base/wait.ts'
+import { checkUid, groupSession, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import { descriptionOf, writtenValue } from '@ringset/server/config/settings.ts'
+import type { Directory } from '@ringset/server/services/foundation/directory/directory.ts'
+import { SettingsOperator } from '../operators/settings-operator.ts'
+import type {
+  ApiKeyFacts,
+  GroupFacts,
+  ListedMember,
+  ListPage,
+  Person,
+  SettingsFacts,
+  Task,
+  UserFacts
+} from './api/console-api.ts'
+import type { ConsoleHost } from './console-host.ts'
+import type { Observer } from './observer.ts'
+import { titleOfSetting } from './setting-titles.ts'
+import { withoutSecrets } from './without-secrets.ts'
+
+// These functions copy named fields only. The answers of the cluster also have message bodies,
+// invitation codes and the hashes of keys.
+
+const listedConversations = 50
+const listedMembers = 100
+/** A list does not wait longer for names, because the sets of some users may be down. */
+const nameWaitMs = 1_000
+
+/** @param isFresh bypasses the cache of profiles. */
+export async function personOf(
+  directory: Directory,
+  uid: string,
+  isFresh = false
+): Promise<Person> {
+  const profile = (isFresh ? directory.fullProfile(uid) : directory.profile(uid)).catch(
+    () => undefined
+  )
+  const { name = '', handle = '', state } = (await within(nameWaitMs, profile)) ?? {}
+  return { uid, name, handle, state }
+}
+
+/** The uids that OpenID Connect derives from a hash. */
+const opaqueUids = /(\(?)([^\s(]{0,32}[0-9a-f]{32})\b/g
+
+/** Shows such uids as names and handles. The stored texts keep the uids. */
+export async function withNames({ directory }: ConsoleHost, text: string): Promise<string> {
+  const people = await Promise.all(
+    [...text.matchAll(opaqueUids)].map(found => personOf(directory, found[2]!))
+  )
+  return text.replace(opaqueUids, (found, bracket) => {
+    const { name, handle } = people.shift()!
+    return handle === '' ? found : bracket ? `(@${handle}` : `${name} (@${handle})`
+  })
+}
+
+export function tasksWithNames(place: ConsoleHost, tasks: readonly Task[]): Promise<Task[]> {
+  return Promise.all(
+    tasks.map(async task => {
+      const [actor = '', title = '', text = ''] = await Promise.all(
+        [task.actor, task.title, task.text].map(one => withNames(place, one))
+      )
+      return { ...task, actor, title, text }
+    })
+  )
+}
+
+/** The users with this uid or handle, and the listed users without a tenant who have this name. */
+export async function findPeople({ directory }: ConsoleHost, text: string): Promise<Person[]> {
+  const results = await Promise.allSettled([
+    directory.profile(text),
+    directory.resolve(text),
+    directory.search('', text).then(({ profiles }) => profiles)
+  ])
+  const found = results.flatMap(result => (result.status === 'fulfilled' && result.value) || [])
+  return [...new Map(found.map(({ uid, name, handle }) => [uid, { uid, name, handle }])).values()]
+}
+
+export async function userFacts(
+  { parts, routes, directory }: ConsoleHost,
+  uid: string
+): Promise<UserFacts> {
+  checkUid(uid)
+  const [person, user, { conversations, total }] = await Promise.all([
+    personOf(directory, uid, true),
+    routes.lookup(uid),
+    routes.call(uid, 'CONVERSATIONS', { uid, limit: listedConversations, after: '' })
+  ])
+  const view = parts.keeper.view()
+  const slot = view.slotOf(uid)
+  return {
+    ...person,
+    slot,
+    set: view.owner(slot)?.setId ?? '',
+    movingTo: view.table?.moves.find(move => move.slot === slot)?.to ?? '',
+    bannedAtMs: user.bannedSinceMs,
+    signedOutAtMs: user.notBeforeMs,
+    devices: user.routes.map(route => ({
+      id: route.deviceId,
+      class: route.class,
+      gateway: route.transferId,
+      connectedAtMs: route.sinceMs
+    })),
+    conversationCount: total,
+    conversations: await Promise.all(
+      conversations.map(async ({ state, message }) => {
+        const session = parseSession(state.session)
+        const peer = peerOf(session, uid)
+        return {
+          kind: peer === undefined ? 'group' : 'user',
+          name: peer ?? session.routingKey,
+          title: peer === undefined ? '' : (await personOf(directory, peer)).name,
+          unread: state.unread,
+          newestAtMs: message.atMs
+        }
+      })
+    )
+  }
+}
+
+/** The first page begins with the admins. A search finds the beginning of a uid, handle or name. */
+export async function listMembers(
+  host: ConsoleHost,
+  query: string
+): Promise<ListPage<ListedMember>> {
+  const { group = '', find, after } = Object.fromEntries(new URLSearchParams(query))
+  const api = await host.api('')
+  const read = (request: object) =>
+    api.listGroupMembers({ group, pageSize: listedMembers, ...request })
+  const uids = find && !after ? (await findPeople(host, find)).map(({ uid }) => uid) : []
+  const [first, page] = await Promise.all([
+    uids.length > 0 ? read({ uids }) : find || after ? undefined : read({ only: 'admins' }),
+    read({ prefix: find, pageToken: after })
+  ])
+  const members = [...(first?.members ?? []), ...page.members]
+  const items = [...new Map(members.map(member => [member.uid, member])).values()].map(
+    async ({ uid, role, sinceMs }) => ({
+      ...(await personOf(host.directory, uid)),
+      role,
+      joinedAtMs: sinceMs
+    })
+  )
+  return { items: await Promise.all(items), next: page.nextPageToken, isPartial: false }
+}
+
+export async function groupFacts(
+  { parts, routes }: ConsoleHost,
+  name: string
+): Promise<GroupFacts> {
+  const session = groupSession(name)
+  const { routingKey } = parseSession(session)
+  const info = await routes.call(routingKey, 'GROUP_INFO', { uid: '', session, invite: '' })
+  const { owner, createdAtMs, dissolved, memberCount } = info
+  const { title, description: _, ...choices } = info.settings
+  const view = parts.keeper.view()
+  return {
+    name,
+    title,
+    owner,
+    createdAtMs,
+    dissolved,
+    choices,
+    isDefault: parts.config.directory.defaultGroups.includes(name),
+    memberCount,
+    set: view.owner(view.slotOf(routingKey))?.setId ?? ''
+  }
+}
+
+export async function keyFacts(observer: Observer): Promise<ApiKeyFacts[]> {
+  const { apiKeys = [] } = (await observer.look()).sample.table ?? {}
+  return apiKeys.map(({ name, scopes, tenant, createdAtMs, expiresAtMs }) => {
+    return { name, scopes, tenant, createdAtMs, expiresAtMs }
+  })
+}
+
+export async function settingsFacts(
+  place: ConsoleHost,
+  observer: Observer
+): Promise<SettingsFacts> {
+  const operator = new SettingsOperator(observer.control, 1_000)
+  const [{ version, settings }, versions] = await Promise.all([
+    operator.get(),
+    operator.history().catch(() => undefined)
+  ])
+  const shown = (name: string, value: unknown): string => withoutSecrets(writtenValue(name, value))
+  const history = versions?.map(async ({ version, atMs, comment, values }, i) => {
+    const before = versions[i + 1]?.values ?? {}
+    const changes = Object.keys({ ...before, ...values })
+      .filter(name => !isDeepStrictEqual(values[name], before[name]))
+      .map(name =>
+        name in values ? `${name} = ${shown(name, values[name])}` : `${name} as in the file`
+      )
+    return { version, atMs, comment: await withNames(place, comment), changes }
+  })
+  return {
+    version,
+    settings: settings.map(({ name, value, fileValue, overridden }) => {
+      return {
+        name,
+        title: titleOfSetting(name) ?? name,
+        about: descriptionOf(name),
+        value: shown(name, value),
+        fileValue: overridden ? shown(name, fileValue) : null
+      }
+    }),
+    history: history ? await Promise.all(history) : null
+  }
+}

@@ -1,0 +1,101 @@
+import { randomBytes } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
+import { PublicHttpClient } from '@ringset/net/http-client.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { withOverrides } from '@ringset/server/config/settings.ts'
+import { mailAddressOf } from '@ringset/server/services/foundation/accounts/link-mail.ts'
+import { KeyOperator } from '../../operators/key-operator.ts'
+import type { Issued } from '../api/console-api.ts'
+import type { Issue } from '../api/orders.ts'
+import type { Scene } from '../scene.ts'
+import { pendingText, replaceWebhook, webhookOf } from './settings-actions.ts'
+
+const daySeconds = 86_400
+
+/** Makes a change, and returns its secret. No call shows that secret again. */
+export async function issue(scene: Scene, asked: Issue): Promise<Issued> {
+  const { place, actor, uid } = scene
+  const { config } = place.parts
+  const api = await place.api(actor, { uid })
+  const page = config.entry.publicUrl?.replace(/\/*$/, '/') ?? ''
+  const personal = ({ code, mailed, mailError }: ApiResponse<'inviteAccount'>): Issued => ({
+    secret: `${page}#invitation=${code}`,
+    note: mailed
+      ? 'Sent by mail.'
+      : `${mailError ? `The mail has failed: ${mailError}. ` : ''}Pass this link on. It works once.`
+  })
+  switch (asked.do) {
+    case 'invite': {
+      const { user, name, role } = asked
+      return personal(
+        await api.inviteAccount({ uid: user, name, role, email: mailAddressOf(config, user) })
+      )
+    }
+    case 'reset':
+      return personal(await api.resetAccount(asked))
+    case 'team-link': {
+      const { code } = await api.createTeamLink({ ...asked, ttlSeconds: asked.days * daySeconds })
+      return { secret: `${page}#team=${code}`, note: 'Anyone who has this link can join.' }
+    }
+    case 'key':
+      return await createKey(scene, asked)
+    case 'sink':
+      return await saveSink(scene, asked)
+  }
+}
+
+async function createKey(
+  { place, actor, uid }: Scene,
+  { name, scopes, tenant, days }: Issue & { do: 'key' }
+): Promise<Issued> {
+  const rights = {
+    name,
+    scopes,
+    tenant,
+    callsPerSecond: 0,
+    expiresAtMs: days && Date.now() + days * daySeconds * 1_000
+  }
+  const title = `Create the API key ${name} with the scopes ${scopes.join(', ')}`
+  const { secret, pending } = await place.audited(actor, title, async () => {
+    const created = await place.withControl(control => new KeyOperator(control).create(rights))
+    const ownKeys = place.routes.records.collection(operatorRecords.ownKey)
+    if (uid !== undefined) await ownKeys.put(uid, created.key.hash, 0)
+    return created
+  })
+  return { secret, note: pendingText(pending) }
+}
+
+/** A new address gets a new secret, so that it receives no signature that the old one accepts. */
+async function saveSink(
+  scene: Scene,
+  { name, isNew, url, types, prefixes }: Issue & { do: 'sink' }
+): Promise<Issued> {
+  const { place, actor } = scene
+  const { config } = place.parts
+  const before = webhookOf(scene, name)
+  if (isNew === (before !== undefined)) {
+    throw new RingsetError(
+      'BAD_REQUEST',
+      isNew ? 'a sink has this name' : 'the console has created no such sink'
+    )
+  }
+  const keepsAddress = before !== undefined && url === ''
+  const record = keepsAddress ? before.record : `r${randomBytes(8).toString('hex')}`
+  const webhook = { id: name, types: [...types], prefixes: [...prefixes], record }
+  // Before the record is written.
+  withOverrides(config, [{ name: 'events.webhooks', json: JSON.stringify([webhook]) }])
+  if (!keepsAddress) new PublicHttpClient(config.outbound).check(url)
+  const secret = keepsAddress ? '' : `whsec_${randomBytes(32).toString('base64')}`
+  const title = keepsAddress
+    ? `Change the filters of the sink ${name}`
+    : `Send events to ${new URL(url).host} as the sink ${name}`
+  const note = await place.audited(actor, title, async () => {
+    if (!keepsAddress)
+      await place.routes.records
+        .collection(operatorRecords.webhook)
+        .put(webhookOwner, record, { url, secret })
+    return await replaceWebhook(scene, name, [webhook])
+  })
+  return { secret, note: keepsAddress ? note : `This secret signs the requests. ${note}` }
+}

@@ -1,0 +1,127 @@
+import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
+import { apiScopes } from '@ringset/core/protocol/table/api-keys.ts'
+import type {
+  Choices,
+  ListedCall,
+  ListedGroup,
+  ListedLink,
+  ListedPerson,
+  ListPage
+} from '../api/console-api.ts'
+import type { ConsoleHost } from '../console-host.ts'
+import { personOf } from '../lookups.ts'
+
+/** Pages of the server API may be empty, so they are joined up to about this length. */
+const pageItems = 100
+
+async function joined<Page extends { nextPageToken?: string | undefined; isPartial: boolean }, T>(
+  read: (request: { pageToken: string | undefined }) => Promise<Page>,
+  after: string,
+  itemsOf: (page: Page) => readonly (T | Promise<T>)[]
+): Promise<ListPage<T>> {
+  const all = { items: [] as T[], next: after || undefined, isPartial: false }
+  do {
+    const page = await read({ pageToken: all.next })
+    all.items.push(...(await Promise.all(itemsOf(page))))
+    all.next = page.nextPageToken
+    all.isPartial ||= page.isPartial
+  } while (all.next && all.items.length < pageItems)
+  return all
+}
+
+/** The accounts; with a sign-in method that has none, the users. */
+export async function listPeople(
+  place: ConsoleHost,
+  after: string
+): Promise<ListPage<ListedPerson>> {
+  const api = await place.api('')
+  const { signIn, administrators, viewers } = place.parts.config.entry
+  const shown = async ({
+    uid,
+    name = '',
+    role = 'none',
+    state = 'active'
+  }: {
+    uid: string
+    name?: string
+    role?: string
+    state?: string
+  }): Promise<ListedPerson> => {
+    const [person, user] = await Promise.all([
+      personOf(place.directory, uid, true),
+      place.routes.lookup(uid).catch(() => undefined)
+    ])
+    const fixedRole = administrators.includes(uid)
+      ? 'administrator'
+      : viewers.includes(uid) && role !== 'administrator' && 'viewer'
+    const isDeactivated = [state, person.state].includes('deactivated')
+    return {
+      ...person,
+      name: person.name || name,
+      state: isDeactivated
+        ? 'deactivated'
+        : user?.bannedSinceMs
+          ? 'banned'
+          : state.replace('provider', 'active'),
+      role: fixedRole || role,
+      canChangeRole: signIn === 'accounts' && !fixedRole
+    }
+  }
+  return signIn === 'accounts' || signIn === 'oidc'
+    ? await joined(api.listAccounts, after, ({ accounts }) => accounts.map(shown))
+    : await joined(api.listUsers, after, ({ users }) => users.map(shown))
+}
+
+export async function listGroups(
+  place: ConsoleHost,
+  after: string
+): Promise<ListPage<ListedGroup>> {
+  return await joined((await place.api('')).listGroups, after, ({ groups }) =>
+    groups.map(async ({ group: name, settings, owner, memberCount, dissolved }) => ({
+      name,
+      title: settings?.title ?? '',
+      owner: await personOf(place.directory, owner),
+      memberCount,
+      state: dissolved
+        ? 'dissolved'
+        : settings?.status === 'archived'
+          ? 'archived'
+          : `${settings?.joining}`,
+      isDefault: place.parts.config.directory.defaultGroups.includes(name)
+    }))
+  )
+}
+
+export async function listCalls(host: ConsoleHost, after: string): Promise<ListPage<ListedCall>> {
+  return await joined((await host.api('')).listCalls, after, ({ calls }) =>
+    calls.map(async ({ place, kind, state, startedAtMs, server = '', uids }) => ({
+      kind,
+      state,
+      startedAtMs,
+      server,
+      name: /^(?:group|room)\/(.+)/.exec(place)?.[1] ?? '',
+      members: await Promise.all(uids.map(uid => personOf(host.directory, uid)))
+    }))
+  )
+}
+
+export async function listTeamLinks(
+  place: ConsoleHost,
+  after: string
+): Promise<ListPage<ListedLink>> {
+  return await joined((await place.api('')).listTeamLinks, after, ({ links }) => links)
+}
+
+export async function choices({ parts, routes }: ConsoleHost): Promise<Choices> {
+  const receivers = routes.records.collection(operatorRecords.webhook)
+  const webhooks = parts.config.events.webhooks.map(async ({ record, ...filters }) => {
+    const found = await receivers.get(webhookOwner, record).catch(() => undefined)
+    return { ...filters, host: found ? new URL(found.value.url).host : '' }
+  })
+  const { tenants = [] } = parts.keeper.view().table ?? {}
+  return {
+    scopes: apiScopes,
+    tenants: tenants.map(({ id, prefix }) => ({ id, prefix })),
+    webhooks: await Promise.all(webhooks)
+  }
+}

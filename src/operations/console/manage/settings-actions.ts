@@ -1,0 +1,163 @@
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import {
+  checkSettable,
+  settableFields,
+  settingOfYaml,
+  withOverrides
+} from '@ringset/server/config/settings.ts'
+import { refuseDeletion } from '@ringset/server/node/control/deleting-settings.ts'
+import { KeyOperator } from '../../operators/key-operator.ts'
+import { type SettingsChange, SettingsOperator } from '../../operators/settings-operator.ts'
+import type { SettingsAction } from '../api/orders.ts'
+import type { Of, Preparation, Scene } from '../scene.ts'
+import { withoutSecrets } from '../without-secrets.ts'
+
+export type Webhook = ClusterConfig['events']['webhooks'][number]
+
+/** A mistake in these can end the access to the console. */
+const accessSettings = /^(console\.enabled|entry\.(administrators|publicUrl|requestsPer.*))$/
+
+export const pendingText = (pending: readonly string[]): string =>
+  pending.length === 0 ? 'All nodes have the change.' : `Not yet on ${pending.join(', ')}.`
+
+export async function prepareSettingsAction(scene: Scene, action: SettingsAction): Preparation {
+  const { name } = action
+  const toggling = (setting: string, on: boolean) => () =>
+    editList<string>(scene, setting, all => [
+      ...all.filter(one => one !== name),
+      ...(on ? [name] : [])
+    ])
+  switch (action.do) {
+    case 'setting':
+      return changeSetting(scene, action)
+    case 'default-group':
+      return {
+        title: action.on
+          ? `Make ${name} a default group`
+          : `Remove ${name} from the default groups`,
+        effects: [
+          'New users join the default groups at their first sign-in, also closed ones. Present members stay.'
+        ],
+        run: toggling('directory.defaultGroups', action.on)
+      }
+    case 'pause-sink':
+      return {
+        title: `${action.on ? 'Pause' : 'Resume'} the sink ${name}`,
+        effects: ['The events of a paused sink wait for `events.backlogMs`.'],
+        run: toggling('events.paused', action.on)
+      }
+    case 'remove-sink':
+      if (!webhookOf(scene, name))
+        throw new RingsetError('BAD_REQUEST', 'the console has created no such sink')
+      return {
+        title: `Remove the sink ${name}`,
+        effects: ['Deletes its address and its secret. Waiting events are not delivered.'],
+        run: async () => {
+          const result = await replaceWebhook(scene, name, [])
+          if (scene.place.parts.config.events.paused.includes(name))
+            await toggling('events.paused', false)()
+          return result
+        }
+      }
+    case 'key-scopes':
+      return {
+        title: `Give the API key ${name} the scopes ${action.scopes.join(', ')}`,
+        effects: ['It loses all other scopes at once. The key itself stays the same.'],
+        run: () =>
+          scene.place.withControl(async control =>
+            pendingText((await new KeyOperator(control).setScopes(name, action.scopes)).pending)
+          )
+      }
+  }
+}
+
+export function webhookOf({ place }: Scene, name: string): Webhook | undefined {
+  return place.parts.config.events.webhooks.find(({ id }) => id === name)
+}
+
+/** Also deletes an address and a secret that are no longer used. */
+export async function replaceWebhook(scene: Scene, name: string, next: Webhook[]): Promise<string> {
+  const before = webhookOf(scene, name)
+  const result = await editList<Webhook>(scene, 'events.webhooks', all => [
+    ...all.filter(({ id }) => id !== name),
+    ...next
+  ])
+  if (before !== undefined && before.record !== next[0]?.record) {
+    await scene.place.routes.records
+      .collection(operatorRecords.webhook)
+      .delete(webhookOwner, before.record)
+  }
+  return result
+}
+
+function editList<T>(scene: Scene, name: string, edit: (all: T[]) => T[]): Promise<string> {
+  return change(scene, async (operator, comment) => {
+    const present = (await operator.get()).settings.find(setting => setting.name === name)
+    if (present === undefined) throw new RingsetError('FEATURE_DISABLED')
+    return await operator.set({ [name]: edit(present.value as T[]) }, comment)
+  })
+}
+
+async function change(
+  { place, uid = 'demo' }: Scene,
+  write: (operator: SettingsOperator, comment: string) => Promise<SettingsChange>
+): Promise<string> {
+  const { pending, refused } = await place.withControl(control =>
+    write(new SettingsOperator(control), `${uid}, in the console`)
+  )
+  if (refused.length === 0) return pendingText(pending)
+  return `Stored, but not valid with the configuration files of ${refused.join(', ')}.`
+}
+
+async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
+  const { name, value, deletes } = action
+  checkSettable(name)
+  if (value?.includes('/…'))
+    throw new RingsetError('BAD_REQUEST', 'an address is shortened: enter all of it')
+  const json = value === undefined ? undefined : settingOfYaml(name, value).json
+  const deletion = await deletionOf(scene, name, json)
+  return {
+    title:
+      json === undefined ? `Reset ${name}` : `Set ${name} to ${withoutSecrets(json).slice(0, 200)}`,
+    action: { ...action, deletes: deletion !== undefined },
+    effects: [
+      json === undefined
+        ? 'The value of the configuration file applies again.'
+        : 'All nodes use the value, without a restart.',
+      ...(deletion === undefined ? [] : [`Warning: ${deletion}.`]),
+      ...(accessSettings.test(name)
+        ? ['Warning: a wrong value can end your access to the console.']
+        : [])
+    ],
+    run: () =>
+      change(scene, (operator, comment) =>
+        json === undefined
+          ? operator.unset([name], comment, deletes)
+          : operator.set({ [name]: JSON.parse(json) }, comment, deletes)
+      )
+  }
+}
+
+/** What the change would delete. Rejects with SETTING_INVALID. */
+async function deletionOf(
+  { place }: Scene,
+  name: string,
+  json: string | undefined
+): Promise<string | undefined> {
+  const { config, keeper, settings } = place.parts
+  const { values = [] } = keeper.view().table?.settings ?? {}
+  const others = values.filter(value => value.name !== name && settableFields.includes(value.name))
+  const next = withOverrides(
+    settings.file,
+    json === undefined ? others : [...others, { name, json }]
+  )
+  try {
+    refuseDeletion(config, next)
+    return undefined
+  } catch (error) {
+    const asked = { set: json === undefined ? {} : { [name]: json }, unset: [name], comment: '' }
+    return `${reasonOf(error)}: ${await place.withControl(control => new SettingsOperator(control).extentOf(asked))}`
+  }
+}

@@ -1,0 +1,101 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '@ringset/server/services/control/cluster-control.ts'
+import {
+  type ClusterStatus,
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
+import { ClusterHistory } from '@ringset/server/services/control/history.ts'
+import type { ConsoleHost } from './console-host.ts'
+
+/** The cluster at one time. */
+export interface Observation {
+  readonly sample: ClusterSample
+  readonly status: ClusterStatus
+  readonly history: ClusterHistory
+  /** Set → messages per second that its gateways have acknowledged recently. */
+  readonly rates: ReadonlyMap<string, number>
+}
+
+/** All open pages share one sample of this age; in a large cluster, `freshPerNodeMs` per node. */
+const freshMs = 300
+const freshPerNodeMs = 20
+const staleAfterMs = 250
+const answerMs = 1_500
+const historyEveryMs = 2_000
+const rateWindowMs = 3_000
+
+/** Reads the state of all nodes on demand. */
+export class Observer {
+  readonly history = new ClusterHistory()
+  readonly #place: ConsoleHost
+  #connected: { readonly control: ClusterControl; readonly source: readonly unknown[] } | undefined
+  #newest: Observation | undefined
+  #looking: Promise<Observation> | undefined
+  #historyAtMs = Number.NEGATIVE_INFINITY
+  #recent: { readonly atMs: number; readonly acks: ReadonlyMap<string, number> }[] = []
+
+  constructor(place: ConsoleHost) {
+    this.#place = place
+  }
+
+  /** Replaced when the configuration file or the certificate has changed. */
+  get control(): ClusterControl {
+    const source = [this.#place.fileConfig(), this.#place.parts.secrets.credential.value]
+    if (this.#connected?.source.every((one, i) => one === source[i])) return this.#connected.control
+    const former = this.#connected?.control
+    void sleep(5 * answerMs, undefined, { ref: false }).then(() => former?.close())
+    const control = this.#place.connect({ timeoutMs: answerMs, staleAfterMs })
+    this.#connected = { control, source }
+    return control
+  }
+
+  look(): Promise<Observation> {
+    const newest = this.#newest
+    const maxAgeMs = Math.max(freshMs, freshPerNodeMs * (newest?.sample.nodes.length ?? 0))
+    if (newest && performance.now() - newest.sample.atMs < maxAgeMs) return Promise.resolve(newest)
+    this.#looking ??= this.#look().finally(() => {
+      this.#looking = undefined
+    })
+    return this.#looking
+  }
+
+  close(): void {
+    this.#connected?.control.close()
+  }
+
+  async #look(): Promise<Observation> {
+    const { control, history } = this
+    const ageMs = performance.now() - (this.#newest?.sample.atMs ?? Number.NEGATIVE_INFINITY)
+    // After a pause, the previous result of a slow node would be old.
+    const isCold = ageMs > rateWindowMs
+    const sample = await control.sample(isCold)
+    if (sample.atMs - this.#historyAtMs > historyEveryMs) {
+      this.#historyAtMs = sample.atMs
+      const fetched = history.fetch(control, sample)
+      if (isCold) await fetched
+    }
+    const status = clusterStatus(sample)
+    this.#newest = { sample, status, history, rates: this.#rates(sample.atMs, status) }
+    return this.#newest
+  }
+
+  #rates(atMs: number, { sets }: ClusterStatus): Map<string, number> {
+    const gateways = sets.flatMap(({ transfers }) => transfers)
+    const live = gateways.filter(({ state }) => state !== 'unreachable')
+    const now = { atMs, acks: new Map(live.map(({ id, acks }) => [id, acks])) }
+    this.#recent = [...this.#recent.filter(one => atMs - one.atMs <= rateWindowMs), now]
+    const then = this.#recent[0]!
+    const seconds = Math.max(0.001, (atMs - then.atMs) / 1_000)
+    const added = ({ id, acks }: (typeof live)[number]) =>
+      Math.max(0, acks - (then.acks.get(id) ?? acks))
+    return new Map(
+      sets.map(({ id, transfers }) => [
+        id,
+        transfers.reduce((sum, gateway) => sum + added(gateway), 0) / seconds
+      ])
+    )
+  }
+}

@@ -1,0 +1,278 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import {
+  type ClusterStatus,
+  clusterStatus,
+  type GroupView,
+  listedSets,
+  type SetView
+} from '@ringset/server/services/control/cluster-status.ts'
+import {
+  ackQuantileMs,
+  type ClusterPoint,
+  historyStepMs
+} from '@ringset/server/services/control/history.ts'
+import { behindEntriesMax } from '@ringset/server/services/control/problems.ts'
+import { advise, connectionsWatermark } from '../autoscale/measured-load.ts'
+import { attentionOf } from '../doctor/cluster-checks.ts'
+import { promiseChecks } from '../doctor/promise-checks.ts'
+import { serviceOf } from '../doctor/service-checks.ts'
+import { hasBrokenInvariant } from './alert-rules.ts'
+import type {
+  ClusterNode,
+  Group,
+  History,
+  Member,
+  Overview,
+  Ring,
+  Verdict
+} from './api/console-api.ts'
+import type { Observation } from './observer.ts'
+import { withoutSecrets } from './without-secrets.ts'
+
+type ClusterFacts = Omit<Overview, 'atMs' | 'servedBy' | 'operator' | 'alerts' | 'tasks' | 'lab'>
+
+/** @param knownEpoch the page has the ring of this epoch. */
+export function clusterFacts(
+  observation: Observation,
+  config: ClusterConfig,
+  knownEpoch: number
+): ClusterFacts {
+  const { sample, status, history, rates } = observation
+  const { watermarks } = config
+  const nodes = nodesOf(observation, config)
+  const running = nodes.filter(({ state }) => state !== 'unreachable')
+  const backups = sample.nodes.map(
+    node => node.status?.metrics.backup_last_success_timestamp_seconds ?? 0
+  )
+  const advice = advise(sample, history, config)
+  return {
+    scaling: advice.step || advice.isStuck ? advice.text : undefined,
+    mode: status.mode,
+    verdict: verdictOf(sample),
+    ring: sample.table && status.epoch !== knownEpoch ? ringOf(sample.table) : undefined,
+    arbiters: arbitersOf(status),
+    sets: status.sets.map(set => ({
+      id: set.id,
+      state: set.state,
+      slots: set.slots,
+      users: set.users,
+      ...groupFacts(set.router, status),
+      acksPerSecond: rates.get(set.id) ?? 0,
+      members: membersOf(set.router, set)
+    })),
+    nodes,
+    usersOnline: running.reduce((sum, { id }) => sum + (history.newestOf(id).users ?? 0), 0),
+    watermarks: {
+      cpu: watermarks.cpuPercent / 100,
+      memory: watermarks.memoryPercent / 100,
+      disk: watermarks.diskPercent / 100,
+      connections: connectionsWatermark
+    },
+    backupAtMs: Math.max(0, ...backups) * 1_000,
+    relays: status.relays ?? [],
+    sinks: status.sinks.map(sink => ({
+      ...sink,
+      error: withoutSecrets(sink.error),
+      warning: withoutSecrets(sink.warning)
+    }))
+  }
+}
+
+/** Whether users are served, and whether data is at risk. */
+export function verdictOf(sample: ClusterSample): Verdict {
+  const service = serviceOf(sample)
+  const data = dataVerdictOf(sample)
+  const level = service.level === 'served' ? data.level : 'critical'
+  return { ...data, level, service: service.text }
+}
+
+function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
+  const status = clusterStatus(sample)
+  const promises = promiseChecks(sample)
+  const { problems, warnings } = attentionOf(sample, promises)
+  const texts = { problems: problems.map(withoutSecrets), warnings: warnings.map(withoutSecrets) }
+  const verdict = (level: Verdict['level'], title: string, detail: string) => {
+    return { level, title, detail, ...texts }
+  }
+  const sets = listedSets(status)
+    .filter(({ slots }) => slots > 0)
+    .map(set => ({ ...set, ...redundancyOf(set.router, status) }))
+    .sort((a, b) => a.spare - b.spare)
+  const [weakest] = sets
+  const lost = sets.find(({ state }) => state === 'lost')
+  if (sample.nodes.some(node => node.status && hasBrokenInvariant(node.status))) {
+    const detail = 'A node has seen inconsistent routing. Keep all data folders and logs.'
+    return verdict('critical', 'Data may be inconsistent', detail)
+  }
+  if (weakest === undefined) {
+    const detail = 'No node that responds has a routing table.'
+    return verdict('critical', 'The state of the data is unknown', detail)
+  }
+  if (lost !== undefined) {
+    const detail = `The last copy of ${counted(lost.slots, 'slot')} is on one replica. The recovery of set ${lost.id} must be completed.`
+    return verdict('critical', `Data is at risk: set ${lost.id} is lost`, detail)
+  }
+  const { id, spare, voters, sound } = weakest
+  const copies = `${sound} of its ${counted(voters, 'replica')} ${sound === 1 ? 'is' : 'are'} in service`
+  if (spare < 0) {
+    const detail = `${copies}, so its users have to wait. The newest messages may be only on the disks of the others. Start these nodes, and keep their folders.`
+    return verdict('critical', `Data is at risk: set ${id} has no majority`, detail)
+  }
+  if (voters === 1) {
+    const detail = 'If its disk fails, only a backup has the messages. Use three replicas.'
+    return verdict('exposed', `Data is at risk: set ${id} has one copy`, detail)
+  }
+  if (spare === 0) {
+    const detail = `${copies}. No acknowledged message is missing, but the set stops if another one fails.`
+    return verdict('exposed', `No data is lost, but set ${id} has no spare replica`, detail)
+  }
+  const broken = promises.find(({ check, level }) => level === 'fail' && check !== 'configuration')
+  if (broken !== undefined) {
+    return verdict('exposed', 'Data is at risk: a promise is not kept', withoutSecrets(broken.text))
+  }
+  if (problems.length > 0) {
+    const count = problems.length === 1 ? 'one problem needs' : `${problems.length} problems need`
+    return verdict('degraded', `No data is at risk, but ${count} attention`, texts.problems[0]!)
+  }
+  const hosts = new Set(sample.nodes.map(node => node.controlAddress.replace(/:\d+$/, '')))
+  const detail = [
+    `Every acknowledged message is on a majority of the replicas of its set. Each set can lose ${counted(spare, 'node')}.`,
+    ...(hosts.size === 1 ? ['All nodes share one machine.'] : [])
+  ]
+  return verdict('safe', 'No data is at risk', detail.join(' '))
+}
+
+/** `sound`: the voters that count for a majority now. */
+function redundancyOf({ leader, commit, replicas }: GroupView, { nodes }: ClusterStatus) {
+  const voters = replicas.filter(({ voter }) => voter)
+  const sound = voters.filter(({ node, role, match, isolated }) => {
+    if (isolated || role === 'unreachable' || role === 'quarantined') return false
+    if (nodes.find(({ id }) => id === node)?.scrub?.repairPending) return false
+    return leader === null || commit - match <= behindEntriesMax
+  }).length
+  return { voters: voters.length, sound, spare: sound - Math.floor(voters.length / 2) - 1 }
+}
+
+function groupFacts(view: GroupView, status: ClusterStatus) {
+  return { leader: view.leader, term: view.term, spare: redundancyOf(view, status).spare }
+}
+
+/** Also lists the nodes that belong to no set. */
+function arbitersOf(status: ClusterStatus): Group {
+  const { arbiter, sets, nodes } = status
+  const members = membersOf(arbiter, { transfers: [], logics: [] })
+  const all = [...members, ...sets.flatMap(set => membersOf(set.router, set))]
+  const placed = new Set(all.map(({ node }) => node))
+  const others = nodes.filter(({ id }) => !placed.has(id))
+  return {
+    id: '',
+    slots: 0,
+    users: 0,
+    acksPerSecond: 0,
+    state: arbiter.leader === null ? 'unavailable' : 'active',
+    ...groupFacts(arbiter, status),
+    members: [
+      ...members,
+      ...others.map(({ id }) => ({ node: id, replica: null, gateways: [], logics: [] }))
+    ]
+  }
+}
+
+function membersOf(
+  { leader, commit, replicas }: GroupView,
+  { transfers, logics }: Pick<SetView, 'transfers' | 'logics'>
+): Member[] {
+  const ids = new Set([...replicas, ...transfers, ...logics].map(({ node }) => node))
+  return [...ids].map(node => {
+    const replica = replicas.find(replica => replica.node === node)
+    // A leader that was cut off does not know yet that it has a successor.
+    const isDeposed = replica?.role === 'leader' && leader !== node
+    return {
+      node,
+      replica: replica
+        ? {
+            id: replica.id,
+            role: replica.isolated || isDeposed ? 'isolated' : replica.role,
+            lag: leader === null || replica.match === 0 ? null : Math.max(0, commit - replica.match)
+          }
+        : null,
+      gateways: transfers
+        .filter(transfer => transfer.node === node)
+        .map(({ id, state, connections, addresses }) => {
+          const protocols = [...new Set(addresses.map(address => address.split(':')[0]!))]
+          return { id, state, connections, protocols }
+        }),
+      logics: logics.filter(logic => logic.node === node).map(({ id, state }) => ({ id, state }))
+    }
+  })
+}
+
+function nodesOf({ sample, status, history }: Observation, config: ClusterConfig): ClusterNode[] {
+  return status.nodes.map(({ id, state, zone, epoch, rssBytes, diskShare = 0 }) => {
+    const own = sample.nodes.find(node => node.id === id)?.status
+    const metrics = own?.metrics ?? {}
+    const { cores = 0, cpuShare = 0, memoryShare = 0 } = own ? history.newestOf(id) : {}
+    const connections =
+      (metrics.transfer_connections ?? 0) / (metrics.transfer_connections_limit ?? 1)
+    return {
+      id,
+      state,
+      zone,
+      epoch,
+      cores,
+      rssBytes,
+      version: own?.version ?? '',
+      adoptedAtMs: metrics.table_adopted_time_ms ?? 0,
+      services: (config.nodes.find(node => node.id === id)?.roles ?? []).flatMap(role =>
+        'id' in role && !('set' in role) ? `${role.role} ${role.id}` : []
+      ),
+      usage: { cpu: cpuShare, memory: memoryShare, disk: diskShare, connections }
+    }
+  })
+}
+
+function ringOf({ epoch, slotCount, runs, moves }: RoutingTable): Ring {
+  const joined: [number, string][] = []
+  for (const { count, setId } of runs) {
+    const last = joined.at(-1)
+    if (last?.[1] === setId) last[0] += count
+    else joined.push([count, setId])
+  }
+  return { epoch, slotCount, runs: joined, moves: moves.map(({ slot, to }) => [slot, to]) }
+}
+
+/** The points after a time as columns, with the quantiles instead of their buckets. */
+export function historyColumns(points: readonly ClusterPoint[], afterMs: number): History {
+  const rows = points
+    .filter(({ atMs }) => atMs > afterMs)
+    .flatMap((point, i, all) => {
+      const isAfterGap = i > 0 && point.atMs - all[i - 1]!.atMs > historyStepMs
+      return isAfterGap ? [{ atMs: point.atMs - historyStepMs, values: undefined }, point] : [point]
+    })
+  const names = new Set(rows.flatMap(({ values = {} }) => Object.keys(values)))
+  const columnOf = (read: (values: ClusterPoint['values']) => number | undefined) =>
+    rows.map(({ values }) => {
+      const value = values && read(values)
+      return value === undefined ? null : Number(value.toPrecision(4))
+    })
+  const columns: Record<string, (number | null)[]> = {
+    p50: columnOf(values => ackQuantileMs(values, 0.5)),
+    p99: columnOf(values => ackQuantileMs(values, 0.99))
+  }
+  for (const name of new Set([
+    ...names,
+    'pushes',
+    'shed',
+    'users',
+    'connections',
+    'signIns',
+    'apiCalls'
+  ])) {
+    if (!/^(ack|stored|connections)\/|^epoch$/.test(name))
+      columns[name] = columnOf(values => values[name] ?? 0)
+  }
+  return { atMs: rows.map(({ atMs }) => atMs), columns }
+}

@@ -1,0 +1,139 @@
+import { existsSync } from 'node:fs'
+import { sep } from 'node:path'
+import files from '@fastify/static'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
+import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { codedError, failureOf } from '@ringset/server/services/entry/http-errors.ts'
+import { refuseForeignHosts } from '@ringset/server/services/entry/known-hosts.ts'
+import type { Callers } from '@ringset/server/services/entry/service/callers.ts'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { z } from 'zod'
+import { failoverOrigins, type Operators, pagePolicy, refuseOtherPages } from './access.ts'
+import type { Greeting, Operator, Reads, Writes } from './api/console-api.ts'
+import { type Action, action, type Issue, issue } from './api/orders.ts'
+
+const query = z.object({
+  /** A uid, the name of a group, or the position after a page. */
+  name: z.string().max(2_048).default(''),
+  /** The epoch of the ring, or the time of the newest point, that the page has. */
+  known: z.coerce.number().min(0).default(0)
+})
+
+const bodies = { issue, plan: action, run: action, stop: z.object({ id: z.string().max(32) }) }
+
+/** What the routes call. */
+export interface ConsoleCalls {
+  readonly reads: {
+    readonly [Name in Exclude<keyof Reads, 'hello'>]: (
+      asked: z.output<typeof query>,
+      operator: Operator
+    ) => Promise<Reads[Name]>
+  }
+  readonly writes: {
+    readonly [Name in keyof Writes]: (
+      body: Writes[Name][0],
+      operator: Operator
+    ) => Promise<Writes[Name][1]>
+  }
+  /** The page of a drill report; undefined if the link is not valid. */
+  report(link: string): Promise<Buffer | undefined>
+}
+
+interface RouteOptions {
+  readonly config: ClusterConfig
+  readonly callers: Callers
+  readonly operators: Operators
+  readonly calls: ConsoleCalls
+}
+
+/** A report has styles, and nothing else that is active. */
+const reportPolicy =
+  "sandbox; default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"
+
+/** Adds everything below `/console`. */
+export async function addConsoleRoutes(app: FastifyInstance, options: RouteOptions): Promise<void> {
+  const { config, callers, calls } = options
+  app.addHook('onRequest', async (_, reply) => {
+    if (!config.console.enabled) return reply.callNotFound()
+  })
+  if (config.entry.signIn === 'demo') refuseForeignHosts(app)
+  // Relative, because a proxy may serve the entry point below a path.
+  app.get('/console', { schema: { hide: true } }, (_, reply) => reply.redirect('console/'))
+  app.get<{ Params: { link: string } }>(
+    '/console/reports/:link',
+    { schema: { hide: true } },
+    async (request, reply) => {
+      callers.limitAddress(request)
+      const page = await calls.report(request.params.link)
+      if (page === undefined) return reply.callNotFound()
+      reply.header('content-security-policy', reportPolicy).header('cache-control', 'no-store')
+      return reply.type('text/html; charset=utf-8').send(page)
+    }
+  )
+  await app.register(api => addCalls(api, options), { prefix: '/console/api' })
+  const root = packagePath('dist', 'console')
+  if (!existsSync(root)) return
+  await app.register(files, {
+    root,
+    prefix: '/console/',
+    cacheControl: false,
+    preCompressed: true,
+    setHeaders: (reply, path) => {
+      const isHashed = path.startsWith(`${root}${sep}assets${sep}`)
+      reply.header('cache-control', isHashed ? 'public, max-age=31536000, immutable' : 'no-cache')
+      reply.header('content-security-policy', pagePolicy(config))
+      reply.header('cross-origin-opener-policy', 'same-origin')
+    }
+  })
+}
+
+async function addCalls(api: FastifyInstance, options: RouteOptions) {
+  const { config, callers, calls } = options
+  await refuseOtherPages(api, config)
+  api.addHook('onSend', async (_, reply) => {
+    reply.header('cache-control', 'no-store')
+  })
+  // Operators get the errors of the cluster as they are. The entry point handles all others.
+  api.setErrorHandler((error, _, reply) => {
+    if (!(error instanceof RingsetError) || error.code === 'INTERNAL') throw error
+    const { status } = codedError(error)
+    const isRefusal = status === 500 && !errorCodes[error.code].retry
+    return reply.code(isRefusal ? 409 : status).send(failureOf(error))
+  })
+  const schema = { hide: true }
+  api.get('/hello', { schema }, async (request): Promise<Greeting> => {
+    callers.limitAddress(request)
+    const origins = failoverOrigins(config)
+    const { signIn, oidc } = config.entry
+    return { cluster: config.cluster.name, signIn, provider: oidc.name, origins }
+  })
+  const operators = new WeakMap<FastifyRequest, Operator>()
+  const onRequest = async (request: FastifyRequest): Promise<void> => {
+    operators.set(request, await options.operators.of(request))
+  }
+  for (const [name, read] of Object.entries(calls.reads)) {
+    api.get(`/${name}`, { schema, onRequest }, async request =>
+      read(parsed(query, request.query), operators.get(request)!)
+    )
+  }
+  for (const [name, write] of Object.entries(calls.writes)) {
+    const body: z.ZodType<unknown> = bodies[name as keyof Writes]
+    // Also after the body, which a client can hold back until it has lost its role.
+    api.post(`/${name}`, { schema, onRequest, preHandler: onRequest }, async request => {
+      const given = parsed(body, request.body)
+      if (name === 'run' || name === 'issue') {
+        await options.operators.requireRecent(request, given as Action | Issue)
+      }
+      return write(given as never, operators.get(request)!)
+    })
+  }
+}
+
+function parsed<T>(schema: z.ZodType<T>, value: unknown): T {
+  const { data, error } = schema.safeParse(value)
+  if (error === undefined) return data
+  const field = error.issues[0]?.path.join('.') || 'the request'
+  throw new RingsetError('BAD_REQUEST', `${field} is missing or not valid`)
+}

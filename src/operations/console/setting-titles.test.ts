@@ -1,0 +1,23 @@
+import { settableFields, settingOfYaml, writtenValue } from '@ringset/server/config/settings.ts'
+import { expect, it } from 'vitest'
+import { titleOfSetting } from './setting-titles.ts'
+
+it('each setting has a title of its own', () => {
+  expect(settableFields.filter(name => titleOfSetting(name) === undefined)).toEqual([])
+  expect(new Set(settableFields.map(titleOfSetting)).size).toBe(settableFields.length)
+})
+
+it.each([
+  ['entry.tokenMs', 3_600_000, '1 h'],
+  ['entry.renewalMs', 604_800_000, '7 d'],
+  ['files.addressMs', 600_000, '10 min'],
+  ['push.delayMs', 1_500, '1500 ms'],
+  ['retention.maxAgeMs', 0, '0'],
+  ['files.maxBytes', 268_435_456, '256 MiB'],
+  ['limits.bodyBytes', 65_537, '65537 B'],
+  ['files.maxBytes', 50_000_000, '50 MB'],
+  ['retention.maxCount', 1_024, '1024']
+])('%s shows %d as %s, which can be entered again', (name, value, shown) => {
+  expect(writtenValue(name, value)).toBe(shown)
+  expect(settingOfYaml(name, shown).json).toBe(`${value}`)
+})

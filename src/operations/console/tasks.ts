@@ -1,0 +1,184 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { within } from '@ringset/core/base/wait.ts'
+import {
+  type AuditEntry,
+  operatorRecords
+} from '@ringset/core/protocol/records/operator-records.ts'
+import {
+  AuditLog,
+  failureText,
+  operatorsOwner
+} from '@ringset/server/services/foundation/audit/audit-log.ts'
+import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
+import type { Plan, Task } from './api/console-api.ts'
+import type { Action } from './api/orders.ts'
+import type { ConsoleHost } from './console-host.ts'
+
+export interface Progress {
+  readonly signal: AbortSignal
+  /** @param share from 0 to 1, if it is known. */
+  show(text: string, share?: number): void
+}
+
+/** How an action is carried out. */
+export type Prepared =
+  | {
+      /** Resolves with a sentence about the result. */
+      run(progress: Progress): Promise<string>
+      /** It obeys the signal and may be repeated. Only one such action runs at a time. */
+      readonly isLong?: boolean
+    }
+  /** Passes an order on. The order may kill this node, so its entry is stored first. */
+  | { send(): void }
+
+const heartbeatMs = 1_000
+/** A running action without a sign of life for this long counts as interrupted. */
+const silenceMs = 10_000
+const storeWaitMs = 500
+const recentCount = 8
+const pageCount = 50
+const runningMax = 16
+
+/**
+ * Runs the actions of the console in this process, and shows those of all nodes. If a node stops,
+ * its actions end like a command after Ctrl-C: the cluster is consistent, and they can be repeated.
+ */
+export class Tasks {
+  readonly #place: ConsoleHost
+  readonly #audit: AuditLog
+  /** The key is the id of an action that another entry point asks to stop. */
+  readonly #stops: Collection<boolean>
+  /** The newest actions of this process. It shows them also while the audit log is unavailable. */
+  readonly #own = new Map<string, { entry: AuditEntry; readonly stop: AbortController }>()
+  #stored: { readonly version: number; readonly entries: readonly AuditEntry[] } | undefined
+  #refreshing: Promise<void> | undefined
+  #refreshedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(place: ConsoleHost) {
+    const { records } = place.routes
+    this.#place = place
+    this.#audit = new AuditLog(records, place.parts.log)
+    this.#stops = records.collection(operatorRecords.stoppedTask)
+  }
+
+  /** Resolves when the action has started. Throws ACTION_IN_PROGRESS, OVERLOADED. */
+  async start(actor: string, prepared: Plan & Prepared): Promise<Task> {
+    const isLong = 'run' in prepared && prepared.isLong === true
+    const others = await this.recent()
+    const running = [...this.#own.values()].map(({ entry }) => taskOf(entry)).filter(isRunning)
+    const rival = [...running, ...others].find(task => isRunning(task) && task.again !== undefined)
+    if (isLong && rival !== undefined) {
+      throw new RingsetError('ACTION_IN_PROGRESS', `"${rival.title}" is still running`)
+    }
+    if (running.length >= runningMax) throw new RingsetError('OVERLOADED', 'too many actions')
+    const facts = { actor, node: this.#place.parts.node.id, title: prepared.title }
+    const action = isLong ? prepared.action : undefined
+    const entry = this.#audit.begin({ ...facts, via: 'console', action })
+    const own = { entry, stop: new AbortController() }
+    this.#own.set(entry.id, own)
+    const old = [...this.#own.values()].slice(0, -recentCount)
+    for (const { entry } of old) if (entry.state !== 'running') this.#own.delete(entry.id)
+    // Another entry point can continue the action only if it finds the entry.
+    if (isLong) await within(storeWaitMs, this.#audit.write(entry))
+    if ('run' in prepared) void this.#run(own, prepared.run)
+    else {
+      own.entry = { ...entry, state: 'done' }
+      await within(storeWaitMs, this.#audit.write(own.entry))
+      try {
+        prepared.send()
+      } catch (error) {
+        own.entry = { ...entry, state: 'failed', text: failureText(error) }
+        void this.#audit.write(own.entry)
+        throw error
+      }
+    }
+    return taskOf(own.entry)
+  }
+
+  /** Stops a long action, also one of another node. */
+  async stop(id: string, actor: string): Promise<void> {
+    const task = (await this.recent()).find(task => task.id === id)
+    if (task?.again === undefined || !isRunning(task)) return
+    const facts = { actor, node: this.#place.parts.node.id, title: `Stop "${task.title}"` }
+    void this.#audit.write({ ...this.#audit.begin({ ...facts, via: 'console' }), state: 'done' })
+    const own = this.#own.get(id)
+    if (own !== undefined) own.stop.abort()
+    else await this.#stops.put(operatorsOwner, id, true, { dueAtMs: Date.now() + 6 * silenceMs })
+  }
+
+  /** The newest entries, and the running ones. Does not wait for a set that is unavailable. */
+  async recent(): Promise<Task[]> {
+    const ageMs = performance.now() - this.#refreshedAtMs
+    if (ageMs > heartbeatMs / 2 && this.#refreshing === undefined) {
+      this.#refreshing = this.#refresh()
+      if (ageMs > silenceMs / 2) await within(storeWaitMs, this.#refreshing)
+    }
+    const tasks = this.#withOwn(this.#stored?.entries ?? [])
+    // Other entries must not displace an action that can be continued.
+    return tasks.filter((task, i) => i < recentCount || isRunning(task) || task.again !== undefined)
+  }
+
+  /** A page of the audit log. @param after the id of the last entry of the previous page. */
+  async page(after: string | undefined): Promise<{ tasks: Task[]; isPartial: boolean }> {
+    const { entries, isPartial } = await this.#audit.list(pageCount, after)
+    return { tasks: entries.map(taskOf), isPartial }
+  }
+
+  close(): void {
+    for (const { stop } of this.#own.values()) stop.abort()
+    this.#audit.close()
+  }
+
+  #withOwn(stored: readonly AuditEntry[]): Task[] {
+    const entries = new Map(stored.map(entry => [entry.id, entry]))
+    for (const [id, { entry }] of this.#own) entries.set(id, { ...entry, updatedAtMs: Date.now() })
+    return [...entries.values()].sort((a, b) => (a.id < b.id ? -1 : 1)).map(taskOf)
+  }
+
+  async #refresh(): Promise<void> {
+    try {
+      const version = await this.#audit.version()
+      if (version !== this.#stored?.version) {
+        this.#stored = { version, entries: await this.#audit.ofOperators(pageCount) }
+      }
+    } catch {
+      // The overview reports a set that is unavailable.
+    }
+    this.#refreshedAtMs = performance.now()
+    this.#refreshing = undefined
+  }
+
+  async #run(
+    own: { entry: AuditEntry; readonly stop: AbortController },
+    run: (progress: Progress) => Promise<string>
+  ): Promise<void> {
+    const { signal } = own.stop
+    const change = (facts: Partial<AuditEntry>): void => {
+      own.entry = { ...own.entry, ...facts, updatedAtMs: Date.now() }
+    }
+    const heartbeat = setInterval(async () => {
+      change({})
+      void this.#audit.write(own.entry)
+      if (await this.#stops.get(operatorsOwner, own.entry.id).catch(() => false)) own.stop.abort()
+    }, heartbeatMs)
+    void this.#audit.write(own.entry)
+    try {
+      const text = await run({ signal, show: (text, share) => change({ text, share }) })
+      change({ state: 'done', text, share: undefined })
+    } catch (error) {
+      change(signal.aborted ? { state: 'stopped' } : { state: 'failed', text: failureText(error) })
+      const isExpected = signal.aborted || error instanceof RingsetError
+      if (!isExpected) this.#place.parts.log.error('console_failed', { error })
+    }
+    clearInterval(heartbeat)
+    await this.#audit.write(own.entry)
+  }
+}
+
+const isRunning = ({ state }: Task): boolean => state === 'running'
+
+function taskOf({ updatedAtMs, action, ...entry }: AuditEntry): Task {
+  const isSilent = entry.state === 'running' && Date.now() - updatedAtMs > silenceMs
+  const again = entry.state === 'done' ? undefined : (action as Action | undefined)
+  return { ...entry, state: isSilent ? 'interrupted' : entry.state, again }
+}

@@ -1,0 +1,271 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isNode, LineCounter, parseDocument } from 'yaml'
+import type { z } from 'zod'
+import { nearest } from './nearest.ts'
+import { textUpTo } from './text-of.ts'
+
+export type FieldPath = readonly (string | number)[]
+
+/** `rule`: the stable name of the broken rule. */
+export interface Violation {
+  readonly path: FieldPath
+  readonly rule: string
+  readonly text: string
+}
+
+/**
+ * One broken rule and its place. `line` and `column` count from 1; 0 when the value did not come
+ * from text.
+ */
+export interface ConfigProblem {
+  readonly line: number
+  readonly column: number
+  /** `nodes[2].roles[0].tcpPort`; empty for the whole file. */
+  readonly field: string
+  readonly rule: string
+  readonly text: string
+}
+
+/** What a file may hold. */
+export interface YamlRules<T> {
+  readonly schema: z.ZodType<T>
+  /**
+   * Rules that involve several fields.
+   * @param written the value in the file, without unknown fields and defaults.
+   * @param value the parsed value; undefined when a field is invalid.
+   */
+  violations(written: unknown, value: T | undefined): readonly Violation[]
+}
+
+export interface CheckedYaml<T> {
+  /** Present when there is no problem. */
+  readonly value: T | undefined
+  /** Ordered by their place in the file. */
+  readonly problems: readonly ConfigProblem[]
+  readonly locate: Locate
+}
+
+type Locate = (path: FieldPath, isKey?: boolean) => [line: number, column: number]
+type Issue = z.core.$ZodIssue
+
+const maxFileBytes = 4 * 1024 * 1024
+
+/** The text of a file. Throws CONFIG_INVALID when it cannot be read or is too large. */
+export function readYaml(path: string): string {
+  const fail = (why: string, cause?: unknown): never => {
+    throw new RingsetError('CONFIG_INVALID', `${path}: ${why}`, { file: path }, cause)
+  }
+  try {
+    const text = textUpTo(path, maxFileBytes)
+    if (text !== undefined) return text
+  } catch (error) {
+    return fail(`cannot be read (${(error as NodeJS.ErrnoException).code ?? String(error)})`, error)
+  }
+  return fail(`is over ${maxFileBytes} bytes`)
+}
+
+/** Checks the text of a file without throwing. */
+export function checkYaml<T>(text: string, rules: YamlRules<T>): CheckedYaml<T> {
+  const lines = new LineCounter()
+  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
+  const at = (offset: number): [number, number] => {
+    const { line, col } = lines.linePos(offset)
+    return [line, col]
+  }
+  const locate: Locate = (path, isKey = false) => at(offsetOf(document, path, isKey))
+  const broken = (place: [number, number], message: string): ConfigProblem =>
+    problem(place, { path: [], rule: 'yaml', text: message.split('\n', 1)[0]! })
+  const errors = [...document.errors, ...document.warnings]
+  if (errors.length > 0) {
+    const problems = errors.map(({ pos, message }) => broken(at(pos[0]), message))
+    return { value: undefined, problems, locate }
+  }
+  try {
+    return checkValue(document.toJS({ maxAliasCount: 100 }), rules, locate)
+  } catch (error) {
+    return { value: undefined, problems: [broken([1, 1], String(error))], locate }
+  }
+}
+
+/** Checks a value that did not come from text, unless `locate` gives its place. */
+export function checkValue<T>(
+  raw: unknown,
+  { schema, violations }: YamlRules<T>,
+  locate: Locate = () => [0, 0]
+): CheckedYaml<T> {
+  const parsed = schema.safeParse(raw, { jitless: true })
+  const issues = parsed.error?.issues ?? []
+  // Unknown fields are removed: they would hide further problems beside them.
+  const written = withoutUnknownKeys(raw, issues)
+  const rest = schema.safeParse(written, { jitless: true })
+  const unknown = issues.flatMap(issue =>
+    issue.code === 'unrecognized_keys' ? unknownFields(issue, schema, raw, locate) : []
+  )
+  const problems = [
+    ...unknown,
+    ...(rest.error?.issues ?? []).map(issue => issueProblem(issue, written, locate)),
+    ...violations(written, rest.data).map(violation => problem(locate(violation.path), violation))
+  ]
+  problems.sort((a, b) => a.line - b.line || a.column - b.column)
+  return { value: problems.length === 0 ? parsed.data : undefined, problems, locate }
+}
+
+/**
+ * The value if it has no problem. Throws CONFIG_INVALID with file, line, field and rule of each
+ * problem.
+ */
+export function accepted<T>(
+  file: string,
+  { value, problems }: Pick<CheckedYaml<T>, 'value' | 'problems'>
+): T {
+  if (value !== undefined) return value
+  const { line, field, rule } = problems[0]!
+  const text = problems.map(found => describeProblem(file, found)).join('\n')
+  const facts = { file, line, field, rule, problems: problems.length }
+  throw new RingsetError('CONFIG_INVALID', text, facts)
+}
+
+/** `line:column field text [rule]`, as `config check` and CONFIG_INVALID print it. */
+export function describeProblem(file: string, found: ConfigProblem): string {
+  const place = found.line === 0 ? file : `${file}:${found.line}:${found.column}`
+  const field = found.field === '' ? '' : ` ${found.field}`
+  return `${place}:${field} ${found.text} [${found.rule}]`
+}
+
+export function fieldName(path: FieldPath): string {
+  return path.reduce<string>((name, part) => {
+    if (typeof part === 'number') return `${name}[${part}]`
+    return name === '' ? part : `${name}.${part}`
+  }, '')
+}
+
+export function problem(
+  [line, column]: [number, number],
+  { path, rule, text }: Violation
+): ConfigProblem {
+  return { line, column, field: fieldName(path), rule, text }
+}
+
+function unknownFields(
+  { path: holder, keys }: Extract<Issue, { code: 'unrecognized_keys' }>,
+  schema: unknown,
+  value: unknown,
+  locate: Locate
+): ConfigProblem[] {
+  return keys.map(key => {
+    const path = [...(holder as FieldPath), key]
+    const suggestion = nearest(key, siblings(schema, holder, value))
+    const text = suggestion === undefined ? 'is unknown' : `is unknown; did you mean ${suggestion}?`
+    return problem(locate(path, true), { path, rule: 'unknown-field', text })
+  })
+}
+
+function issueProblem(issue: Issue, value: unknown, locate: Locate): ConfigProblem {
+  const path = issue.path as FieldPath
+  const missing = issue.code === 'invalid_type' && valueAt(value, path) === undefined
+  const rule = missing ? 'required' : issue.code.replaceAll('_', '-')
+  return problem(locate(path), { path, rule, text: missing ? 'is missing' : issueText(issue) })
+}
+
+function issueText(issue: Issue): string {
+  switch (issue.code) {
+    case 'too_small':
+      return boundText(issue.origin, 'at least', issue.minimum)
+    case 'too_big':
+      return boundText(issue.origin, 'at most', issue.maximum)
+    case 'invalid_type':
+      return `must be ${issue.expected}`
+    case 'invalid_value':
+      return `must be ${oneOf(issue.values)}`
+    case 'invalid_union':
+      return 'options' in issue ? `must be ${oneOf(issue.options ?? [])}` : issue.message
+    default:
+      return issue.message
+  }
+}
+
+function boundText(origin: string, side: string, bound: number | bigint): string {
+  if (origin === 'string') return `must have ${side} ${counted(Number(bound), 'character')}`
+  return `must ${origin === 'array' ? 'have' : 'be'} ${side} ${bound}`
+}
+
+function oneOf(values: readonly unknown[]): string {
+  const words = values.map(String)
+  const last = words.pop()
+  return words.length === 0 ? `${last}` : `${words.join(', ')} or ${last}`
+}
+
+/** The names that are allowed at the place of an unknown one, found by testing the schema. */
+function siblings(root: unknown, path: readonly PropertyKey[], value: unknown): string[] {
+  let schema = root
+  path.forEach((part, i) => {
+    schema = childSchema(schema, part, valueAt(value, path.slice(0, i + 1)))
+  })
+  return Object.keys(shapeOf(schema) ?? {})
+}
+
+interface SchemaShape {
+  readonly def?: {
+    readonly shape?: Record<string, unknown>
+    readonly innerType?: unknown
+    readonly element?: unknown
+    readonly options?: readonly unknown[]
+  }
+}
+
+function shapeOf(schema: unknown): Record<string, unknown> | undefined {
+  const def = (schema as SchemaShape | undefined)?.def
+  return def?.shape ?? (def?.innerType === undefined ? undefined : shapeOf(def.innerType))
+}
+
+function childSchema(schema: unknown, part: PropertyKey, value: unknown): unknown {
+  const def = (schema as SchemaShape | undefined)?.def
+  if (def === undefined) return undefined
+  if (def.innerType !== undefined) return childSchema(def.innerType, part, value)
+  if (def.shape !== undefined) return def.shape[String(part)]
+  if (def.element === undefined) return undefined
+  const options = (def.element as SchemaShape).def?.options
+  if (options === undefined) return def.element
+  const kind = (value as { role?: unknown } | undefined)?.role
+  return options.find(option => {
+    const word = shapeOf(option)?.role as { value?: unknown } | undefined
+    return word?.value === kind
+  })
+}
+
+function withoutUnknownKeys(value: unknown, issues: readonly Issue[]): unknown {
+  const copy = structuredClone(value)
+  for (const issue of issues) {
+    if (issue.code !== 'unrecognized_keys') continue
+    const holder = valueAt(copy, issue.path) as Record<string, unknown>
+    for (const key of issue.keys) delete holder[key]
+  }
+  return copy
+}
+
+function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
+  let at = value
+  for (const part of path) at = (at as Record<PropertyKey, unknown> | null | undefined)?.[part]
+  return at
+}
+
+/** The offset of a field; for a missing field, that of its nearest ancestor. */
+function offsetOf(
+  document: ReturnType<typeof parseDocument>,
+  path: FieldPath,
+  isKey: boolean
+): number {
+  if (isKey) {
+    const holder = document.getIn(path.slice(0, -1), true)
+    const items = (holder as { items?: { key?: unknown }[] } | undefined)?.items ?? []
+    for (const { key } of items) {
+      if (isNode(key) && String(key) === String(path.at(-1)) && key.range) return key.range[0]
+    }
+  }
+  for (let depth = path.length; depth >= 0; depth--) {
+    const found = depth === 0 ? document.contents : document.getIn(path.slice(0, depth), true)
+    if (isNode(found) && found.range) return found.range[0]
+  }
+  return 0
+}

@@ -1,0 +1,139 @@
+import { hostPort, isLoopback, sdkAddresses } from '@ringset/core/base/host-port.ts'
+import type { FieldPath } from './checked-yaml.ts'
+import type { RelayConfig } from './schema/relay-schema.ts'
+import type {
+  ClusterConfig,
+  ClusterConfigInput,
+  NodeConfig,
+  NodeInput,
+  RoleInput
+} from './schema/schema.ts'
+
+/** A port that a node listens on. */
+export interface NodePort {
+  readonly port: number
+  /** Path of its field within the node. */
+  readonly path: FieldPath
+  /** Its purpose, for messages: `for nodes`, `of transfer t1`. */
+  readonly use: string
+  /** Its address, if that is not the `host` of the node. */
+  readonly host?: string
+}
+
+/** All ports of a node: of a role, every field whose name ends with `Port`. */
+export function portsOf(node: NodeInput): NodePort[] {
+  const { peerPort, controlPort, monitorPort, monitorHost = '127.0.0.1', roles } = node
+  const monitor = { path: ['monitorPort'], use: 'for monitoring', host: monitorHost }
+  const ofRoles = roles.flatMap((role, i) => {
+    const use = `of ${role.role} ${'id' in role ? role.id : ''}`
+    return Object.entries(role).flatMap(([field, port]) =>
+      field.endsWith('Port') && typeof port === 'number'
+        ? [{ port, path: ['roles', i, field], use }]
+        : []
+    )
+  })
+  return [
+    { port: peerPort, path: ['peerPort'], use: 'for nodes' },
+    { port: controlPort, path: ['controlPort'], use: 'for control' },
+    ...(monitorPort === undefined ? [] : [{ port: monitorPort, ...monitor }]),
+    ...ofRoles
+  ]
+}
+
+/** Whether the ports for clients use TLS. */
+export function isEncrypted({ tls }: Pick<ClusterConfigInput, 'tls'>): boolean {
+  return tls?.certificate !== undefined || tls?.useNodeCertificate === true
+}
+
+/** The address at which a node opens its ports. */
+export function listenHostOf({ host, listenHost }: NodeConfig): string {
+  return listenHost ?? host
+}
+
+/** Whether only its own machine can reach the ports of a node. */
+export function isLocalOnly(node: NodeConfig): boolean {
+  return isLoopback(listenHostOf(node))
+}
+
+/** A port of a gateway for clients. */
+export interface GatewayPort {
+  readonly port: number
+  /** The address that clients use, such as `tcp://host:port`. */
+  readonly address: string
+}
+
+/** The client ports of a role; only gateways have any. */
+export function clientPorts(
+  config: Pick<ClusterConfigInput, 'tls'>,
+  host: string | undefined,
+  role: RoleInput
+): GatewayPort[] {
+  if (role.role !== 'transfer') return []
+  const [tcp, ws, mqtt] = isEncrypted(config) ? ['tls', 'wss', 'mqtts'] : ['tcp', 'ws', 'mqtt']
+  const at = (port: number): string => hostPort(host ?? '127.0.0.1', port)
+  const { tcpPort, wsPort, mqttPort, tcpAddress, wsAddress, mqttAddress } = role
+  const portOf = (scheme: string, port: number | undefined, address: string | undefined) =>
+    port === undefined ? [] : [{ port, address: address ?? `${scheme}://${at(port)}` }]
+  return [
+    ...portOf(tcp, tcpPort, tcpAddress),
+    ...portOf(ws, wsPort, wsAddress),
+    ...portOf(mqtt, mqttPort, mqttAddress)
+  ]
+}
+
+/** The addresses of a role for the SDK: all except that for MQTT. */
+export function clientAddresses(
+  config: Pick<ClusterConfigInput, 'tls'>,
+  host: string | undefined,
+  role: RoleInput
+): string[] {
+  return sdkAddresses(clientPorts(config, host, role).map(({ address }) => address))
+}
+
+/** The ids of the gateways that get clients only when the others of their set fail. */
+export function standbyGateways({ nodes }: ClusterConfig): string[] {
+  return nodes.flatMap(({ roles }) =>
+    roles.flatMap(role => (role.role === 'transfer' && role.standby ? [role.id] : []))
+  )
+}
+
+/** Begins the address of a `relayPort` among the addresses of a gateway in the routing table. */
+export const relayScheme = 'relay://'
+
+/** `host:port` at which relays reach a role; undefined if they do not. */
+export function relayLinkAddress(host: string, role: RoleInput): string | undefined {
+  if (role.role !== 'transfer' || role.relayPort === undefined) return undefined
+  return role.relayAddress ?? hostPort(host, role.relayPort)
+}
+
+/** The addresses of a gateway in the routing table: those for clients, and that for relays. */
+export function announcedAddresses(config: ClusterConfig, host: string, role: RoleInput): string[] {
+  const link = relayLinkAddress(host, role)
+  const forClients = clientPorts(config, host, role).map(({ address }) => address)
+  return link === undefined ? forClients : [...forClients, relayScheme + link]
+}
+
+/** The addresses of a relay for clients. */
+export function relayAddresses(relay: RelayConfig): string[] {
+  const { host, tcpPort, wsPort, tcpAddress, wsAddress } = relay
+  const [tcp, ws] = relay.plaintext ? ['tcp', 'ws'] : ['tls', 'wss']
+  const addressOf = (scheme: string, port: number | undefined, address: string | undefined) =>
+    port === undefined ? [] : [address ?? `${scheme}://${hostPort(host, port)}`]
+  return [...addressOf(tcp, tcpPort, tcpAddress), ...addressOf(ws, wsPort, wsAddress)]
+}
+
+/** The entry points of a node, with their addresses for clients. */
+export function entriesOf(
+  config: ClusterConfig,
+  { host, roles }: NodeConfig
+): { id: string; url: string; console: boolean }[] {
+  const scheme = isEncrypted(config) ? 'https' : 'http'
+  // With the certificate of the node, clients can use an entry point only through the proxy.
+  const proxy = config.tls.useNodeCertificate ? config.entry.publicUrl : undefined
+  const console = config.console.enabled
+  return roles.flatMap(role =>
+    role.role === 'entry'
+      ? [{ id: role.id, url: proxy ?? `${scheme}://${hostPort(host, role.httpPort)}`, console }]
+      : []
+  )
+}

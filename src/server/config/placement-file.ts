@@ -1,0 +1,47 @@
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { z } from 'zod'
+import type { ClusterConfig } from './schema/schema.ts'
+import { textOf } from './text-of.ts'
+import { replaceFile } from './whole-file.ts'
+
+const schema = z.object({
+  /** `host:port` of the peer port at the last start. */
+  address: z.string(),
+  /** All nodes of the configuration at the last start, as `node@host:port`. */
+  peers: z.array(z.string()),
+  /** The address before the last move. */
+  movedFrom: z.string().optional(),
+  /** The nodes before that move, as `node@host:port`. They may belong to another cluster now. */
+  formerPeers: z.array(z.string()).default([]),
+  /** Set if the folder is a copy: why that is known. */
+  copyReason: z.string().optional()
+})
+
+/**
+ * Where the data of a node was last used. See "Copies of data folders" in docs/operate/backup.md.
+ */
+export type PlacementRecord = z.infer<typeof schema>
+
+export const peerName = (nodeId: string, address: string): string => `${nodeId}@${address}`
+
+/** The record of a node that has never moved. */
+export function configuredPlacement({ nodes }: ClusterConfig, nodeId: string): PlacementRecord {
+  const { host, peerPort } = nodes.find(({ id }) => id === nodeId)!
+  return {
+    address: hostPort(host, peerPort),
+    peers: nodes.map(node => peerName(node.id, hostPort(node.host, node.peerPort))),
+    formerPeers: []
+  }
+}
+
+/** Undefined if the file is missing or damaged. */
+export function readPlacement(path: string): PlacementRecord | undefined {
+  return schema.safeParse(parseJson(textOf(path))).data
+}
+
+/** Does not write an unchanged record, so that a node can start on a full disk. */
+export function writePlacement(path: string, record: PlacementRecord): void {
+  const text = `${JSON.stringify(schema.parse(record), null, 2)}\n`
+  if (textOf(path) !== text) replaceFile(path, text)
+}

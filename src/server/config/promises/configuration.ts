@@ -1,0 +1,196 @@
+import { createHash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { reserveSlots } from '@ringset/core/protocol/table/slot-of.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { parse } from 'yaml'
+import { missingFileStore } from '../rules/file-rules.ts'
+import { sinksOf } from '../schema/events-schema.ts'
+import type { ClusterConfig } from '../schema/schema.ts'
+import { defaultOf, fieldNames, settableFields, valueIn } from '../settings.ts'
+import { broken, type Judgement, kept } from './judgement.ts'
+import { advice } from './supervisors.ts'
+
+/* The configuration in the files is in force. */
+
+/** The fields that were fixed at the first start of the cluster, or of a set. */
+export interface Foundation extends Pick<RoutingTable, 'slotCount' | 'tenants'> {
+  readonly sets: readonly { readonly id: string; readonly weight: number }[]
+}
+
+export interface ConfigurationFacts {
+  /** Why a node could not start with its present file. */
+  readonly unusable?: string | undefined
+  /** The file, with the cluster-wide settings. */
+  readonly config: ClusterConfig
+  readonly foundation: Foundation | undefined
+  /** The fields and files that have changed since the start of the node. */
+  readonly changed: readonly string[]
+  readonly supervisor: string
+}
+
+export function judgeConfiguration(facts: ConfigurationFacts): Judgement[] {
+  const { unusable, config, foundation, changed, supervisor } = facts
+  if (unusable !== undefined) {
+    const text = `the configuration file cannot be used for the next start: ${unusable}`
+    return [broken(text, 'correct it; `ringset config check` lists all problems')]
+  }
+  const fixed = foundation === undefined ? [] : fixedDifferences(config, foundation)
+  const faults = [
+    ...fixed.map(one => broken(differenceText(one), `put the former \`${one.field}\` back`)),
+    ...idleSettings(config, foundation)
+      .filter(({ isSerious }) => isSerious)
+      .map(({ field, text }) => broken(text, `remove it, or run \`ringset config unset ${field}\``))
+  ]
+  const waiting = changed.filter(name => !fixed.some(({ field }) => field === name))
+  if (waiting.length > 0) {
+    const text = `changes wait for a restart: ${waiting.join(', ')}`
+    faults.push(broken(text, advice(supervisor).restart))
+  }
+  return faults.length > 0 ? faults : [kept('the configuration in the files is in force')]
+}
+
+/** Equal for files that differ only in comments and layout. The text must be valid YAML. */
+export function configurationId(text: string): string {
+  const content = JSON.stringify(parse(text, { logLevel: 'error' }))
+  return createHash('sha256').update(content).digest('hex').slice(0, 16)
+}
+
+/** The names of the fields that differ, except `nodes` and `sets`. */
+export function changedFields(before: ClusterConfig, after: ClusterConfig): string[] {
+  return fieldNames
+    .filter(name => name !== 'nodes' && name !== 'sets')
+    .filter(name => !isDeepStrictEqual(valueIn(before, name), valueIn(after, name)))
+}
+
+/** What a first start with this configuration fixes. */
+export function foundationOf({ cluster, sets }: ClusterConfig): Foundation {
+  return { ...cluster, tenants: reserveSlots(cluster.slotCount, cluster.tenants), sets }
+}
+
+interface Difference extends Record<string, unknown> {
+  readonly field: string
+  readonly configured: string
+  readonly inForce: string
+}
+
+/** The fields that were fixed at the first start, and differ in this configuration. */
+export function fixedDifferences(config: ClusterConfig, foundation: Foundation): Difference[] {
+  const wanted = foundationOf(config)
+  const tenantsText = ({ tenants }: Foundation): string =>
+    tenants.map(({ id, prefix, count }) => `${id} "${prefix}" ${count}`).join(', ') || 'none'
+  const pairs = [
+    ['cluster.slotCount', wanted.slotCount, foundation.slotCount],
+    ['cluster.tenants', tenantsText(wanted), tenantsText(foundation)],
+    ...wanted.sets.map(({ id, weight }) => {
+      const inForce = foundation.sets.find(set => set.id === id)?.weight ?? weight
+      return [`sets.${id}.weight`, weight, inForce] as const
+    })
+  ] as const
+  return pairs.flatMap(([field, configured, inForce]) =>
+    configured === inForce ? [] : { field, configured: `${configured}`, inForce: `${inForce}` }
+  )
+}
+
+export function differenceText({ field, configured, inForce }: Difference): string {
+  return `\`${field}\` was fixed at the first start: ${inForce} stays in force, and ${configured} has no effect`
+}
+
+/** A setting that needs something else. */
+interface Dependency {
+  /** A field, or a section with its dot. */
+  readonly field: string
+  /** An operator would rely on a protection or a limit that does not exist. */
+  readonly isSerious?: true
+  /** What is missing, if anything. */
+  missing(config: ClusterConfig, tenants: readonly string[]): string | false | undefined
+}
+
+function unknown(kind: string, named: readonly (string | undefined)[], known: readonly string[]) {
+  const name = named.find(one => one !== undefined && !known.includes(one))
+  return name && `the cluster has no ${kind} ${name}`
+}
+
+const dependencies: readonly Dependency[] = [
+  {
+    field: 'cluster.isolateTenants',
+    isSerious: true,
+    missing: (_, tenants) =>
+      tenants.length === 0 &&
+      'the cluster has no tenants, which are declared before its first start'
+  },
+  {
+    field: 'retention.tenants',
+    isSerious: true,
+    missing: ({ retention }, tenants) =>
+      unknown(
+        'tenant',
+        retention.tenants.map(({ tenant }) => tenant),
+        tenants
+      )
+  },
+  {
+    field: 'entry.rules',
+    isSerious: true,
+    missing: ({ entry }, tenants) =>
+      unknown(
+        'tenant',
+        entry.rules.map(({ tenant }) => tenant),
+        tenants
+      )
+  },
+  {
+    field: 'events.paused',
+    missing: config =>
+      unknown(
+        'sink',
+        config.events.paused,
+        sinksOf(config).map(({ id }) => id)
+      )
+  },
+  {
+    field: 'hook.',
+    missing: ({ hook }) => !(hook.url ?? hook.module) && 'the cluster has no hook'
+  },
+  { field: 'sms.', missing: ({ sms }) => !(sms.url ?? sms.urlFile) && '`sms.url` is not set' },
+  {
+    field: 'calls.streamers',
+    missing: ({ calls }) => calls.mediaServers.length === 0 && 'the cluster has no media server'
+  },
+  {
+    field: 'calls.phone.',
+    missing: ({ calls }) => !calls.phone.trunk && '`calls.phone.trunk` is not set'
+  },
+  {
+    field: 'files.',
+    missing: config =>
+      config.files.enabled && missingFileStore(config) && 'the machines share no store for files'
+  }
+]
+
+/**
+ * The settings that are not at their defaults, and have no effect.
+ * @param foundation default: that of the configuration.
+ */
+export function idleSettings(config: ClusterConfig, foundation: Foundation = foundationOf(config)) {
+  const tenants = foundation.tenants.map(({ id }) => id)
+  return dependencies.flatMap(({ field: start, isSerious, missing }) => {
+    const reason = missing(config, tenants)
+    if (!reason) return []
+    return settableFields
+      .filter(name => name.startsWith(start))
+      .filter(name => !isDeepStrictEqual(valueIn(config, name), defaultOf(name)))
+      .map(field => ({ field, isSerious, text: `\`${field}\` has no effect: ${reason}` }))
+  })
+}
+
+/** A sentence for each setting that a change makes, although it has no effect. */
+export function idleChanges(
+  before: ClusterConfig,
+  after: ClusterConfig,
+  foundation: Foundation | undefined
+): string[] {
+  const changed = changedFields(before, after)
+  return idleSettings(after, foundation).flatMap(({ field, text }) =>
+    changed.includes(field) ? text : []
+  )
+}

@@ -1,0 +1,67 @@
+import { isLoopback } from '@ringset/core/base/host-port.ts'
+import { archiveOf, eventTypes, matchesType, sinksMax } from '../schema/events-schema.ts'
+import type { Rule } from './rule.ts'
+
+const schemes = {
+  webhook: ['https', 'http'],
+  clickhouse: ['https', 'http'],
+  nats: ['nats', 'tls'],
+  postgres: ['postgresql', 'postgres']
+} as const
+
+const allSinks = ({ events }: Parameters<Rule>[0]) =>
+  (['sinks', 'webhooks'] as const).flatMap(list =>
+    events[list].map(({ id, types }, i) => ({ id, types, path: ['events', list, i] }))
+  )
+
+/** Rules for the section `events`, by name. */
+export const eventRules: Readonly<Record<string, Rule>> = {
+  'sink-id-unique': (config, report) => {
+    const ids = new Set<string>()
+    for (const { id, path } of allSinks(config)) {
+      if (ids.has(id)) report([...path, 'id'], `${id} is already used`)
+      if (ids.add(id).size > sinksMax) report(path, `exceeds the limit of ${sinksMax} sinks`)
+    }
+  },
+  'sink-has-address': ({ events: { sinks } }, report) => {
+    for (const [i, { type, url, urlFile }] of sinks.entries()) {
+      const path = ['events', 'sinks', i]
+      if ((url === undefined) === (urlFile === undefined)) {
+        report(path, 'must have either url or urlFile')
+      } else if (url !== undefined && !schemes[type].some(one => url.startsWith(`${one}://`))) {
+        report([...path, 'url'], `must begin with ${schemes[type].join(':// or ')}://`)
+      }
+    }
+  },
+  'webhook-signed-and-encrypted': ({ events: { sinks }, tls }, report) => {
+    for (const [i, { type, url, secretFile }] of sinks.entries()) {
+      if (type !== 'webhook') continue
+      if (secretFile === undefined) report(['events', 'sinks', i], 'must have secretFile')
+      if (!url?.startsWith('http://') || tls.allowPlaintext) continue
+      if (URL.canParse(url) && isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ''))) continue
+      const text = 'must be an https URL, unless its host is loopback or `tls.allowPlaintext` is on'
+      report(['events', 'sinks', i, 'url'], text)
+    }
+  },
+  'one-complete-archive': (config, report) => {
+    for (const [i, sink] of config.events.sinks.entries()) {
+      if (sink.type !== 'postgres') continue
+      const path = ['events', 'sinks', i]
+      if (sink !== archiveOf(config)) report(path, 'is a second archive')
+      if (config.retention.archiveRemoved)
+        report(path, 'is an archive, but `retention.archiveRemoved` is on')
+      if (sink.types.length + sink.prefixes.length > 0) {
+        report(path, 'is the archive, which gets all messages: it must have no filter')
+      }
+    }
+  },
+  'event-types-exist': (config, report) => {
+    for (const { types, path } of allSinks(config)) {
+      for (const [j, pattern] of types.entries()) {
+        if (eventTypes.some(type => matchesType(pattern, type))) continue
+        const text = `is ${pattern}, but the types are ${eventTypes.join(', ')}`
+        report([...path, 'types', j], text)
+      }
+    }
+  }
+}

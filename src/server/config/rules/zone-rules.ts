@@ -1,0 +1,61 @@
+import { decisiveZone } from '@ringset/core/protocol/table/zones.ts'
+import type { Violation } from '../checked-yaml.ts'
+import type { ClusterConfig } from '../schema/schema.ts'
+
+/** The zones in which the cluster has nodes. */
+export function zonesIn({ nodes }: ClusterConfig): string[] {
+  return [...new Set(nodes.map(({ zone }) => zone))]
+}
+
+/** The zone in which a set keeps its leader. Undefined unless it names the zone of a node. */
+export function homeZoneOf(
+  { sets = [], nodes }: Pick<ClusterConfig, 'nodes'> & Partial<ClusterConfig>,
+  setId: string
+): string | undefined {
+  const zone = sets.find(({ id }) => id === setId)?.zone
+  return zone !== 'default' && nodes.some(node => node.zone === zone) ? zone : undefined
+}
+
+/** The ids of the nodes in the home zone of a set. */
+export function homeNodesOf(config: ClusterConfig, setId: string): string[] {
+  const home = homeZoneOf(config, setId)
+  return config.nodes.flatMap(({ id, zone }) => (zone === home ? id : []))
+}
+
+/** Whether the zones are data centres: see docs/operate/sites.md. */
+export function hasSites(config: ClusterConfig): boolean {
+  return config.sets.some(({ id }) => homeZoneOf(config, id) !== undefined)
+}
+
+/** No placement lets a cluster in two sites survive the loss of either. */
+export function twoSitesWarning(config: ClusterConfig): string | undefined {
+  const zones = zonesIn(config)
+  if (zones.length !== 2 || !hasSites(config)) return undefined
+  return `with two sites, the loss of ${zones[0]} or of ${zones[1]} stops the groups that have their majority there. A third vote needs a machine in a third site, with the disk for a copy of all messages: see docs/operate/sites.md`
+}
+
+/**
+ * Groups that lose their majority with one zone although there are enough zones to avoid it. Only a
+ * warning.
+ */
+export function zoneWarnings(config: ClusterConfig): Violation[] {
+  const zones = zonesIn(config)
+  const groups = new Map<string, { readonly zone: string; readonly node: number }[]>()
+  for (const [node, { zone, roles }] of config.nodes.entries()) {
+    for (const role of roles) {
+      if (role.role !== 'router' && role.role !== 'arbiter') continue
+      const name = role.role === 'router' ? `the routers of set ${role.set}` : 'the arbiters'
+      groups.set(name, [...(groups.get(name) ?? []), { zone, node }])
+    }
+  }
+  return [...groups].flatMap(([name, replicas]) => {
+    const decisive = decisiveZone(
+      replicas.map(({ zone }) => zone),
+      zones.length
+    )
+    if (decisive === undefined) return []
+    const there = replicas.filter(({ zone }) => zone === decisive)
+    const text = `is ${decisive} for ${there.length} of ${name}, ${replicas.length} in all: they lose their majority with that zone; spread them over ${zones.join(', ')}`
+    return [{ path: ['nodes', there.at(-1)!.node, 'zone'], rule: 'replicas-over-zones', text }]
+  })
+}

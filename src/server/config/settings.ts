@@ -1,0 +1,126 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { sizeUnits, timeUnits, type Units } from '@ringset/core/base/units/units.ts'
+import type { Setting } from '@ringset/core/protocol/table/table.ts'
+import { parse } from 'yaml'
+import { z } from 'zod'
+import { checkValue, fieldName } from './checked-yaml.ts'
+import { nearest } from './nearest.ts'
+import { violations } from './rules/rules.ts'
+import { type ClusterConfig, configSchema } from './schema/schema.ts'
+
+type Section = Record<string, unknown>
+
+/** The schemas of all fields outside lists, by name. */
+const fields = new Map<string, { readonly schema: z.ZodType; readonly isSettable: boolean }>()
+
+function collect(name: string, schema: z.ZodType, isInherited: boolean): void {
+  const isSettable = isInherited || schema.meta()?.settable === true
+  if (schema instanceof z.ZodPrefault) collect(name, schema.unwrap() as z.ZodType, isSettable)
+  else if (schema instanceof z.ZodObject) {
+    for (const [key, child] of Object.entries(schema.shape)) {
+      collect(name === '' ? key : `${name}.${key}`, child, isSettable)
+    }
+  } else fields.set(name, { schema, isSettable })
+}
+collect('', configSchema, false)
+
+/** The names of all fields outside lists. */
+export const fieldNames: readonly string[] = [...fields.keys()]
+
+/** Undefined for a field without a default. */
+export function defaultOf(name: string): unknown {
+  return fields.get(name)?.schema.safeParse(undefined).data
+}
+
+/** The fields that `ringset config set` can change, in the order of the schema. */
+export const settableFields: readonly string[] = [...fields]
+  .filter(([, { isSettable }]) => isSettable)
+  .map(([name]) => name)
+
+/** Throws SETTING_INVALID unless `name` is one of `settableFields`. */
+export function checkSettable(name: string): void {
+  const field = fields.get(name)
+  if (field?.isSettable) return
+  const near = nearest(name, settableFields)
+  const text =
+    field === undefined
+      ? `there is no setting ${name.slice(0, 100)}${near ? `; did you mean ${near}?` : ''}`
+      : `${name} can be changed only in the configuration file, with a restart`
+  throw new RingsetError('SETTING_INVALID', text)
+}
+
+/** What the reference says about a field, without its links. */
+export function descriptionOf(name: string): string {
+  return (fields.get(name)?.schema.meta()?.description ?? '').replace(
+    /\[([^\]]*)\]\([^)]*\)/g,
+    '$1'
+  )
+}
+
+const shownUnits: Readonly<Record<string, readonly [Units, readonly string[]]>> = {
+  milliseconds: [timeUnits, ['d', 'h', 'min', 's', 'ms']],
+  bytes: [sizeUnits, ['TiB', 'TB', 'GiB', 'GB', 'MiB', 'MB', 'KiB', 'kB', 'B']]
+}
+
+/** As `settingOfYaml` accepts it. A time or a size is in the largest unit that divides it. */
+export function writtenValue(name: string, value: unknown): string {
+  const [units, names] = shownUnits[`${fields.get(name)?.schema.meta()?.unit}`] ?? []
+  if (!units || typeof value !== 'number' || value === 0) return JSON.stringify(value ?? null)
+  const unit = names!.find(unit => value % units[unit]! === 0)!
+  return `${value / units[unit]!} ${unit}`
+}
+
+/** Like `settingOf`, for a value as in the file. */
+export function settingOfYaml(name: string, text: string): Setting {
+  let json: string
+  try {
+    json = JSON.stringify(parse(text, { logLevel: 'error' }))
+  } catch {
+    throw new RingsetError('SETTING_INVALID', `the value of ${name} is not YAML`)
+  }
+  return settingOf(name, json)
+}
+
+/** The value of a field such as `limits.bodyBytes`. */
+export function valueIn(config: ClusterConfig, name: string): unknown {
+  return name.split('.').reduce<unknown>((section, key) => (section as Section)[key], config)
+}
+
+/**
+ * The setting for a value in JSON, with the defaults of its parts. Throws SETTING_INVALID for an
+ * unknown name or an invalid value.
+ */
+export function settingOf(name: string, json: string): Setting {
+  return { name, json: JSON.stringify(parsed({ name, json })) }
+}
+
+/**
+ * A copy of the configuration with these settings. Throws SETTING_INVALID, also if they break a
+ * rule that involves several fields.
+ */
+export function withOverrides(file: ClusterConfig, settings: readonly Setting[]): ClusterConfig {
+  const config = structuredClone(file)
+  for (const setting of settings) {
+    const value = parsed(setting)
+    const path = setting.name.split('.')
+    const key = path.pop()!
+    const section = valueIn(config, path.join('.')) as Section
+    section[key] = value
+  }
+  const broken = violations(config).map(({ path, text }) => `${fieldName(path)} ${text}`)
+  if (broken.length > 0) throw new RingsetError('SETTING_INVALID', broken.join('; '))
+  return config
+}
+
+function parsed({ name, json }: Setting): unknown {
+  checkSettable(name)
+  const written = parseJson(json)
+  if (written === undefined)
+    throw new RingsetError('SETTING_INVALID', `the value of ${name} is not JSON`)
+  const { schema } = fields.get(name)!
+  const { value, problems } = checkValue(written, { schema, violations: () => [] })
+  const [first] = problems
+  if (first === undefined) return value
+  throw new RingsetError('SETTING_INVALID', `${name}${first.field} ${first.text}`)
+}

@@ -1,0 +1,124 @@
+import { randomInt } from 'node:crypto'
+import { existsSync, rmSync } from 'node:fs'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import { textOf } from '#config/text-of.ts'
+import { replaceFile } from '#config/whole-file.ts'
+import type { ControlCalls, ResponseOf } from '#services/control/control-source.ts'
+import type { NodeParts } from '../node-parts.ts'
+import type { NodeRoles } from '../roles.ts'
+import { type ExportedGroup, SnapshotExport } from './snapshot-export.ts'
+
+type BackupCalls = Pick<
+  ControlCalls,
+  | 'openSnapshot'
+  | 'confirmSnapshot'
+  | 'readSnapshot'
+  | 'closeSnapshot'
+  | 'recordBackup'
+  | 'recordBackupFailure'
+>
+
+/** For each replica of the node. */
+const snapshotsMax = 4
+
+/** The part of a node in `ringset backup create`. */
+export class BackupHandler {
+  readonly #parts: NodeParts
+  readonly #roles: NodeRoles
+  readonly #lastBackupFile: string
+  readonly #failureFile: string
+  readonly #snapshots = new Map<number, SnapshotExport>()
+
+  constructor(parts: NodeParts, roles: NodeRoles, lastBackupFile: string) {
+    this.#parts = parts
+    this.#roles = roles
+    this.#lastBackupFile = lastBackupFile
+    this.#failureFile = `${lastBackupFile}-failed`
+    if (parts.config.backup.to !== undefined) parts.metrics.gauge('backup_scheduled', 1)
+    this.#showLastBackup()
+  }
+
+  readonly calls: BackupCalls = {
+    openSnapshot: ({ set }) => this.#open(set),
+    confirmSnapshot: async ({ snapshot }) => {
+      await this.#snapshot(snapshot).confirm()
+      return {}
+    },
+    readSnapshot: async ({ snapshot, chunk }) => this.#snapshot(snapshot).read(chunk),
+    closeSnapshot: async ({ snapshot }) => {
+      this.#snapshots.get(snapshot)?.close()
+      return {}
+    },
+    recordBackup: async ({ atMs }) => {
+      // A copy has the name of its original, whose alert its backups must not end.
+      if (!isProduction(this.#parts.keeper.view().table)) return {}
+      this.#parts.log.info('backup_completed', { atMs })
+      replaceFile(this.#lastBackupFile, `${atMs}\n`)
+      rmSync(this.#failureFile, { force: true })
+      this.#showLastBackup()
+      return {}
+    },
+    recordBackupFailure: async () => {
+      // A full disk is a likely cause.
+      this.#parts.metrics.gauge('backup_failed', 1)
+      replaceFile(this.#failureFile, '')
+      return {}
+    }
+  }
+
+  close(): void {
+    for (const snapshot of this.#snapshots.values()) snapshot.close()
+  }
+
+  async #open(set: string): Promise<ResponseOf<'openSnapshot'>> {
+    const { config, clock, log, secrets: own } = this.#parts
+    const group = this.#group(set)
+    if (this.#snapshots.size >= snapshotsMax * this.#roles.replicas().length) {
+      throw new RingsetError('OVERLOADED', 'too many backups are in progress')
+    }
+    const id = randomInt(1, 2 ** 48)
+    const snapshot = new SnapshotExport(group, () => this.#snapshots.delete(id))
+    this.#snapshots.set(id, snapshot)
+    try {
+      const { index, term } = await snapshot.open()
+      log.info('backup_snapshot_opened', { set, index })
+      const secrets = { secretFingerprint: own.secretIds()[0]!, files: namedFiles(config) }
+      return { snapshot: id, index, term, wallMs: clock.wallMs(), ...secrets }
+    } catch (error) {
+      snapshot.close()
+      throw error
+    }
+  }
+
+  /** @param set empty for the arbiter group. */
+  #group(set: string): ExportedGroup {
+    const { arbiters, routers } = this.#roles
+    const router = routers.find(({ setId }) => setId === set)
+    const group = set === '' ? arbiters[0] : router
+    if (group === undefined || !group.replica.leading()) throw new RingsetError('NOT_LEADER')
+    const wake = (): void => this.#parts.runner.wake(group.role)
+    return { replica: group.replica, gate: router?.gate, wake }
+  }
+
+  #snapshot(id: number): SnapshotExport {
+    const snapshot = this.#snapshots.get(id)
+    if (snapshot !== undefined) return snapshot
+    throw new RingsetError('BACKUP_INTERRUPTED', `node ${this.#parts.node.id} lost its snapshot`)
+  }
+
+  #showLastBackup(): void {
+    const { metrics } = this.#parts
+    const atMs = Number(textOf(this.#lastBackupFile)) || 0
+    metrics.gauge('backup_last_success_timestamp_seconds', atMs / 1_000)
+    metrics.gauge('backup_failed', Number(existsSync(this.#failureFile)))
+  }
+}
+
+/** The keys and secrets that the configuration names. */
+function namedFiles({ tls, entry, files: { s3 } }: ClusterConfig): string[] {
+  const { jwt, webhook } = entry
+  const files = [tls.certificate, tls.key, jwt.publicKeyFile, jwt.secretFile, webhook.secretFile]
+  return [...files, s3.credentialsFile].filter(file => file !== undefined)
+}

@@ -1,0 +1,66 @@
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+
+type Send = (to: EndpointId, packet: Packet) => boolean
+
+/** After this time, or with this number of packets, a hold ends and its backup must start again. */
+const holdMaxMs = 2_000
+const heldPacketsMax = 10_000
+/** After one of these answers, a service may write a record in another set. */
+const serviceAnswers = [
+  'RECORDS_READ_OK',
+  'RECORDS_WRITE_OK',
+  'RECORDS_DUE_OK',
+  'END_SIGN_INS_OK',
+  'USER_CHANGE_OK'
+] as const
+const heldKinds: ReadonlySet<Packet['kind']> = new Set(['MOVE_REPORT', ...serviceAnswers])
+
+/**
+ * The packets of a router. From its snapshot for a backup until all groups have theirs, it holds
+ * those that can change the state of another group. No snapshot can then contain the effect of
+ * something that another snapshot lacks (ADR 92). Messages and the router's group do not wait.
+ */
+export class OutputGate {
+  readonly #ownGroup: string
+  readonly #send: Send
+  #hold: { readonly packets: [EndpointId, Packet][]; readonly timer: NodeJS.Timeout } | undefined
+
+  constructor(setId: string, send: Send) {
+    this.#ownGroup = `router/${setId}/`
+    this.#send = send
+  }
+
+  readonly send: Send = (to, packet) => {
+    const hold = this.#hold
+    if (hold === undefined || !this.#leavesGroup(to, packet)) return this.#send(to, packet)
+    if (hold.packets.push([to, packet]) >= heldPacketsMax) this.#release()
+    return true
+  }
+
+  /**
+   * Begins a hold; undefined during another one. The returned function ends it, and returns false
+   * if it has ended before.
+   */
+  hold(): (() => boolean) | undefined {
+    if (this.#hold !== undefined) return undefined
+    const hold = { packets: [], timer: setTimeout(() => this.#release(), holdMaxMs).unref() }
+    this.#hold = hold
+    return () => {
+      if (this.#hold !== hold) return false
+      this.#release()
+      return true
+    }
+  }
+
+  #leavesGroup(to: EndpointId, { kind }: Packet): boolean {
+    return heldKinds.has(kind) || (to.startsWith('router/') && !to.startsWith(this.#ownGroup))
+  }
+
+  #release(): void {
+    const { packets, timer } = this.#hold!
+    this.#hold = undefined
+    clearTimeout(timer)
+    for (const [to, packet] of packets) this.#send(to, packet)
+  }
+}

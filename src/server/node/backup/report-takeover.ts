@@ -1,0 +1,21 @@
+import { arbitersOf } from '@ringset/core/protocol/announcer.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+/**
+ * Tells the arbiters that a related cluster owns a store, so that this one becomes `replaced`. The
+ * report may be lost: call this each time that the store shows the other owner.
+ * @param knownEpoch of the table that the node had BEFORE it read the owner.
+ */
+export function reportTakeover(
+  { node, keeper, network, log }: Pick<NodeParts, 'node' | 'keeper' | 'network' | 'log'>,
+  knownEpoch: number
+): void {
+  const view = keeper.view()
+  if (!isProduction(view.table)) return
+  log.warn('takeover_noticed', { knownEpoch })
+  for (const arbiter of arbitersOf(view, [])) {
+    network.send(`control/${node.id}`, arbiter, packet('TAKEOVER_REPORT', { knownEpoch }))
+  }
+}

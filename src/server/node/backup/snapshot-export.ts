@@ -1,0 +1,121 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import type { SnapshotSource } from '@ringset/core/raft/replica/store.ts'
+import type { SnapshotMeta } from '@ringset/core/raft/types.ts'
+import type { OutputGate } from './output-gate.ts'
+
+export interface ExportedGroup {
+  readonly replica: ReplicaApi
+  /** None for the arbiters, whose snapshot is the last one. */
+  readonly gate: OutputGate | undefined
+  /** The replica has work to do. */
+  wake(): void
+}
+
+interface Chunk {
+  readonly data: Buffer
+  readonly last: boolean
+}
+
+const chunkBytes = 512 * 1024
+/** An open snapshot keeps old files of the database, so an unused one is closed. */
+const snapshotIdleMs = 60_000
+
+const interrupted = (why: string): RingsetError => new RingsetError('BACKUP_INTERRUPTED', why)
+
+/** The snapshot of one group for a backup, on its leader. All waits end when it is closed. */
+export class SnapshotExport {
+  readonly #group: ExportedGroup
+  readonly #onClosed: () => void
+  readonly #idle = setTimeout(() => this.close(), snapshotIdleMs).unref()
+  readonly #waiting = new Set<(error: RingsetError) => void>()
+  #source: SnapshotSource | undefined
+  #endHold: (() => boolean) | undefined
+  #term = 0
+  /** Kept, so that a request can be repeated. */
+  #newest: { readonly number: number; readonly chunk: Promise<Chunk> } | undefined
+  #reading = false
+  #closed = false
+
+  constructor(group: ExportedGroup, onClosed: () => void) {
+    this.#group = group
+    this.#onClosed = onClosed
+  }
+
+  /** Throws NOT_LEADER, BACKUP_INTERRUPTED. */
+  async open(): Promise<SnapshotMeta> {
+    const { replica, gate } = this.#group
+    this.#term = replica.term()
+    await this.#confirmLeadership()
+    this.#endHold = gate?.hold()
+    if (gate !== undefined && this.#endHold === undefined) {
+      throw interrupted('another backup is starting')
+    }
+    await this.#wait<void>(done =>
+      replica.openSnapshot(source => {
+        if (this.#closed) source?.close()
+        else this.#source = source
+        done()
+      })
+    )
+    if (this.#source === undefined) throw new RingsetError('NOT_LEADER')
+    return this.#source.meta
+  }
+
+  /**
+   * All groups have their snapshots. Throws NOT_LEADER or BACKUP_INTERRUPTED if the group may have
+   * sent something to another one since its own.
+   */
+  async confirm(): Promise<void> {
+    if (this.#endHold?.() === false) throw interrupted('the snapshots of the sets took too long')
+    await this.#confirmLeadership()
+  }
+
+  /** @param number from 0, in order. Throws USAGE, BACKUP_INTERRUPTED. */
+  read(number: number): Promise<Chunk> {
+    const source = this.#source
+    this.#idle.refresh()
+    if (this.#newest?.number === number) return this.#newest.chunk
+    if (source === undefined || this.#reading || number !== (this.#newest?.number ?? -1) + 1) {
+      throw new RingsetError('USAGE', 'chunks are read one at a time, in order')
+    }
+    this.#reading = true
+    const chunk = this.#wait<Chunk>(done =>
+      source.next(chunkBytes, read => {
+        this.#reading = false
+        done(read)
+      })
+    )
+    this.#newest = { number, chunk }
+    return chunk
+  }
+
+  close(): void {
+    if (this.#closed) return
+    this.#closed = true
+    clearTimeout(this.#idle)
+    this.#endHold?.()
+    this.#source?.close()
+    for (const reject of this.#waiting) reject(interrupted('the snapshot was closed'))
+    this.#onClosed()
+  }
+
+  async #confirmLeadership(): Promise<void> {
+    const { replica } = this.#group
+    const confirmed = await this.#wait<boolean>(done => {
+      if (replica.read(done) !== undefined) done(false)
+    })
+    if (!confirmed || replica.term() !== this.#term) throw new RingsetError('NOT_LEADER')
+  }
+
+  #wait<T>(start: (done: (value: T) => void) => void): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.add(reject)
+      start(value => {
+        this.#waiting.delete(reject)
+        resolve(value)
+      })
+      this.#group.wake()
+    })
+  }
+}

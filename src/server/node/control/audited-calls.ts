@@ -1,0 +1,70 @@
+import type { CallName, RequestOf } from '#services/control/control-source.ts'
+import type { AuditLog } from '#services/foundation/audit/audit-log.ts'
+
+const groupName = (set: string): string => (set === '' ? 'the arbiters' : `set ${set}`)
+const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
+
+/** The calls that change the cluster. */
+const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => string } = {
+  fillArchive: () => 'Write messages of a backup to the archive',
+  takeArchive: () => 'Take over the archive',
+  acceptArchiveLoss: () => 'Accept the loss of archived messages',
+  resolveRefusedEvents: ({ sink, discard }) =>
+    `${discard ? 'Discard' : 'Resend'} refused events of sink ${sink}`,
+  replayEvents: ({ sink }) => `Replay the events of sink ${sink}`,
+  openSnapshot: ({ set }) => `Read ${groupName(set)} for a backup`,
+  takeOver: () => 'Put the cluster into production',
+  takeFileStore: () => 'Take over the store for files',
+  setTrace: ({ uid, forMs }) => (forMs > 0 ? `Trace ${uid}` : `End the trace of ${uid}`),
+  traceHops: ({ session }) => `Trace the hops of ${session}`,
+  stop: ({ restart }) => (restart ? 'Restart the node' : 'Stop the node'),
+  transferLeadership: ({ set }) => `Change the leader of ${groupName(set)}`,
+  changeReplica: ({ set, replica, change }) =>
+    `${capital(change)} replica ${replica} of ${groupName(set)}`,
+  eraseReplica: ({ set }) => `Delete the data of a former replica of ${groupName(set)}`,
+  recoverArbiters: () => 'Recover the arbiters',
+  drainTransfer: ({ transfer }) => `Drain gateway ${transfer}`,
+  undrainTransfer: ({ transfer }) => `End the drain of ${transfer}`,
+  moveSlots: ({ to }) => `Move slots to ${to}`,
+  abortMoves: () => 'Abort moves of slots',
+  changeSet: ({ set, change }) => `${capital(change)} set ${set}`,
+  addPin: ({ uid, tenant, set }) => `Pin ${uid || tenant} to ${set}`,
+  removePin: ({ uid, tenant }) => `Remove the pin of ${uid || tenant}`,
+  setGrey: ({ version }) => `Give version ${version} to some users`,
+  undoGrey: ({ version }) => `End the grey release of ${version || 'all versions'}`,
+  changeSettings: ({ set, unset, restoreVersion }) =>
+    restoreVersion === undefined
+      ? `Change ${[...Object.keys(set), ...unset].join(', ')}`
+      : `Restore version ${restoreVersion} of the settings`,
+  setApiKeyScopes: ({ name, scopes }) => `Give the API key ${name} the scopes ${scopes.join(', ')}`,
+  addApiKey: ({ name }) => `Create the API key ${name}`,
+  revokeApiKey: () => 'Revoke an API key'
+}
+
+/** One command makes many of these calls. */
+const inSteps: readonly CallName[] = [
+  'moveSlots',
+  'traceHops',
+  'fillArchive',
+  'takeArchive',
+  'acceptArchiveLoss'
+]
+const repeatMs = 10_000
+
+/** Writes the changes that holders of an admin credential have made through this node. */
+export function auditCalls(
+  audit: AuditLog,
+  node: string
+): (name: CallName, request: never, actor: string) => void {
+  let last = { key: '', atMs: 0 }
+  return (name, request, actor) => {
+    const title = titles[name]?.(request)
+    if (title === undefined) return
+    const call = { key: `${actor}\n${title}`, atMs: performance.now() }
+    const isRepeated =
+      inSteps.includes(name) && call.key === last.key && call.atMs - last.atMs < repeatMs
+    last = call
+    if (isRepeated) return
+    void audit.write({ ...audit.begin({ actor, via: 'control', node, title }), state: 'done' })
+  }
+}

@@ -1,0 +1,32 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { clientSchemes } from '@ringset/core/base/host-port.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
+import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
+import { ChoiceRules } from '#services/entry/choice-rules.ts'
+import { chooseGateways, type RankedGateway } from '#services/entry/gateway-choice.ts'
+import type { GatewayLoads } from '#services/entry/gateway-loads.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+/** The choice that an entry point makes for a client. Throws BAD_UID, NO_TABLE, USAGE. */
+export async function explainGateways(
+  { config, keeper }: Pick<NodeParts, 'config' | 'keeper'>,
+  loads: GatewayLoads,
+  question: RequestOf<'explainGateways'>
+): Promise<ResponseOf<'explainGateways'>> {
+  checkUid(question.uid)
+  const schemes = clientSchemes.filter(scheme => question.schemes.includes(scheme))
+  if (schemes.length === 0 || schemes.length < question.schemes.length) {
+    throw new RingsetError('USAGE', `the schemes are ${clientSchemes.join(', ')}`)
+  }
+  await loads.refresh(question.uid)
+  const inputs = { rules: new ChoiceRules(config), loads }
+  const choice = chooseGateways(keeper.view(), inputs, { ...question, schemes })
+  const { set, pool, tenant = '', rule = '', network = '', zone = '' } = choice
+  const listed = (gateways: readonly RankedGateway[]) =>
+    gateways.map(({ load, addresses, ...gateway }) => {
+      return { ...gateway, addresses: [...addresses], connections: 0, capacity: 0, ...load }
+    })
+  const gateways = listed(choice.gateways)
+  const fallbacks = listed(choice.fallbacks)
+  return { set, pool, tenant, rule, network, zone, gateways, fallbacks, relays: [...choice.relays] }
+}

@@ -1,0 +1,61 @@
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { noMetrics } from '@ringset/core/base/ports.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RequestOptions, RouteEnv } from '@ringset/core/roles/route/route-types.ts'
+import {
+  LogicCaller,
+  type LogicRequest
+} from '@ringset/core/roles/transfer/requests/logic-caller.ts'
+
+/** For each set. */
+const limits = { maxPending: 20_000, maxHeldBytes: 256 * 1024 * 1024, attemptMs: 2_000 } as const
+
+/** The retry queues with which the services of a node reach the logics of each set. */
+export class LogicCallers {
+  readonly #env: RouteEnv
+  readonly #nodeId: string
+  readonly #bySet = new Map<string, LogicCaller>()
+
+  constructor(env: RouteEnv, nodeId: string) {
+    this.#env = env
+    this.#nodeId = nodeId
+  }
+
+  request<K extends LogicRequest>(
+    setId: string,
+    kind: K,
+    payload: PayloadOf<K>,
+    { deadlineMs, meter, onDone }: RequestOptions<K>
+  ): void {
+    this.#of(setId).request(kind, payload, deadlineMs, (result, workBytes) => {
+      if (meter !== undefined) meter.bytes += workBytes
+      onDone(result as never)
+    })
+  }
+
+  onPacket(from: EndpointId, received: Packet): void {
+    for (const caller of this.#bySet.values()) caller.onPacket(from, received)
+  }
+
+  onPeer(peer: EndpointId, up: boolean): void {
+    for (const caller of this.#bySet.values()) caller.onPeer(peer, up)
+  }
+
+  onTable(): void {
+    for (const caller of this.#bySet.values()) caller.onTable()
+  }
+
+  tick(): void {
+    for (const caller of this.#bySet.values()) caller.tick()
+  }
+
+  #of(setId: string): LogicCaller {
+    return getOrInsert(this.#bySet, setId, () => {
+      // Each queue numbers its own requests. Its metrics would count as those of a gateway.
+      const env = { ...this.#env, bootId: this.#env.random.id48(), metrics: noMetrics }
+      return new LogicCaller(env, { setId, nodeId: this.#nodeId, ...limits })
+    })
+  }
+}

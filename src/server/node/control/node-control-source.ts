@@ -1,0 +1,159 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
+import { explainRoute } from '@ringset/core/protocol/table/explain-route.ts'
+import { type ControlSource, changeOf, memberChanges } from '#services/control/control-source.ts'
+import type { Database } from '#storage/database.ts'
+import { archiveCalls } from '../backup/archive-calls.ts'
+import type { BackupHandler } from '../backup/backup-handler.ts'
+import { fileCalls } from '../backup/file-calls.ts'
+import { drillCalls } from '../faults/drill-calls.ts'
+import type { History } from '../monitor/history.ts'
+import type { NodeParts } from '../node-parts.ts'
+import type { ProcessMeter } from '../observe/process-meter.ts'
+import type { NodeRoles } from '../roles.ts'
+import type { EventExports } from '../services/event-exports.ts'
+import { measureSettings } from './deleting-settings.ts'
+import { DrainHandler } from './drain-handler.ts'
+import { eraseReplica } from './erase-replica.ts'
+import { eventCalls } from './event-calls.ts'
+import { explainGateways } from './explain-gateways.ts'
+import { GroupOperator } from './group-operator.ts'
+import { KeptTables } from './kept-tables.ts'
+import { NodeReport, type Steering } from './node-report.ts'
+import type { RouteHandler } from './route-handler.ts'
+import { TableHandler } from './table-handler.ts'
+import { hopTraces, traceCalls } from './trace-calls.ts'
+
+/** Poll interval of operations in progress. */
+const pauseMs = 2
+
+interface NodeServices {
+  readonly routes: RouteHandler
+  readonly backups: BackupHandler
+  readonly exports: EventExports
+  readonly history: History
+  readonly database: Database
+}
+
+/** The implementation of the control interface of this node. */
+export function nodeControlSource(
+  parts: NodeParts,
+  roles: NodeRoles,
+  { routes, backups, exports, history, database }: NodeServices,
+  meter: ProcessMeter,
+  steering: Steering
+): ControlSource {
+  const report = new NodeReport(parts, roles, meter, steering)
+  const tables = new KeptTables(parts.keeper)
+  parts.network.onTable = arrival => tables.arrived(arrival)
+  const drains = new DrainHandler(parts, roles.transfers)
+  const changes = new TableHandler(parts, roles.arbiters[0]?.role)
+  return {
+    ...backups.calls,
+    ...fileCalls(parts, routes),
+    status: async () => report.status(),
+    checkPromises: () => parts.promises.checkNow().then(() => ({})),
+    eraseReplica: ({ set }) => eraseReplica(parts, database, set).then(() => ({})),
+    sight: () => report.sight(),
+    readHistory: async ({ afterMs }) => ({
+      points: history.after(afterMs),
+      slotShares: history.slotShares()
+    }),
+    ...traceCalls(roles),
+    traceHops: hopTraces(parts.network),
+    listTables: request => tables.list(request),
+    table: request => tables.read(request),
+    route: ({ uid }) => routeOf(parts, routes, uid),
+    explainGateways: question => explainGateways(parts, roles.loads, question),
+    ...archiveCalls(parts, routes),
+    ...eventCalls(parts, routes, exports),
+    stop: async ({ graceful, restart }) => {
+      if (restart && !steering.supervised) throw new RingsetError('NOT_SUPERVISED')
+      steering.stop(graceful, restart)
+      return {}
+    },
+    transferLeadership: async ({ set, to }) => operatorOf(parts, roles, set).handOver(to),
+    changeReplica: async ({ set, replica, change }) =>
+      operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica),
+    drainTransfer: async order => ({ changed: drains.drain(order) }),
+    undrainTransfer: async ({ transfer }) => drains.undrain(transfer),
+    placeReplica: async place => {
+      await changes.place(place)
+      return {}
+    },
+    recoverArbiters: async order => ({ epoch: await changes.recover(order) }),
+    moveSlots: async order => ({ epoch: await changes.move(order) }),
+    abortMoves: async ({ slots }) => ({ epoch: await changes.abort(slots) }),
+    changeSet: async order => ({ epoch: await changes.changeSet(order) }),
+    addPin: order => changes.pins.pin(order),
+    removePin: order => changes.pins.unpin(order),
+    setGrey: order => changes.pins.setGrey(order),
+    undoGrey: ({ version }) => changes.pins.undoGrey(version),
+    getSettings: async () => changes.settings.get(),
+    getSettingsHistory: async () => changes.settings.history(),
+    changeSettings: request => changes.settings.change(request),
+    measureDeletion: request => measureSettings(parts, roles, request),
+    setApiKeyScopes: async key => ({ epoch: await changes.setKeyScopes(key) }),
+    addApiKey: async key => ({ epoch: await changes.addKey(key) }),
+    revokeApiKey: async ({ hash }) => ({ epoch: await changes.revokeKey(hash) }),
+    takeOver: async () => ({ epoch: await changes.takeOver() }),
+    ...drillCalls(parts, steering)
+  }
+}
+
+/** @param set empty for the arbiter group. */
+function operatorOf({ clock, runner }: NodeParts, roles: NodeRoles, set: string): GroupOperator {
+  const group = set === '' ? roles.arbiters[0] : roles.routers.find(({ setId }) => setId === set)
+  if (group === undefined) {
+    throw new RingsetError('UNSUPPORTED', 'this node has no replica of that group', { set })
+  }
+  return new GroupOperator(group.replica, {
+    nowMs: clock.nowMs,
+    pause: () => pause(pauseMs),
+    wake: () => runner.wake(group.role)
+  })
+}
+
+async function routeOf(parts: NodeParts, handler: RouteHandler, uid: string) {
+  checkUid(uid)
+  const view = parts.keeper.view()
+  const route = explainRoute(view, uid)
+  const { setId } = route
+  const user = await handler.lookup(uid).catch(error => {
+    if (error.code !== 'SET_UNAVAILABLE') throw error
+  })
+  const { routes = [], bannedSinceMs = 0, notBeforeMs = 0 } = user || {}
+  const leader = view
+    .set(setId)
+    ?.routers.find(({ replicaId }) => replicaId === handler.leaderOf(setId))
+  return {
+    uid,
+    ...(!user && { unavailable: true }),
+    slot: route.slot,
+    slotCount: route.slotCount,
+    slotEpoch: route.slotEpoch,
+    set: setId,
+    why: route.why,
+    pinnedTo: route.pinnedTo ?? '',
+    pinnedBy: [...route.pinnedBy],
+    movingTo: route.movingTo ?? '',
+    tenant: route.tenant?.id ?? '',
+    tenantPinned: route.tenantPinned,
+    version: route.grey?.version ?? '',
+    rule: route.grey?.by ?? '',
+    logics: route.logics.map(({ id, nodeId, version }) => ({ id, node: nodeId, version })),
+    asRuled: route.asRuled,
+    leader: leader?.nodeId ?? '',
+    epoch: view.epoch,
+    bannedSinceMs,
+    notBeforeMs,
+    online: routes.map(({ deviceId, class: deviceClass, transferId, connId, sinceMs }) => ({
+      deviceId,
+      class: deviceClass,
+      transfer: transferId,
+      connId,
+      sinceMs
+    }))
+  }
+}

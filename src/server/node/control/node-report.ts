@@ -1,0 +1,220 @@
+import { hostPort } from '@ringset/core/base/host-port.ts'
+import { version } from '@ringset/core/base/version.ts'
+import { peekTable } from '@ringset/core/protocol/table/table-codec.ts'
+import type { RaftStatus } from '@ringset/core/raft/raft-api.ts'
+import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import { clientPorts, entriesOf, relayAddresses } from '#config/node-ports.ts'
+import { homeZoneOf } from '#config/rules/zone-rules.ts'
+import type { NodeSight, NodeStatus } from '#services/control/control-source.ts'
+import type { NodeParts } from '../node-parts.ts'
+import type { ProcessMeter } from '../observe/process-meter.ts'
+import type { NodeRoles } from '../roles.ts'
+
+const noTable = { epoch: 0, contentHash: 0 }
+
+/** The life cycle of a node, for the control interface. */
+export interface Steering {
+  /** Whether a supervisor starts the process again after a requested restart. */
+  readonly supervised: boolean
+  state(): string
+  stop(graceful: boolean, restart: boolean): void
+  /** Ends the process at once. Its next start waits until `downMs` has passed. */
+  crash(downMs: number): void
+}
+
+/** Describes this node for the control interface. */
+export class NodeReport {
+  readonly #parts: NodeParts
+  readonly #roles: NodeRoles
+  readonly #meter: ProcessMeter
+  readonly #steering: Steering
+  readonly #startedMs: number
+
+  constructor(parts: NodeParts, roles: NodeRoles, meter: ProcessMeter, steering: Steering) {
+    this.#parts = parts
+    this.#roles = roles
+    this.#meter = meter
+    this.#steering = steering
+    this.#startedMs = parts.clock.nowMs()
+  }
+
+  status(): NodeStatus {
+    const { config, node, bootId, clock, keeper } = this.#parts
+    const view = keeper.view()
+    return {
+      nodeId: node.id,
+      pid: process.pid,
+      bootId,
+      version,
+      knownLevel: this.#parts.knownLevel,
+      uptimeMs: Math.round(clock.nowMs() - this.#startedMs),
+      state: this.#steering.state(),
+      supervised: this.#steering.supervised,
+      cluster: config.cluster.name,
+      clusterId: view.table?.clusterId ?? '',
+      epoch: view.epoch,
+      nodes: this.#roles.directory.nodes(),
+      routers: this.#routers(),
+      arbiters: this.#roles.arbiters.map(({ replica, role }) => {
+        const issued = role.issuedTable()
+        const { epoch, contentHash } = issued === undefined ? noTable : peekTable(issued)
+        const raft = replicaStatus(replica, role.listed())
+        return { raft, epoch, tableHash: contentHash, stateLost: role.stateLost }
+      }),
+      transfers: this.#transfers(),
+      logics: this.#logics(),
+      entries: entriesOf(config, node),
+      publicUrl: config.entry.publicUrl ?? '',
+      process: this.#process(),
+      metrics: this.#parts.metrics.snapshot(),
+      peerAddress: hostPort(node.host, node.peerPort),
+      wallMs: clock.wallMs(),
+      tableHash: view.contentHash,
+      secretIds: this.#parts.secrets.secretIds(),
+      authorityIds: this.#parts.secrets.authorityIds(),
+      shortages: this.#parts.shortages.check(),
+      ...this.#parts.promises.report()
+    }
+  }
+
+  #routers(): NodeStatus['routers'] {
+    const { paused, lagWarningMs } = this.#parts.config.events
+    return this.#roles.routers.map(({ setId, replica, role, counts }) => {
+      const { slots, leaving, routeEpoch, users, sessions, messages, outboxes } = role.status()
+      return {
+        set: setId,
+        home: homeZoneOf(this.#parts.config, setId) ?? '',
+        raft: replicaStatus(replica, role.listed()),
+        slots,
+        users,
+        sessions,
+        appends: messages,
+        reads: counts.value('router_reads_total'),
+        leaving,
+        routeEpoch,
+        ...role.deletions(),
+        sinks: role.sinks().map(status => ({
+          ...status,
+          exporter: status.exporter.replace('control/', ''),
+          paused: paused.includes(status.sink),
+          behind: status.lagMs >= lagWarningMs
+        })),
+        archive: role.archive(),
+        channels: outboxes.map(({ targetSet, items }) => ({ targetSet, waiting: items }))
+      }
+    })
+  }
+
+  #transfers(): NodeStatus['transfers'] {
+    const { node } = this.#parts
+    return this.#roles.transfers.map(({ config, role, counts }) => {
+      return {
+        id: config.id,
+        set: config.set,
+        state: role.departure.state,
+        connections: role.connections,
+        authenticated: role.connections,
+        sends: counts.value('transfer_sends_total'),
+        acks: counts.value('transfer_acks_total'),
+        pushes: counts.value('transfer_pushed_messages_total'),
+        droppedPushes: counts.value('transfer_pushes_dropped_total'),
+        waiting: counts.value('transfer_logic_pending'),
+        clientAddresses: clientPorts(this.#parts.config, node.host, config).map(
+          port => port.address
+        ),
+        recentRequests: counts.value('transfer_recent_requests'),
+        recentUnserved: counts.value('transfer_recent_unserved_requests'),
+        moved: role.departure.moved ?? 0,
+        relays: this.#parts.config.cluster.relays.map(relay => ({
+          id: relay.id,
+          addresses: relayAddresses(relay),
+          links: 0,
+          connections: 0,
+          ...this.#roles.relayPorts.get(config.id)?.useBy(relay.id)
+        }))
+      }
+    })
+  }
+
+  #logics(): NodeStatus['logics'] {
+    return this.#roles.logics.map(({ config, counts }) => ({
+      id: config.id,
+      set: config.set,
+      requests: counts.value('logic_requests_total'),
+      errors: counts.value('logic_refused_total'),
+      waiting: counts.value('logic_route_pending')
+    }))
+  }
+
+  #process(): NodeStatus['process'] {
+    const { metrics } = this.#parts
+    const { rssBytes, heapUsedBytes, cpuMicros, eventLoopDelayMs } = this.#meter.read()
+    const all = metrics.snapshot()
+    return {
+      rssBytes,
+      heapUsedBytes,
+      cpuMicros,
+      eventLoopDelayMs,
+      syncs: all.storage_synced_batches_total ?? 0,
+      syncMs: metrics.distribution('storage_batch_ms'),
+      batchSize: metrics.distribution('router_entry_commands')
+    }
+  }
+
+  sight(): NodeSight {
+    const { routers, arbiters } = this.#roles
+    return {
+      pid: process.pid,
+      bootId: this.#parts.bootId,
+      epoch: this.#parts.keeper.view().epoch,
+      rssBytes: process.memoryUsage.rss(),
+      replicas: [
+        ...routers.map(({ setId, replica }) => sightOf(setId, replica)),
+        ...arbiters.map(({ replica }) => sightOf('', replica))
+      ]
+    }
+  }
+}
+
+function sightOf(set: string, api: ReplicaApi): NodeSight['replicas'][number] {
+  const { id: replica, term, leader, commit, lastIndex } = api.status()
+  return { set, replica, term, leader, commit, lastIndex }
+}
+
+/** @param listed whether the replica is in the routing table. */
+function replicaStatus(
+  replica: ReplicaApi,
+  listed: boolean
+): NodeStatus['arbiters'][number]['raft'] {
+  const status = replica.status()
+  return {
+    ...replica.stability(),
+    replica: status.id,
+    role: status.role,
+    term: status.term,
+    leader: status.leader,
+    commit: status.commit,
+    applied: status.applied,
+    lastIndex: status.lastIndex,
+    lastTerm: status.lastTerm,
+    quarantined: status.quarantined,
+    damaged: status.damaged ?? false,
+    voters: [...status.membership.voters],
+    learners: [...status.membership.learners],
+    peers: status.progress
+      .filter(({ id }) => id !== status.id)
+      .map(({ id, match, state, reachable, quarantined }) => {
+        return { replica: id, match, state, active: reachable, quarantined }
+      }),
+    outgoing: [...status.membership.outgoing],
+    membership: membershipOf(status, listed)
+  }
+}
+
+/** The membership of a replica, according to its log and the routing table. */
+function membershipOf({ id, membership, lastIndex }: RaftStatus, listed: boolean): string {
+  if (!listed) return lastIndex === 0 ? 'waiting' : 'removed'
+  const { voters, outgoing, learners } = membership
+  if (voters.includes(id) || outgoing.includes(id)) return 'voter'
+  return learners.includes(id) ? 'learner' : 'removed'
+}

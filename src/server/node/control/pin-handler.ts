@@ -1,0 +1,130 @@
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
+import { pinNames, pinnedSlots, slotsOfPin } from '@ringset/core/protocol/table/pins.ts'
+import type { GreyRule, RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { tableLimits, validGreyRule } from '@ringset/core/protocol/table/table-rules.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { tenantNamed, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
+import type { Order } from '@ringset/core/roles/arbiter/orders.ts'
+import type { Pinned } from '@ringset/core/roles/arbiter/pins.ts'
+import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
+
+/** Executes an order. Throws its error, with the text of `textOf` if there is one. */
+type Carry = (order: Order, textOf: (refusal: ErrorCode) => string | undefined) => Promise<void>
+
+/**
+ * Executes an operator's changes of pins and rules of grey releases at the arbiter of this node.
+ */
+export class PinHandler {
+  readonly #view: () => TableView
+  readonly #carry: Carry
+
+  constructor(view: () => TableView, carry: Carry) {
+    this.#view = view
+    this.#carry = carry
+  }
+
+  async pin(request: RequestOf<'addPin'>): Promise<ResponseOf<'addPin'>> {
+    const pinned = pinnedOf(request)
+    const order: Order = { type: 'pin', ...pinned, setId: request.set }
+    return this.#change(order, table => !hasPin(table, pinned))
+  }
+
+  async unpin(request: RequestOf<'removePin'>): Promise<ResponseOf<'addPin'>> {
+    const pinned = pinnedOf(request)
+    return this.#change({ type: 'unpin', ...pinned }, table => {
+      if (pinned.match === 'tenant') tenantNamed(table, pinned.value)
+      return hasPin(table, pinned)
+    })
+  }
+
+  async setGrey({
+    version,
+    hundredths,
+    uids,
+    prefixes
+  }: RequestOf<'setGrey'>): Promise<ResponseOf<'addPin'>> {
+    for (const uid of uids) checkUid(uid)
+    const sorted = (names: readonly string[]) => [...new Set(names)].sort()
+    const rule: GreyRule = {
+      version,
+      percent: hundredths / 100,
+      uids: sorted(uids),
+      prefixes: sorted(prefixes)
+    }
+    if (!validGreyRule(rule)) throw new RingsetError('USAGE', ruleText)
+    return this.#change({ type: 'grey', rule }, ({ grey }) => {
+      const known = grey.find(rule => rule.version === version)
+      return JSON.stringify(inOrder(known)) !== JSON.stringify(inOrder(rule))
+    })
+  }
+
+  /** @param version empty for all rules. */
+  async undoGrey(version: string): Promise<ResponseOf<'addPin'>> {
+    return this.#change({ type: 'ungrey', version }, ({ grey }) =>
+      grey.some(rule => version === '' || rule.version === version)
+    )
+  }
+
+  /** @param changes whether the order changes the table. */
+  async #change(
+    order: Order,
+    changes: (table: RoutingTable) => boolean
+  ): Promise<ResponseOf<'addPin'>> {
+    const { table } = this.#view()
+    if (table === undefined) throw new RingsetError('NO_TABLE')
+    const changed = changes(table)
+    await this.#carry(order, refusal => orderText(refusal, order, this.#view().table ?? table))
+    return { epoch: this.#view().epoch, changed }
+  }
+}
+
+const { versionBytes, greyNames, greyRules } = tableLimits
+const ruleText = `a rule has a version of at most ${versionBytes} bytes, 0 to 100 percent, and at most ${greyNames} users and prefixes`
+
+/** The pin of a slot, for messages. */
+export function pinnedText(table: RoutingTable, slot: number): string {
+  return `slot ${slot} is pinned to set ${pinnedSlots(table).get(slot)} by ${pinNames(table, slot)}`
+}
+
+function orderText(refusal: ErrorCode, order: Order, table: RoutingTable): string | undefined {
+  if (order.type === 'grey' && refusal === 'OVERLOADED') {
+    return `there are already ${greyRules} rules`
+  }
+  if (order.type !== 'pin') return undefined
+  const { setId } = order
+  const slots = slotsOfPin(table, order)
+  if (refusal === 'TENANT_UNKNOWN') return tenantUnknown(table, order.value).message
+  if (refusal === 'SLOT_PINNED') {
+    const pinned = pinnedSlots(table)
+    const held = slots.find(slot => (pinned.get(slot) ?? setId) !== setId)
+    return held === undefined ? undefined : pinnedText(table, held)
+  }
+  if (refusal === 'SLOT_MOVING') {
+    const away = table.moves.find(({ slot, to }) => slots.includes(slot) && to !== setId)
+    return away && `slot ${away.slot} is moving to another set`
+  }
+  if (refusal === 'SET_UNKNOWN') {
+    const known = table.sets.map(({ id }) => id).join(', ')
+    return `there is no set ${setId}; the sets are ${known}`
+  }
+  return undefined
+}
+
+function pinnedOf({ uid, tenant }: RequestOf<'removePin'>): Pinned {
+  if (tenant === '') {
+    checkUid(uid)
+    return { match: 'uid', value: uid }
+  }
+  if (uid !== '') throw new RingsetError('USAGE', 'a pin has a user or a tenant, not both')
+  return { match: 'tenant', value: tenant }
+}
+
+function hasPin({ pins }: RoutingTable, { match, value }: Pinned): boolean {
+  return pins.some(pin => pin.match === match && pin.value === value)
+}
+
+function inOrder(rule: GreyRule | undefined): unknown {
+  return rule && [rule.version, rule.percent, rule.uids, rule.prefixes]
+}

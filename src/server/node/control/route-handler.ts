@@ -1,0 +1,215 @@
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import { arbiterEndpoint, type EndpointId, isFrom } from '@ringset/core/protocol/endpoint.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RouteClient } from '@ringset/core/roles/route/route-client.ts'
+import { RouteRole } from '@ringset/core/roles/route/route-role.ts'
+import type {
+  RequestOptions,
+  RouteEnv,
+  RouteResult,
+  RouteTarget
+} from '@ringset/core/roles/route/route-types.ts'
+import { keyInSet, setsOfPrefix } from '@ringset/core/roles/route/set-keys.ts'
+import { outageError } from '@ringset/core/roles/route/set-outages.ts'
+import type { LogicRequest } from '@ringset/core/roles/transfer/requests/logic-caller.ts'
+import type { CallSet } from '#services/adapters/events/exporter.ts'
+import { Budgets } from '#services/foundation/budgets/budgets.ts'
+import { chargedRequest } from '#services/foundation/budgets/call-work.ts'
+import { Records } from '#services/foundation/records/records.ts'
+import type { Sets } from '#services/foundation/records/sets.ts'
+import type { NodeParts } from '../node-parts.ts'
+import { LogicCallers } from './logic-callers.ts'
+
+/** The newest ownership epoch of the runs of a table. */
+const layouts = new WeakMap<object, number>()
+
+const lookupMs = 2_000
+const changeMs = 4_000
+const epochPollMs = 50
+
+export type UserSight = PayloadOf<'LOOKUP_OK'>['users'][number]
+
+/**
+ * Lets the control interface and the entry points send requests to routers, like a logic service:
+ * an endpoint with a route client.
+ */
+export class RouteHandler extends RouteRole {
+  /** For services that have their own calls. */
+  readonly link: { readonly env: RouteEnv; readonly route: RouteClient }
+  readonly records: Records
+  /** Of the users for whom services send requests. */
+  readonly budgets: Budgets
+  readonly #parts: NodeParts
+  readonly #logics: LogicCallers
+  /** An epoch that the leading arbiter had after the start of this process. */
+  #newestEpoch = Number.POSITIVE_INFINITY
+  #confirmation: Promise<void> | undefined
+
+  constructor(parts: NodeParts) {
+    const { node, bootId, clock, keeper, metrics, network, runner } = parts
+    const self: EndpointId = `control/${node.id}`
+    const env: RouteEnv = {
+      bootId,
+      metrics,
+      nowMs: clock.nowMs,
+      random: new Prng(bootId, self),
+      send: (to, packet) => network.send(self, to, packet),
+      table: () => keeper.view()
+    }
+    super(env)
+    this.link = { env, route: this.route }
+    this.records = new Records({
+      call: (owner, kind, payload) => this.call(owner, kind, payload) as Promise<never>,
+      wallMs: clock.wallMs,
+      sets: () => this.#sets()
+    })
+    this.budgets = new Budgets(parts.config.limits, clock, metrics)
+    this.#parts = parts
+    this.#logics = new LogicCallers(env, node.id)
+    network.addLocal(self)
+    runner.add(self, this)
+  }
+
+  override onPacket(from: EndpointId, received: Packet): void {
+    if (received.kind === 'NEWEST_EPOCH_OK') this.#newestEpoch = received.payload.epoch
+    else if (isFrom(from, 'logic')) this.#logics.onPacket(from, received)
+    else super.onPacket(from, received)
+  }
+
+  override onPeer(peer: EndpointId, up: boolean): void {
+    super.onPeer(peer, up)
+    this.#logics.onPeer(peer, up)
+  }
+
+  override onTable(): void {
+    super.onTable()
+    this.#logics.onTable()
+  }
+
+  override tick(): void {
+    super.tick()
+    this.#logics.tick()
+  }
+
+  /** Through a logic of the user's set, like a gateway; while that is down, of the slot's set. */
+  callLogic<K extends LogicRequest>(
+    slot: number,
+    kind: K,
+    payload: PayloadOf<K>,
+    options: RequestOptions<K>
+  ): void {
+    const view = this.#parts.keeper.view()
+    const { uid } = payload as PayloadOf<LogicRequest>
+    const setIds = [view.slotOf(uid), slot].map(slot => view.owner(slot)?.setId ?? '')
+    const setId = setIds.find(id => !this.route.isDown(id))
+    if (setId === undefined) options.onDone(outageError(setIds[1]!))
+    else this.#logics.request(setId, kind, payload, options)
+  }
+
+  /**
+   * Resolves when the routing table has all changes from before the start of this process, which
+   * the stored one may lack. Rejects with NO_TABLE.
+   */
+  confirmTable(): Promise<void> {
+    this.#confirmation ??= this.#askArbiters().catch(error => {
+      this.#confirmation = undefined
+      throw error
+    })
+    return this.#confirmation
+  }
+
+  async #askArbiters(): Promise<void> {
+    const { env } = this.link
+    const isConfirmed = (): boolean => {
+      const { table, epoch } = env.table()
+      if (epoch >= this.#newestEpoch) return true
+      for (const { replicaId } of table?.arbiters ?? []) {
+        env.send(arbiterEndpoint(replicaId), packet('NEWEST_EPOCH', {}))
+      }
+      return false
+    }
+    if (await waitUntil(isConfirmed, { timeoutMs: changeMs, intervalMs: epochPollMs })) return
+    throw new RingsetError('NO_TABLE', 'no arbiter has confirmed the routing table of this node')
+  }
+
+  /**
+   * The connections of a user, and whether the user is banned. Rejects with the code of the error.
+   */
+  async lookup(uid: string, deadlineMs = lookupMs): Promise<UserSight> {
+    const slot = this.#parts.keeper.view().slotOf(uid)
+    const answer = await this.#ask<'LOOKUP'>(deadlineMs, options =>
+      this.route.request({ slot }, 'LOOKUP', { uids: [uid] }, options)
+    )
+    return answer.payload.users[0]!
+  }
+
+  /** Sends a request to the set that owns a slot or a key. Rejects with the code of the error. */
+  async call<K extends RequestKind>(
+    key: string | number,
+    kind: K,
+    payload: PayloadOf<K>
+  ): Promise<PayloadOf<AnswerKind<K>>> {
+    const slot = typeof key === 'number' ? key : this.#parts.keeper.view().slotOf(key)
+    return this.#call({ slot }, kind, payload)
+  }
+
+  readonly callSet: CallSet = (setId, kind, payload) => this.#call({ setId }, kind, payload)
+
+  #sets(): Sets | undefined {
+    const { table } = this.#parts.keeper.view()
+    if (table === undefined) return undefined
+    return {
+      get layout() {
+        return getOrInsert(layouts, table.runs, () =>
+          table.runs.reduce((newest, run) => Math.max(newest, run.slotEpoch), 0)
+        )
+      },
+      ids: tenant => setsOfPrefix(table, tenant),
+      ownerIn: setId => keyInSet(table, setId)!,
+      call: async (setId, kind, payload) => {
+        if (this.route.isDown(setId)) throw outageError(setId)
+        return (await this.#call({ setId }, kind, payload)) as never
+      }
+    }
+  }
+
+  async #call<K extends RequestKind>(
+    target: RouteTarget,
+    kind: K,
+    payload: PayloadOf<K>
+  ): Promise<PayloadOf<AnswerKind<K>>> {
+    const answer: unknown = await this.#ask<K>(changeMs, options =>
+      this.route.request(target, kind, payload, options)
+    )
+    return (answer as { readonly payload: PayloadOf<AnswerKind<K>> }).payload
+  }
+
+  #ask<K extends RequestKind>(
+    deadlineMs: number,
+    request: (options: RequestOptions<K>) => void
+  ): Promise<Exclude<RouteResult<K>, Error>> {
+    return chargedRequest(
+      false,
+      meter =>
+        new Promise((resolve, reject) => {
+          request({
+            deadlineMs,
+            meter,
+            onDone: result => {
+              if (result instanceof Error) reject(result)
+              else resolve(result as Exclude<RouteResult<K>, Error>)
+            }
+          })
+        })
+    )
+  }
+
+  /** 0 while the leader of the set is unknown. */
+  leaderOf(setId: string): number {
+    return this.route.leaderOf(setId)
+  }
+}

@@ -1,0 +1,121 @@
+import { isDeepStrictEqual } from 'node:util'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Setting, Settings } from '@ringset/core/protocol/table/table.ts'
+import { tableLimits, validSettings } from '@ringset/core/protocol/table/table-rules.ts'
+import { commentBytes, type SettingsRevision } from '@ringset/core/roles/arbiter/settings.ts'
+import { changedFields, idleChanges } from '#config/promises/configuration.ts'
+import { isDeployment } from '#config/promises/promises.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import {
+  checkSettable,
+  settableFields,
+  settingOf,
+  valueIn,
+  withOverrides
+} from '#config/settings.ts'
+import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
+import type { NodeParts } from '../node-parts.ts'
+import { refuseDeletion } from './deleting-settings.ts'
+
+/** The arbiter of this node. Both functions throw unless it leads. */
+interface SettingsStore {
+  read(): { readonly settings: Settings; readonly history: readonly SettingsRevision[] }
+  write(revision: SettingsRevision): Promise<void>
+}
+
+/** Reads the settings of this node, and changes those of the cluster at its arbiter. */
+export class SettingsHandler {
+  readonly #parts: NodeParts
+  readonly #store: SettingsStore
+
+  constructor(parts: NodeParts, store: SettingsStore) {
+    this.#parts = parts
+    this.#store = store
+  }
+
+  get(): ResponseOf<'getSettings'> {
+    const { keeper, settings } = this.#parts
+    const { table } = keeper.view()
+    if (table === undefined) throw new RingsetError('NO_TABLE')
+    const overridden = new Set(table.settings?.values.map(({ name }) => name))
+    return {
+      version: table.settings?.version ?? 0,
+      settings: settableFields.map(name => ({
+        name,
+        json: JSON.stringify(valueIn(settings.config, name) ?? null),
+        fileJson: JSON.stringify(valueIn(settings.file, name) ?? null),
+        overridden: overridden.has(name)
+      }))
+    }
+  }
+
+  history(): ResponseOf<'getSettingsHistory'> {
+    const versions = this.#store.read().history.map(({ values, ...rest }) => {
+      return { ...rest, values: Object.fromEntries(values.map(({ name, json }) => [name, json])) }
+    })
+    return { versions }
+  }
+
+  /** Throws SETTING_INVALID, SETTINGS_VERSION_UNKNOWN, SETTINGS_CHANGED, DELETION_UNCONFIRMED. */
+  async change(request: RequestOf<'changeSettings'>): Promise<ResponseOf<'changeSettings'>> {
+    const { comment, restoreVersion } = request
+    if (Buffer.byteLength(comment) > commentBytes) {
+      throw new RingsetError('USAGE', `a comment has at most ${commentBytes} bytes`)
+    }
+    const { settings, history } = this.#store.read()
+    const base = restoreVersion === undefined ? settings.values : valuesOf(restoreVersion, history)
+    const values = edited(base, request)
+    if (isDeepStrictEqual(values, settings.values)) {
+      return { version: settings.version, changed: false }
+    }
+    const version = settings.version + 1
+    if (!validSettings({ version, values })) {
+      const text = `all settings together may have ${tableLimits.settingsBytes} bytes`
+      throw new RingsetError('SETTING_INVALID', text)
+    }
+    // During an upgrade, a newer leader may have set fields that this one does not know.
+    const known = values.filter(({ name }) => settableFields.includes(name))
+    const next = withOverrides(this.#parts.settings.file, known)
+    mustTakeEffect(this.#parts, next)
+    if (!request.confirmed) refuseDeletion(this.#parts.settings.config, next)
+    const atMs = Math.max(0, Math.round(this.#parts.clock.wallMs()))
+    await this.#store.write({ version, values, atMs, comment })
+    return { version, changed: true }
+  }
+}
+
+/** The nginx of a deployment has these limits from the file, and would still apply them. */
+const proxyLimits = ['limits.connectionsPerAddress', 'presence.heartbeatMaxMs']
+
+/** Throws SETTING_INVALID for a change that would have no effect. */
+function mustTakeEffect({ settings, keeper }: NodeParts, next: ClusterConfig): void {
+  const { config, file } = settings
+  const faults = idleChanges(config, next, keeper.view().table)
+  for (const name of isDeployment(file) ? changedFields(config, next) : []) {
+    if (name === 'entry.publicUrl' && next.entry.publicUrl !== file.entry.publicUrl) {
+      faults.push(
+        'the proxy and its certificate depend on `entry.publicUrl`: use `ringset deploy domain`'
+      )
+    } else if (
+      proxyLimits.includes(name) &&
+      Number(valueIn(next, name)) > Number(valueIn(file, name))
+    ) {
+      faults.push(`the proxy keeps the lower \`${name}\` of the configuration file: raise it there`)
+    }
+  }
+  if (faults.length > 0) throw new RingsetError('SETTING_INVALID', faults.join('; '))
+}
+
+function valuesOf(version: number, history: readonly SettingsRevision[]): readonly Setting[] {
+  if (version === 0) return []
+  const found = history.find(revision => revision.version === version)
+  if (found !== undefined) return found.values
+  throw new RingsetError('SETTINGS_VERSION_UNKNOWN', `the history has no version ${version}`)
+}
+
+function edited(base: readonly Setting[], { set, unset }: RequestOf<'changeSettings'>): Setting[] {
+  const byName = new Map(base.map(setting => [setting.name, setting]))
+  for (const name of unset) if (!byName.delete(name)) checkSettable(name)
+  for (const [name, json] of Object.entries(set)) byName.set(name, settingOf(name, json))
+  return [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+}

@@ -1,0 +1,257 @@
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ApiKey, validApiKey } from '@ringset/core/protocol/table/api-keys.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import type { Arbiter } from '@ringset/core/roles/arbiter/arbiter.ts'
+import type { PlacedReplica, SetChange } from '@ringset/core/roles/arbiter/arbiter-commands.ts'
+import { skippedEpochs } from '@ringset/core/roles/arbiter/recovery.ts'
+import { arbiterGroupId } from '@ringset/core/roles/arbiter/replicas.ts'
+import { changeOf, type RequestOf, setChanges } from '#services/control/control-source.ts'
+import type { NodeParts } from '../node-parts.ts'
+import { PinHandler, pinnedText } from './pin-handler.ts'
+import { SettingsHandler } from './settings-handler.ts'
+
+const changeMs = 5_000
+
+type Done = (refusal: ErrorCode | undefined) => void
+
+/** Executes an operator's changes of the routing table at the arbiter of this node. */
+export class TableHandler {
+  readonly #parts: NodeParts
+  readonly #arbiter: Arbiter | undefined
+  /** Changes of pins and of rules of grey releases. */
+  readonly pins: PinHandler
+  readonly settings: SettingsHandler
+
+  /** @param arbiter the arbiter of this node, if it has one. */
+  constructor(parts: NodeParts, arbiter: Arbiter | undefined) {
+    this.#parts = parts
+    this.#arbiter = arbiter
+    this.pins = new PinHandler(parts.keeper.view.bind(parts.keeper), (order, textOf) => {
+      const { changes } = this.#leading()
+      return this.#changed([order], (order, done) => changes.order(order, done), textOf)
+    })
+    this.settings = new SettingsHandler(parts, {
+      read: () => {
+        const found = this.#leading().changes.settings()
+        if (typeof found === 'string') throw new RingsetError(found)
+        return found
+      },
+      write: revision => {
+        const { changes } = this.#leading()
+        return this.#changed(
+          [revision],
+          (change, done) => changes.changeSettings(change, done),
+          () => undefined
+        )
+      }
+    })
+  }
+
+  async place({ set, replica, role, node, address }: RequestOf<'placeReplica'>): Promise<void> {
+    const { changes } = this.#leading()
+    const known = (['learner', 'voter', 'none'] as const).find(name => name === role)
+    if (known === undefined)
+      throw new RingsetError('USAGE', 'the role must be learner, voter or none')
+    const router = { setId: set, replicaId: replica, role: known, nodeId: node, address }
+    await this.#changed(
+      [router],
+      (one, done) => changes.place(one, done),
+      refusal => placeText(refusal, router)
+    )
+  }
+
+  /** Returns the epoch of the first table of the recovered group. */
+  async recover({ table: json, kept, term }: RequestOf<'recoverArbiters'>): Promise<number> {
+    const arbiter = this.#leading()
+    const recovery = { table: parseTable(json), kept: [...new Set(kept)], term }
+    const known = Math.max(recovery.table.epoch, this.#parts.keeper.view().epoch)
+    await this.#changed(
+      [recovery],
+      (one, done) => arbiter.recover(one, () => done(undefined)),
+      () => undefined
+    )
+    return known + skippedEpochs
+  }
+
+  /** Returns the epoch of a table with the moves, except those that have already ended. */
+  async move({ slots, to }: RequestOf<'moveSlots'>): Promise<number> {
+    const { changes } = this.#leading()
+    await this.#changed(
+      [...new Set(slots)],
+      (slot, done) => changes.move(slot, to, done),
+      (refusal, slot) => this.#moveText(refusal, slot, to)
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
+  /** @param slots empty for all. Returns the epoch of a table without their moves. */
+  async abort(slots: readonly number[]): Promise<number> {
+    const { changes } = this.#leading()
+    const { table } = this.#parts.keeper.view()
+    if (table === undefined) throw new RingsetError('NO_TABLE')
+    const wrong = slots.find(slot => slot >= table.slotCount)
+    if (wrong !== undefined) throw slotUnknown(wrong)
+    const named = slots.length === 0 ? table.moves.map(({ slot }) => slot) : slots
+    // Without slots, sends an abort without effect: a node that is not the leader must not report
+    // that there are no moves.
+    await this.#changed(
+      named.length === 0 ? [0] : [...new Set(named)],
+      (slot, done) => changes.abort(slot, done),
+      () => undefined
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
+  #moveText(refusal: ErrorCode, slot: number, to: string): string | undefined {
+    const { table } = this.#parts.keeper.view()
+    if (refusal === 'SLOT_PINNED' && table !== undefined) return pinnedText(table, slot)
+    return moveText(refusal, slot, to)
+  }
+
+  /** Returns the epoch of a table with the change. */
+  async changeSet(order: RequestOf<'changeSet'>): Promise<number> {
+    const { changes } = this.#leading()
+    const change: SetChange = {
+      step: changeOf(setChanges, order.change),
+      setId: order.set,
+      epoch: 0,
+      zone: order.zone,
+      weight: order.weightHundredths,
+      routers: order.routers.map(({ replica, node, address }) => {
+        return { replicaId: replica, nodeId: node, address }
+      })
+    }
+    await this.#changed(
+      [change],
+      (change, done) => changes.changeSet(change, done),
+      refusal => setText(refusal, order.set)
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
+  /** Returns the epoch of a table with the key. */
+  async addKey(key: ApiKey): Promise<number> {
+    const { changes } = this.#leading()
+    if (!validApiKey(key)) {
+      throw new RingsetError('USAGE', 'a name has up to 64 letters, digits and . _ : -')
+    }
+    await this.#changed(
+      [key],
+      (key, done) => changes.addKey(key, done),
+      refusal => (refusal === 'TENANT_UNKNOWN' ? `there is no tenant ${key.tenant}` : undefined)
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
+  /** Returns the epoch of a table with the change. */
+  async setKeyScopes(key: Pick<ApiKey, 'hash' | 'scopes'>): Promise<number> {
+    const { changes } = this.#leading()
+    await this.#changed(
+      [key],
+      (one, done) => changes.setKeyScopes(one, done),
+      () => undefined
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
+  /** Returns the epoch of a table without the key. */
+  async revokeKey(hash: string): Promise<number> {
+    const { changes } = this.#leading()
+    await this.#changed(
+      [hash],
+      (one, done) => changes.revokeKey(one, done),
+      () => undefined
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
+  /** Returns the epoch of a table in which the cluster is in production. */
+  async takeOver(): Promise<number> {
+    await this.#changed(
+      [this.#leading().changes],
+      (changes, done) => changes.takeOver(done),
+      () => undefined
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
+  #leading(): Arbiter {
+    if (this.#arbiter !== undefined) return this.#arbiter
+    throw new RingsetError('UNSUPPORTED', 'this node has no arbiter')
+  }
+
+  /**
+   * Resolves when the table has all changes. Throws the first error. The arbiter always responds or
+   * loses its leadership.
+   */
+  async #changed<T>(
+    things: readonly T[],
+    ask: (thing: T, done: Done) => void,
+    textOf: (refusal: ErrorCode, thing: T) => string | undefined
+  ): Promise<void> {
+    let timer: NodeJS.Timeout | undefined
+    const late = new Promise<never>((_, reject) => {
+      timer = setTimeout(() => {
+        const text = `the arbiters did not log the change within ${changeMs} ms`
+        reject(new RingsetError('TIMEOUT', text))
+      }, changeMs)
+    })
+    const answers = things.map(thing => {
+      return new Promise<void>((resolve, reject) => {
+        ask(thing, refusal => {
+          if (refusal === undefined) resolve()
+          else reject(new RingsetError(refusal, textOf(refusal, thing)))
+        })
+      })
+    })
+    this.#parts.runner.wake(this.#leading())
+    await Promise.race([Promise.all(answers), late]).finally(() => clearTimeout(timer))
+  }
+}
+
+/** Throws USAGE. */
+function parseTable(json: string): RoutingTable {
+  try {
+    return decodeTable(encodeTable(JSON.parse(json)))
+  } catch (error) {
+    throw new RingsetError('USAGE', 'the routing table is malformed', {}, error)
+  }
+}
+
+function placeText(refusal: ErrorCode, { setId, replicaId }: PlacedReplica): string | undefined {
+  if (refusal === 'REPLICA_USED') {
+    const group = setId === arbiterGroupId ? 'the arbiter group' : `set ${setId}`
+    return `${group} has or had replica ${replicaId} or one with a higher number`
+  }
+  if (refusal === 'SET_UNKNOWN') return `there is no set ${setId}`
+  if (refusal === 'SET_LOST') return `set ${setId} is lost: its replicas cannot be changed`
+  return undefined
+}
+
+function setText(refusal: ErrorCode, setId: string): string | undefined {
+  if (refusal === 'SET_UNKNOWN') return `there is no set ${setId}`
+  if (refusal === 'SET_USED') return `another set has or had the name ${setId}`
+  if (refusal === 'SET_LOST')
+    return `the recovery of set ${setId} has already started with another replica`
+  if (refusal === 'REPLICA_UNKNOWN') return `set ${setId} has no such replica`
+  if (refusal === 'BAD_PACKET') return `the id, weight, zone or routers of set ${setId} are invalid`
+  if (refusal === 'LAST_SET') return `${setId} is the last set that accepts slots`
+  if (refusal === 'SET_PINNED') return `users are pinned to set ${setId}`
+  if (refusal === 'SET_NOT_EMPTY') return `set ${setId} is not empty`
+  return undefined
+}
+
+function moveText(refusal: ErrorCode, slot: number, to: string): string | undefined {
+  if (refusal === 'SET_UNKNOWN') return `there is no set ${to}`
+  if (refusal === 'SLOT_UNKNOWN') return slotUnknown(slot).message
+  if (refusal === 'SLOT_MOVING') return `slot ${slot} is moving to a set other than ${to}`
+  if (refusal === 'SET_DRAINING') return `set ${to} is being removed`
+  if (refusal === 'SET_LOST') return `set ${to} is lost`
+  return undefined
+}
+
+function slotUnknown(slot: number): RingsetError {
+  return new RingsetError('SLOT_UNKNOWN', `the cluster has no slot ${slot}`, { slot })
+}

@@ -1,0 +1,46 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkUid, parseSession } from '@ringset/core/protocol/session.ts'
+import { HopTrace } from '@ringset/net/peers/hop-trace.ts'
+import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import type { ControlCalls } from '#services/control/control-source.ts'
+import type { NodeRoles } from '../roles.ts'
+
+const hopTracesMax = 8
+const hopTraceMaxMs = 60_000
+
+/** The call that traces sessions at this node. Throws BAD_SESSION, OVERLOADED. */
+export function hopTraces(network: Pick<PeerNetwork, 'traces'>): ControlCalls['traceHops'] {
+  const open = new Map<string, { readonly trace: HopTrace; readonly timer: NodeJS.Timeout }>()
+  const set = (session: string, forMs: number): HopTrace => {
+    const { trace = new HopTrace(session), timer } = open.get(session) ?? {}
+    clearTimeout(timer)
+    if (forMs === 0) open.delete(session)
+    else open.set(session, { trace, timer: setTimeout(set, forMs, session, 0).unref() })
+    network.traces = open.size === 0 ? undefined : [...open.values()].map(each => each.trace)
+    return trace
+  }
+  return async ({ session, forMs }) => {
+    parseSession(session)
+    if (forMs > 0 && !open.has(session) && open.size >= hopTracesMax) {
+      throw new RingsetError('OVERLOADED', `${hopTracesMax} sessions are traced`)
+    }
+    return { hops: [...set(session, Math.min(forMs, hopTraceMaxMs)).hops] }
+  }
+}
+
+/** The traces of the gateways of this node. */
+export function traceCalls({ transfers }: NodeRoles): Pick<ControlCalls, 'setTrace' | 'readTrace'> {
+  return {
+    setTrace: async ({ uid, forMs }) => {
+      checkUid(uid)
+      for (const { role } of transfers) role.traces.set(uid, forMs)
+      return {}
+    },
+    readTrace: async ({ uid }) => ({
+      gateways: transfers.map(({ config, role }) => {
+        const { untilMs = 0, events = [] } = role.traces.of(uid) ?? {}
+        return { gateway: config.id, untilMs, events }
+      })
+    })
+  }
+}

@@ -1,0 +1,51 @@
+import { appendFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { hopFolderVariable, messageHops } from '@ringset/core/protocol/content/message-hop.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { preciseWallMs } from '@ringset/net/peers/hop-trace.ts'
+
+/** About 250,000 hops. Later ones are not recorded. */
+const fileMaxBytes = 64 * 1_024 * 1_024
+
+/**
+ * Writes the hops of all messages to a file, in the temporary cluster of a drill. The hops of a
+ * turn are written at its end, so a process that is killed loses only those of its last turn.
+ */
+export class HopLog {
+  readonly #node: string
+  readonly #file: string
+  #leftBytes: number
+  #pending = ''
+
+  /** Undefined unless a drill has started this process, and has named a folder. */
+  static open(node: string): HopLog | undefined {
+    const folder = process.env[hopFolderVariable]
+    return folder ? new HopLog(node, join(folder, `${node}.jsonl`)) : undefined
+  }
+
+  private constructor(node: string, file: string) {
+    this.#node = node
+    this.#file = file
+    this.#leftBytes = fileMaxBytes - (statSync(file, { throwIfNoEntry: false })?.size ?? 0)
+  }
+
+  received(to: string, from: string, packet: Packet): void {
+    if (this.#leftBytes <= 0) return
+    for (const hop of messageHops({ atMs: preciseWallMs(), node: this.#node, from, to }, packet)) {
+      if (this.#pending === '') setImmediate(() => this.#write())
+      this.#pending += `${JSON.stringify(hop)}\n`
+    }
+  }
+
+  #write(): void {
+    try {
+      // The line break ends what a killed process has written in part.
+      appendFileSync(this.#file, `\n${this.#pending}`)
+      this.#leftBytes -= this.#pending.length
+    } catch {
+      // The node must not stop because the folder of the report is full or gone.
+      this.#leftBytes = 0
+    }
+    this.#pending = ''
+  }
+}

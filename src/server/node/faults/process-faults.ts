@@ -1,0 +1,33 @@
+import { rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { textOf } from '#config/text-of.ts'
+import { processFaultMaxMs } from '#services/control/control-source.ts'
+
+/** What a shell reports for SIGKILL. */
+const killedExitCode = 137
+
+const fileIn = (nodeFolder: string): string => join(nodeFolder, 'down-until')
+
+/** Ends this process without any cleanup. See `stayDown`. */
+export function crash(nodeFolder: string, downMs: number): void {
+  writeFileSync(fileIn(nodeFolder), `${Date.now() + downMs}`)
+  process.kill(process.pid, 'SIGKILL')
+  // Linux ignores this signal if the first process of a container sends it to itself.
+  process.exit(killedExitCode)
+}
+
+/**
+ * Waits for the end of the outage that `crash` has begun. Only one start waits, so an operator can
+ * end the outage with a restart.
+ */
+export async function stayDown(
+  nodeFolder: string,
+  wait: (ms: number) => Promise<unknown> = pause
+): Promise<void> {
+  const until = textOf(fileIn(nodeFolder))
+  if (until === undefined) return
+  rmSync(fileIn(nodeFolder), { force: true })
+  const leftMs = Math.min(Number(until) - Date.now(), processFaultMaxMs)
+  if (leftMs > 0) await wait(leftMs)
+}

@@ -1,0 +1,93 @@
+import { statfs } from 'node:fs/promises'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+
+export interface DiskGuardOptions {
+  readonly directory: string
+  /** With less free space, the disk counts as nearly full. 0: never. */
+  readonly reserveBytes: number
+  readonly log: Log
+  readonly metrics: Metrics
+  nowMs(): number
+  /** @returns the groups whose leadership is moving to a replica with enough free disk space. */
+  handOver(): readonly string[]
+  space?(directory: string): Promise<DiskSpace>
+}
+
+interface DiskSpace {
+  readonly freeBytes: number
+  readonly sizeBytes: number
+}
+
+/** Pause between hand-overs: a failed one blocks its group each time. */
+const restMs = 10_000
+/** The free space must exceed the reserve by this share before the disk counts as free again. */
+const marginShare = 0.1
+
+/**
+ * Monitors the free space of the data folder. A full disk would stop the process. Before that, its
+ * routers reject messages and its leaders hand leadership over. Operations that free space or need
+ * little of it continue.
+ */
+export class DiskGuard {
+  readonly #options: DiskGuardOptions
+  readonly #space: (directory: string) => Promise<DiskSpace>
+  #low = false
+  #spareBytes = Number.POSITIVE_INFINITY
+  #checking = false
+  #restUntilMs = Number.NEGATIVE_INFINITY
+
+  constructor(options: DiskGuardOptions) {
+    this.#options = options
+    this.#space = options.space ?? spaceOf
+  }
+
+  /** Free space beyond the reserve. Infinite until it is known. */
+  get spareBytes(): number {
+    return this.#spareBytes
+  }
+
+  /** Whether the disk is nearly full. */
+  get low(): boolean {
+    return this.#low
+  }
+
+  /**
+   * Call it every second. Only one check runs at a time, because a failing disk may not respond.
+   */
+  async check(): Promise<void> {
+    if (this.#checking) return
+    this.#checking = true
+    try {
+      this.#judge(await this.#space(this.#options.directory))
+    } catch (error) {
+      this.#options.log.warn('disk_space_unknown', { error })
+    } finally {
+      this.#checking = false
+    }
+  }
+
+  #judge({ freeBytes, sizeBytes }: DiskSpace): void {
+    const { reserveBytes, log, metrics, nowMs, handOver } = this.#options
+    metrics.gauge('disk_free_bytes', freeBytes)
+    metrics.gauge('disk_size_bytes', sizeBytes)
+    this.#spareBytes = Math.max(0, freeBytes - reserveBytes)
+    const low = freeBytes < reserveBytes + (this.#low ? reserveBytes * marginShare : 0)
+    metrics.gauge('disk_nearly_full', Number(low))
+    if (low !== this.#low) {
+      this.#low = low
+      if (low) log.error('disk_nearly_full', { freeBytes, reserveBytes })
+      else log.info('disk_has_room', { freeBytes })
+    }
+    if (!low || nowMs() < this.#restUntilMs) return
+    const groups = handOver()
+    if (groups.length === 0) return
+    this.#restUntilMs = nowMs() + restMs
+    log.warn('leaders_leave_full_disk', { groups })
+  }
+}
+
+/** As in `df`, the blocks that are reserved for root count neither as free nor as used. */
+async function spaceOf(directory: string): Promise<DiskSpace> {
+  const { bavail, bfree, blocks, bsize } = await statfs(directory)
+  return { freeBytes: bavail * bsize, sizeBytes: (blocks - bfree + bavail) * bsize }
+}

@@ -1,0 +1,101 @@
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { Congestion } from '@ringset/core/base/retry/link-window.ts'
+import type { Shortage } from '#services/control/control-source.ts'
+import type { WriteTimes } from '#storage/disk-writer.ts'
+import type { ProcessorShares } from '../observe/processor-meter.ts'
+
+/** Everything that tells whether a node has enough of its resources. */
+export interface ResourceReading {
+  readonly writes: WriteTimes
+  /** See `RecurringLag`. */
+  readonly lagMs: number
+  readonly processor: ProcessorShares
+  /** By node id. */
+  readonly congestions: ReadonlyMap<string, Congestion>
+  readonly uptimeMs: number
+}
+
+/** Healthy disks, also those of cloud providers, sync within a few tens of milliseconds. */
+export const slowWriteMs = 250
+export const hungWriteMs = 5_000
+export const starvedLagMs = 250
+/** Of the time, or of the periods of the scheduler. */
+const starvedShare = 0.5
+/** The figures of a younger process include the time for loading its code. */
+const startMs = 45_000
+/** A faster link delays packets only during a large transfer. */
+const slowBytesPerSecond = 2_500_000
+
+/** The resources that are short, each with its figure. */
+export function shortagesOf(reading: ResourceReading): Shortage[] {
+  return [...diskShortage(reading), ...processorShortage(reading), ...linkShortages(reading)]
+}
+
+function diskShortage({ writes, lagMs }: ResourceReading): Shortage[] {
+  // A starved process also notices the end of a write late.
+  const isHung = writes.pendingMs - 2 * lagMs >= hungWriteMs
+  if (!isHung && writes.recentMs - 2 * lagMs < slowWriteMs) return []
+  const figure = isHung ? writes.pendingMs : writes.recentMs
+  const text = isHung
+    ? `has a disk that hangs: a write has not finished after ${duration(figure)}`
+    : `has a slow disk: a synced write takes ${duration(figure)}`
+  return [{ resource: 'disk', peer: '', figure, text, isHung }]
+}
+
+function processorShortage({ processor, lagMs, uptimeMs }: ResourceReading): Shortage[] {
+  const { running, waiting, stolen, throttled } = processor
+  const isShort = lagMs >= starvedLagMs || Math.max(waiting, stolen, throttled) >= starvedShare
+  if (!isShort || uptimeMs < startMs) return []
+  const [cause] = [
+    throttled >= starvedShare / 2 &&
+      `is throttled by its CPU quota in ${percent(throttled)} of the periods`,
+    stolen >= starvedShare / 2 &&
+      `is starved: the host takes ${percent(stolen)} of the processor time of its machine`,
+    waiting > running && `is starved: it waits for a processor ${percent(waiting)} of the time`,
+    running >= starvedShare && `is busy: it runs ${percent(running)} of the time`
+  ].filter(text => text !== false)
+  const text = `${cause ?? 'stalls repeatedly'}, and reacts up to ${duration(lagMs)} late`
+  return [{ resource: 'processor', peer: '', figure: lagMs, text, isHung: false }]
+}
+
+function linkShortages({ congestions }: ResourceReading): Shortage[] {
+  return [...congestions].flatMap(([peer, { bytesPerSecond, delayMs }]) => {
+    if (bytesPerSecond >= slowBytesPerSecond) return []
+    const rate = `${((8 * bytesPerSecond) / 1e6).toPrecision(2)} Mbit/s`
+    const text = `has a slow link to ${peer}: it carries ${rate}, and packets wait ${duration(delayMs)}`
+    return [{ resource: 'link', peer, figure: bytesPerSecond, text, isHung: false }]
+  })
+}
+
+const percent = (share: number): string => `${Math.round(100 * share)} %`
+const duration = (ms: number): string =>
+  ms < 1_000 ? `${Math.round(ms)} ms` : `${(ms / 1_000).toFixed(1)} s`
+
+/** Finds the shortages of a node, and logs the beginning and the end of each. */
+export class ShortageGuard {
+  readonly #read: () => ResourceReading
+  readonly #log: Log
+  #logged = new Map<string, Shortage>()
+
+  constructor(read: () => ResourceReading, log: Log) {
+    this.#read = read
+    this.#log = log
+  }
+
+  /** The present shortages. The node also calls it once a second. */
+  check(): Shortage[] {
+    const shortages = shortagesOf(this.#read())
+    const present = new Map(shortages.map(it => [`${it.resource} ${it.peer} ${it.isHung}`, it]))
+    for (const [key, { resource, peer, text, isHung }] of present) {
+      if (this.#logged.has(key)) continue
+      const facts = { resource, ...(peer !== '' && { peer }), text: `the node ${text}` }
+      this.#log[isHung ? 'error' : 'warn']('shortage_began', facts)
+    }
+    for (const { resource, peer } of this.#logged.values()) {
+      if (shortages.some(it => it.resource === resource && it.peer === peer)) continue
+      this.#log.info('shortage_ended', { resource, ...(peer !== '' && { peer }) })
+    }
+    this.#logged = present
+    return shortages
+  }
+}

@@ -1,0 +1,96 @@
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { isLoopback } from '@ringset/core/base/host-port.ts'
+import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
+import { readHost } from './observe/host-meter.ts'
+
+/** How a node divides `storage.cacheBytes`. */
+export interface MemoryShares {
+  /** The setting, or its default on this machine. */
+  readonly cacheBytes: number
+  readonly database: {
+    /** LevelDB has a second buffer while it writes the first one to a table. */
+    readonly writeBufferBytes: number
+    /** For the indexes and Bloom filters of the tables. */
+    readonly indexCacheBytes: number
+    /** For the newest log entries of each group. The log of an arbiter is too small to count. */
+    readonly tailLimitBytes: number
+  }
+  /** For the decoded rows of each router. */
+  readonly rowCacheBytes: number
+}
+
+/** The share of the memory that the caches of all nodes on a machine get by default. */
+const memoryShare = 0.125
+const defaultCacheBytesMin = 32 * 1024 * 1024
+/** A larger heap makes the pauses of the garbage collector longer. */
+const defaultCacheBytesMax = 512 * 1024 * 1024
+/**
+ * LevelDB rewrites its first two levels after four buffers, so a smaller one causes more writes. A
+ * start after a crash reads up to two buffers from the write-ahead log.
+ */
+const writeBufferBytes = 16 * 1024 * 1024
+/**
+ * The indexes of all nodes on a machine may grow to this share of its memory. They take only what
+ * the tables need, and a missing one costs as much as ten reads.
+ */
+const indexShare = 0.25
+
+/** The memory that a process can get. */
+export interface MemoryLimits {
+  /** Of the machine, or of the container. */
+  readonly memoryBytes: number
+  readonly heapBytes: number
+}
+
+function readLimits(): MemoryLimits {
+  return { memoryBytes: readHost().memoryBytes, heapBytes: getHeapStatistics().heap_size_limit }
+}
+
+/** Divides the memory for caches: see docs/reference/limits.md. */
+export function shareMemory(
+  config: ClusterConfig,
+  node: NodeConfig,
+  limits = readLimits()
+): MemoryShares {
+  const memoryBytes = limits.memoryBytes / nodesSharing(config, node)
+  const cacheBytes = config.storage.cacheBytes || defaultCacheBytes(memoryBytes, limits.heapBytes)
+  const routers = Math.max(routersOf(node), 1)
+  const sixteenthBytes = Math.floor(cacheBytes / 16)
+  return {
+    cacheBytes,
+    database: {
+      writeBufferBytes,
+      // These two may exceed their share, and do not reduce that of the rows.
+      indexCacheBytes: Math.max(
+        5 * sixteenthBytes - writeBufferBytes,
+        Math.floor(indexShare * memoryBytes)
+      ),
+      tailLimitBytes: Math.floor(sixteenthBytes / routers)
+    },
+    rowCacheBytes: Math.floor((10 * sixteenthBytes) / routers)
+  }
+}
+
+/** The number of nodes with routers on the machine of this one, at least 1. */
+function nodesSharing({ nodes }: ClusterConfig, node: NodeConfig): number {
+  const isBeside = ({ host }: NodeConfig): boolean =>
+    host === node.host || (isLoopback(host) && isLoopback(node.host))
+  return Math.max(nodes.filter(other => isBeside(other) && routersOf(other) > 0).length, 1)
+}
+
+function defaultCacheBytes(memoryBytes: number, heapBytes: number): number {
+  const ownBytes = Math.min(memoryShare * memoryBytes, heapBytes / 4)
+  return Math.floor(Math.min(Math.max(ownBytes, defaultCacheBytesMin), defaultCacheBytesMax))
+}
+
+function routersOf({ roles }: NodeConfig): number {
+  return roles.filter(({ role }) => role === 'router').length
+}
+
+/**
+ * Makes V8 collect garbage when the heap has doubled. On a machine with much memory it would wait
+ * for four times the live data, which includes the caches. This affects the whole process.
+ */
+export function limitHeapGrowth(): void {
+  setFlagsFromString('--heap-growing-percent=100')
+}

@@ -1,0 +1,108 @@
+import type { ResponseOf } from '#services/control/control-source.ts'
+import { ackBoundsMs, historyPoints, historyStepMs } from '#services/control/history.ts'
+import type { NodeParts } from '../node-parts.ts'
+import { readHost } from '../observe/host-meter.ts'
+import type { NodeRoles } from '../roles.ts'
+
+type Point = ResponseOf<'readHistory'>['points'][number]
+type Figures = Record<string, number>
+
+/** Figure → the counter whose rate it is. */
+const counters = {
+  pushes: 'transfer_pushed_messages_total',
+  shed: 'transfer_shed_messages_total',
+  signIns: 'entry_sign_ins_total',
+  apiCalls: 'api_calls_total'
+}
+
+/** The figures of this node in the last hour. `HistoryPoint` in control.proto lists them. */
+export class History {
+  readonly #parts: NodeParts
+  readonly #roles: NodeRoles
+  readonly #points: Point[] = []
+  #step: number
+  #before: { readonly atMs: number; readonly totals: Figures }
+
+  constructor(parts: NodeParts, roles: NodeRoles) {
+    this.#parts = parts
+    this.#roles = roles
+    this.#step = Math.floor(parts.clock.wallMs() / historyStepMs)
+    this.#before = { atMs: parts.clock.nowMs(), totals: this.#read().totals }
+  }
+
+  /** Adds a point if a step has ended. The node calls this when it is awake anyway. */
+  check(): void {
+    const { clock } = this.#parts
+    const step = Math.floor(clock.wallMs() / historyStepMs)
+    const atMs = clock.nowMs()
+    const seconds = (atMs - this.#before.atMs) / 1_000
+    if (step === this.#step || seconds < 1) return
+    const { totals, levels } = this.#read()
+    const rates: Figures = {}
+    for (const [name, total] of Object.entries(totals)) {
+      rates[name] = (total - (this.#before.totals[name] ?? 0)) / seconds
+    }
+    const { hostBusy = 0, hostIdle = 0, ...own } = rates
+    const all = { ...own, ...levels, cpuShare: hostBusy / (hostBusy + hostIdle) }
+    const values = Object.fromEntries(Object.entries(all).filter(([, value]) => value > 0))
+    this.#step = step
+    this.#before = { atMs, totals }
+    if (this.#points.push({ atMs: step * historyStepMs, values }) > historyPoints) {
+      this.#points.shift()
+    }
+  }
+
+  after(afterMs: number): Point[] {
+    return this.#points.filter(({ atMs }) => atMs > afterMs)
+  }
+
+  /** See `ReadHistoryResponse` in control.proto. */
+  slotShares(): Figures {
+    const view = this.#parts.keeper.view()
+    const shares = this.#roles.routers.flatMap(({ setId, role, replica }) =>
+      replica.leading() ? role.loads.shares(slot => view.owner(slot)?.setId === setId) : []
+    )
+    return Object.fromEntries(shares)
+  }
+
+  #read(): { totals: Figures; levels: Figures } {
+    const { metrics } = this.#parts
+    const { counters: counted, gauges } = metrics.values()
+    const host = readHost()
+    const { user, system } = process.cpuUsage()
+    const totals: Figures = {
+      cores: (user + system) / 1e6,
+      hostBusy: host.busyMs,
+      hostIdle: host.idleMs
+    }
+    for (const [name, counter] of Object.entries(counters)) totals[name] = counted.get(counter) ?? 0
+    let below = 0
+    for (const { bound, count } of metrics.distributions().get('transfer_ack_ms')?.cumulative() ??
+      []) {
+      if (!ackBoundsMs.includes(bound)) continue
+      totals[`ack/${bound}`] = count - below
+      below = count
+    }
+    const levels: Figures & { users: number; connections: number } = {
+      epoch: this.#parts.keeper.view().epoch,
+      users: 0,
+      connections: 0,
+      rssBytes: process.memoryUsage.rss(),
+      memoryShare: 1 - host.availableBytes / host.memoryBytes,
+      diskShare: 1 - (gauges.get('disk_free_bytes') ?? 1) / (gauges.get('disk_size_bytes') ?? 1)
+    }
+    for (const { config, role, counts } of this.#roles.transfers) {
+      const name = `acks/${config.set}`
+      totals[name] = (totals[name] ?? 0) + counts.value('transfer_acks_total')
+      const ofSet = `connections/${config.set}`
+      levels[ofSet] = (levels[ofSet] ?? 0) + role.connections
+      levels.users += role.users
+      levels.connections += role.connections
+    }
+    for (const { setId, role } of this.#roles.routers) {
+      totals[`stored/${setId}`] = role.loads.total
+      role.loads.age(this.#parts.clock.nowMs())
+    }
+    return { totals, levels }
+  }
+}

@@ -1,0 +1,81 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Clock, Log } from '@ringset/core/base/ports.ts'
+import { type HostPort, listenOn } from '@ringset/net/address.ts'
+import { HttpServer, type HttpTimeouts } from '@ringset/net/clients/http-server.ts'
+import { expositionContentType } from '../observe/exposition.ts'
+
+export interface MonitorPortOptions {
+  readonly at: HostPort
+  readonly clock: Clock
+  readonly log: Log
+  readonly timeouts?: HttpTimeouts
+  /** In the text format of Prometheus. */
+  metrics(): string
+  /** Why the node, or one of its gateways, should get no new clients; empty if it is ready. */
+  unreadiness(gateway?: string): readonly string[]
+}
+
+export interface MonitorPort extends HostPort {
+  close(): Promise<void>
+}
+
+const connectionsMax = 64
+/** Requests within this time get the same metrics, which limits the cost of a flood. */
+const cacheMs = 100
+
+/** Serves `/metrics`, `/healthz` and `/readyz`. Rejects if the port cannot be opened. */
+export async function openMonitorPort(options: MonitorPortOptions): Promise<MonitorPort> {
+  const { at, clock, log } = options
+  let cached = { atMs: Number.NEGATIVE_INFINITY, body: Buffer.alloc(0) }
+
+  function metrics(): Buffer {
+    const atMs = performance.now()
+    if (atMs - cached.atMs >= cacheMs) cached = { atMs, body: Buffer.from(options.metrics()) }
+    return cached.body
+  }
+
+  function serve({ method, url = '' }: IncomingMessage, response: ServerResponse): void {
+    const [path, query] = url.split('?', 2)
+    if (method !== 'GET' && method !== 'HEAD') {
+      send(response.setHeader('allow', 'GET, HEAD'), 405, 'use GET\n')
+    } else if (path === '/metrics') send(response, 200, metrics(), expositionContentType)
+    else if (path === '/healthz') send(response, 200, 'ok\n')
+    else if (path === '/readyz') {
+      const reasons = options.unreadiness(new URLSearchParams(query).get('gateway') ?? undefined)
+      send(response, reasons.length === 0 ? 200 : 503, `${reasons.join('\n') || 'ok'}\n`)
+    } else send(response, 404, 'the paths are /metrics, /healthz and /readyz\n')
+  }
+
+  const limits = {
+    ...options.timeouts,
+    connections: connectionsMax,
+    connectionsPerAddress: connectionsMax / 2,
+    connectionsPerSecondPerAddress: 100,
+    exemptNetworks: ['127.0.0.1', '::1']
+  }
+  const http = new HttpServer({ limits, clock, onRefused() {} }, (request, response) => {
+    try {
+      serve(request, response)
+    } catch (error) {
+      // Monitoring must not stop the node.
+      log.error('monitor_failed', { error })
+      send(response, 500, 'see the log of the node\n')
+    }
+  })
+  const close = () =>
+    new Promise<void>(resolve => {
+      http.server.close(() => resolve())
+      http.closeConnections()
+    })
+  return { ...(await listenOn(http.server, at, log)), close }
+}
+
+function send(
+  response: ServerResponse,
+  status: number,
+  body: string | Buffer,
+  type = 'text/plain; charset=utf-8'
+): void {
+  const headers = { 'content-type': type, 'content-length': Buffer.byteLength(body) }
+  response.writeHead(status, { ...headers, 'cache-control': 'no-store' }).end(body)
+}

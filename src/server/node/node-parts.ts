@@ -1,0 +1,41 @@
+import type { Clock, Log } from '@ringset/core/base/ports.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { Certificate } from '@ringset/net/certificate.ts'
+import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
+import type { NodeFaults } from './faults/node-faults.ts'
+import type { DiskGuard } from './guards/disk-guard.ts'
+import type { ShortageGuard } from './guards/shortage-guard.ts'
+import type { LiveSettings } from './live-settings.ts'
+import type { NodeSecrets } from './node-secrets.ts'
+import type { MetricsRegistry } from './observe/metrics.ts'
+import type { PromiseWatch } from './promises/promise-watch.ts'
+import type { RoleRunner } from './role-runner.ts'
+
+/** Shared dependencies of the parts of a node. */
+export interface NodeParts {
+  /** The configuration in force. Cluster-wide settings change its sections in place. */
+  readonly config: ClusterConfig
+  readonly settings: LiveSettings
+  readonly node: NodeConfig
+  /** Random for each start of the process. */
+  readonly bootId: number
+  /** The highest feature level that the node knows. */
+  readonly knownLevel: number
+  readonly clock: Clock
+  readonly log: Log
+  readonly metrics: MetricsRegistry
+  readonly secrets: NodeSecrets
+  readonly keeper: TableKeeper
+  readonly network: PeerNetwork
+  readonly runner: RoleRunner
+  readonly disk: DiskGuard
+  readonly shortages: ShortageGuard
+  readonly promises: PromiseWatch
+  /** The files of messages, unless the cluster keeps them in an S3 store. */
+  readonly filesFolder: string
+  /** Defined if the ports for clients are encrypted. */
+  readonly certificate: Certificate | undefined
+  /** Defined only if `cluster.faultControl` is on. */
+  readonly faults: NodeFaults | undefined
+}

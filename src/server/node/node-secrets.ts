@@ -1,0 +1,72 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { Reloaded } from '@ringset/net/reloaded.ts'
+import {
+  authorityId,
+  type Credential,
+  parseCredential,
+  refuseExpired
+} from '@ringset/net/tls/credential.ts'
+import { dataFolder } from '#config/data-folder.ts'
+import { acceptedKeys, parseSecret, secretFingerprint } from '#config/secrets.ts'
+
+/** The credential of a node and the cluster secret, which follow their files. */
+export class NodeSecrets {
+  readonly credentialFile: string
+  readonly credential: Reloaded<Credential>
+  /** The accepted cluster secrets. The first one signs. */
+  readonly tokenKeys: Reloaded<readonly Buffer[]>
+
+  /** Throws CONFIG_INVALID and BAD_CREDENTIAL. */
+  constructor(directory: string, nodeId: string, log: Log, metrics: Metrics) {
+    const { secretFile, issuedFile } = dataFolder(directory)
+    const path = issuedFile('node', nodeId)
+    this.credentialFile = path
+    this.credential = new Reloaded({
+      name: 'credential',
+      paths: [path],
+      parse: ([text = '']) => credentialOfNode(text, path, nodeId),
+      log,
+      metrics
+    })
+    this.tokenKeys = new Reloaded({
+      name: 'secret',
+      paths: [secretFile],
+      parse: ([text = '']) => acceptedKeys(parseSecret(text, secretFile)),
+      log,
+      metrics
+    })
+    const report = (): void => {
+      const { expiresAtMs } = this.credential.value
+      metrics.gauge('certificate_expiry_timestamp_seconds', expiresAtMs / 1_000)
+    }
+    report()
+    this.credential.onChange(report)
+  }
+
+  /** Fingerprints of the accepted secrets, the signing one first. */
+  secretIds(): string[] {
+    return this.tokenKeys.value.map(secretFingerprint)
+  }
+
+  /** Fingerprints of the trusted authorities, the issuer of the own certificate first. */
+  authorityIds(): string[] {
+    const { issuer, authorities } = this.credential.value
+    return [...new Set([issuer, ...authorities])].map(authorityId)
+  }
+
+  close(): void {
+    this.credential.close()
+    this.tokenKeys.close()
+  }
+}
+
+function credentialOfNode(text: string, path: string, nodeId: string): Credential {
+  const credential = parseCredential(text, path)
+  const { role, name } = credential
+  if (role !== 'node' || name !== nodeId) {
+    throw new RingsetError('BAD_CREDENTIAL', `${path} belongs to ${role} ${name}`, { path })
+  }
+  refuseExpired(credential, Date.now())
+  return credential
+}

@@ -1,0 +1,582 @@
+import { randomBytes } from 'node:crypto'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { performance } from 'node:perf_hooks'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock, Log, Metrics } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { RecurringLag } from '@ringset/core/base/retry/recurring-lag.ts'
+import { version } from '@ringset/core/base/version.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import { highestLevel, levelFault } from '@ringset/core/protocol/table/feature-level.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { Certificate } from '@ringset/net/certificate.ts'
+import type { DialFailure } from '@ringset/net/dial-failure.ts'
+import { defaultPeerLimits, type PeerLimits } from '@ringset/net/peers/peer-limits.ts'
+import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { Periodic } from '@ringset/net/periodic.ts'
+import { dataFolder } from '#config/data-folder.ts'
+import { shareDescriptors } from '#config/descriptors.ts'
+import { listenHostOf } from '#config/node-ports.ts'
+import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
+import { textOf } from '#config/text-of.ts'
+import { type ControlServer, startControlServer } from '#services/control/control-server.ts'
+import { type Database, openDatabase } from '#storage/database.ts'
+import { AddressBook } from './address-book.ts'
+import { BackupHandler } from './backup/backup-handler.ts'
+import { auditCalls } from './control/audited-calls.ts'
+import { nodeControlSource } from './control/node-control-source.ts'
+import { RouteHandler } from './control/route-handler.ts'
+import { HopLog } from './faults/hop-log.ts'
+import { createNodeFaults } from './faults/node-faults.ts'
+import { crash } from './faults/process-faults.ts'
+import { DiskGuard } from './guards/disk-guard.ts'
+import { LagGuard, lagGuardOptions } from './guards/lag-guard.ts'
+import { RepairGuard } from './guards/repair-guard.ts'
+import { ShortageGuard } from './guards/shortage-guard.ts'
+import { refuseHiddenLoopback } from './listen-address.ts'
+import { LiveSettings } from './live-settings.ts'
+import { shareMemory } from './memory.ts'
+import { History } from './monitor/history.ts'
+import { type MonitorPort, openMonitorPort } from './monitor/monitor-port.ts'
+import { nodeMetrics } from './monitor/node-metrics.ts'
+import { Readiness } from './monitor/readiness.ts'
+import type { NodeParts } from './node-parts.ts'
+import { NodeSecrets } from './node-secrets.ts'
+import { createLog } from './observe/log.ts'
+import { LogRotation } from './observe/log-rotation.ts'
+import { createMetrics } from './observe/metrics.ts'
+import { ProcessMeter } from './observe/process-meter.ts'
+import { ProcessorMeter } from './observe/processor-meter.ts'
+import { Placement } from './placement.ts'
+import { PromiseWatch } from './promises/promise-watch.ts'
+import type { CheckRepository } from './promises/repository-watch.ts'
+import { RoleRunner, type TurnLinks } from './role-runner.ts'
+import { buildRoles, type NodeRoles } from './roles.ts'
+import { Administration } from './services/administration.ts'
+import { EntryPoints, type StartConsole } from './services/entry-points.ts'
+import { EventExports } from './services/event-exports.ts'
+import { soleGroups } from './sole-groups.ts'
+import { TableCache } from './table-cache.ts'
+
+export interface NodeOptions {
+  readonly config: ClusterConfig
+  /** The origin of `config`, which the node watches for changes that need a restart. */
+  readonly configFile?: string
+  readonly nodeId: string
+  readonly dataDirectory: string
+  /** The folder with `secret` and `pki/`. Default: the data folder. */
+  readonly secretsDirectory?: string | undefined
+  /** The highest feature level that the node knows. Default: that of this program. */
+  readonly knownLevel?: number
+  /**
+   * Defined if a supervisor runs the process. Called when an operator requests a restart, before
+   * the node stops.
+   */
+  readonly onRestart?: (() => void) | undefined
+  /** Without it, the entry points serve no console. */
+  readonly startConsole?: StartConsole
+  /** Without it, the node assumes that the repository keeps its backups. */
+  readonly checkRepository?: CheckRepository
+}
+
+export interface RunningNode {
+  /**
+   * Resolves when the node has stopped gracefully. Rejects after a fatal error (DISK_FAILED,
+   * VERSION_TOO_OLD, FORMAT_TOO_OLD, INTERNAL).
+   */
+  readonly stopped: Promise<void>
+  /**
+   * Hands over leadership and clients, then stops. `graceful` false skips the hand-over.
+   * Idempotent.
+   */
+  stop(graceful?: boolean): Promise<void>
+}
+
+/**
+ * The monotonic clock starts at a full hour, not with the process. Whole multiples of a tick are
+ * therefore the same moments in all processes of a machine; see `TickPlan`.
+ */
+const clockStartMs = performance.timeOrigin % 3_600_000
+const processClock: Clock = {
+  nowMs: () => clockStartMs + performance.now(),
+  wallMs: () => Date.now()
+}
+
+/** Interval of checking the disk and the database. */
+const guardMs = 1_000
+/** An idle node writes nothing, and asks the file system only in one of this many checks. */
+const idleDiskChecks = 4
+/** Time limit of the hand-over of all roles when the node stops. */
+const leaveMs = 8_000
+
+/** The parts of one node, started in order and stopped in reverse order. */
+export class Node implements RunningNode {
+  readonly stopped: Promise<void>
+  readonly #options: NodeOptions
+  readonly #folder: string
+  readonly #log: Log
+  readonly #metrics = createMetrics()
+  readonly #meter = new ProcessMeter()
+  readonly #lag = new RecurringLag()
+  readonly #keeper: TableKeeper
+  readonly #cache: TableCache
+  readonly #network: PeerNetwork
+  readonly #placement: Placement
+  readonly #runner: RoleRunner
+  readonly #lagGuard: LagGuard
+  readonly #diskGuard: DiskGuard
+  readonly #parts: NodeParts
+  readonly #entryPoints: EntryPoints
+  #guards: Periodic | undefined
+  #database: Database | undefined
+  #addresses: AddressBook | undefined
+  #roles: NodeRoles | undefined
+  #exports: EventExports | undefined
+  #monitor: MonitorPort | undefined
+  #control: ControlServer | undefined
+  #backups: BackupHandler | undefined
+  #administration: Administration | undefined
+  #settle!: { resolve(): void; reject(error: unknown): void }
+  #stopping: Promise<void> | undefined
+  #closing: Promise<void> | undefined
+
+  constructor(options: NodeOptions) {
+    const { nodeId, dataDirectory, secretsDirectory = dataDirectory } = options
+    const settings = new LiveSettings(options.config)
+    const { config } = settings
+    const node = nodeOf(config, nodeId)
+    this.#options = options
+    this.#entryPoints = new EntryPoints(options.startConsole)
+    this.stopped = new Promise((resolve, reject) => {
+      this.#settle = { resolve, reject }
+    })
+    this.stopped.catch(() => {})
+    this.#folder = dataFolder(dataDirectory).nodeFolder(nodeId)
+    mkdirSync(this.#folder, { recursive: true, mode: 0o700 })
+    const log = createLog({ level: config.log.level, base: { node: nodeId } })
+    this.#log = log
+    const secrets = new NodeSecrets(secretsDirectory, nodeId, log, this.#metrics)
+    const certificate = certificateOf(config, secrets, log, this.#metrics)
+    this.#keeper = this.#createKeeper()
+    this.#cache = this.#loadTable(secrets)
+    settings.watch(() => log.setLevel(config.log.level))
+    const bootId = randomBytes(6).readUIntBE(0, 6) || 1
+    const faults = config.cluster.faultControl ? createNodeFaults(bootId) : undefined
+    const hops = faults && HopLog.open(nodeId)
+    const clock = faults?.disturbed(processClock) ?? processClock
+    this.#lagGuard = new LagGuard(lagGuardOptions(config.raft.electionMinMs))
+    this.#runner = this.#createRunner(config, clock)
+    this.#placement = this.#createPlacement()
+    this.#network = new PeerNetwork({
+      nodeId,
+      bootId,
+      credential: secrets.credential,
+      secretIds: () => secrets.secretIds(),
+      purpose: 'node',
+      listen: { host: listenHostOf(node), port: node.peerPort },
+      carry: config.cluster.carry,
+      limits: linkLimits(config),
+      keeper: this.#keeper,
+      log,
+      metrics: this.#metrics,
+      clock,
+      random: new Prng(bootId, 'network'),
+      turnEnd: this.#runner.turnEnd,
+      faults: faults?.links,
+      lagMs: () => this.#lag.lagMs(performance.now()),
+      hints: () => this.#roles?.hints() ?? [],
+      onDial: (address, failure) => this.#onDial(address, failure),
+      onPacket: (to, from, packet) => {
+        if (faults?.isolates(to, from)) return
+        hops?.received(to, from, packet)
+        this.#onPacket(to, from, packet)
+      },
+      onPeer: (endpoint, up, refused) => this.#runner.peer(endpoint, up, refused)
+    })
+    this.#diskGuard = this.#guardDisk(config, clock)
+    this.#parts = {
+      config,
+      settings,
+      node,
+      bootId,
+      knownLevel: options.knownLevel ?? highestLevel,
+      clock,
+      log,
+      metrics: this.#metrics,
+      secrets,
+      keeper: this.#keeper,
+      network: this.#network,
+      runner: this.#runner,
+      disk: this.#diskGuard,
+      shortages: this.#guardShortages(),
+      promises: this.#watchPromises(settings, node, clock),
+      filesFolder: config.files.folder ?? dataFolder(options.dataDirectory).filesFolder,
+      certificate,
+      faults
+    }
+  }
+
+  #onPacket(to: EndpointId, from: EndpointId, packet: Packet): void {
+    const { traces } = this.#network
+    if (traces !== undefined) for (const trace of traces) trace.received(to, from, packet)
+    this.#runner.packet(to, from, packet)
+  }
+
+  #createRunner(config: ClusterConfig, clock: Clock): RoleRunner {
+    return new RoleRunner({
+      tickMs: config.raft.tickMs,
+      announceMs: config.arbiter.announceMs,
+      nowMs: clock.nowMs,
+      log: this.#log,
+      metrics: this.#metrics,
+      links: this.#turnLinks(),
+      onLate: lateMs => this.#onLate(lateMs),
+      onFatal: error => this.#fatal(error)
+    })
+  }
+
+  #createKeeper(): TableKeeper {
+    return createTableKeeper({
+      onConflict: (inForce, refused) => {
+        this.#log.error('table_conflict', { epoch: inForce.epoch, refused })
+        this.#metrics.count('table_conflicts_total')
+      }
+    })
+  }
+
+  /** A restored node knows its cluster before its first link, so it cannot join the original. */
+  #loadTable({ tokenKeys }: NodeSecrets): TableCache {
+    const { dataDirectory, nodeId } = this.#options
+    const restored = textOf(dataFolder(dataDirectory).restoredTableFile(nodeId))
+    if (restored !== undefined) {
+      this.#keeper.adopt(Buffer.from(restored, 'base64'))
+      const { clusterId, origin } = this.#keeper.view().table ?? {}
+      const facts = { clusterId, original: origin?.clusterId, backupAtMs: origin?.backupAtMs }
+      this.#log.info('cluster_was_restored', facts)
+    }
+    return new TableCache(join(this.#folder, 'table.bin'), tokenKeys, this.#keeper, this.#log)
+  }
+
+  #createPlacement(): Placement {
+    const { config, nodeId, dataDirectory } = this.#options
+    const path = dataFolder(dataDirectory).placementFile(nodeId)
+    const onCopy = (error: RingsetError): void => this.#fatal(error)
+    return new Placement({ config, nodeId, path, log: this.#log, onCopy })
+  }
+
+  #guardDisk({ storage }: ClusterConfig, clock: Clock): DiskGuard {
+    return new DiskGuard({
+      directory: this.#folder,
+      get reserveBytes() {
+        return storage.reserveBytes
+      },
+      log: this.#log,
+      metrics: this.#metrics,
+      nowMs: clock.nowMs,
+      handOver: () => this.#roles?.handOver(({ willing }) => willing) ?? []
+    })
+  }
+
+  #watchPromises(settings: LiveSettings, node: NodeConfig, clock: Clock): PromiseWatch {
+    const { dataDirectory, secretsDirectory = dataDirectory } = this.#options
+    const shared = { keeper: this.#keeper, log: this.#log, metrics: this.#metrics }
+    return new PromiseWatch({
+      ...this.#options,
+      ...shared,
+      settings,
+      node,
+      clock,
+      secretsDirectory
+    })
+  }
+
+  #guardShortages(): ShortageGuard {
+    const processor = new ProcessorMeter()
+    const read = () => {
+      const nowMs = performance.now()
+      return {
+        writes: this.#database?.writeTimes() ?? { pendingMs: 0, recentMs: 0 },
+        lagMs: this.#lag.lagMs(nowMs),
+        processor: processor.shares(nowMs),
+        congestions: this.#network.congestions(),
+        uptimeMs: nowMs
+      }
+    }
+    return new ShortageGuard(read, this.#log)
+  }
+
+  #onDial(address: string, failure: DialFailure | undefined): void {
+    this.#placement.onDial(address, failure)
+    this.#addresses?.onDial(address, failure !== undefined)
+  }
+
+  #turnLinks(): TurnLinks {
+    return {
+      deliverLocal: () => this.#network.deliverLocal(),
+      tick: () => {
+        this.#network.tick()
+        this.#roles?.tick()
+        this.#guards?.tick()
+      }
+    }
+  }
+
+  /**
+   * Throws the `levelFault` of the cached table, before the database is opened. The node stops when
+   * it adopts such a table, which is before it handles the packet that carried it (E-8).
+   */
+  #guardLevel(): void {
+    const faultOf = ({ table }: TableView) =>
+      table && levelFault(table.level, this.#parts.knownLevel)
+    const cached = faultOf(this.#keeper.view())
+    if (cached !== undefined) throw cached
+    this.#keeper.onAdopted(view => {
+      const fault = faultOf(view)
+      if (fault !== undefined) this.#fatal(fault)
+    })
+  }
+
+  #followSettings(): void {
+    const { config, settings, keeper, log, metrics } = this.#parts
+    // `status` and `doctor` need the values that are in force, which may not be those of a file.
+    settings.watch(() => {
+      metrics.gauge('disk_reserve_bytes', config.storage.reserveBytes)
+      metrics.gauge('disk_watermark_ratio', config.watermarks.diskPercent / 100)
+    })
+    settings.follow(keeper, log, metrics)
+    this.#parts.promises.start()
+    keeper.onAdopted(() => metrics.gauge('table_adopted_time_ms', this.#parts.clock.wallMs()))
+  }
+
+  #guardRepairs(): RepairGuard {
+    return new RepairGuard({
+      log: this.#log,
+      nowMs: this.#parts.clock.nowMs,
+      damaged: () => this.#database?.damage() !== undefined,
+      replicas: () => this.#roles?.replicas().map(replica => replica.status()) ?? [],
+      handOver: () => this.#roles?.handOver(({ willing }) => willing) ?? [],
+      repair: () => void this.#repair()
+    })
+  }
+
+  /** In dependency order: monitoring, disk, roles, links, clients, time, control. */
+  async start(): Promise<void> {
+    const { config, node, log } = this.#parts
+    try {
+      await refuseHiddenLoopback(node)
+      this.#guardLevel()
+      this.#followSettings()
+      this.#monitor = await this.#openMonitor()
+      const memory = shareMemory(config, node)
+      this.#metrics.gauge('storage_cache_bytes', memory.cacheBytes)
+      this.#database = await openDatabase({
+        directory: join(this.#folder, 'db'),
+        clusterNodeIdentity: `${config.cluster.name}/${node.id}`,
+        soleGroups: soleGroups(config, node.id),
+        log,
+        metrics: this.#metrics,
+        ...memory.database,
+        scrubMs: config.storage.scrubMs,
+        spareDescriptors: shareDescriptors(config.nodes.length).clients,
+        faults: this.#parts.faults?.disk,
+        onFatal: error => this.#fatal(error)
+      })
+      await this.#placement.establish(this.#network, this.#keeper.view().table)
+      this.#roles = await buildRoles(this.#parts, this.#database)
+      this.#addresses = new AddressBook(config, this.#network, this.#keeper, this.#placement)
+      this.#keeper.onAdopted(() => this.#runner.tableAdopted())
+      await this.#diskGuard.check()
+      const repairGuard = this.#guardRepairs()
+      const rotation = this.#rotateLog()
+      const history = new History(this.#parts, this.#roles)
+      let checks = 0
+      this.#guards = new Periodic(guardMs, () => {
+        repairGuard.check()
+        history.check()
+        this.#parts.shortages.check()
+        if (++checks % idleDiskChecks !== 0 && this.#runner.isIdle && !this.#diskGuard.low) return
+        void this.#diskGuard.check()
+        void rotation.check()
+      })
+      await this.#network.listen()
+      this.#runner.start()
+      const routes = new RouteHandler(this.#parts)
+      await this.#roles.listen(routes)
+      const roles = this.#roles
+      this.#administration = new Administration(this.#parts, routes, roles)
+      await this.#entryPoints.start(this.#parts, this.#roles, routes, this.#administration)
+      this.#exports = new EventExports(this.#parts)
+      await this.#exports.start(routes)
+      this.#control = await this.#startControl(routes, history)
+      this.#metrics.gauge('start_duration_ms', Math.round(performance.now()))
+      log.info('node_started', { version, bootId: this.#parts.bootId })
+    } catch (error) {
+      await this.close()
+      throw error
+    }
+  }
+
+  /** Opens before the database: a long recovery must not look like a dead process. */
+  async #openMonitor(): Promise<MonitorPort | undefined> {
+    const { node, clock, log } = this.#parts
+    if (node.monitorPort === undefined) return undefined
+    const readiness = new Readiness()
+    const unreadiness = (gateway?: string): string[] => {
+      if (this.#stopping !== undefined) return ['the node is stopping']
+      if (this.#control === undefined) return ['the node is starting']
+      const shortages = this.#parts.shortages.check()
+      return readiness.reasons(this.#keeper.view(), this.#roles!, shortages, gateway)
+    }
+    return openMonitorPort({
+      at: { host: node.monitorHost, port: node.monitorPort },
+      clock,
+      log,
+      metrics: () =>
+        nodeMetrics(this.#parts, this.#roles, this.#exports, unreadiness().length === 0),
+      unreadiness
+    })
+  }
+
+  #rotateLog(): LogRotation {
+    const { config, node, clock, log } = this.#parts
+    const path = dataFolder(this.#options.dataDirectory).nodeLogFile(node.id)
+    return new LogRotation({ path, output: 1, limits: config.log, log, nowMs: clock.nowMs })
+  }
+
+  #startControl(routes: RouteHandler, history: History): Promise<ControlServer> {
+    const { config, node, secrets, log } = this.#parts
+    const { dataDirectory, onRestart } = this.#options
+    const lastBackupFile = dataFolder(dataDirectory).lastBackupFile(node.id)
+    this.#backups = new BackupHandler(this.#parts, this.#roles!, lastBackupFile)
+    const services = {
+      routes,
+      backups: this.#backups,
+      exports: this.#exports!,
+      history,
+      database: this.#database!
+    }
+    const administration = this.#administration!
+    return startControlServer({
+      host: listenHostOf(node),
+      port: node.controlPort,
+      unauthenticatedConnections: shareDescriptors(config.nodes.length).unauthenticated,
+      credential: secrets.credential,
+      log,
+      onAdminCall: auditCalls(administration.audit, node.id),
+      serveApi: async (operator, call) => (await administration.dispatcher()).serve(operator, call),
+      source: nodeControlSource(this.#parts, this.#roles!, services, this.#meter, {
+        state: () => (this.#stopping === undefined ? 'running' : 'stopping'),
+        supervised: onRestart !== undefined,
+        crash: downMs => crash(this.#folder, downMs),
+        stop: (graceful, restart) => {
+          if (restart && this.#stopping === undefined) onRestart?.()
+          void this.stop(graceful)
+        }
+      })
+    })
+  }
+
+  /** A leader with a repeatedly delayed event loop hands its leadership over while it can. */
+  #onLate(lateMs: number): void {
+    this.#meter.late(lateMs)
+    const nowMs = performance.now()
+    this.#lag.late(nowMs, lateMs)
+    let shedMessages = 0
+    for (const { counts } of this.#roles?.transfers ?? []) {
+      shedMessages += counts.value('transfer_shed_messages_total')
+    }
+    if (!this.#lagGuard.turn(nowMs, lateMs, shedMessages)) return
+    // An equally starved successor would only add an election. Both lags need a few seconds.
+    const ownLagMs = this.#lag.lagMs(nowMs)
+    const isFaster = (_: unknown, to: EndpointId) => 2 * this.#network.peerLagMs(to) < ownLagMs
+    const handed = this.#roles?.handOver(isFaster) ?? []
+    if (handed.length === 0) return
+    this.#lagGuard.handedOver(nowMs)
+    this.#log.warn('leader_lags', { lateMs: Math.round(lateMs), groups: handed })
+    this.#metrics.count('leader_lags_total', handed.length)
+  }
+
+  stop(graceful = true): Promise<void> {
+    this.#stopping ??= this.#stop(graceful)
+    return this.#stopping
+  }
+
+  /** In the reverse order of `start`. */
+  async #stop(graceful: boolean): Promise<void> {
+    this.#log.info('node_stopping', { graceful })
+    if (graceful) await this.#runner.leave(leaveMs)
+    await this.close()
+    this.#log.info('node_stopped')
+    this.#settle.resolve()
+  }
+
+  /** Releases all resources, also after a failure. Idempotent. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  /** Stops gracefully, and marks the database for replacement at the next start. */
+  async #repair(): Promise<void> {
+    const damage = this.#database?.damage()
+    if (damage === undefined || this.#stopping !== undefined) return
+    this.#database?.giveUp()
+    await this.#runner.leave(leaveMs)
+    if (this.#stopping === undefined) this.#fatal(damage)
+  }
+
+  async #close(): Promise<void> {
+    this.#guards?.stop()
+    this.#parts.promises.stop()
+    await this.#control?.close()
+    this.#backups?.close()
+    this.#parts.faults?.stop()
+    this.#exports?.close()
+    await this.#entryPoints.close()
+    this.#administration?.audit.close()
+    await this.#roles?.close()
+    this.#parts.certificate?.close()
+    this.#parts.secrets.close()
+    this.#runner.stop()
+    await this.#network.close()
+    await this.#monitor?.close()
+    await this.#database?.close()
+    await this.#cache.close()
+  }
+
+  /** After a broken invariant nothing is flushed or sent: a crash is better than wrong data. */
+  #fatal(error: unknown): void {
+    this.#log.error('node_failed', { error })
+    this.#runner.stop()
+    this.#settle.reject(error)
+  }
+}
+
+function nodeOf({ nodes }: ClusterConfig, nodeId: string): NodeConfig {
+  const node = nodes.find(({ id }) => id === nodeId)
+  if (node !== undefined) return node
+  throw new RingsetError('NODE_UNKNOWN', `the configuration has no node ${nodeId}`, { nodeId })
+}
+
+function certificateOf(
+  { tls }: ClusterConfig,
+  { credentialFile }: NodeSecrets,
+  log: Log,
+  metrics: Metrics
+): Certificate | undefined {
+  const own = { certificate: credentialFile, key: credentialFile }
+  const { certificate, key } = tls.useNodeCertificate ? own : tls
+  if (certificate === undefined || key === undefined) return undefined
+  // Users never see the certificate of the node, which has its own metric.
+  return new Certificate({ certificate, key }, log, tls.useNodeCertificate ? undefined : metrics)
+}
+
+function linkLimits({ nodes }: ClusterConfig): Partial<PeerLimits> {
+  const { unauthenticated } = shareDescriptors(nodes.length)
+  const handshakes = Math.min(defaultPeerLimits.handshakes, unauthenticated)
+  return { handshakes }
+}

@@ -1,0 +1,68 @@
+import type { Metrics } from '@ringset/core/base/ports.ts'
+import { Buckets, type Distribution } from './buckets.ts'
+
+export interface MetricValues {
+  readonly counters: ReadonlyMap<string, number>
+  readonly gauges: ReadonlyMap<string, number>
+}
+
+export interface MetricsRegistry extends Metrics {
+  /**
+   * Counters and gauges by name; distributions as NAME_count, NAME_mean, NAME_p50, NAME_p99,
+   * NAME_max. Cheap.
+   */
+  snapshot(): Record<string, number>
+  distribution(name: string): Distribution
+  values(): MetricValues
+  distributions(): ReadonlyMap<string, Buckets>
+}
+
+const maxNames = 1000
+
+/**
+ * Metrics of one process. Recording costs a map look-up and an addition. The first use of a name
+ * determines its type: counter, gauge or distribution. At most 1,000 names are kept.
+ */
+export function createMetrics(): MetricsRegistry {
+  const counters = new Map<string, number>()
+  const gauges = new Map<string, number>()
+  const distributions = new Map<string, Buckets>()
+  const room = () => counters.size + gauges.size + distributions.size < maxNames
+
+  return {
+    count(name, amount = 1) {
+      const before = counters.get(name)
+      if (before !== undefined) counters.set(name, before + amount)
+      else if (room()) counters.set(name, amount)
+    },
+    gauge(name, value) {
+      if (gauges.has(name) || room()) gauges.set(name, value)
+    },
+    observe(name, value) {
+      let buckets = distributions.get(name)
+      if (buckets === undefined) {
+        if (!room()) return
+        buckets = new Buckets()
+        distributions.set(name, buckets)
+      }
+      buckets.observe(value)
+    },
+    snapshot() {
+      const all: Record<string, number> = {}
+      for (const [name, value] of counters) all[name] = value
+      for (const [name, value] of gauges) all[name] = value
+      for (const [name, buckets] of distributions) {
+        const { count, mean, p50, p99, max } = buckets.summary()
+        all[`${name}_count`] = count
+        all[`${name}_mean`] = mean
+        all[`${name}_p50`] = p50
+        all[`${name}_p99`] = p99
+        all[`${name}_max`] = max
+      }
+      return all
+    },
+    values: () => ({ counters, gauges }),
+    distributions: () => distributions,
+    distribution: name => (distributions.get(name) ?? new Buckets()).summary()
+  }
+}

@@ -1,0 +1,116 @@
+import { createHash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { reasonOf } from '@ringset/core/base/errors.ts'
+import { describeProblem, readYaml } from '#config/checked-yaml.ts'
+import { checkConfigText } from '#config/config.ts'
+import { installed } from '#config/data-folder.ts'
+import { changedFields, configurationId } from '#config/promises/configuration.ts'
+import { homeZoneOf } from '#config/rules/zone-rules.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+
+/** The configuration file of a node as it is now. */
+export interface PresentFile {
+  /** That of the start, if the file cannot be used. */
+  readonly config: ClusterConfig
+  readonly id: string
+  readonly unusable?: string
+  /** The fields and files whose changes need a restart of this node. */
+  readonly changed: readonly string[]
+}
+
+interface WatchOptions {
+  /** As at the start. */
+  readonly config: ClusterConfig
+  readonly nodeId: string
+  /** Undefined if the configuration has not come from a file. */
+  readonly configFile: string | undefined
+  readonly secretsDirectory: string
+}
+
+const rereadMs = 1_000
+
+/** Compares the files that a node has read at its start with their present content. */
+export class ConfigWatch {
+  readonly #options: WatchOptions
+  /** By path. The node reads all other files again by itself. */
+  readonly #codeFiles: ReadonlyMap<string, string>
+  #text: string | undefined
+  #parsed: PresentFile
+  #changedFiles: string[] = []
+  #readAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(options: WatchOptions) {
+    const { config, secretsDirectory } = options
+    const paths = [config.hook.module ?? [], environmentFile(secretsDirectory)].flat()
+    this.#options = options
+    this.#codeFiles = new Map(paths.map(path => [path, contentOf(path)]))
+    this.#parsed = { config, id: '', changed: [] }
+    // If the text never changes, it is not checked a second time.
+    this.#readFile(text => ({ ...this.#parsed, id: configurationId(text) }))
+  }
+
+  /** Reads the files at most once a second, unless `isUrgent`. */
+  present(isUrgent = false): PresentFile {
+    if (isUrgent || performance.now() - this.#readAtMs >= rereadMs) {
+      this.#readAtMs = performance.now()
+      this.#readFile(text => this.#compare(text))
+      this.#changedFiles = [...this.#codeFiles].flatMap(([path, content]) =>
+        contentOf(path) === content ? [] : path
+      )
+    }
+    return { ...this.#parsed, changed: [...this.#parsed.changed, ...this.#changedFiles] }
+  }
+
+  #readFile(examine: (text: string) => PresentFile): void {
+    const { configFile, config } = this.#options
+    if (configFile === undefined) return
+    try {
+      const text = readYaml(configFile)
+      if (text !== this.#text) this.#parsed = examine(text)
+      this.#text = text
+    } catch (error) {
+      this.#text = undefined
+      this.#parsed = { config, id: '', changed: [], unusable: reasonOf(error) }
+    }
+  }
+
+  #compare(text: string): PresentFile {
+    const { config: started, nodeId, configFile } = this.#options
+    const { config, problems } = checkConfigText(text)
+    if (config === undefined) {
+      const unusable = describeProblem(configFile!, problems[0]!)
+      return { config: started, id: '', changed: [], unusable }
+    }
+    // Other nodes and new sets reach this node through the routing table.
+    const changed = changedFields(started, config)
+    if (!isDeepStrictEqual(ownPart(started, nodeId), ownPart(config, nodeId))) changed.push('nodes')
+    const hasMoved = ({ id }: { id: string }) =>
+      started.sets.some(set => set.id === id) && homeZoneOf(started, id) !== homeZoneOf(config, id)
+    if (config.sets.some(hasMoved)) changed.push('sets')
+    return { config, id: configurationId(text), changed }
+  }
+}
+
+/** `join` matters only until a replica is added. */
+function ownPart({ nodes }: ClusterConfig, nodeId: string): object | undefined {
+  const node = nodes.find(({ id }) => id === nodeId)
+  return node && { ...node, roles: node.roles.map(role => ({ ...role, join: false })) }
+}
+
+/** With systemd, the data folder has only links to the secrets. */
+function environmentFile(secretsDirectory: string): string {
+  return join(
+    secretsDirectory === installed.data ? installed.secrets : secretsDirectory,
+    'environment'
+  )
+}
+
+function contentOf(path: string): string {
+  try {
+    return createHash('sha256').update(readFileSync(path)).digest('hex')
+  } catch {
+    return ''
+  }
+}

@@ -1,0 +1,290 @@
+import { Queue } from '@ringset/core/base/collections/queue.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Role } from '@ringset/core/protocol/role.ts'
+import { TickPlan } from '@ringset/core/protocol/tick-plan.ts'
+import type { TurnEnd } from '@ringset/net/packet-stream.ts'
+
+/** Transports the packets of the roles. They use `RoleRunner.turnEnd` for their writes. */
+export interface TurnLinks {
+  /** Delivers packets between roles of this process. Returns false when there were none. */
+  deliverLocal(): boolean
+  /** Checks timeouts. Called after each whole tick of the roles. */
+  tick(): void
+}
+
+/**
+ * Limit of consecutive deliveries within the process in one turn. Further packets wait for the next
+ * turn.
+ */
+const localRoundsMax = 8
+/** Timers have whole milliseconds and may fire early. */
+const timerEarlyMs = 2
+
+interface RunnerOptions {
+  readonly tickMs: number
+  /** See `TickPlan`. */
+  readonly announceMs: number
+  readonly nowMs: () => number
+  readonly log: Log
+  readonly metrics: Metrics
+  readonly links: TurnLinks
+  /** The event loop reached a tick with this delay. */
+  onLate(lateMs: number): void
+  /** A role threw an exception: an invariant is broken, and the process must stop. */
+  onFatal(error: unknown): void
+}
+
+interface Hosted {
+  readonly role: Role
+  /** It is flushed at the end of the turn. */
+  isDue: boolean
+}
+
+/**
+ * Runs the roles of one process. A turn handles all events of the sockets and the disk from one
+ * pass of the event loop, then calls `flush` once per active role. This creates batches under load
+ * and costs nothing when idle.
+ */
+export class RoleRunner {
+  readonly #options: RunnerOptions
+  readonly #roles: Role[] = []
+  readonly #hosted = new Map<EndpointId | Role, Hosted>()
+  readonly #due = new Queue<Hosted>()
+  readonly #atEnd = new Queue<() => void>()
+  /** The end of the turn is scheduled, or in progress. */
+  #ends = false
+  /** The time of the event or round in progress, after its first reading. */
+  #eventMs: number | 'unread' | undefined
+  #timer: NodeJS.Timeout | undefined
+  /** When the timer fires, which may be before the next tick is due. */
+  #timerAtMs = Number.POSITIVE_INFINITY
+  readonly #plan: TickPlan
+  #stopped = false
+
+  constructor(options: RunnerOptions) {
+    this.#options = options
+    this.#plan = new TickPlan(options.tickMs, options.announceMs)
+  }
+
+  add(endpoint: EndpointId, role: Role): void {
+    const hosted = { role, isDue: false }
+    this.#roles.push(role)
+    this.#hosted.set(endpoint, hosted).set(role, hosted)
+  }
+
+  start(): void {
+    for (const role of this.#roles) this.run(role, () => role.start())
+    this.#schedule()
+  }
+
+  /** See `TickPlan`. */
+  get isIdle(): boolean {
+    return this.#plan.isIdle
+  }
+
+  /** See `RoleEnv.nowMs`. */
+  readonly nowMs = (): number => {
+    if (this.#eventMs === 'unread') this.#eventMs = this.#options.nowMs()
+    return this.#eventMs ?? this.#options.nowMs()
+  }
+
+  /** Calls `run` after the roles have been flushed. All callers share one immediate. */
+  readonly turnEnd: TurnEnd = run => {
+    this.#atEnd.push(run)
+    if (!this.#ends) this.#scheduleEnd()
+  }
+
+  /** Handles one event of a role, and flushes the role at the end of the turn. */
+  run(role: Role, event: () => void): void
+  run<A, B>(role: Role, event: (a: A, b: B) => void, a: A, b: B): void
+  run(role: Role, event: (a?: unknown, b?: unknown) => void, a?: unknown, b?: unknown): void {
+    if (this.#stopped) return
+    const isOuter = this.#eventMs === undefined
+    if (isOuter) this.#eventMs = 'unread'
+    try {
+      event(a, b)
+    } catch (error) {
+      this.#fatal(error)
+    }
+    if (isOuter) this.#eventMs = undefined
+    this.wake(role)
+  }
+
+  /** Flushes the role at the end of the turn. */
+  wake(role: Role): void {
+    this.#plan.worked()
+    const hosted = this.#hosted.get(role)
+    if (hosted?.isDue === false) this.#touch(hosted)
+  }
+
+  #touch(hosted: Hosted): void {
+    hosted.isDue = true
+    this.#due.push(hosted)
+    if (!this.#ends) this.#scheduleEnd()
+  }
+
+  #scheduleEnd(): void {
+    this.#ends = true
+    setImmediate(this.#endTurn)
+  }
+
+  /** See `RoleEnv.flushIn`. */
+  wakeIn(endpoint: EndpointId, delayMs: number): void {
+    const dueMs = performance.now() + delayMs
+    const wake = (): void => {
+      // Timers have whole milliseconds and may fire more than one millisecond early.
+      const leftMs = dueMs - performance.now()
+      const role = this.#hosted.get(endpoint)?.role
+      if (leftMs > 0) setTimeout(wake, leftMs).unref()
+      else if (role !== undefined) this.wake(role)
+    }
+    setTimeout(wake, delayMs).unref()
+  }
+
+  packet(to: EndpointId, from: EndpointId, packet: Packet): void {
+    const hosted = this.#hosted.get(to)
+    if (hosted === undefined || this.#stopped) return
+    const isOuter = this.#eventMs === undefined
+    if (isOuter) this.#eventMs = 'unread'
+    try {
+      hosted.role.onPacket(from, packet)
+    } catch (error) {
+      this.#fatal(error)
+    }
+    if (isOuter) this.#eventMs = undefined
+    this.#plan.received(packet.kind)
+    if (!hosted.isDue) this.#touch(hosted)
+  }
+
+  peer(endpoint: EndpointId, up: boolean, refused: boolean): void {
+    for (const role of this.#roles) this.run(role, () => role.onPeer(endpoint, up, refused))
+  }
+
+  tableAdopted(): void {
+    for (const role of this.#roles) this.run(role, () => role.onTable())
+  }
+
+  /** Asks all roles to leave. Resolves when all have left, or after `timeoutMs`. */
+  async leave(timeoutMs: number): Promise<void> {
+    const deadlineMs = performance.now() + timeoutMs
+    for (;;) {
+      let busy = false
+      for (const role of this.#roles) {
+        this.run(role, () => {
+          if (!role.stopping()) busy = true
+        })
+      }
+      if (!busy || performance.now() > deadlineMs || this.#stopped) return
+      await pause(this.#options.tickMs)
+    }
+  }
+
+  stop(): void {
+    this.#stopped = true
+    clearTimeout(this.#timer)
+  }
+
+  /**
+   * Ends a turn: roles of this process first exchange their packets, then all links are written
+   * once.
+   */
+  readonly #endTurn = (): void => {
+    const joined = this.#plan.pausing && this.#plan.joins(this.#options.nowMs())
+    if (joined && !this.#stopped) {
+      this.#plan.ticked()
+      this.#tickRoles()
+    }
+    for (let round = 0; !this.#stopped; round++) {
+      this.#eventMs = 'unread'
+      if (this.#due.size > 0) this.#flushRoles()
+      if (round === localRoundsMax || !this.#options.links.deliverLocal()) break
+    }
+    this.#eventMs = undefined
+    for (let left = this.#atEnd.size; left > 0; left--) this.#atEnd.shift()!()
+    this.#ends = false
+    // Roles that have more work continue in the next turn.
+    if (this.#atEnd.size > 0 || (this.#due.size > 0 && !this.#stopped)) this.#scheduleEnd()
+    if ((joined || this.#plan.pausing) && !this.#stopped) this.#schedule()
+  }
+
+  #flushRoles(): void {
+    for (let left = this.#due.size; left > 0 && !this.#stopped; left--) {
+      const hosted = this.#due.shift()!
+      hosted.isDue = false
+      try {
+        hosted.role.flush()
+      } catch (error) {
+        this.#fatal(error)
+      }
+    }
+  }
+
+  /** Sets the time of the next tick. */
+  #schedule(): void {
+    const { nowMs } = this.#options
+    const waitMs = this.#plan.schedule(nowMs(), this.#roles)
+    // A timer that is early sets itself again. Node would wake the process for a cancelled one too.
+    if (waitMs === undefined || this.#timerAtMs <= this.#plan.dueMs) return
+    clearTimeout(this.#timer)
+    this.#startTimer(waitMs)
+  }
+
+  #startTimer(waitMs: number): void {
+    this.#timerAtMs = this.#plan.dueMs
+    this.#timer = setTimeout(this.#onTimer, waitMs)
+  }
+
+  readonly #onTimer = (): void => {
+    const { tickMs, nowMs } = this.#options
+    const lateMs = nowMs() - this.#plan.dueMs
+    if (lateMs < -timerEarlyMs) {
+      this.#startTimer(-lateMs)
+      return
+    }
+    this.#timerAtMs = Number.POSITIVE_INFINITY
+    this.#plan.ticked()
+    this.#options.metrics.observe('event_loop_late_ms', Math.max(0, lateMs))
+    this.#options.onLate(lateMs)
+    // libuv runs timers before sockets. After a stall, received data must be read before timeouts
+    // are checked.
+    if (lateMs > tickMs) setImmediate(() => setImmediate(this.#tick))
+    else this.#tick()
+  }
+
+  readonly #tick = (): void => {
+    if (this.#stopped) return
+    const isScheduled = this.#ends
+    this.#ends = true
+    this.#tickRoles()
+    if (!isScheduled) this.#endTurn()
+    this.#schedule()
+  }
+
+  #tickRoles(): void {
+    this.#eventMs = 'unread'
+    const isWhole = this.#plan.isWhole(this.nowMs())
+    for (let i = 0; i < this.#roles.length; i++) {
+      const role = this.#roles[i]!
+      if (!isWhole && role.tickRaft === undefined) continue
+      const hosted = this.#hosted.get(role)!
+      try {
+        if (isWhole) role.tick()
+        else role.tickRaft!()
+      } catch (error) {
+        this.#fatal(error)
+      }
+      if (!hosted.isDue) this.#touch(hosted)
+    }
+    this.#eventMs = undefined
+    if (isWhole) this.#options.links.tick()
+  }
+
+  #fatal(error: unknown): void {
+    if (this.#stopped) return
+    this.stop()
+    this.#options.onFatal(error)
+  }
+}

@@ -1,0 +1,582 @@
+import { availableParallelism } from 'node:os'
+import type { Duplex } from 'node:stream'
+import { hostPort, isMqtt, schemeOf } from '@ringset/core/base/host-port.ts'
+import { logWith, type Metrics } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { version } from '@ringset/core/base/version.ts'
+import type { ClientEvents } from '@ringset/core/protocol/client-links.ts'
+import {
+  arbiterEndpoint,
+  balancerEndpoint,
+  directoryEndpoint,
+  type EndpointId,
+  logicEndpoint,
+  observerEndpoint,
+  pushEndpoint,
+  routerEndpoint,
+  transferEndpoint
+} from '@ringset/core/protocol/endpoint.ts'
+import type { Hook } from '@ringset/core/protocol/hook.ts'
+import { Observer } from '@ringset/core/protocol/observer.ts'
+import type { LeaderHint } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
+import { fittest, type Successor } from '@ringset/core/raft/operator-rules.ts'
+import { createReplica } from '@ringset/core/raft/replica/replica.ts'
+import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import type { StateMachine } from '@ringset/core/raft/replica/state-machine.ts'
+import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
+import type { RaftMessage } from '@ringset/core/raft/types.ts'
+import type { Arbiter } from '@ringset/core/roles/arbiter/arbiter.ts'
+import type { Logic } from '@ringset/core/roles/logic/logic.ts'
+import { defaultLogicLimits } from '@ringset/core/roles/logic/logic-options.ts'
+import type { Router } from '@ringset/core/roles/router/router.ts'
+import type { Transfer } from '@ringset/core/roles/transfer/transfer.ts'
+import {
+  defaultTransferLimits,
+  defaultTransferTimes,
+  signInsPerCore
+} from '@ringset/core/roles/transfer/transfer-options.ts'
+import type { ClientListener, ClientPort, Translate } from '@ringset/net/clients/client-listener.ts'
+import { verifyToken } from '@ringset/net/clients/token.ts'
+import type { RelayPort } from '@ringset/net/relay/relay-port.ts'
+import { StreamTransport } from '@ringset/net/transports/socket-transport.ts'
+import { shareDescriptors } from '#config/descriptors.ts'
+import {
+  announcedAddresses,
+  clientPorts,
+  listenHostOf,
+  standbyGateways
+} from '#config/node-ports.ts'
+import { raftSettings } from '#config/raft-timing.ts'
+import { homeNodesOf } from '#config/rules/zone-rules.ts'
+import { refusesUnknownUsers } from '#config/schema/directory-schema.ts'
+import { archiveOf, sinksOf } from '#config/schema/events-schema.ts'
+import { hookWants } from '#config/schema/hook-schema.ts'
+import type { ClusterConfig, RoleConfigOf } from '#config/schema/schema.ts'
+import type { HookService } from '#services/adapters/hooks/hooks.ts'
+import type { MqttOptions, MqttService } from '#services/adapters/mqtt/mqtt.ts'
+import { GatewayLoads } from '#services/entry/gateway-loads.ts'
+import { type ForwardedProtocol, Forwarder } from '#services/foundation/devices/forwarder.ts'
+import type { Database } from '#storage/database.ts'
+import { OutputGate } from './backup/output-gate.ts'
+import { reportTakeover } from './backup/report-takeover.ts'
+import { NodeDirectory } from './control/node-directory.ts'
+import { arbiterFounders, bootstrapPlan, type InitialGroup, initialGroup } from './founders.ts'
+import { shareMemory } from './memory.ts'
+import type { NodeParts } from './node-parts.ts'
+import { ProcessorWait } from './processor-wait.ts'
+import { RoleMetrics } from './role-metrics.ts'
+import type { RoleRunner } from './role-runner.ts'
+import { allowedPages } from './services/entry-points.ts'
+import { arbiterGroup, routerGroup } from './sole-groups.ts'
+
+type MqttServices = Pick<MqttOptions, 'records' | 'budgets'>
+
+/** Size of the log that is kept for slow followers, regardless of the number of entries. */
+const trailingBytes = 64 * 1024 * 1024
+const trailingEntries = 10_000
+/** Limit of unauthenticated client connections. */
+const greetingsMax = 1_000
+/** These start at 0, because a rate needs a sample before the first event. */
+const routerCounters = ['groups_created_total', 'group_messages_total']
+const gatewayCounters = ['sends', 'acks', 'pushed_messages', 'shed_messages'].map(
+  name => `transfer_${name}_total`
+)
+
+/** The roles of one node by kind, for status and metrics. */
+export interface NodeRoles {
+  readonly routers: readonly {
+    readonly setId: string
+    readonly replica: ReplicaApi
+    readonly role: Router
+    readonly gate: OutputGate
+    readonly counts: RoleMetrics
+  }[]
+  readonly arbiters: readonly { readonly replica: ReplicaApi; readonly role: Arbiter }[]
+  readonly transfers: readonly {
+    readonly config: RoleConfigOf<'transfer'>
+    readonly role: Transfer
+    readonly counts: RoleMetrics
+  }[]
+  readonly logics: readonly {
+    readonly config: RoleConfigOf<'logic'>
+    readonly role: Logic
+    readonly counts: RoleMetrics
+  }[]
+  /** By the id of their gateway. */
+  readonly relayPorts: ReadonlyMap<string, RelayPort>
+  /** The load of the gateways. */
+  readonly loads: GatewayLoads
+  readonly directory: NodeDirectory
+  readonly forwarder: Forwarder
+  /** The leaders that are known to the groups of this node. */
+  hints(): LeaderHint[]
+  /** The logics and entry points of a node share one service. */
+  hookService(): Promise<HookService | undefined>
+  /**
+   * Hands over the leadership of all groups that this node leads, if another voter is suitable.
+   * Returns their names.
+   *
+   * @param accepts gets the fittest voter of a group, and its endpoint.
+   */
+  handOver(accepts: (successor: Successor, endpoint: EndpointId) => boolean): string[]
+  replicas(): ReplicaApi[]
+  /** Checks the timeouts of the client connections. */
+  tick(): void
+  /** Opens the client ports. */
+  listen(services: MqttServices): Promise<void>
+  close(): Promise<void>
+}
+
+/** Creates the configured roles of a node, recovers their stores, and passes them to the runner. */
+export async function buildRoles(parts: NodeParts, database: Database): Promise<NodeRoles> {
+  const builder = new RoleBuilder(parts, database)
+  for (const role of parts.node.roles) {
+    if (role.role === 'router') await builder.router(role)
+    else if (role.role === 'arbiter') await builder.arbiter(role)
+    else if (role.role === 'transfer') await builder.transfer(role)
+    else if (role.role === 'logic') await builder.logic(role)
+  }
+  builder.observer()
+  return builder
+}
+
+class RoleBuilder implements NodeRoles {
+  readonly routers: NodeRoles['routers'][number][] = []
+  readonly arbiters: { replica: ReplicaApi; role: Arbiter }[] = []
+  readonly transfers: { config: RoleConfigOf<'transfer'>; role: Transfer; counts: RoleMetrics }[] =
+    []
+  readonly logics: { config: RoleConfigOf<'logic'>; role: Logic; counts: RoleMetrics }[] = []
+  readonly loads: GatewayLoads
+  readonly directory: NodeDirectory
+  readonly forwarder: Forwarder
+  readonly relayPorts = new Map<string, RelayPort>()
+  readonly #archives: { close(): void }[] = []
+  readonly #listeners: {
+    gateway: RoleConfigOf<'transfer'>
+    listener: ClientListener
+    ports: ClientPort[]
+    events: ClientEvents
+  }[] = []
+  readonly #parts: NodeParts
+  readonly #database: Database
+  readonly #processorWait: ProcessorWait
+  #hookService: HookService | undefined
+  #mqtt: MqttService | undefined
+
+  constructor(parts: NodeParts, database: Database) {
+    this.#parts = parts
+    this.#database = database
+    this.#processorWait = new ProcessorWait({ nowMs: parts.runner.nowMs })
+    this.loads = new GatewayLoads(this.#env(balancerEndpoint(parts.node.id)))
+    this.directory = new NodeDirectory(this.#env(directoryEndpoint(parts.node.id)), parts)
+    this.forwarder = new Forwarder({
+      nodeId: parts.node.id,
+      credential: parts.secrets.credential,
+      table: () => parts.keeper.view(),
+      standbys: standbyGateways(parts.config),
+      adopt: (...connection) => this.#adopt(...connection)
+    })
+  }
+
+  hints(): LeaderHint[] {
+    return this.routers.flatMap(({ setId, replica }) =>
+      replica.leader() === 0 ? [] : [{ setId, replicaId: replica.leader(), term: replica.term() }]
+    )
+  }
+
+  handOver(accepts: (successor: Successor, endpoint: EndpointId) => boolean): string[] {
+    const routers = this.routers.map(({ setId, ...group }) => ({
+      name: routerGroup(setId),
+      ...group
+    }))
+    const arbiters = this.arbiters.map(group => ({ name: arbiterGroup, ...group }))
+    return [...routers, ...arbiters].flatMap(({ name, replica, role }) => {
+      const best = replica.leading() ? fittest(replica.status()) : undefined
+      if (best === undefined || !accepts(best, `${name}/${best.id}`)) return []
+      if (replica.handOverLeadership(best.id) !== undefined) return []
+      this.#parts.runner.wake(role)
+      return [name]
+    })
+  }
+
+  replicas(): ReplicaApi[] {
+    return [...this.routers, ...this.arbiters].map(({ replica }) => replica)
+  }
+
+  tick(): void {
+    for (const { listener } of this.#listeners) listener.tick()
+  }
+
+  async listen(services: MqttServices): Promise<void> {
+    const hasMqtt = this.#listeners.some(({ ports }) => ports.some(port => isMqtt(port.scheme)))
+    const translate = hasMqtt ? await this.#startMqtt(services) : undefined
+    this.#parts.network.onForwarded = socket => this.forwarder.accept(socket)
+    for (const { gateway, listener, ports, events } of this.#listeners) {
+      for (const port of ports) {
+        await listener.listen(isMqtt(port.scheme) ? { ...port, translate } : port, events)
+      }
+      if (gateway.relayPort === undefined) continue
+      const { openRelayPort } = await import('./relay/gateway-port.ts')
+      this.relayPorts.set(gateway.id, await openRelayPort(this.#parts, gateway, listener))
+    }
+  }
+
+  async #startMqtt({ records, budgets }: MqttServices): Promise<Translate> {
+    const { bootId, clock, log, metrics } = this.#parts
+    const { createMqttService } = await import('#services/adapters/mqtt/mqtt.ts')
+    const { forwarder } = this
+    this.#mqtt = createMqttService({ bootId, records, budgets, clock, log, metrics, forwarder })
+    return this.#mqtt.translate
+  }
+
+  #adopt(gatewayId: string, stream: Duplex, protocol: ForwardedProtocol): boolean {
+    const { ports, listener } =
+      this.#listeners.find(({ gateway }) => gateway.id === gatewayId) ?? {}
+    const port = ports?.find(({ scheme }) => isMqtt(scheme) === (protocol === 'mqtt'))
+    if (protocol === 'client') {
+      const translate = () => new StreamTransport(stream)
+      return listener?.adopt(stream, port?.scheme ?? 'tcp', translate) === true
+    }
+    if (port === undefined || this.#mqtt === undefined) return false
+    return listener!.adopt(stream, port.scheme, this.#mqtt.translateForwarded)
+  }
+
+  async close(): Promise<void> {
+    for (const archive of this.#archives) archive.close()
+    await this.#hookService?.close()
+    for (const { listener } of this.#listeners) await listener.stop()
+    await Promise.all([...this.relayPorts.values()].map(port => port.close()))
+  }
+
+  async #openArchive({ log, table: view }: RoleEnv, run: (event: () => void) => void) {
+    const sink = archiveOf(this.#parts.config)
+    if (sink === undefined) return undefined
+    // A node without an archive does not load the driver.
+    const { RouterArchive } = await import('#services/adapters/archive/router-archive.ts')
+    const onReplaced = (knownEpoch: number): void => reportTakeover(this.#parts, knownEpoch)
+    const archive = new RouterArchive(sink, { log, view, run, onReplaced })
+    this.#archives.push(archive)
+    return archive
+  }
+
+  async router({ set, replica: replicaId }: RoleConfigOf<'router'>): Promise<void> {
+    const { Router } = await import('@ringset/core/roles/router/router.ts')
+    const { config, disk, settings } = this.#parts
+    const endpoint = routerEndpoint(set, replicaId)
+    const store = await this.#database.group(routerGroup(set))
+    const counts = new RoleMetrics(this.#parts.metrics)
+    for (const name of routerCounters) counts.count(name, 0)
+    const members = initialGroup(config, set, replicaId)
+    const { nodeId, address, version, arbiters } = this.#identity()
+    let replica: ReplicaApi | undefined
+    const direct = this.#env(endpoint, counts)
+    const gate = new OutputGate(set, direct.send)
+    const env = { ...direct, send: gate.send }
+    const archive = await this.#openArchive(env, event => this.#parts.runner.run(role, event))
+    const role: Router = new Router(env, {
+      archive,
+      identity: { nodeId, address, version },
+      arbiters,
+      setId: set,
+      replicaId,
+      announceMs: config.arbiter.announceMs,
+      transferLeaseMs: config.presence.transferLeaseMs,
+      limits: settings.derive(() => ({
+        bodyBytes: config.limits.bodyBytes,
+        editWindowMs: config.limits.editWindowMs,
+        newConversationsPerHour: config.limits.newConversationsPerHour,
+        newGroupsPerHour: config.limits.newGroupsPerHour,
+        joinsPerHour: config.limits.joinsPerHour,
+        refusesUnknownUsers: refusesUnknownUsers(config),
+        storedBytesPerUser: config.limits.storedBytesPerUser,
+        retention: config.retention,
+        devices: config.devices
+      })),
+      events: settings.derive(() => ({
+        keepMs: config.events.keepMs,
+        backlogMs: config.events.backlogMs,
+        sinks: sinksOf(config).map(({ id, type }) => ({ id, isArchive: type === 'postgres' }))
+      })),
+      notifications: settings.derive(() => ({
+        ...config.push,
+        services: (['apns', 'fcm'] as const).filter(service => config.push[service].keyFile),
+        senders: config.nodes
+          .filter(({ roles }) => roles.some(({ role }) => role === 'entry'))
+          .map(({ id }) => pushEndpoint(id))
+      })),
+      balance: {
+        afterMs: config.raft.balanceAfterMs,
+        leaders: () => this.hints(),
+        homeNodes: homeNodesOf(config, set)
+      },
+      cacheBytes: shareMemory(config, this.#parts.node).rowCacheBytes,
+      diskLow: () => disk.low,
+      replica: (machine, send, onLeadership) => {
+        replica = this.#replica(
+          store,
+          { endpoint, replicaId, members, role: () => role },
+          { machine, send, onLeadership }
+        )
+        return replica
+      }
+    })
+    this.routers.push({ setId: set, replica: replica!, role, gate, counts })
+    this.#add(endpoint, role)
+  }
+
+  async arbiter({ replica: replicaId }: RoleConfigOf<'arbiter'>): Promise<void> {
+    const { Arbiter } = await import('@ringset/core/roles/arbiter/arbiter.ts')
+    const { config, keeper } = this.#parts
+    const endpoint = arbiterEndpoint(replicaId)
+    const store = await this.#database.group(arbiterGroup)
+    const members = initialGroup(config, undefined, replicaId)
+    let replica: ReplicaApi | undefined
+    const role: Arbiter = new Arbiter(this.#env(endpoint), {
+      replicaId,
+      identity: this.#identity(),
+      founders: arbiterFounders(config),
+      keeper,
+      knownLevel: this.#parts.knownLevel,
+      nodes: config.nodes.map(({ id }) => id),
+      announceMs: config.arbiter.announceMs,
+      downAfterMs: config.arbiter.downAfterMs,
+      // A node that has a table belongs to an existing cluster and must not found another one
+      // (E-2).
+      bootstrap: keeper.view().epoch > 0 ? undefined : bootstrapPlan(config),
+      replica: (send, machine, onLeadership) => {
+        replica = this.#replica(
+          store,
+          { endpoint, replicaId, members, role: () => role },
+          { machine, send, onLeadership }
+        )
+        return replica
+      }
+    })
+    this.arbiters.push({ replica: replica!, role })
+    this.#add(endpoint, role)
+  }
+
+  async transfer(config: RoleConfigOf<'transfer'>): Promise<void> {
+    const { Transfer } = await import('@ringset/core/roles/transfer/transfer.ts')
+    const { ClientListener } = await import('@ringset/net/clients/client-listener.ts')
+    const { node, secrets, clock, keeper, log, metrics, runner, faults, settings } = this.#parts
+    const { cluster, limits, presence, arbiter, nodes } = this.#parts.config
+    const descriptors = shareDescriptors(nodes.length)
+    const endpoint = transferEndpoint(config.id)
+    const counts = new RoleMetrics(metrics)
+    const connections = () => Math.min(limits.connectionsPerTransfer, descriptors.clients)
+    if (connections() < limits.connectionsPerTransfer) {
+      const facts = {
+        transfer: config.id,
+        connections: connections(),
+        openFiles: descriptors.limit
+      }
+      log.warn('client_connections_lowered', facts)
+    }
+    settings.watch(() => counts.gauge('transfer_connections_limit', connections()))
+    for (const name of gatewayCounters) counts.count(name, 0)
+    const listener = new ClientListener({
+      clusterTag: () => keeper.view().clusterTag,
+      log,
+      metrics,
+      clock: { ...clock, nowMs: runner.nowMs },
+      turnEnd: runner.turnEnd,
+      pages: settings.derive(() => allowedPages(this.#parts.config)),
+      faults: faults?.links,
+      limits: settings.derive(() => ({
+        frameBytes: limits.frameBytes,
+        connections: connections(),
+        greetings: Math.min(greetingsMax, Math.floor(descriptors.clients / 4)),
+        connectionsPerAddress: limits.connectionsPerAddress,
+        connectionsPerSecondPerAddress: limits.connectionsPerSecondPerAddress,
+        exemptNetworks: ['127.0.0.1', '::1', ...cluster.proxies],
+        proxyProtocolFrom: cluster.proxyProtocolFrom,
+        descriptors: descriptors.clients,
+        greetingTimeoutMs: limits.handshakeMs,
+        softBacklogBytes: limits.pushBacklogSoftBytes,
+        hardBacklogBytes: limits.pushBacklogHardBytes,
+        userBytesPerSecond: limits.sendBytesPerSecondPerUser
+      }))
+    })
+    const role = new Transfer(
+      this.#env(endpoint, counts),
+      listener,
+      token => verifyToken(secrets.tokenKeys.value, token, clock.wallMs()),
+      {
+        ...this.#identity(),
+        id: config.id,
+        setId: config.set,
+        clientAddresses: announcedAddresses(this.#parts.config, node.host, config),
+        standbys: standbyGateways(this.#parts.config),
+        limits: settings.derive(() => ({
+          ...defaultTransferLimits,
+          connections: connections(),
+          handshakeTimeoutMs: limits.handshakeMs,
+          signInsPerSecond: signInsPerCore * coresOfGateway(this.#parts.config, node.host),
+          readBytesPerSecond: limits.readBytesPerSecondPerUser,
+          bodyBytes: limits.bodyBytes,
+          editWindowMs: limits.editWindowMs,
+          isolatesTenants: cluster.isolateTenants
+        })),
+        times: settings.derive(() => ({
+          ...defaultTransferTimes,
+          heartbeatMinMs: presence.heartbeatMinMs,
+          heartbeatMaxMs: presence.heartbeatMaxMs,
+          announceMs: arbiter.announceMs
+        }))
+      }
+    )
+    const { certificate, config: whole } = this.#parts
+    const ports = clientPorts(whole, node.host, config).map(({ port, address }) => {
+      return { host: listenHostOf(node), port, scheme: schemeOf(address), certificate }
+    })
+    this.#listeners.push({ gateway: config, listener, ports, events: clientEventsOf(role, runner) })
+    this.transfers.push({ config, role, counts })
+    this.#add(endpoint, role)
+  }
+
+  async logic(config: RoleConfigOf<'logic'>): Promise<void> {
+    const { Logic } = await import('@ringset/core/roles/logic/logic.ts')
+    const { arbiter, limits } = this.#parts.config
+    const endpoint = logicEndpoint(config.id)
+    const counts = new RoleMetrics(this.#parts.metrics)
+    const hook = await this.#hook(event => this.#parts.runner.run(role, event))
+    const role: Logic = new Logic(
+      this.#env(endpoint, counts),
+      this.#parts.settings.derive(() => ({
+        ...defaultLogicLimits,
+        ...this.#identity(),
+        id: config.id,
+        setId: config.set,
+        bodyLimitBytes: limits.bodyBytes,
+        refusesUnknownUsers: refusesUnknownUsers(this.#parts.config),
+        announceMs: arbiter.announceMs
+      })),
+      hook
+    )
+    this.logics.push({ config, role, counts })
+    this.#add(endpoint, role)
+  }
+
+  async hookService(): Promise<HookService | undefined> {
+    const { config, log, metrics } = this.#parts
+    if ((config.hook.url ?? config.hook.module) === undefined) return undefined
+    const { HookService } = await import('#services/adapters/hooks/hooks.ts')
+    this.#hookService ??= await HookService.start(config.hook, log, metrics)
+    return this.#hookService
+  }
+
+  /** @param asInput runs an event of the logic. */
+  async #hook(asInput: (event: () => void) => void): Promise<Hook | undefined> {
+    const { config } = this.#parts
+    const service = await this.hookService()
+    if (service === undefined) return undefined
+    return {
+      get concurrency() {
+        return config.hook.concurrency
+      },
+      wants: (kind, uid) => hookWants(config.hook, kind, uid),
+      ask: (message, done) =>
+        void service.ask(message).then(verdict => asInput(() => done(verdict)))
+    }
+  }
+
+  observer(): void {
+    const { id, host, peerPort, controlPort, zone } = this.#parts.node
+    const endpoint = observerEndpoint(id)
+    const description = {
+      peerAddress: hostPort(host, peerPort),
+      controlAddress: hostPort(host, controlPort),
+      zone
+    }
+    this.#add(endpoint, new Observer(this.#env(endpoint), this.#parts.knownLevel, description))
+    this.#add(balancerEndpoint(id), this.loads)
+    this.#add(directoryEndpoint(id), this.directory)
+  }
+
+  #add(endpoint: EndpointId, role: Role): void {
+    this.#parts.network.addLocal(endpoint)
+    this.#parts.runner.add(endpoint, role)
+  }
+
+  #identity(): { nodeId: string; address: string; version: string; arbiters: EndpointId[] } {
+    const { id, host, peerPort, version: label } = this.#parts.node
+    const arbiters = arbiterFounders(this.#parts.config).map(({ replicaId }) =>
+      arbiterEndpoint(replicaId)
+    )
+    return { nodeId: id, address: hostPort(host, peerPort), version: label ?? version, arbiters }
+  }
+
+  #env(self: EndpointId, metrics: Metrics = this.#parts.metrics): RoleEnv {
+    const { bootId, clock, keeper, log, network, runner } = this.#parts
+    return {
+      self,
+      bootId,
+      log,
+      metrics,
+      random: new Prng(bootId, self),
+      nowMs: runner.nowMs,
+      runningMs: clock.nowMs,
+      wallMs: clock.wallMs,
+      send: network.send.bind(network, self),
+      table: keeper.view.bind(keeper),
+      flushIn: delayMs => runner.wakeIn(self, delayMs),
+      processorWait: () => this.#processorWait.share(),
+      windowBytes: to => network.windowBytes(to),
+      lagMs: peer => network.lagWithMs(peer)
+    }
+  }
+
+  #replica(
+    store: GroupStore,
+    self: { endpoint: EndpointId; replicaId: number; members: InitialGroup; role: () => Role },
+    ports: {
+      machine: StateMachine
+      send: (message: RaftMessage) => void
+      onLeadership: (leading: boolean) => void
+    }
+  ): ReplicaApi {
+    const { config, bootId, clock, disk, log, metrics, network, runner } = this.#parts
+    const group = self.endpoint.slice(0, self.endpoint.lastIndexOf('/'))
+    for (const voter of self.members.bootstrap.voters) {
+      if (voter !== self.replicaId) network.interest(`${group}/${voter}`)
+    }
+    return createReplica({
+      ...ports,
+      config: { id: self.replicaId, ...raftSettings(config), thrifty: group.startsWith('router/') },
+      tickMs: config.raft.tickMs,
+      store,
+      ...self.members,
+      clock: { ...clock, nowMs: runner.nowMs },
+      runningMs: clock.nowMs,
+      random: new Prng(bootId, `raft ${self.endpoint}`),
+      log: logWith(log, { group }),
+      metrics,
+      trim: { trailingEntries, trailingBytes },
+      reluctant: () => disk.low,
+      roundTripMs: id => network.roundTripMs(`${group}/${id}`),
+      queueMs: id => network.queueMs(`${group}/${id}`),
+      windowBytes: id => network.windowBytes(`${group}/${id}`),
+      damaged: () => this.#database.damage() !== undefined,
+      spareBytes: () => disk.spareBytes,
+      wake: () => runner.wake(self.role())
+    })
+  }
+}
+
+function clientEventsOf(role: Transfer, runner: RoleRunner): ClientEvents {
+  const onPacket = role.onClientPacket.bind(role)
+  return {
+    onClientOpen: (connId, scheme) => runner.run(role, () => role.onClientOpen(connId, scheme)),
+    onClientPacket: (connId, packet) => runner.run(role, onPacket, connId, packet),
+    onClientClosed: connId => runner.run(role, () => role.onClientClosed(connId))
+  }
+}
+
+/** The gateways of a machine share its cores. One of them keeps at most two busy. */
+function coresOfGateway({ nodes }: ClusterConfig, host: string): number {
+  const roles = nodes.flatMap(node => (node.host === host ? node.roles : []))
+  const gateways = roles.filter(({ role }) => role === 'transfer').length
+  return Math.min(availableParallelism() / gateways, 2)
+}

@@ -1,0 +1,46 @@
+import type { HookService } from '#services/adapters/hooks/hooks.ts'
+import type { Dispatcher } from '#services/api/dispatcher.ts'
+import { AuditLog } from '#services/foundation/audit/audit-log.ts'
+import type { ServiceContext } from '#services/foundation/context/context.ts'
+import type { Forwarder } from '#services/foundation/devices/forwarder.ts'
+import type { RouteHandler } from '../control/route-handler.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+interface SharedWithRoles {
+  readonly forwarder: Forwarder
+  hookService(): Promise<HookService | undefined>
+}
+
+/**
+ * What the entry points, the API servers and the control port of a node share. Most nodes never get
+ * such a call, so the code is loaded with the first one.
+ */
+export class Administration {
+  readonly audit: AuditLog
+  readonly #parts: NodeParts
+  readonly #routes: RouteHandler
+  readonly #roles: SharedWithRoles
+  #context: ServiceContext | undefined
+  #dispatcher: Dispatcher | undefined
+
+  constructor(parts: NodeParts, routes: RouteHandler, roles: SharedWithRoles) {
+    this.#roles = roles
+    this.#parts = parts
+    this.#routes = routes
+    this.audit = new AuditLog(routes.records, parts.log)
+  }
+
+  async context(): Promise<ServiceContext> {
+    const { openContext } = await import('./open-context.ts')
+    this.#context ??= openContext(this.#parts, this.#routes, () => this.#roles.hookService())
+    return this.#context
+  }
+
+  async dispatcher(): Promise<Dispatcher> {
+    const { openDispatcher } = await import('./open-dispatcher.ts')
+    const context = await this.context()
+    const { forwarder } = this.#roles
+    this.#dispatcher ??= openDispatcher(this.#parts, this.#routes, context, this.audit, forwarder)
+    return this.#dispatcher
+  }
+}

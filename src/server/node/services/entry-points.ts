@@ -1,0 +1,216 @@
+import { version } from '@ringset/core/base/version.ts'
+import { arbiterEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import { importRecords } from '@ringset/core/protocol/records/import-records.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
+import { shareDescriptors } from '#config/descriptors.ts'
+import { listenHostOf } from '#config/node-ports.ts'
+import { packagePath } from '#config/package-path.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import type { HookService } from '#services/adapters/hooks/hooks.ts'
+import { ChoiceRules } from '#services/entry/choice-rules.ts'
+import type { EntryExtension } from '#services/entry/entry-server.ts'
+import type { GatewayLoads } from '#services/entry/gateway-loads.ts'
+import type { ChangeSettings } from '#services/features/team/new-team.ts'
+import type { Directory } from '#services/foundation/directory/directory.ts'
+import type { RouteHandler } from '../control/route-handler.ts'
+import { watchPublicCertificate } from '../monitor/public-certificate.ts'
+import type { NodeParts } from '../node-parts.ts'
+import type { Administration } from './administration.ts'
+import { ensureDemoGroup } from './demo-group.ts'
+
+/** The check of a token waits this long for the set of its user. */
+const lookupMs = 1_000
+
+/** The console operates the whole cluster, so its code is above the node and is passed in. */
+export type StartConsole = (
+  parts: NodeParts,
+  routes: RouteHandler,
+  directory: Directory,
+  administration: Administration
+) => Promise<{
+  readonly addRoutes: EntryExtension
+  readonly changeSettings: ChangeSettings
+  close(): Promise<void>
+}>
+
+interface SharedWithRoles {
+  readonly loads: GatewayLoads
+  hookService(): Promise<HookService | undefined>
+}
+
+/** The entry points and the API servers of one node. */
+export class EntryPoints {
+  readonly #servers: { close(): Promise<void> }[] = []
+  readonly #startConsole: StartConsole | undefined
+
+  constructor(startConsole: StartConsole | undefined) {
+    this.#startConsole = startConsole
+  }
+
+  async start(
+    parts: NodeParts,
+    shared: SharedWithRoles,
+    routes: RouteHandler,
+    administration: Administration
+  ): Promise<void> {
+    await this.#startEntries(parts, shared, routes, administration)
+    await this.#startApis(parts, routes, administration)
+    const { publicUrl } = parts.config.entry
+    if (publicUrl?.startsWith('https:') && parts.node.roles.some(({ role }) => role === 'entry')) {
+      this.#servers.push(watchPublicCertificate(publicUrl, parts.metrics))
+    }
+  }
+
+  async #startApis(
+    parts: NodeParts,
+    routes: RouteHandler,
+    administration: Administration
+  ): Promise<void> {
+    const { certificate, config, node, clock, metrics } = parts
+    const roles = node.roles.filter(role => role.role === 'api')
+    if (roles.length === 0) return
+    followArbiters(parts)
+    // The arbiters may be down at the first call. After a failure, each call asks again.
+    routes.confirmTable().catch(() => {})
+    const { startApiServer } = await import('#services/api/api.ts')
+    const dispatcher = await administration.dispatcher()
+    for (const { httpPort, grpcPort } of roles) {
+      const server = await startApiServer({
+        httpPort,
+        grpcPort,
+        certificate,
+        clock,
+        metrics,
+        dispatcher,
+        host: listenHostOf(node),
+        limits: parts.settings.derive(() => apiLimits(config, roles.length))
+      })
+      this.#servers.push(server)
+    }
+    if (config.nodes.some(({ roles }) => roles.some(({ role }) => role === 'entry'))) return
+    // Without entry points, the API servers delete expired records and complete their imports.
+    const { handleImportTasks } = await import('#services/features/import/erased-users.ts')
+    handleImportTasks(await administration.context())
+    this.#handleDueRecords(parts, routes, [importRecords.write.name])
+  }
+
+  async #startEntries(
+    parts: NodeParts,
+    shared: SharedWithRoles,
+    routes: RouteHandler,
+    administration: Administration
+  ): Promise<void> {
+    const { certificate, config, node, secrets, clock, keeper, log, metrics } = parts
+    const roles = node.roles.filter(role => role.role === 'entry')
+    if (roles.length === 0) return
+    followArbiters(parts)
+    const limits = parts.settings.derive(() => connectionLimits(config, roles.length))
+    // The HTTP libraries take several megabytes, which other nodes do not need.
+    const { startEntryServer } = await import('#services/entry/entry-server.ts')
+    const { entryServices } = await import('./entry-services.ts')
+    const context = await administration.context()
+    // A wrong hook must stop the start, and not fail the first request.
+    await shared.hookService()
+    const webConsole = await this.#startConsole?.(parts, routes, context.directory, administration)
+    if (webConsole !== undefined) this.#servers.push(webConsole)
+    for (const { httpPort } of roles) {
+      const server = await startEntryServer({
+        at: { host: listenHostOf(node), port: httpPort },
+        certificate,
+        version,
+        limits,
+        pageDirectory: packagePath('dist', 'page'),
+        fileStoreUrl: config.files.s3.publicUrl ?? config.files.s3.url,
+        addConsole: webConsole?.addRoutes,
+        cluster: config.cluster.name,
+        pages: parts.settings.derive(() => allowedPages(config)),
+        settings: config.entry,
+        rules: new ChoiceRules(config, log),
+        loads: shared.loads,
+        records: routes.records,
+        budgets: routes.budgets,
+        tokenKeys: secrets.tokenKeys,
+        clock,
+        log,
+        metrics,
+        services: entryServices(parts, routes, context, administration, webConsole?.changeSettings),
+        accessOf: uid => routes.lookup(uid, lookupMs),
+        endSignIns: async (uid, ids) => {
+          await routes.call(uid, 'END_SIGN_INS', { uid, ids: [...ids] })
+        },
+        ensureDemoGroup: () => ensureDemoGroup(routes),
+        table: () => keeper.view()
+      })
+      this.#servers.push(server)
+    }
+    // After the services have set their handlers.
+    this.#handleDueRecords(parts, routes)
+  }
+
+  /** @param tasks see `DueSource`. */
+  #handleDueRecords({ keeper, log }: NodeParts, routes: RouteHandler, tasks?: string[]): void {
+    const stop = routes.records.start({
+      log,
+      tasks,
+      setIds: () => setsWithRecords(keeper.view()),
+      findDue: (setId, after) => routes.callSet(setId, 'RECORDS_DUE', { after })
+    })
+    this.#servers.push({ close: async () => stop() })
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#servers.map(server => server.close()))
+  }
+}
+
+function setsWithRecords({ table }: TableView): string[] {
+  return (table?.sets ?? []).filter(({ state }) => state !== 'lost').map(({ id }) => id)
+}
+
+export function allowedPages({ cluster, entry, nodes }: ClusterConfig): AllowedPages {
+  const entryPoints = nodes.flatMap(({ host, roles }) =>
+    roles.flatMap(role => (role.role === 'entry' ? [{ host, port: role.httpPort }] : []))
+  )
+  return { origins: cluster.origins, loopback: entry.signIn === 'demo', entryPoints }
+}
+
+/** Gateways on the same node always have the other descriptors for clients. */
+const descriptorShare = 0.5
+/** A socket, and a file of the chat page. */
+const descriptorsPerConnection = 2
+/** One address may have this share of the connections of an entry point. */
+const addressShare = 0.1
+
+function connectionLimits({ limits, cluster, entry, nodes }: ClusterConfig, servers: number) {
+  const { clients } = shareDescriptors(nodes.length)
+  const connections = Math.ceil((clients * descriptorShare) / descriptorsPerConnection / servers)
+  return {
+    connections,
+    connectionsPerAddress: Math.ceil(connections * addressShare),
+    connectionsPerSecondPerAddress: limits.connectionsPerSecondPerAddress,
+    exemptNetworks: ['127.0.0.1', '::1', ...cluster.proxies, ...entry.trustedProxies]
+  }
+}
+
+/** Limit of the connections of each port of an API server. */
+const apiConnections = 2_048
+
+/** Back ends have few addresses, and many connections from each. */
+function apiLimits(config: ClusterConfig, servers: number) {
+  const limits = connectionLimits(config, 4 * servers)
+  const connections = Math.min(limits.connections, apiConnections)
+  return { ...limits, connections, connectionsPerAddress: Math.ceil(connections / 4) }
+}
+
+/**
+ * Keeps links to the arbiters, which bring each new routing table. The other roles have links
+ * anyway, but a node may have only an entry point or an API server.
+ */
+function followArbiters({ config, network }: NodeParts): void {
+  for (const { roles } of config.nodes) {
+    for (const role of roles) {
+      if (role.role === 'arbiter') network.interest(arbiterEndpoint(role.replica))
+    }
+  }
+}

@@ -1,0 +1,61 @@
+import { PublicHttpClient } from '@ringset/net/http-client.ts'
+import type { ExamineField } from '#services/entry/service/examine-field.ts'
+import type { EntryService } from '#services/entry/service/service.ts'
+import { botService } from '#services/features/bots/bot-service.ts'
+import { Bots } from '#services/features/bots/bots.ts'
+import { callService } from '#services/features/calls/call-service.ts'
+import { fileService } from '#services/features/files/file-routes.ts'
+import { handleImportTasks } from '#services/features/import/erased-users.ts'
+import { LinkPreviews } from '#services/features/personal/link-previews.ts'
+import { personalService } from '#services/features/personal/personal.ts'
+import { defaultGroups } from '#services/features/team/default-groups.ts'
+import type { ChangeSettings } from '#services/features/team/new-team.ts'
+import { teamService } from '#services/features/team/team.ts'
+import { accountService } from '#services/foundation/accounts/account-service.ts'
+import type { ServiceContext } from '#services/foundation/context/context.ts'
+import { SessionStore } from '#services/foundation/devices/stored-session.ts'
+import { directoryService } from '#services/foundation/directory/directory-service.ts'
+import { ParserThread } from '#services/foundation/parsing/parser-thread.ts'
+import type { RouteHandler } from '../control/route-handler.ts'
+import type { NodeParts } from '../node-parts.ts'
+import type { Administration } from './administration.ts'
+import { openFiles } from './open-files.ts'
+import { pushService } from './push-senders.ts'
+
+/** The services of an entry point. Only nodes with an entry point load this module. */
+export function entryServices(
+  parts: NodeParts,
+  routes: RouteHandler,
+  context: ServiceContext,
+  administration: Administration,
+  changeSettings: ChangeSettings | undefined
+): EntryService[] {
+  const { config, clock, directory, log, records } = context
+  const examine: ExamineField = given => context.asUser(given.uid).examine(given)
+  const http = new PublicHttpClient(config.outbound)
+  const welcome = defaultGroups(context)
+  const parser = new ParserThread()
+  return [
+    directoryService({ directory, config, http, log, clock, examine, welcome }),
+    () => new SessionStore(records, clock.wallMs).handleExpiry(),
+    () => handleImportTasks(context),
+    accountService({
+      settings: config.entry,
+      cluster: config.cluster.name,
+      clock,
+      log,
+      tokenKeys: parts.secrets.tokenKeys
+    }),
+    teamService({
+      ...context,
+      changeSettings,
+      api: async operator => (await administration.dispatcher()).callsOf(operator)
+    }),
+    ({ routes }) => void routes.app.addHook('onClose', () => parser.close()),
+    personalService(new LinkPreviews(context, parser), clock.wallMs),
+    fileService(openFiles(parts, routes), examine, new Bots(context)),
+    botService(context, parser),
+    callService(context),
+    pushService(parts, routes, uid => directory.displayName(uid))
+  ]
+}

@@ -1,0 +1,164 @@
+import { isDeepStrictEqual } from 'node:util'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
+import { isProduction, mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { type SinkConfig, sinksOf } from '#config/schema/events-schema.ts'
+import { largestEventBytes } from '#services/adapters/events/event-format.ts'
+import { type Attempt, Exporter, reasonOf } from '#services/adapters/events/exporter.ts'
+import { type Sink, testEvent } from '#services/adapters/events/sink.ts'
+import type { RouteHandler } from '../control/route-handler.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+/** Kept for each sink: this many successful attempts, and as many failed ones. */
+const keptAttempts = 50
+
+/** A test ends before the call of the control interface does. */
+const testMs = 6_000
+
+/** What the exporters of a node have done for one sink since its start. */
+interface SinkRecord {
+  events: number
+  failures: number
+  readonly succeeded: Attempt[]
+  readonly failed: Attempt[]
+}
+
+/** The exporters of a node: one for each sink and each set of which the node has a logic. */
+export class EventExports {
+  readonly records = new Map<string, SinkRecord>()
+  readonly #parts: NodeParts
+  readonly #running = new Set<{ config: SinkConfig; sink: Sink; exporters: Exporter[] }>()
+  #routes: RouteHandler | undefined
+  #isClosed = false
+
+  constructor(parts: NodeParts) {
+    this.#parts = parts
+  }
+
+  async start(routes: RouteHandler): Promise<void> {
+    const { node, log, settings } = this.#parts
+    this.#routes = routes
+    const sets = [...new Set(node.roles.flatMap(role => (role.role === 'logic' ? [role.set] : [])))]
+    if (sets.length === 0) return
+    let updated = this.#update(sets)
+    await updated
+    settings.watch(() => {
+      updated = updated
+        .then(() => this.#update(sets))
+        .catch(error => log.error('sinks_failed', { error }))
+    })
+  }
+
+  /** Starts and stops exporters until they match the settings. */
+  async #update(sets: readonly string[]): Promise<void> {
+    const wanted = sinksOf(this.#parts.config)
+    this.#stopExcept(wanted)
+    for (const config of wanted.filter(({ id }) => !this.records.has(id))) {
+      const sink = await this.#open(config)
+      if (this.#isClosed) return await sink.close()
+      const record: SinkRecord = { events: 0, failures: 0, succeeded: [], failed: [] }
+      this.records.set(config.id, record)
+      this.#running.add({
+        config,
+        sink,
+        exporters: sets.map(id => this.#export(id, config, sink, record))
+      })
+    }
+  }
+
+  #export(setId: string, sinkConfig: SinkConfig, sink: Sink, record: SinkRecord): Exporter {
+    const { config, bootId, log, keeper } = this.#parts
+    return new Exporter({
+      setId,
+      bootId,
+      config: sinkConfig,
+      sink,
+      log,
+      call: this.#routes!.callSet,
+      isPaused: () =>
+        !isProduction(keeper.view().table) || config.events.paused.includes(sinkConfig.id),
+      check: () => this.#check(sink),
+      onAttempt: attempt => addAttempt(record, attempt)
+    })
+  }
+
+  #stopExcept(wanted: readonly SinkConfig[]): void {
+    for (const running of this.#running) {
+      if (wanted.some(config => isDeepStrictEqual(config, running.config))) continue
+      for (const exporter of running.exporters) exporter.stop()
+      running.sink.close().catch(() => {})
+      this.#running.delete(running)
+      this.records.delete(running.config.id)
+    }
+  }
+
+  /** Uses a new connection. Rejects with SINK_UNKNOWN, SINK_FAILED or NOT_IN_PRODUCTION. */
+  async test(id: string): Promise<string> {
+    const { config, node } = this.#parts
+    const sinkConfig = sinksOf(config).find(sink => sink.id === id)
+    if (sinkConfig === undefined) throw new RingsetError('SINK_UNKNOWN', undefined, { sink: id })
+    mustBeProduction(this.#parts.keeper.view().table)
+    const timeoutMs = Math.min(sinkConfig.timeoutMs, testMs)
+    const sink = await this.#open({ ...sinkConfig, timeoutMs })
+    try {
+      const answer = sink.test(testEvent({ sink: id, node: node.id }))
+      // The check names the cause, so its error comes first.
+      await Promise.all([this.#check(sink), answer.catch(() => {})])
+      return await answer
+    } catch (error) {
+      throw new RingsetError('SINK_FAILED', reasonOf(error), { sink: id })
+    } finally {
+      await sink.close()
+    }
+  }
+
+  /** Does not wait for receivers: one that hangs must not delay the stop of the node. */
+  close(): void {
+    this.#isClosed = true
+    this.#stopExcept([])
+  }
+
+  #check(sink: Sink): Promise<void> | undefined {
+    return sink.check?.(largestEventBytes(this.#parts.config.limits.bodyBytes))
+  }
+
+  /** A webhook of the console reaches only the addresses that users may reach (ADR 192). */
+  async #openWebhook(config: SinkConfig): Promise<Sink> {
+    const { WebhookSink } = await import('#services/adapters/events/webhook-sink.ts')
+    if (config.record === undefined) return new WebhookSink(config)
+    const { PublicHttpClient } = await import('@ringset/net/http-client.ts')
+    const webhooks = this.#routes!.records.collection(operatorRecords.webhook)
+    let stored: Awaited<ReturnType<typeof webhooks.get>>
+    return new WebhookSink(config, new PublicHttpClient(this.#parts.config.outbound), async () => {
+      stored ??= await webhooks.get(webhookOwner, config.record)
+      if (stored !== undefined) return stored.value
+      throw new RingsetError('SINK_FAILED', 'its address is deleted: enter it in the console')
+    })
+  }
+
+  /** The libraries take several megabytes, which a node without such a sink does not need. */
+  async #open(config: SinkConfig): Promise<Sink> {
+    switch (config.type) {
+      case 'webhook':
+        return await this.#openWebhook(config)
+      case 'nats':
+        return new (await import('#services/adapters/events/nats-sink.ts')).NatsSink(config)
+      case 'clickhouse':
+        return new (await import('#services/adapters/events/clickhouse-sink.ts')).ClickHouseSink(
+          config
+        )
+      case 'postgres': {
+        const { ArchiveSink } = await import('#services/adapters/events/archive-sink.ts')
+        return new ArchiveSink(config, () => this.#parts.keeper.view().table)
+      }
+    }
+  }
+}
+
+function addAttempt(record: SinkRecord, attempt: Attempt): void {
+  const hasFailed = attempt.error !== ''
+  if (hasFailed) record.failures++
+  else record.events += attempt.events
+  const kept = hasFailed ? record.failed : record.succeeded
+  if (kept.push(attempt) > keptAttempts) kept.shift()
+}

@@ -1,0 +1,47 @@
+import { postSignal } from '@ringset/core/roles/route/post-once.ts'
+import { hookWants } from '#config/schema/hook-schema.ts'
+import type { HookService } from '#services/adapters/hooks/hooks.ts'
+import { Accounts } from '#services/foundation/accounts/accounts.ts'
+import { uncharged } from '#services/foundation/budgets/call-work.ts'
+import type { ServiceContext } from '#services/foundation/context/context.ts'
+import { NodeBackend } from '#services/foundation/context/node-backend.ts'
+import { UserCalls } from '#services/foundation/context/user-calls.ts'
+import { UserGateway } from '#services/foundation/context/user-gateway.ts'
+import { Directory } from '#services/foundation/directory/directory.ts'
+import type { RouteHandler } from '../control/route-handler.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+export function openContext(
+  { config, clock, keeper, log, metrics }: NodeParts,
+  routes: RouteHandler,
+  hookService: () => Promise<HookService | undefined>
+): ServiceContext {
+  const { records, budgets, link } = routes
+  const backend = new NodeBackend(link, (name, kind, payload) => routes.call(name, kind, payload))
+  const gateway = new UserGateway({
+    env: link.env,
+    config,
+    backend,
+    callLogic: (...request) => routes.callLogic(...request),
+    async examine(uid, { field, place, text }) {
+      if (text === '' || !hookWants(config.hook, field ? 'field' : 'message', uid)) return text
+      const hooks = (await hookService())!
+      return await uncharged(() => hooks.examine({ field, uid, place, text }))
+    }
+  })
+  const tenants = () => keeper.view().table?.tenants
+  return {
+    config,
+    clock,
+    log,
+    metrics,
+    records,
+    budgets,
+    directory: new Directory({ records, cluster: config.cluster, wallMs: clock.wallMs, tenants }),
+    accounts: new Accounts(records, clock.wallMs),
+    table: () => keeper.view(),
+    asUser: uid => new UserCalls(gateway, uid),
+    asBackend: () => backend,
+    signal: payload => uncharged(() => postSignal(link.env, link.route, payload))
+  }
+}

@@ -1,0 +1,84 @@
+import { createHmac } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { open, rename } from 'node:fs/promises'
+import { setTimeout as pause } from 'node:timers/promises'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+
+/**
+ * Minimum interval between writes. Moves of slots create many tables per second, and each replaced
+ * file causes disk syncs.
+ */
+const restMs = 1_000
+const macBytes = 32
+
+/**
+ * Stores the newest table on disk, with a delay of up to a second, so that a restarted node can
+ * route requests without the arbiters. This is only a cache: an older file is valid, and a damaged
+ * one is ignored. A file of another cluster is also ignored, because the node would then reject the
+ * tables of its own cluster: the table is preceded by an HMAC with the cluster secret.
+ */
+export class TableCache {
+  readonly #path: string
+  readonly #secrets: Current<readonly Buffer[]>
+  readonly #log: Log
+  #pending: Buffer | undefined
+  #writing: Promise<void> | undefined
+  readonly #closing = new AbortController()
+
+  constructor(path: string, secrets: Current<readonly Buffer[]>, keeper: TableKeeper, log: Log) {
+    this.#path = path
+    this.#secrets = secrets
+    this.#log = log
+    try {
+      const file = readFileSync(path)
+      const encoded = file.subarray(macBytes)
+      const own = secrets.value.some(buffer =>
+        macOf(buffer, encoded).equals(file.subarray(0, macBytes))
+      )
+      const adoption = own ? keeper.adopt(encoded) : 'foreign'
+      if (adoption !== 'adopted' && adoption !== 'same')
+        log.warn('table_cache_ignored', { file: path, adoption })
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
+    const store = ({ epoch, encoded }: TableView): void => {
+      if (epoch === 0) return
+      this.#pending = encoded
+      this.#writing ??= this.#write()
+    }
+    keeper.onAdopted(store)
+    secrets.onChange(() => store(keeper.view()))
+  }
+
+  /** Resolves when all adopted tables are written. */
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await this.#writing
+  }
+
+  async #write(): Promise<void> {
+    while (this.#pending !== undefined) {
+      const encoded = this.#pending
+      this.#pending = undefined
+      const draft = `${this.#path}.draft`
+      try {
+        const file = await open(draft, 'w', 0o600)
+        await file.writeFile(Buffer.concat([macOf(this.#secrets.value[0]!, encoded), encoded]))
+        await file.close()
+        await rename(draft, this.#path)
+      } catch (error) {
+        this.#log.warn('table_cache_failed', { error: String(error) })
+      }
+      const { signal } = this.#closing
+      await pause(restMs, undefined, { signal, ref: false }).catch(() => {})
+    }
+    this.#writing = undefined
+  }
+}
+
+function macOf(secret: Buffer, encoded: Buffer): Buffer {
+  return createHmac('sha256', secret).update('ringset table cache').update(encoded).digest()
+}

@@ -1,0 +1,113 @@
+import pg from 'pg'
+import { addressOf } from '#config/secrets.ts'
+
+export interface DatabaseOptions {
+  /** The address of the database, or a file that contains it. */
+  readonly url?: string | undefined
+  readonly urlFile?: string | undefined
+  readonly schema: string
+  /** Time limit of a statement, and of the wait for a connection. */
+  readonly timeoutMs: number
+  /** Default: `connectionsMax`. */
+  readonly connections?: number
+}
+
+/** An open transaction. Its statements find the tables of the archive without a schema. */
+export type Sql = <Row extends pg.QueryResultRow>(
+  text: string,
+  values?: readonly unknown[]
+) => Promise<Row[]>
+
+const connectionsMax = 8
+/** The server ends a slow statement. The client gives up only if that answer is missing too. */
+const answerMs = 2_000
+/** The server releases the locks of a node that has stopped within a transaction. */
+const idleMs = 30_000
+
+const modes = {
+  read: 'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY',
+  write: `BEGIN ISOLATION LEVEL READ COMMITTED;
+    SELECT set_config('synchronous_commit', 'on', true)
+    WHERE current_setting('synchronous_commit') = 'off'`
+} as const
+
+/**
+ * A bounded pool of connections to PostgreSQL. All settings are local to a transaction, because
+ * PgBouncer refuses them as parameters of a connection, and shares sessions between its clients.
+ */
+export class Database {
+  readonly #options: DatabaseOptions
+  #pool: pg.Pool | undefined
+  #isClosed = false
+
+  constructor(options: DatabaseOptions) {
+    this.#options = options
+  }
+
+  /** Commits if `work` resolves. Rejects with its error, or with that of the driver. */
+  async transaction<T>(mode: keyof typeof modes, work: (sql: Sql) => Promise<T>): Promise<T> {
+    const { schema, timeoutMs } = this.#options
+    if (this.#isClosed) throw new Error('the connections to the archive are closed')
+    this.#pool ??= this.#open()
+    const client = await this.#pool.connect()
+    let isBroken = false
+    const sql: Sql = async (text, values) => {
+      try {
+        return (await client.query(text, values && [...values])).rows
+      } catch (error) {
+        isBroken ||= !(error instanceof pg.DatabaseError) || text === 'ROLLBACK'
+        throw error
+      }
+    }
+    try {
+      await sql(`${modes[mode]};
+        SET LOCAL statement_timeout = ${timeoutMs};
+        SET LOCAL idle_in_transaction_session_timeout = ${idleMs};
+        SET LOCAL DateStyle = ISO;
+        SET LOCAL jit = off;
+        SET LOCAL search_path = ${pg.escapeIdentifier(schema)}`)
+      const result = await work(sql)
+      await sql('COMMIT')
+      return result
+    } catch (error) {
+      if (!isBroken) await sql('ROLLBACK').catch(() => {})
+      throw error
+    } finally {
+      client.release(isBroken)
+    }
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    await this.#pool?.end()
+  }
+
+  #open(): pg.Pool {
+    const { timeoutMs } = this.#options
+    const types = new pg.TypeOverrides()
+    // Msgids, positions and counts are below 2⁵³.
+    types.setTypeParser(pg.types.builtins.INT8, Number)
+    const pool = new pg.Pool({
+      connectionString: addressOf(this.#options),
+      application_name: 'ringset',
+      connectionTimeoutMillis: timeoutMs,
+      query_timeout: timeoutMs + answerMs,
+      keepAlive: true,
+      allowExitOnIdle: true,
+      max: this.#options.connections ?? connectionsMax,
+      types
+    })
+    // The next statement of a failed connection reports the error, and the pool replaces it.
+    return pool.on('error', () => {}).on('connect', client => client.on('error', () => {}))
+  }
+}
+
+/** One array for each of the fields: the arguments of `unnest`. */
+export function arraysOf<T>(items: readonly T[], ...fields: (keyof T)[]): unknown[][] {
+  return fields.map(field => items.map(item => item[field]))
+}
+
+/** Whether the database lacks a table: it is new, or was emptied. */
+export const isMissingTable = (error: unknown): boolean =>
+  error instanceof pg.DatabaseError && error.code === '42P01'

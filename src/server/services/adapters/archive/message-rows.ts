@@ -1,0 +1,170 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { readableText } from '@ringset/core/protocol/content/content.ts'
+import {
+  decodeMessage,
+  encodeMessage,
+  isRecalled
+} from '@ringset/core/protocol/content/stored-message.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent, messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { messageKeys } from '@ringset/core/protocol/search/words.ts'
+import type { SessionRange } from '@ringset/core/roles/router/leader/retention/archive.ts'
+import type { Sql } from './database.ts'
+import { givenRanges, rangeArrays } from './gaps.ts'
+
+/** A message exactly as routers store it. */
+export interface StoredMessage {
+  readonly session: string
+  readonly encoded: Buffer
+}
+
+export type Decoded = StoredMessage & { readonly message: Message }
+
+export function decoded({ session, encoded }: StoredMessage): Decoded {
+  return { session, encoded, message: decodeMessage(encoded) }
+}
+
+export function rowOf(session: string, message: Message): Decoded {
+  return { session, message, encoded: encodeMessage(message) }
+}
+
+/** The columns of `messages`: name, type, and value. */
+const columns: readonly (readonly [string, string, (row: Decoded) => unknown])[] = [
+  ['conversation', 'text', ({ session }) => session],
+  ['msgid', 'bigint', ({ message }) => message.msgid],
+  ['sender', 'text', ({ message }) => message.from],
+  ['device_id', 'text', ({ message }) => withoutNul(message.deviceId)],
+  ['kind', 'smallint', ({ message }) => message.header?.kind ?? messageKinds.content],
+  ['type', 'smallint', ({ message }) => message.type],
+  ['target', 'bigint', ({ message }) => message.header?.target ?? 0],
+  ['sent_at', 'timestamptz', ({ message }) => new Date(message.atMs).toISOString()],
+  ['withheld', 'boolean', ({ message }) => message.header?.withheld === true],
+  ['recalled', 'boolean', ({ message }) => isRecalled(message)],
+  ['text', 'text', ({ message }) => textColumn(message)],
+  ['word_keys', 'integer[]', ({ message }) => keysColumn(message)],
+  ['encoded', 'bytea', ({ encoded }) => encoded],
+  // A takeover by version 1.1.0 adds a constraint that requires this value.
+  ['owner_checked', 'boolean', () => true]
+]
+
+const names = columns.map(([name]) => name).join(', ')
+
+/** One statement moves or deletes at most this number of rows. */
+const movedRows = 10_000
+const sliceMs = 4
+
+/** @param replaces otherwise a row that exists stays, so that a late batch undoes no recall. */
+export async function putRows(
+  sql: Sql,
+  rows: readonly Decoded[],
+  replaces: boolean
+): Promise<void> {
+  if (rows.length === 0) return
+  const unique = [
+    ...new Map(rows.map(row => [`${row.message.msgid} ${row.session}`, row])).values()
+  ]
+  // `unnest` cannot return arrays, so they are passed as texts.
+  const arrays = columns.map(([, type], i) => `$${i + 1}::${type.endsWith(']') ? 'text' : type}[]`)
+  const changes = columns.slice(2).map(([name]) => `${name} = excluded.${name}`)
+  const update = `UPDATE SET ${changes.join(', ')} WHERE messages.encoded <> excluded.encoded`
+  await sql(
+    `INSERT INTO messages (${names})
+     SELECT ${columns.map(([name, type]) => `given.${name}::${type}`).join(', ')}
+     FROM unnest(${arrays.join(', ')}) AS given (${names})
+     ON CONFLICT (conversation, msgid) DO ${replaces ? update : 'NOTHING'}`,
+    await valuesOf(unique)
+  )
+  const replies = unique.filter(({ message }) => isContent(message) && message.header?.thread)
+  if (replies.length === 0) return
+  await sql(
+    `INSERT INTO replies SELECT * FROM unnest($1::text[], $2::bigint[], $3::bigint[])
+     ON CONFLICT DO NOTHING`,
+    [
+      replies.map(({ session }) => session),
+      replies.map(({ message }) => message.header!.thread!.root),
+      replies.map(({ message }) => message.msgid)
+    ]
+  )
+}
+
+/** By column. The keys of a long text take milliseconds, so other work runs between the rows. */
+async function valuesOf(rows: readonly Decoded[]): Promise<unknown[][]> {
+  const values = columns.map((): unknown[] => [])
+  let pauseAtMs = performance.now() + sliceMs
+  for (const row of rows) {
+    for (const [i, [, , valueIn]] of columns.entries()) values[i]!.push(valueIn(row))
+    if (performance.now() < pauseAtMs) continue
+    await nextTurn()
+    pauseAtMs = performance.now() + sliceMs
+  }
+  return values
+}
+
+/** A statement that deletes the first rows of the given ranges, and returns them. */
+const removal = (table: string, condition = 'true'): string =>
+  `DELETE FROM ${table} WHERE ${condition} AND (conversation, msgid) IN (
+     SELECT id, msgid FROM ${givenRanges}, LATERAL (SELECT msgid FROM ${table}
+       WHERE conversation = id AND msgid BETWEEN low AND high AND ${condition}
+       LIMIT ${movedRows}) AS page LIMIT ${movedRows})
+   RETURNING ${names}`
+
+/** True if no rows are left for the statements, of which the first is named `removed`. */
+async function moveSome(
+  sql: Sql,
+  statements: string,
+  ranges: readonly SessionRange[],
+  ...values: string[]
+): Promise<boolean> {
+  if (ranges.length === 0) return true
+  const text = `WITH ${statements} SELECT count(*) FROM removed`
+  const [row] = await sql<{ count: number }>(text, [...rangeArrays(ranges), ...values])
+  return row!.count < movedRows
+}
+
+/** Deletes a bounded number of rows. True if the ranges are then empty. */
+export function deleteSome(sql: Sql, ranges: readonly SessionRange[]): Promise<boolean> {
+  return moveSome(sql, `removed AS (${removal('messages')})`, ranges)
+}
+
+/**
+ * Like `deleteSome`, for messages that the cluster does not have. They may be the only copy.
+ * @param formerOwner the cluster that has them; empty if a break has ended their timeline.
+ */
+export function abandonSome(
+  sql: Sql,
+  ranges: readonly SessionRange[],
+  formerOwner: string
+): Promise<boolean> {
+  const statements = `removed AS (${removal('messages')}),
+    kept AS (INSERT INTO abandoned_messages (${names}, former_owner)
+      SELECT *, $4::text FROM removed ON CONFLICT DO NOTHING)`
+  return moveSome(sql, statements, ranges, formerOwner)
+}
+
+/** Undoes `abandonSome` for a former owner that takes the archive back. */
+export function reclaimSome(
+  sql: Sql,
+  ranges: readonly SessionRange[],
+  formerOwner: string
+): Promise<boolean> {
+  const statements = `removed AS (${removal('abandoned_messages', 'former_owner = $4')}),
+    kept AS (INSERT INTO messages (${names})
+      SELECT ${names.replace('owner_checked', 'true')} FROM removed ON CONFLICT DO NOTHING)`
+  return moveSome(sql, statements, ranges, formerOwner)
+}
+
+/** The value of `word_keys`, as the text of an array. */
+function keysColumn(message: Message): string | null {
+  const hasText = isContent(message) || message.header!.kind === messageKinds.edit
+  const keys = hasText ? messageKeys(message) : []
+  return keys.length === 0 ? null : `{${keys.join()}}`
+}
+
+function textColumn(message: Message): string | null {
+  const hasText = isContent(message) || message.header!.kind === messageKinds.edit
+  const text = hasText && !isRecalled(message) ? readableText(message) : undefined
+  return text === undefined ? null : withoutNul(text)
+}
+
+/** PostgreSQL's text cannot have this character. `encoded` keeps it. */
+const withoutNul = (text: string): string => text.replaceAll('\0', '\ufffd')

@@ -1,0 +1,77 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { JournalEvent, SinkProgress } from '@ringset/core/protocol/packets/event-kinds.ts'
+import {
+  type ArchivePosition,
+  covers
+} from '@ringset/core/roles/router/leader/retention/archive-position.ts'
+import { isSenderTombstone } from '@ringset/core/roles/router/state/retention/tombstones.ts'
+import { arraysOf, type Sql } from './database.ts'
+
+interface StoredPosition extends ArchivePosition {
+  /** The last message of the slot. Without it, `messages` was changed apart from `positions`. */
+  readonly session: string | null
+  readonly msgid: number | null
+}
+
+/** Slot → how much of it the archive has. */
+export async function readPositions(
+  sql: Sql,
+  slots: readonly number[],
+  locks = false
+): Promise<Map<number, StoredPosition>> {
+  const rows = await sql<StoredPosition>(
+    `SELECT slot, era, generation, position, scan_after AS "scanAfter", conversation AS session, msgid
+     FROM positions p WHERE slot = ANY ($1) AND (msgid IS NULL OR
+       msgid <= (SELECT max(msgid) FROM messages WHERE conversation = p.conversation))
+     ORDER BY slot ${locks ? 'FOR UPDATE' : ''}`,
+    [slots]
+  )
+  return new Map(rows.map(row => [row.slot, { ...row, scanAfter: row.scanAfter ?? undefined }]))
+}
+
+/**
+ * Stores the positions after a batch. Call it before the messages are written, in their
+ * transaction. Throws ARCHIVE_BEHIND if the archive lacks what precedes the batch.
+ */
+export async function advancePositions(
+  sql: Sql,
+  progress: readonly SinkProgress[],
+  events: readonly JournalEvent[]
+): Promise<void> {
+  const stored = await readPositions(
+    sql,
+    progress.map(({ slot }) => slot),
+    true
+  )
+  const lastMessages = new Map(
+    events.flatMap(({ slot, item: { fact }, message }) =>
+      fact.type === 'message' && message && !isSenderTombstone(fact) ? [[slot, fact] as const] : []
+    )
+  )
+  const changed: StoredPosition[] = []
+  for (const { slot, generation, position, scanAfter, start } of progress) {
+    if (start === undefined) continue
+    const known = stored.get(slot)
+    if (!covers(known, { slot, generation, ...start })) {
+      throw new RingsetError('ARCHIVE_BEHIND', 'the archive has lost rows, and will be refilled')
+    }
+    const end = { slot, era: start.era, generation, position, scanAfter }
+    const last = lastMessages.get(slot) ?? (start.scanAfter === '' ? undefined : known)
+    if (covers(known, end)) continue
+    changed.push({ ...end, session: last?.session ?? null, msgid: last?.msgid ?? null })
+  }
+  if (changed.length === 0) return
+  await sql(
+    `INSERT INTO positions SELECT * FROM unnest($1::integer[], $2::bigint[], $3::bigint[],
+       $4::bigint[], $5::text[], $6::text[], $7::bigint[]) ORDER BY 1
+     ON CONFLICT (slot) DO UPDATE SET era = excluded.era, generation = excluded.generation,
+       position = excluded.position, scan_after = excluded.scan_after,
+       conversation = excluded.conversation, msgid = excluded.msgid`,
+    arraysOf(changed, 'slot', 'era', 'generation', 'position', 'scanAfter', 'session', 'msgid')
+  )
+}
+
+/** These slots lack rows despite their positions. Their leaders then refill them. */
+export async function dropPositions(sql: Sql, slots: readonly number[]): Promise<void> {
+  await sql('DELETE FROM positions WHERE slot = ANY ($1) AND scan_after IS NULL', [slots])
+}

@@ -1,0 +1,160 @@
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type {
+  Archive as ArchivePort,
+  Inventory,
+  SessionRange
+} from '@ringset/core/roles/router/leader/retention/archive.ts'
+import { Archive, type Snapshot } from './archive.ts'
+import { findSent, newestRows, readHistory } from './archive-history.ts'
+import { searchArchive } from './archive-search.ts'
+import type { DatabaseOptions } from './database.ts'
+import { countMissing, findHoles, UnrecordedGaps } from './gaps.ts'
+import { checkOwner } from './owner.ts'
+import { dropPositions, readPositions } from './positions.ts'
+
+interface ArchiveHost {
+  readonly log: Log
+  view(): TableView
+  /** Handles a result as an event of the router. */
+  run(event: () => void): void
+  /** Another cluster has taken over. @param knownEpoch of the table before the owner was read. */
+  onReplaced(knownEpoch: number): void
+}
+
+type Done<T> = (result: T | undefined) => void
+
+/** A gateway waits little longer for a page of the history. */
+const readTimeoutMs = 1_500
+const logEveryMs = 10_000
+
+/** Connects a router to the archive. */
+export class RouterArchive implements ArchivePort {
+  /** Reads of users have their own connections, so that they cannot stop the other work. */
+  readonly #forUsers: Archive
+  readonly #forLeader: Archive
+  readonly #host: ArchiveHost
+  #logAtMs = 0
+  #isReporting = false
+
+  constructor(options: DatabaseOptions, host: ArchiveHost) {
+    const cluster = () => host.view().table
+    this.#forUsers = new Archive({ ...options, timeoutMs: readTimeoutMs, connections: 6 }, cluster)
+    this.#forLeader = new Archive(
+      { ...options, timeoutMs: 2 * readTimeoutMs, connections: 2 },
+      cluster
+    )
+    this.#host = host
+  }
+
+  readonly read: ArchivePort['read'] = (query, done) =>
+    this.#finish(
+      this.#forUsers.read(snapshot => readHistory(snapshot, query)),
+      done
+    )
+
+  readonly search: ArchivePort['search'] = (query, done) =>
+    this.#finish(
+      this.#forUsers.read(snapshot => searchArchive(snapshot, query)),
+      done
+    )
+
+  readonly findSent: ArchivePort['findSent'] = (range, done) =>
+    this.#finish(
+      this.#forUsers.read(snapshot => findSent(snapshot, range)),
+      done
+    )
+
+  readonly newest: ArchivePort['newest'] = (sessions, done) =>
+    this.#finish(
+      this.#asOwner(snapshot => newestRows(snapshot, sessions)),
+      done
+    )
+
+  prove(ranges: readonly SessionRange[], done: Done<ReadonlySet<string>>): void {
+    const proven = this.#asOwner(async ({ sql }) => {
+      // It may be the wrong database, which must not get the only copy of further messages.
+      if ((await countMissing(sql)) > 0) throw new RingsetError('ARCHIVE_INCOMPLETE')
+      const lacking = (await findHoles(sql, ranges)).map(({ session }) => session)
+      this.#requestRefill(lacking)
+      return new Set(ranges.map(({ session }) => session).filter(id => !lacking.includes(id)))
+    })
+    this.#finish(proven, done)
+  }
+
+  inspect(slots: readonly number[], done: (result: Inventory | string) => void): void {
+    const inspected = isProduction(this.#host.view().table)
+      ? this.#inventory(slots)
+      : this.#checkReadable()
+    void inspected.catch(reasonOf).then(result => this.#host.run(() => done(result)))
+  }
+
+  async #inventory(slots: readonly number[]): Promise<Inventory> {
+    const { epoch } = this.#host.view()
+    try {
+      return await this.#asOwner(async ({ sql }) => ({
+        positions: await readPositions(sql, slots),
+        missing: await countMissing(sql)
+      }))
+    } catch (error) {
+      if (!(error instanceof RingsetError)) throw error
+      if (error.facts.isReplaced === true) this.#host.onReplaced(epoch)
+      if (error.code !== 'ARCHIVE_BEHIND') throw error
+      return { positions: new Map(), missing: 0 }
+    }
+  }
+
+  #checkReadable(): Promise<string> {
+    return this.#forLeader.read(async ({ owner }) =>
+      owner.id === this.#forLeader.cluster.clusterId
+        ? 'a takeover has begun; if it was interrupted, repeat it'
+        : ''
+    )
+  }
+
+  close(): void {
+    for (const archive of [this.#forUsers, this.#forLeader]) archive.close().catch(() => {})
+  }
+
+  #asOwner<T>(work: (snapshot: Snapshot) => Promise<T>): Promise<T> {
+    return this.#forLeader.read(snapshot => {
+      checkOwner(snapshot.owner, this.#forLeader.cluster)
+      return work(snapshot)
+    })
+  }
+
+  #finish<T>(work: Promise<T>, done: Done<T>): void {
+    void work
+      .catch(error => this.#onFailure(error))
+      .then(result => this.#host.run(() => done(result)))
+  }
+
+  #onFailure(error: unknown): undefined {
+    if (error instanceof UnrecordedGaps) this.#requestRefill(error.sessions)
+    if (performance.now() < this.#logAtMs) return
+    this.#logAtMs = performance.now() + logEveryMs
+    this.#host.log.warn('archive_read_failed', { reason: reasonOf(error) })
+  }
+
+  #requestRefill(sessions: readonly string[]): void {
+    if (this.#isReporting) return
+    this.#isReporting = true
+    void requestRefill(this.#forLeader, this.#host.view(), sessions).finally(() => {
+      this.#isReporting = false
+    })
+  }
+}
+
+/** The archive lacks rows of these sessions. After a failure, the next read reports them again. */
+export async function requestRefill(
+  archive: Archive,
+  view: TableView,
+  sessions: readonly string[]
+): Promise<void> {
+  if (sessions.length === 0 || !isProduction(view.table)) return
+  const slots = sessions.map(session => view.slotOf(parseSession(session).routingKey))
+  await archive.write(sql => dropPositions(sql, slots)).catch(() => {})
+}

@@ -1,0 +1,114 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { SessionExtent } from '@ringset/core/protocol/packets/retention-kinds.ts'
+import { ancestorsOf } from '@ringset/core/protocol/table/lineage.ts'
+import type { Archive } from './archive.ts'
+import type { Sql } from './database.ts'
+import { givenRanges, rangeArrays } from './gaps.ts'
+import { abandonSome, deleteSome } from './message-rows.ts'
+import { foreignFrom, type Owner, readOwner, timelineOf } from './owner.ts'
+
+/*
+ * A takeover has three steps, and no exporter can write between the first and the last (ADR 129).
+ */
+
+/** Conversations of one step of `sweep`. */
+const sweptSessions = 200
+/** No message has an era this high. */
+const unusedEra = 2 ** 20
+const endless = Number.MAX_SAFE_INTEGER
+
+/** Waits for the transactions of the former owner, and refuses all its later ones. */
+export function fence(archive: Archive): Promise<void> {
+  const { cluster } = archive
+  return archive.prepare(async sql => {
+    await sql('LOCK TABLE cluster IN EXCLUSIVE MODE')
+    const ancestors = ancestorsOf(cluster)
+    // The rows of an archive without an owner can only be from the past of this cluster.
+    const assumed = ancestors.at(-1) ?? cluster.clusterId
+    await sql('INSERT INTO cluster VALUES (true, $1) ON CONFLICT DO NOTHING', [assumed])
+    const owner = (await readOwner(sql))!
+    foreignFrom(owner, cluster)
+    const replaced = new Set([...owner.replaced, ...ancestors, owner.id])
+    replaced.delete(cluster.clusterId)
+    // Another takeover was interrupted, and may have moved rows of this cluster.
+    const isDisturbed =
+      owner.id !== cluster.clusterId && owner.timeline.at(-1)!.id === cluster.clusterId
+    const timeline = [...owner.timeline, ...(isDisturbed ? [{ id: owner.id, era: unusedEra }] : [])]
+    await sql('UPDATE cluster SET id = $1, timeline = $2, replaced = $3', [
+      cluster.clusterId,
+      JSON.stringify(timeline),
+      [...replaced]
+    ])
+  })
+}
+
+/** A transaction between `fence` and `finish`. Throws ARCHIVE_NOT_OWNED. */
+export function whileFenced<T>(
+  archive: Archive,
+  work: (sql: Sql, owner: Owner) => Promise<T>
+): Promise<T> {
+  const { clusterId } = archive.cluster
+  return archive.database.transaction('write', async sql => {
+    const owner = await readOwner(sql, true)
+    if (owner?.id === clusterId && owner.timeline.at(-1)!.id !== clusterId) return work(sql, owner)
+    throw new RingsetError('ARCHIVE_NOT_OWNED', 'another takeover has changed the archive')
+  })
+}
+
+/**
+ * Leaves only those rows of the next conversations that have left the routers of this cluster. The
+ * former owner may have erased the others, or added them after the backup.
+ * @returns `after` for the next call; undefined at the end.
+ */
+export function sweep(
+  archive: Archive,
+  after: string,
+  extentOf: (session: string) => Promise<SessionExtent>
+): Promise<string | undefined> {
+  const { cluster } = archive
+  return whileFenced(archive, async (sql, owner) => {
+    const sessions = await nextSessions(sql, after)
+    const foreign = foreignFrom(owner, cluster)
+    const extents = await Promise.all(
+      sessions.map(async session => ({ session, ...(await extentOf(session)) }))
+    )
+    const stored = extents.map(({ session, first, sharedTo }) => ({
+      session,
+      from: first,
+      to: Math.min(sharedTo, foreign - 1)
+    }))
+    const others = extents.map(({ session, first }) => ({
+      session,
+      from: Math.min(first, foreign),
+      to: endless
+    }))
+    await sql(
+      `DELETE FROM gaps USING ${givenRanges} WHERE conversation = id AND first >= low`,
+      rangeArrays(others)
+    )
+    const isDone =
+      (await deleteSome(sql, stored)) && (await abandonSome(sql, others, owner.timeline.at(-1)!.id))
+    return isDone ? sessions.at(-1) : after
+  })
+}
+
+/** One descent of the index for each conversation. */
+async function nextSessions(sql: Sql, after: string): Promise<string[]> {
+  const next = (id: string): string =>
+    `(SELECT min(conversation) FROM messages WHERE conversation > ${id})`
+  const rows = await sql<{ id: string }>(
+    `WITH RECURSIVE ids (id) AS (${next('$1')} UNION ALL SELECT ${next('id')} FROM ids WHERE id IS NOT NULL)
+     SELECT id FROM ids WHERE id IS NOT NULL LIMIT ${sweptSessions}`,
+    [after]
+  )
+  return rows.map(({ id }) => id)
+}
+
+/** Lets the exporters write. The leaders find no positions, and refill the archive. */
+export function finish(archive: Archive): Promise<void> {
+  return whileFenced(archive, async (sql, owner) => {
+    await sql('UPDATE cluster SET timeline = $1', [timelineOf(archive.cluster, owner.timeline)])
+    await sql('DELETE FROM positions; DELETE FROM disappearances')
+    await sql("DELETE FROM gaps WHERE state <> 'accepted'")
+  })
+}

@@ -1,0 +1,63 @@
+import { randomUUID } from 'node:crypto'
+import type {
+  EventOutcome,
+  JournalEvent,
+  SinkProgress
+} from '@ringset/core/protocol/packets/event-kinds.ts'
+import type { SinkConfig } from '#config/schema/events-schema.ts'
+import { type PublicEvent, parseEventId, passes, publicEvent } from './event-format.ts'
+
+/** The result of a batch for a receiver that may refuse or miss single events. */
+export interface Delivery {
+  /** The number of events that the receiver has stored. */
+  readonly events: number
+  readonly outcomes: readonly EventOutcome[]
+}
+
+/** The driver for one kind of receiver. Its calls settle within the time limit of the sink. */
+export interface Sink {
+  /**
+   * Resolves when the receiver has stored the events that concern it, with their number. The events
+   * of one conversation must reach it in their order, also if the call fails halfway.
+   */
+  deliver(
+    events: readonly JournalEvent[],
+    progress: readonly SinkProgress[]
+  ): Promise<number | Delivery>
+  /** Checks address, credentials and permissions. Resolves with what the receiver has answered. */
+  test(event: PublicEvent): Promise<string>
+  /**
+   * Rejects if the receiver is set up so that some events would fail or be lost. It stores nothing.
+   * @param eventBytes the size of the largest event.
+   */
+  check?(eventBytes: number): Promise<void>
+  close(): Promise<void>
+}
+
+/** The events for a receiver of JSON. */
+export function selected(config: SinkConfig, events: readonly JournalEvent[]): PublicEvent[] {
+  const chosen: PublicEvent[] = []
+  for (const event of events) {
+    const shown = publicEvent(event)
+    if (shown !== undefined && passes(config, shown)) chosen.push(shown)
+  }
+  return chosen
+}
+
+/** @param refusals id → reason, in a few words of ASCII. */
+export function deliveryOf(
+  sent: readonly PublicEvent[],
+  refusals: ReadonlyMap<string, string>
+): Delivery {
+  const outcomes = sent.flatMap(({ id, type }): EventOutcome[] => {
+    const reason = refusals.get(id) ?? ''
+    if (reason === '' && type !== 'message.expired') return []
+    return [{ ...parseEventId(id)!, outcome: reason === '' ? 'missed' : 'refused', reason }]
+  })
+  return { events: sent.length - refusals.size, outcomes }
+}
+
+export function testEvent(data: { readonly sink: string; readonly node?: string }): PublicEvent {
+  const timestamp = new Date().toISOString()
+  return { id: `test-${randomUUID()}`, type: 'sink.test', timestamp, data }
+}

@@ -1,0 +1,162 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { contentHeader, decodeBody, encodeBody } from '@ringset/core/protocol/content/content.ts'
+import type { Content, MessageType } from '@ringset/core/protocol/content/content-types.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import { fileLimits } from '@ringset/core/protocol/files.ts'
+import type { HookedField, HookedMessage, HookVerdict } from '@ringset/core/protocol/hook.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { interruptedType } from '@ringset/core/protocol/records/bot-records.ts'
+import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+
+/** What a hook gets: see docs/build/hooks.md. */
+export interface HookRequest {
+  readonly kind: HookedMessage['kind']
+  readonly field?: HookedField
+  readonly from: string
+  readonly deviceId?: string
+  readonly session?: string
+  readonly to?: string | undefined
+  readonly group?: string
+  readonly room?: string
+  readonly target?: number
+  readonly type: MessageType
+  readonly text: string
+  readonly content?: Content
+  readonly data?: Uint8Array
+}
+
+/** Limit of the reason of a refusal. */
+const reasonChars = 200
+
+/** Limits of a rewrite. A handle or a type must not become another one than was chosen. */
+const fieldBytes: Readonly<Record<HookedField, number>> = {
+  'group.title': groupLimits.titleBytes,
+  'group.description': groupLimits.descriptionBytes,
+  'profile.name': 1_024,
+  'profile.status': 1_024,
+  'profile.handle': 0,
+  'file.name': fileLimits.nameBytes,
+  'preview.title': 4_096,
+  'preview.description': 4_096,
+  'preview.url': 4_096,
+  'forwarded.from': hardLimits.uidBytes,
+  customType: 0,
+  'bot.commands': 4_096
+}
+
+export function requestOf(message: HookedMessage): HookRequest {
+  const { kind, field, uid, target, body } = message
+  const { type, content } = decodeBody(message)
+  const isOpaque = type === 'bytes' || type === 'other'
+  return {
+    kind,
+    from: uid,
+    ...placeOf(message),
+    ...(target > 0 && { target }),
+    type,
+    ...(field && { field }),
+    text: isOpaque ? '' : content.text,
+    ...(type === 'structured' && { content }),
+    // A copy, because a worker would get the whole buffer of which the body is a part.
+    ...(isOpaque && { data: new Uint8Array(body) })
+  }
+}
+
+function placeOf({ kind, place, uid, deviceId }: HookedMessage): Partial<HookRequest> {
+  if (kind === 'room') return { room: place }
+  const parts = parseSession(place)
+  const other = parts.type === 'group' ? { group: parts.routingKey } : { to: peerOf(parts, uid) }
+  return { deviceId, session: place, ...other }
+}
+
+/**
+ * The meaning of an answer. Throws if it has no known action. A rewrite that cannot be applied is a
+ * refusal: the hook does not want the original.
+ */
+export function verdictOf(
+  answer: unknown,
+  message: HookedMessage,
+  asked: HookRequest
+): HookVerdict {
+  if (answer instanceof RingsetError) return answer
+  const { action, reason, text, content } = (answer ?? {}) as Readonly<Record<string, unknown>>
+  if (action === 'allow') return 'allow'
+  if (action === 'refuse') {
+    const line = typeof reason === 'string' ? reason.replaceAll(/\p{Cc}+/gu, ' ').trim() : ''
+    return new RingsetError('MESSAGE_REFUSED', line.slice(0, reasonChars).toWellFormed())
+  }
+  if (action !== 'rewrite') throw new Error('the action is not allow, rewrite or refuse')
+  try {
+    const { type, body } = encodeBody(content ?? { ...asked.content, text }, 'rewrite')
+    if (body.equals(message.body)) return 'allow'
+    const isText = type === messageTypes.text && body.length > 0
+    const fits = !message.field || (isText && body.length <= fieldBytes[message.field])
+    if (message.kind === 'reaction' || !fits) return new RingsetError('MESSAGE_REFUSED')
+    const header =
+      message.kind === 'room' ? undefined : contentHeader(message.place, { type, body })
+    return { type, body, mentions: header?.mentions ?? [], files: header?.files }
+  } catch (cause) {
+    return new RingsetError('HOOK_FAILED', undefined, {}, cause)
+  }
+}
+
+/** A text of structured content that readers see beside the text of the message. */
+export interface Label {
+  readonly field: HookedField
+  readonly text: string
+}
+
+/** Returns the content with the results of `change` in the place of its labels. */
+function withChangedLabels(content: Content, change: (label: Label) => string): Content {
+  const { files, preview, forwarded, customType } = content
+  const changed = (field: HookedField, text: string): string => text && change({ field, text })
+  const shown = preview && {
+    url: changed('preview.url', preview.url),
+    title: changed('preview.title', preview.title),
+    description: changed('preview.description', preview.description)
+  }
+  // The server gives this type to a stream that was interrupted.
+  const isChosen = customType !== undefined && customType !== interruptedType
+  return {
+    ...content,
+    files: files?.map(file => ({ ...file, name: changed('file.name', file.name) })),
+    // A rewritten address would lead to another page.
+    preview: shown?.url === preview?.url ? shown : undefined,
+    forwarded: forwarded && { ...forwarded, from: changed('forwarded.from', forwarded.from) },
+    customType: isChosen ? changed('customType', customType) : customType
+  }
+}
+
+export const labelKey = ({ field, text }: Label): string => `${field} ${text}`
+
+/** The different labels of a content. */
+export function labelsOf(content: Content): Label[] {
+  const labels = new Map<string, Label>()
+  withChangedLabels(content, label => {
+    labels.set(labelKey(label), label)
+    return label.text
+  })
+  return [...labels.values()]
+}
+
+/**
+ * Combines the verdict about a message with those about the labels that it keeps.
+ * @param byLabel by `labelKey`.
+ */
+export function withLabels(
+  verdict: HookVerdict,
+  message: HookedMessage,
+  byLabel: ReadonlyMap<string, HookVerdict>
+): HookVerdict {
+  if (verdict instanceof RingsetError || [...byLabel.values()].every(each => each === 'allow'))
+    return verdict
+  const kept = verdict === 'allow' ? message : { ...message, ...verdict }
+  let refusal: RingsetError | undefined
+  const content = withChangedLabels(decodeBody(kept).content, label => {
+    const ofLabel = byLabel.get(labelKey(label)) ?? 'allow'
+    if (ofLabel instanceof RingsetError) refusal ??= ofLabel
+    return ofLabel === 'allow' || ofLabel instanceof RingsetError ? label.text : `${ofLabel.body}`
+  })
+  return refusal ?? verdictOf({ action: 'rewrite', content }, message, requestOf(kept))
+}

@@ -1,0 +1,129 @@
+import { createHash, randomInt } from 'node:crypto'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { readableText } from '@ringset/core/protocol/content/content.ts'
+import {
+  type FieldText,
+  HookCalls,
+  type HookedMessage,
+  type HookVerdict,
+  messageOfField
+} from '@ringset/core/protocol/hook.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import {
+  type HookRequest,
+  type Label,
+  labelKey,
+  labelsOf,
+  requestOf,
+  verdictOf,
+  withLabels
+} from './hook-format.ts'
+import { HttpHook } from './http-hook.ts'
+import { ModuleHook } from './module-hook.ts'
+
+type HookConfig = ClusterConfig['hook']
+
+/** Asks the hook of the configuration, with its deadline and its policy for failures. */
+export class HookService {
+  readonly #config: HookConfig
+  readonly #driver: HttpHook | ModuleHook
+  readonly #metrics: Metrics
+  readonly #failures: FailureLog
+  readonly #fieldCalls = new HookCalls()
+
+  private constructor(
+    config: HookConfig,
+    driver: HttpHook | ModuleHook,
+    log: Log,
+    metrics: Metrics
+  ) {
+    this.#config = config
+    this.#driver = driver
+    this.#metrics = metrics
+    this.#failures = new FailureLog(log, 'hook_failed')
+    metrics.count('hook_failures_total', 0)
+  }
+
+  /** Throws CONFIG_INVALID. @param config has `url` or `module`, and changes in place. */
+  static async start(config: HookConfig, log: Log, metrics: Metrics): Promise<HookService> {
+    const { url, secretFile, module } = config
+    const driver = url ? new HttpHook(url, secretFile!, log) : await ModuleHook.load(module!)
+    return new HookService(config, driver, log, metrics)
+  }
+
+  /** Never rejects. */
+  async ask(message: HookedMessage): Promise<HookVerdict> {
+    const request = requestOf(message)
+    const labels = this.#config.fields && request.content ? labelsOf(request.content) : []
+    const { uid, place } = message
+    const askLabel = async (label: Label) => {
+      const asked = messageOfField({ ...label, uid, place })
+      const kind = message.kind === 'room' ? 'room' : asked.kind
+      return [labelKey(label), await this.#call({ ...asked, kind })] as const
+    }
+    const [verdict, ...ofLabels] = await Promise.all([
+      this.#call(message, request),
+      ...labels.map(askLabel)
+    ])
+    return withLabels(verdict, message, new Map(ofLabels))
+  }
+
+  /** See `UserCalls.examine`. */
+  async examine(given: FieldText): Promise<string> {
+    // The id of the call must differ for each message.
+    const message = { ...messageOfField(given), clientMsgId: given.field ? 0 : randomInt(2 ** 47) }
+    const refusal = this.#fieldCalls.enter(message.uid, this.#config.concurrency)
+    if (refusal !== undefined) throw refusal
+    const verdict = await this.#call(message).finally(() => this.#fieldCalls.leave(message.uid))
+    if (verdict instanceof RingsetError) throw verdict
+    return readableText(verdict === 'allow' ? message : verdict) ?? ''
+  }
+
+  async #call(
+    message: HookedMessage,
+    request: HookRequest = requestOf(message)
+  ): Promise<HookVerdict> {
+    const { timeoutMs, onFailure } = this.#config
+    const startMs = performance.now()
+    const deadline = new AbortController()
+    const late = (): void => deadline.abort(new Error(`no answer within ${timeoutMs} ms`))
+    const timer = setTimeout(late, timeoutMs)
+    this.#metrics.count('hook_calls_total')
+    try {
+      const answer = await this.#driver.call(request, idOf(message), deadline.signal)
+      return this.#counted(verdictOf(answer, message, request))
+    } catch (error) {
+      this.#failed(deadline.signal.reason ?? error)
+      return onFailure === 'allow' ? 'allow' : new RingsetError('HOOK_FAILED')
+    } finally {
+      clearTimeout(timer)
+      this.#metrics.observe('hook_call_ms', performance.now() - startMs)
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#driver.close()
+  }
+
+  #counted(verdict: HookVerdict): HookVerdict {
+    if (verdict === 'allow') return verdict
+    if (!(verdict instanceof RingsetError)) this.#metrics.count('hook_rewrites_total')
+    else if (verdict.code === 'HOOK_FAILED') this.#failed(verdict.cause)
+    else this.#metrics.count('hook_refusals_total')
+    return verdict
+  }
+
+  #failed(error: unknown): void {
+    this.#metrics.count('hook_failures_total')
+    this.#failures.warn('hook', { reason: reasonOf(error) })
+  }
+}
+
+/** It includes the body: a user can send other content under the id of a refused message. */
+function idOf(message: HookedMessage): string {
+  const { kind, field, place, uid, deviceId, clientMsgId, target, type, body } = message
+  const fields = JSON.stringify([field ?? kind, place, uid, deviceId, clientMsgId, target, type])
+  return `hook_${createHash('sha256').update(fields).update(body).digest('base64url')}`
+}

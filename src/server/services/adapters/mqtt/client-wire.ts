@@ -1,0 +1,23 @@
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { Packet as MqttPacket } from 'mqtt-packet'
+
+/** A connection, as the parts of a session use it. */
+export interface ClientWire {
+  /** Whether the client speaks MQTT 5. */
+  readonly hasReasons: boolean
+  /** Bytes that the client has not read yet. */
+  readonly backlogBytes: number
+  /** False if the packet is larger than the client accepts. */
+  send(packet: MqttPacket): boolean
+  /** Sends an acknowledgement, with an explanation of the error if the client accepts it. */
+  answer(packet: MqttPacket, error: RingsetError | undefined): void
+  /** False when the packet was dropped. */
+  toGateway(packet: Packet): boolean
+  /** Charges the conversion of a message for the client to the budget of its user. */
+  debit(workBytes: number): void
+  /** Whether that budget allows the next message. Otherwise the connection is flushed later. */
+  mayWork(): boolean
+  /** Ends the connection. */
+  fail(error: RingsetError): void
+}

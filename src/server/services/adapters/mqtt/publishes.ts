@@ -1,0 +1,155 @@
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { contentHeader, type Encoded } from '@ringset/core/protocol/content/content.ts'
+import type { MessageHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { checkRoomMessage } from '@ringset/core/protocol/room.ts'
+import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { encodeAmendment } from '@ringset/sdk/client/conversations/amendments.ts'
+import { freshKeyId, idOfKey } from '@ringset/sdk/client/sending/message-key.ts'
+import { type Outbox, Outgoing } from '@ringset/sdk/client/sending/outbox.ts'
+import type { IPublishPacket } from 'mqtt-packet'
+import type { ClientWire } from './client-wire.ts'
+import { bodyOf, encodedOf } from './payloads.ts'
+import { reasonOf, reasons, violation } from './reasons.ts'
+import { targetOf } from './topics.ts'
+
+/** Limits of the publishes without a result. Above them, the connection is not read. */
+export const receiveMaximum = 64
+const openBytesMax = 1024 * 1024
+/** Temporary errors are retried for this time. */
+const publishDeadlineMs = 30_000
+/** The charge of a SEND covers this much of a topic and properties. */
+const envelopeBytes = 256
+
+interface Publish {
+  /** Undefined for QoS 0. */
+  readonly packetId: number | undefined
+  readonly sizeBytes: number
+  result?: RingsetError | 'stored'
+}
+
+interface PublishesParts {
+  readonly uid: string
+  readonly wire: ClientWire
+  readonly core: ClientCore
+  readonly outbox: Outbox
+  readonly clock: Clock
+}
+
+/**
+ * The messages that a client publishes. Each gets its PUBACK after its commit, in the order of
+ * arrival (MQTT 5, section 4.6).
+ */
+export class Publishes {
+  readonly #parts: PublishesParts
+  readonly #open: Publish[] = []
+  #openBytes = 0
+  /** Rooms have no order on the server: their messages are sent one at a time. */
+  readonly #roomSends: (() => void)[] = []
+
+  constructor(parts: PublishesParts) {
+    this.#parts = parts
+  }
+
+  get isIdle(): boolean {
+    return this.#open.length === 0
+  }
+
+  /** Also true at the Receive Maximum, so that a correct client can still send other packets. */
+  get hasRoom(): boolean {
+    return this.#open.length <= receiveMaximum && this.#openBytes < openBytesMax
+  }
+
+  /**
+   * Throws for a packet that ends the connection.
+   * @returns how many of its bytes the gateway charges, when it gets the message.
+   */
+  add(packet: IPublishPacket, sizeBytes: number): number {
+    refuseFeatures(packet)
+    const packetId = packet.qos === 1 ? packet.messageId : undefined
+    if (packetId !== undefined && this.#open.some(open => open.packetId === packetId)) {
+      if (!packet.dup) throw violation('protocolError', 'the packet identifier is in use')
+      // The PUBACK of the first transmission answers this one too.
+      return 0
+    }
+    const publish: Publish = { packetId, sizeBytes }
+    this.#open.push(publish)
+    this.#openBytes += sizeBytes
+    const done = (result: unknown): void => {
+      publish.result = result instanceof RingsetError ? result : 'stored'
+      this.#acknowledge()
+    }
+    try {
+      return this.#start(packet, done).body.length + envelopeBytes
+    } catch (error) {
+      if (!(error instanceof RingsetError)) throw error
+      done(error)
+      return 0
+    }
+  }
+
+  /** Throws the errors of an invalid topic or payload. */
+  #start(packet: IPublishPacket, done: (result: unknown) => void): Encoded {
+    const { uid, core, outbox, clock } = this.#parts
+    const [keyProperty] = [packet.properties?.userProperties?.key].flat()
+    const target = targetOf(packet.topic, uid, keyProperty)
+    const key = 'key' in target ? target.key : keyProperty
+    // A packet identifier is not a key: clients use it again for other, possibly equal messages.
+    const id = key === undefined ? freshKeyId() : idOfKey(key)
+    if (target.action === 'room') {
+      const message = { room: target.room, nonce: id % 2 ** 48, ...encodedOf(packet) }
+      checkRoomMessage(message)
+      const send = (): void =>
+        void core.request('ROOM_SEND', message, publishDeadlineMs, result => {
+          done(result)
+          this.#roomSends.shift()
+          this.#roomSends[0]?.()
+        })
+      if (this.#roomSends.push(send) === 1) send()
+      return message
+    }
+    const { action, session } = target
+    const message: Encoded & { header?: MessageHeader } =
+      action === 'send'
+        ? encodedOf(packet)
+        : encodeAmendment(action, session, target.msgid, bodyOf(packet))
+    const { type, body, header = contentHeader(session, message) } = message
+    if (body.length > outbox.bodyLimitBytes) throw new RingsetError('BODY_TOO_LARGE')
+    const deadlineAtMs = clock.nowMs() + publishDeadlineMs
+    outbox.add(new Outgoing(session, type, body, deadlineAtMs, done, id, { header }))
+    core.pump()
+    return message
+  }
+
+  /**
+   * Only MQTT 5 can refuse a message, and only with QoS 1. A client does not repeat a refused
+   * message, so a temporary error or an unknown outcome also ends the connection.
+   */
+  #acknowledge(): void {
+    const { wire } = this.#parts
+    while (this.#open[0]?.result !== undefined) {
+      const { packetId, sizeBytes, result } = this.#open.shift()!
+      this.#openBytes -= sizeBytes
+      const error = result instanceof RingsetError ? result : undefined
+      const canRefuse = wire.hasReasons && packetId !== undefined && isFinalRefusal(result)
+      if (error !== undefined && !canRefuse) {
+        wire.fail(error)
+      } else if (packetId !== undefined) {
+        const reasonCode = reasons[error === undefined ? 'success' : reasonOf(error, 'puback')]
+        wire.answer({ cmd: 'puback', messageId: packetId, reasonCode }, error)
+      }
+    }
+  }
+}
+
+/** CONNACK has told a client of MQTT 5 that these features are missing. */
+function refuseFeatures({ qos, retain, messageId, properties }: IPublishPacket): void {
+  if (qos === 2) throw violation('qosUnsupported', 'use QoS 1 with a key instead of QoS 2')
+  if (retain) throw violation('retainUnsupported', 'messages cannot be retained')
+  if (properties?.topicAlias !== undefined) {
+    throw violation('badTopicAlias', 'topic aliases are not supported')
+  }
+  if (qos === 1 && !(messageId! > 0)) {
+    throw violation('malformedPacket', 'the packet identifier is missing')
+  }
+}

@@ -1,0 +1,125 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  groupSession,
+  isUid,
+  p2pSession,
+  parseSession,
+  peerOf
+} from '@ringset/core/protocol/session.ts'
+
+/** The first level of the topics whose payloads are JSON objects. */
+export const jsonPrefix = 'json/'
+
+const filterBytesMax = 256
+const keyBytesMax = 128
+
+/**
+ * Separators and wildcards, and characters that MQTT clients refuse or that replace invalid UTF-8.
+ * A user with such a name must not be able to end the connections of others.
+ */
+const reserved = /[%/+#\uFFFD\p{Noncharacter_Code_Point}]/gu
+
+/** A uid or the name of a group or room as one level of a topic. */
+export function escapeLevel(name: string): string {
+  return name.replace(reserved, encodeURIComponent)
+}
+
+/** Undefined unless `escapeLevel` makes this level from a valid name. */
+function nameOf(level: string): string | undefined {
+  try {
+    const name = decodeURIComponent(level)
+    return isUid(name) && escapeLevel(name) === level ? name : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** What the topic of a PUBLISH asks for. `key`: an idempotency key. */
+export type Target =
+  | { readonly action: 'send'; readonly session: string; readonly key: string | undefined }
+  | { readonly action: 'edit' | 'recall'; readonly session: string; readonly msgid: number }
+  | { readonly action: 'room'; readonly room: string; readonly key: string | undefined }
+
+const publishTopic =
+  /^(users|groups|rooms)\/([^/]+)\/(?:messages(?:\/([^/+#]+))?|(edit|recall)\/([1-9]\d{0,14}))$/
+
+/**
+ * Throws BAD_TOPIC.
+ * @param uid of the sender.
+ * @param keyProperty the user property `key`, for a topic without a key.
+ */
+export function targetOf(topic: string, uid: string, keyProperty?: string): Target {
+  const [, tree, level = '', key = keyProperty, amendment, msgid] = publishTopic.exec(topic) ?? []
+  const name = nameOf(level)
+  if (name === undefined || (tree === 'rooms' && amendment !== undefined)) {
+    const text = 'publish to users/UID/messages, groups/ID/messages or rooms/ID/messages'
+    throw new RingsetError('BAD_TOPIC', text)
+  }
+  if (key !== undefined && (key === '' || Buffer.byteLength(key) > keyBytesMax)) {
+    throw new RingsetError('BAD_TOPIC', `a key has 1 to ${keyBytesMax} bytes`)
+  }
+  if (tree === 'rooms') return { action: 'room', room: name, key }
+  const session = tree === 'users' ? p2pSession(uid, name) : groupSession(name)
+  if (amendment === undefined) return { action: 'send', session, key }
+  return { action: amendment as 'edit' | 'recall', session, msgid: Number(msgid) }
+}
+
+/** The topic under which a user receives the messages or the amendments of a conversation. */
+export function inboxTopic(session: string, uid: string, last: 'messages' | 'updates'): string {
+  const parts = parseSession(session)
+  const peer = peerOf(parts, uid)
+  const tree = peer === undefined ? 'groups' : 'users'
+  return `inbox/${tree}/${escapeLevel(peer ?? parts.routingKey)}/${last}`
+}
+
+export function roomTopic(room: string): string {
+  return `rooms/${escapeLevel(room)}/messages`
+}
+
+/** A topic filter that can match a topic. */
+export class TopicFilter {
+  readonly text: string
+  /** Undefined for a filter of the inbox. */
+  readonly room: string | undefined
+  readonly #isJson: boolean
+  /** Without `jsonPrefix`. */
+  readonly #levels: readonly string[]
+
+  /** Throws BAD_TOPIC, also for a valid filter that no message would ever match. */
+  constructor(text: string) {
+    if (Buffer.byteLength(text) > filterBytesMax) {
+      throw new RingsetError('BAD_TOPIC', `a filter has at most ${filterBytesMax} bytes`)
+    }
+    this.text = text
+    this.#isJson = text.startsWith(jsonPrefix)
+    const levels = (this.#isJson ? text.slice(jsonPrefix.length) : text).split('/')
+    this.#levels = levels
+    const isRoom = levels[0] === 'rooms'
+    this.room = isRoom ? nameOf(levels[1] ?? '') : undefined
+    const name = (isRoom ? this.room : nameOf(levels[2] ?? '')) ?? 'x'
+    const topics = isRoom
+      ? [roomTopic(name)]
+      : ['users', 'groups'].flatMap(tree =>
+          ['messages', 'updates'].map(last => `inbox/${tree}/${escapeLevel(name)}/${last}`)
+        )
+    const isValid =
+      !levels.slice(0, -1).includes('#') &&
+      isRoom === (this.room !== undefined) &&
+      topics.some(topic => this.matches(topic, this.#isJson))
+    if (isValid) return
+    throw new RingsetError('BAD_TOPIC', 'subscribe below inbox/, or to rooms/ID/messages')
+  }
+
+  /** Only a filter that names a room matches its topic. @param topic without `jsonPrefix`. */
+  matches(topic: string, isJson: boolean): boolean {
+    const levels = topic.split('/')
+    if (isJson !== this.#isJson || (levels[0] === 'rooms') !== (this.#levels[0] === 'rooms')) {
+      return false
+    }
+    for (const [i, wanted] of this.#levels.entries()) {
+      if (wanted === '#') return true
+      if (i >= levels.length || (wanted !== '+' && wanted !== levels[i])) return false
+    }
+    return levels.length === this.#levels.length
+  }
+}

@@ -1,0 +1,15 @@
+import { parseWithLongNumbers } from '@ringset/core/base/parse-json.ts'
+
+/**
+ * Like `parseWithLongNumbers`, but accepts a byte order mark, and raw control characters in
+ * strings. Slack does too, and shell scripts rely on it when they insert the output of a
+ * command.
+ */
+export function parseSlackJson(json: string): unknown {
+  let isInString = false
+  const strict = json.trimStart().replace(/\\.|"|\p{Cc}/gu, found => {
+    if (found === '"') isInString = !isInString
+    return isInString && found < ' ' ? JSON.stringify(found).slice(1, -1) : found
+  })
+  return parseWithLongNumbers(strict)
+}

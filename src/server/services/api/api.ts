@@ -1,0 +1,67 @@
+import { once } from 'node:events'
+import type { AddressInfo, Server, Socket } from 'node:net'
+import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
+import { listenFailure } from '@ringset/net/address.ts'
+import type { Certificate } from '@ringset/net/certificate.ts'
+import { type HttpLimits, HttpServer } from '@ringset/net/clients/http-server.ts'
+import type { Dispatcher } from './dispatcher.ts'
+import { GrpcTransport } from './grpc-transport.ts'
+import { httpTransport } from './http-transport.ts'
+
+export interface ApiServerOptions {
+  readonly dispatcher: Dispatcher
+  readonly clock: Clock
+  readonly host: string
+  readonly httpPort: number
+  readonly grpcPort?: number | undefined
+  /** Without it, the ports are not encrypted. */
+  readonly certificate?: Certificate | undefined
+  /** Of each port. */
+  readonly limits: HttpLimits
+  readonly metrics: Metrics
+}
+
+export interface ApiServer {
+  /** The port for HTTP, then that for gRPC. */
+  readonly ports: readonly number[]
+  /** Gives calls in progress a short time to finish, then closes all connections. */
+  close(): Promise<void>
+}
+
+const closeGraceMs = 1_000
+
+/** Starts the server API of a node: see docs/build/api.md. Rejects with a `listenFailure`. */
+export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
+  const { host, httpPort, grpcPort, dispatcher, metrics } = options
+  const accepting = { ...options, onRefused: () => metrics.count('api_connections_refused_total') }
+  const hold = (socket: Socket, forMs: number): void => http.hold(socket, forMs)
+  const http = new HttpServer(accepting, httpTransport(dispatcher, hold))
+  const grpc = grpcPort === undefined ? undefined : new GrpcTransport(accepting, dispatcher)
+  const servers = [http.server, ...(grpc ? [grpc.server] : [])]
+  const close = async (): Promise<void> => {
+    const timer = setTimeout(() => {
+      http.closeConnections()
+      grpc?.closeConnections()
+    }, closeGraceMs)
+    dispatcher.close()
+    grpc?.drain()
+    await Promise.all(servers.map(server => new Promise(resolve => server.close(resolve))))
+    clearTimeout(timer)
+  }
+  try {
+    await listen(http.server, host, httpPort)
+    if (grpc) await listen(grpc.server, host, grpcPort!)
+  } catch (error) {
+    await close()
+    throw error
+  }
+  return { ports: servers.map(server => (server.address() as AddressInfo).port), close }
+}
+
+async function listen(server: Server, host: string, port: number): Promise<void> {
+  await once(server.listen({ host, port }), 'listening').catch(cause => {
+    throw listenFailure(cause, { host, port })
+  })
+  // Such as a lack of descriptors for one connection.
+  server.on('error', () => {})
+}

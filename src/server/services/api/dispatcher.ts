@@ -1,0 +1,347 @@
+import { createHash } from 'node:crypto'
+import { type DescMethod, getOption } from '@bufbuild/protobuf'
+import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
+import { prices } from '@ringset/core/protocol/work/work.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import {
+  type ApiCalls,
+  type ApiOperator,
+  apiCalls,
+  type EncodedCall,
+  idempotencyHeader,
+  type MethodName
+} from '@ringset/net/rpc/api-calls.ts'
+import { type Problem, ServerApi, scope } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { decodePlain, encodePlain } from '@ringset/net/rpc/plain.ts'
+import { LRUCache } from 'lru-cache'
+import { botKeyPrefix } from '../features/bots/bots.ts'
+import type { AuditLog } from '../foundation/audit/audit-log.ts'
+import type { InputMeter } from '../foundation/budgets/budgets.ts'
+import type { CallWork } from '../foundation/budgets/call-work.ts'
+import { type AnswerFormat, encodeAnswer } from './answer-pieces.ts'
+import {
+  BotCallers,
+  type Caller,
+  Callers,
+  isToken,
+  type KeyCaller,
+  operatorCaller,
+  secretOf,
+  UserCallers
+} from './callers.ts'
+import { refuseCreator, refuseOwn } from './lock-out.ts'
+import type { ApiPorts, Call, Idempotency, Method, Origin } from './method.ts'
+import { methods } from './methods/methods.ts'
+import { refuseMistakenUids } from './mistaken-uids.ts'
+import { problemOf } from './problem.ts'
+import { RememberedAnswers } from './remembered-answers.ts'
+import { checkAsUser, isAboutOwnData, ownFieldOf, principalsOf } from './user-rules.ts'
+import { binaryOf, jsonOf, type RequestFormat, requestOfBinary, requestOfJson } from './wire.ts'
+
+/** A call, as a transport has received it. */
+export interface Incoming {
+  readonly method: DescMethod
+  header(name: string): string | undefined
+  readonly requests: RequestFormat
+  readonly answers: AnswerFormat
+  /** Receives the request. It is called only for a caller who may use the method. */
+  receive(work: CallWork, meter: InputMeter | undefined): Promise<Buffer>
+  readonly connection: Origin['connection']
+}
+
+interface Answered {
+  readonly answer: object
+  readonly isReplayed?: boolean
+}
+
+export interface PlannedCall {
+  readonly title: string
+  readonly effects: readonly string[]
+  /** Resolves with a sentence about the result. The caller writes the entry of the audit log. */
+  run(): Promise<string>
+}
+
+export type Outcome =
+  | { readonly pieces: readonly Buffer[]; readonly isReplayed: boolean }
+  | { readonly problem: Plain<Problem> }
+
+const callerLeft = new RingsetError('BAD_REQUEST', 'the connection has ended')
+
+export const hasEffects = ({ idempotency }: DescMethod): boolean =>
+  idempotency === MethodOptions_IdempotencyLevel.IDEMPOTENCY_UNKNOWN
+
+/** `SendMessage` has the path `/v1/send-message`. */
+export const pathOf = ({ localName }: DescMethod): string =>
+  `/v1/${localName.replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)}`
+
+export interface DispatcherOptions {
+  readonly nodeId: string
+  readonly audit: AuditLog
+  /** Resolves when the table has no key that was revoked before the start of this process. */
+  confirmKeys(): Promise<void>
+}
+
+/**
+ * Checks, executes and records the calls of keys and tokens, of the command line and of the
+ * console. No method can be reached otherwise (ADR 158).
+ */
+export class Dispatcher {
+  readonly #ports: ApiPorts
+  readonly #log: Log
+  readonly #metrics: Metrics
+  readonly #callers: Callers
+  readonly #botCallers: BotCallers
+  readonly #userCallers: UserCallers
+  readonly #options: DispatcherOptions
+  /** Actor and title of the recent entries about test users. */
+  readonly #probeEntries = new LRUCache<string, true>({ max: 100, ttl: 600_000 })
+  readonly #answers = new RememberedAnswers()
+  readonly #failures: FailureLog
+  readonly #bugs: FailureLog
+
+  constructor(ports: ApiPorts, options: DispatcherOptions) {
+    const { log, metrics } = ports
+    this.#options = options
+    this.#ports = ports
+    this.#log = log
+    this.#metrics = metrics
+    this.#callers = new Callers(ports.table, ports.config, ports.clock)
+    this.#botCallers = new BotCallers(ports)
+    this.#userCallers = new UserCallers(ports)
+    this.#failures = new FailureLog(log, 'api_failed')
+    this.#bugs = new FailureLog(log, 'api_failed', 'error')
+  }
+
+  /** The methods, for an operator in this process. They reject like `serve`. */
+  callsOf(operator: ApiOperator): ApiCalls {
+    return apiCalls(async (method, given) => {
+      const request = encodePlain(method.input, given)
+      return decodePlain(method.output, await this.serve(operator, { method, request }))
+    })
+  }
+
+  /**
+   * Checks and describes a call of the console, without an effect. Rejects with BAD_REQUEST.
+   * @param json the request, as in the HTTP API.
+   */
+  async plan(operator: ApiOperator, name: string, json: object): Promise<PlannedCall> {
+    const described = ServerApi.methods.find(({ localName }) => localName === name)
+    const method = described && (methods[name as MethodName] as Method<object, object>)
+    if (!described || !method?.confirmation) throw new RingsetError('BAD_REQUEST', 'no such action')
+    const { audit, confirmation } = method
+    const given = requestOfJson(described.input, JSON.stringify(json))
+    const request = method.resolve?.(given) ?? given
+    refuseOwn(operator, method, request)
+    const api = this.callsOf({ ...operator, hasAuditEntry: true })
+    const [uid] = method.targets?.(request) ?? []
+    const found = uid === undefined ? undefined : await api.checkUser({ uid }).catch(() => {})
+    const advice = found?.similarUid ? ` Did you mean ${found.similarUid}?` : ''
+    const warnings = found?.unknown ? [`${uid} has no account and no profile.${advice}`] : []
+    // The operator has confirmed the plan with its warning.
+    const confirmed = found ? { ...request, exact: true } : request
+    return {
+      title: audit!.title(request)!,
+      effects: [...warnings, ...confirmation.effects(request)],
+      run: async () =>
+        confirmation.result(await api[name as MethodName](confirmed as never), request)
+    }
+  }
+
+  /** A call of an authenticated operator. Rejects with the errors of the cluster as they are. */
+  async serve(
+    operator: ApiOperator,
+    { method, request, idempotencyKey }: EncodedCall
+  ): Promise<Buffer> {
+    const given = requestOfBinary(method.input, request)
+    const { answer } = await this.#execute(operatorCaller(operator), method, given, idempotencyKey)
+    return binaryOf(method.output, jsonOf(method.output, answer))
+  }
+
+  /** Ends the calls that wait for events. */
+  close(): void {
+    this.#ports.devices.close()
+  }
+
+  /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED, NO_TABLE, and as `UserCallers` does. */
+  async authenticate(authorization: string | undefined, method?: DescMethod): Promise<KeyCaller> {
+    const secret = secretOf(authorization)
+    if (secret?.startsWith(botKeyPrefix)) return await this.#botCallers.authenticate(secret)
+    if (secret && isToken(secret)) {
+      const isConnected =
+        method === ServerApi.method.sync && this.#ports.devices.isConnectedWith(secret)
+      return await this.#userCallers.authenticate(secret, isConnected)
+    }
+    await this.#options.confirmKeys()
+    return this.#callers.authenticate(authorization)
+  }
+
+  /** A call with a key or a token. Never rejects. */
+  async dispatch(incoming: Incoming): Promise<Outcome> {
+    const startMs = this.#ports.clock.nowMs()
+    const method = incoming.method.name
+    let caller: KeyCaller | undefined
+    this.#metrics.count('api_calls_total')
+    try {
+      caller = await this.authenticate(incoming.header('authorization'), incoming.method)
+      const outcome = await this.#charged(incoming, caller)
+      // That of `Sync` is the time until an event.
+      if (method !== 'Sync')
+        this.#metrics.observe('api_call_ms', this.#ports.clock.nowMs() - startMs)
+      this.#log.debug('api_call', { method, key: caller.name })
+      return outcome
+    } catch (error) {
+      const problem = problemOf(error)
+      const { code, status } = problem
+      const key = caller?.name
+      this.#metrics.count(status < 500 ? 'api_refused_total' : 'api_failed_total')
+      if (status < 500) this.#log.debug('api_refused', { method, key, code })
+      else if (code === 'INTERNAL') this.#bugs.warn(method, { method, key, error })
+      else this.#failures.warn(code, { method, key, code, reason: reasonOf(error) })
+      if (code === 'RATE_LIMITED') await caller?.delayRefusal()
+      return { problem }
+    }
+  }
+
+  /** Everything that the call does, up to the encoding of its answer, is charged to the caller. */
+  async #charged(incoming: Incoming, caller: KeyCaller): Promise<Outcome> {
+    const { method, connection } = incoming
+    const work = caller.begin()
+    caller.enter()
+    // The answer stays in memory until the client has read it.
+    const closed = new Promise<void>(connection.onClose)
+    if (!hasEffects(method) && method !== ServerApi.method.sync) {
+      void closed.then(() => work.cancel(callerLeft))
+    }
+    try {
+      return await work.run(async () => {
+        const { answer, isReplayed = false } = await this.#authorize(incoming, caller, work)
+        const pieces = await encodeAnswer(incoming.answers, method.output, answer, work)
+        return { pieces, isReplayed }
+      })
+    } finally {
+      caller.leave()
+      caller.end(work)
+      void closed.then(() => work.release())
+    }
+  }
+
+  async #authorize(incoming: Incoming, caller: KeyCaller, work: CallWork): Promise<Answered> {
+    const { method: described } = incoming
+    const needed = getOption(described, scope)
+    const { actsAs, bot }: Caller = caller
+    const principal = bot === undefined ? 'user' : 'bot'
+    if (actsAs !== undefined && !principalsOf(described).includes(principal)) {
+      throw new RingsetError('SCOPE_MISSING', `a ${principal} cannot call ${described.name}`)
+    }
+    if (actsAs === undefined && needed !== '' && !caller.hasScope(needed)) {
+      throw new RingsetError('SCOPE_MISSING', `${described.name} needs the scope ${needed}`)
+    }
+    const field = ownFieldOf(described)
+    const defaults = actsAs && field ? { [field]: actsAs } : {}
+    const body = await incoming.receive(work, caller.meterInput())
+    work.debit(body.length)
+    await work.pace()
+    const admitted = await incoming.requests(described.input, body, caller.shape)
+    work.debit(prices.requestValue * admitted.values)
+    const request = admitted.convert(defaults)
+    const idempotencyKey = incoming.header(idempotencyHeader)
+    if (actsAs !== undefined) checkAsUser(actsAs, principal, described, request, idempotencyKey)
+    const authorization = incoming.header('authorization')
+    const verify = () => this.authenticate(authorization, described)
+    // The key may have been revoked while a slow request arrived.
+    await verify()
+    const origin = { secret: secretOf(authorization)!, connection: incoming.connection, verify }
+    await work.pace()
+    return await this.#execute(caller, described, request, idempotencyKey, origin)
+  }
+
+  async #execute(
+    caller: Caller,
+    described: DescMethod,
+    given: object,
+    idempotencyKey: string | undefined,
+    origin?: Origin
+  ): Promise<Answered> {
+    const method = methods[described.localName as MethodName] as Method<object, object>
+    const request = method.resolve?.(given) ?? given
+    refuseOwn(caller, method, request)
+    const { actsAs } = caller
+    const isExempt = actsAs !== undefined && isAboutOwnData(described)
+    if (!isExempt && !method.names(request).every(name => caller.owns(name))) {
+      const text =
+        caller.tenant && `the key may use only names that begin with ${caller.tenant.prefix}`
+      throw new RingsetError('OUTSIDE_TENANT', text)
+    }
+    const idempotency = idempotencyOf(described, request, idempotencyKey)
+    const { asUser, asBackend } = this.#ports
+    const actor = actsAs === undefined ? asBackend() : asUser(actsAs)
+    const call: Call = { ...this.#ports, caller, actor, idempotency, origin, isPartial: false }
+    const run = async (): Promise<object> => {
+      const isExact = 'exact' in request && request.exact === true
+      if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
+      await refuseCreator(call, method, request)
+      return await method.run(request, call)
+    }
+    const title = this.#auditTitle(method, request, caller)
+    if (title === undefined) return await this.#once(call, described, run)
+    const { audit, nodeId: node } = this.#options
+    const facts = { actor: caller.name, via: caller.via, node, title }
+    return await this.#once(call, described, () => audit.record(facts, run))
+  }
+
+  /** The test users of drills and of `roll` share an entry, or they would hide all others. */
+  #auditTitle(method: Method<object, object>, request: object, caller: Caller): string | undefined {
+    const { audit } = method
+    if (audit === undefined || caller.hasAuditEntry || caller.actsAs) return undefined
+    if (!caller.isPerson) return audit.of === 'all' ? audit.title(request) : undefined
+    const names = method.names(request)
+    const isProbe = names.length > 0 && names.every(name => name?.startsWith(probePrefix))
+    if (!isProbe || 'role' in request) return audit.title(request)
+    const title = audit
+      .title(request)
+      ?.replace(new RegExp(`${probePrefix}\\S*`, 'g'), `${probePrefix}…`)
+    const key = `${caller.name}\n${title}`
+    if (this.#probeEntries.has(key)) return undefined
+    this.#probeEntries.set(key, true)
+    return title
+  }
+
+  async #once(call: Call, { output }: DescMethod, run: () => Promise<object>): Promise<Answered> {
+    // The answers of users would displace those of back ends. The routers know their keys.
+    const isUser = call.caller.actsAs !== undefined && call.caller.bot === undefined
+    if (call.idempotency === undefined || isUser) return { answer: await run() }
+    const { id, contentId } = call.idempotency
+    const owner = call.caller.key?.hash ?? 'operators'
+    const earlier = this.#answers.begin(owner, id, contentId, call.clock.nowMs())
+    if (earlier !== undefined) return { answer: JSON.parse(earlier), isReplayed: true }
+    let answer: object | undefined
+    try {
+      answer = jsonOf(output, await run())
+      return { answer }
+    } finally {
+      this.#answers.end(owner, id, call.isPartial ? undefined : answer && JSON.stringify(answer))
+    }
+  }
+}
+
+function idempotencyOf(
+  method: DescMethod,
+  request: object,
+  header: string | undefined
+): Idempotency | undefined {
+  // The draft of the IETF writes the value in quotes, and most clients do not.
+  const given = header?.replace(/^"(.*)"$/, '$1')
+  if (given === undefined || !hasEffects(method)) return undefined
+  if (!/^[ -~]{1,255}$/.test(given)) {
+    throw new RingsetError('BAD_REQUEST', 'an Idempotency-Key has 1 to 255 ASCII characters')
+  }
+  const id = digest(['api', method.name, given])
+  return { id, contentId: digest([id, jsonOf(method.input, request)]) }
+}
+
+const digest = (parts: readonly unknown[]): string =>
+  createHash('sha256').update(JSON.stringify(parts)).digest('base64url')

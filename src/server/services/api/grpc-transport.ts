@@ -1,0 +1,260 @@
+import { createServer, type Server as NetServer, type Socket } from 'node:net'
+import type { DescMethod } from '@bufbuild/protobuf'
+import {
+  Metadata,
+  Server,
+  ServerCredentials,
+  type ServerDuplexStream,
+  type ServerReadableStream,
+  type StatusObject,
+  type sendUnaryData,
+  status
+} from '@grpc/grpc-js'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type ClientOrigin, ClientOrigins } from '@ringset/net/clients/client-origins.ts'
+import type { HttpServerOptions } from '@ringset/net/clients/http-server.ts'
+import { SocketPacer, stopPacing } from '@ringset/net/clients/paced-socket.ts'
+import { type Problem, ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { grpcPathOf, type Plain } from '@ringset/net/rpc/plain.ts'
+import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
+import { binaryAnswers } from './answer-pieces.ts'
+import { requestBytes } from './callers.ts'
+import type { Dispatcher } from './dispatcher.ts'
+import { Http2Frames } from './http2-frames.ts'
+import { problemOf, retryAfterOf } from './problem.ts'
+import { reflect, reflectionPaths } from './reflection.ts'
+import { binaryRequests } from './wire.ts'
+
+type Stream = ServerReadableStream<Buffer, Buffer>
+
+const callsPerConnection = 100
+/** Time for the first call of a connection with a valid key, and for the message of a call. */
+const requestMs = 10_000
+const idleMs = 600_000
+
+/** Limit of the data that one address has sent without a key, and that no call has read. */
+const unreadBytesPerAddress = 16 * 1024 * 1024
+/** The flag and the length before each message. */
+const prefixBytes = 5
+
+interface Connection {
+  readonly socket: Socket
+  readonly origin: ClientOrigin
+  /** Both are undefined during the TLS handshake. `input` is what `grpc` reads. */
+  readonly grpc?: Server
+  readonly input?: Socket
+  /** It has shown the key of a back end. */
+  hasKey: boolean
+  /** Also of refused calls: the library keeps their data until the client ends them. */
+  unreadBytes: number
+}
+
+const same = (bytes: Buffer): Buffer => bytes
+
+const grpcStatuses: Readonly<Record<number, status>> = {
+  400: status.INVALID_ARGUMENT,
+  401: status.UNAUTHENTICATED,
+  403: status.PERMISSION_DENIED,
+  404: status.NOT_FOUND,
+  413: status.INVALID_ARGUMENT,
+  429: status.RESOURCE_EXHAUSTED,
+  500: status.INTERNAL,
+  503: status.UNAVAILABLE
+}
+
+/** Serves the methods by gRPC, with the same limits of connections as `HttpServer`. */
+export class GrpcTransport {
+  /** Does not listen yet. */
+  readonly server: NetServer
+  readonly #options: HttpServerOptions
+  readonly #dispatcher: Dispatcher
+  readonly #origins: ClientOrigins
+  readonly #pacer = new SocketPacer()
+  readonly #connections = new Set<Connection>()
+  /** The connections that have not shown a key or a token yet, oldest first. */
+  readonly #anonymous = new Set<Connection>()
+  readonly #unreadBytes = new WeakMap<ClientOrigin, number>()
+
+  constructor(options: HttpServerOptions, dispatcher: Dispatcher) {
+    this.#options = options
+    this.#dispatcher = dispatcher
+    this.#origins = new ClientOrigins(options.limits, options.clock)
+    this.server = createServer({ noDelay: true }, plain => {
+      const connection = this.#accept(plain)
+      if (connection === undefined) return
+      const secure = options.certificate?.secure(plain, ['h2'])
+      if (secure === undefined) this.#open(connection, plain)
+      secure?.on('error', ignoreError).once('secure', () => {
+        // Only `tls.Server` resets this flag, for which HTTP/2 would wait.
+        this.#open(connection, Object.assign(secure, { secureConnecting: false }))
+      })
+    })
+  }
+
+  /** Lets clients finish their calls, and makes them open no more. */
+  drain(): void {
+    for (const { grpc } of this.#connections) grpc?.tryShutdown(() => {})
+  }
+
+  closeConnections(): void {
+    for (const { socket } of this.#connections) socket.destroy()
+  }
+
+  #accept(socket: Socket): Connection | undefined {
+    const { limits, onRefused } = this.#options
+    socket.on('error', ignoreError)
+    const isFull = this.#connections.size >= limits.connections
+    const [oldest] = this.#anonymous
+    const origin = isFull && !oldest ? undefined : this.#origins.enter(socket.remoteAddress ?? '')
+    if (origin === undefined) {
+      onRefused()
+      socket.destroy()
+      return undefined
+    }
+    if (isFull && oldest) this.#refuse(oldest)
+    const connection: Connection = { socket, origin, hasKey: false, unreadBytes: 0 }
+    const timer = setTimeout(
+      () => this.#anonymous.has(connection) && socket.destroy(),
+      limits.requestMs ?? requestMs
+    )
+    this.#connections.add(connection)
+    this.#anonymous.add(connection)
+    socket.once('close', () => {
+      clearTimeout(timer)
+      this.#anonymous.delete(connection)
+      this.#connections.delete(connection)
+      this.#origins.leave(origin)
+      this.#addUnread(connection, -connection.unreadBytes)
+      connection.grpc?.forceShutdown()
+    })
+    return connection
+  }
+
+  #refuse(connection: Connection): void {
+    this.#options.onRefused()
+    this.#anonymous.delete(connection)
+    connection.socket.destroy()
+  }
+
+  /** Each connection has its own server, because a call cannot name a paced connection. */
+  #open(connection: Connection, socket: Socket): void {
+    const grpc = new Server({
+      'grpc.enable_channelz': 0,
+      'grpc.max_receive_message_length': requestBytes,
+      'grpc.max_concurrent_streams': callsPerConnection,
+      'grpc.max_connection_idle_ms': idleMs
+    })
+    for (const method of ServerApi.methods) {
+      const handler = (stream: Stream, done: sendUnaryData<Buffer>) =>
+        this.#serve(connection, method, stream, done)
+      // The bytes are those of a unary call, but the key is checked before the message is read.
+      grpc.register(grpcPathOf(method), handler, same, same, 'clientStream')
+    }
+    for (const path of reflectionPaths) {
+      grpc.register(path, this.#reflect.bind(this, connection), same, same, 'bidi')
+    }
+    const input = this.#pacer.pace(socket, connection.origin).on('error', ignoreError)
+    Object.assign(connection, { grpc, input })
+    grpc.createConnectionInjector(ServerCredentials.createInsecure()).injectConnection(input)
+    if (connection.origin.exempt) return
+    const frames = new Http2Frames()
+    input.on('data', (chunk: Buffer) => {
+      if (connection.hasKey || connection.socket.destroyed) return
+      const unreadBytes = this.#addUnread(connection, frames.take(chunk))
+      if (frames.isFragmented || unreadBytes > unreadBytesPerAddress) this.#refuse(connection)
+    })
+  }
+
+  /** Returns the new sum of the connection's address. */
+  #addUnread(connection: Connection, changeBytes: number): number {
+    const addedBytes = Math.max(changeBytes, -connection.unreadBytes)
+    const sumBytes = (this.#unreadBytes.get(connection.origin) ?? 0) + addedBytes
+    connection.unreadBytes += addedBytes
+    this.#unreadBytes.set(connection.origin, sumBytes)
+    return sumBytes
+  }
+
+  /** Each request counts as a call of the key. The next one is read when its answer is sent. */
+  async #reflect(
+    connection: Connection,
+    stream: ServerDuplexStream<Buffer, Buffer>
+  ): Promise<void> {
+    const authorization = stream.metadata.get('authorization')[0]?.toString()
+    try {
+      await this.#dispatcher.authenticate(authorization)
+      this.#anonymous.delete(connection)
+      for await (const request of stream.iterator({ destroyOnReturn: false })) {
+        this.#addUnread(connection, -prefixBytes - request.length)
+        const caller = await this.#dispatcher.authenticate(authorization)
+        caller.enter()
+        caller.leave()
+        await new Promise(resolve => stream.write(reflect(request), resolve))
+      }
+      stream.end()
+    } catch (error) {
+      stream.emit('error', statusOf(problemOf(error)))
+    }
+  }
+
+  async #serve(
+    connection: Connection,
+    method: DescMethod,
+    stream: Stream,
+    done: sendUnaryData<Buffer>
+  ): Promise<void> {
+    const outcome = await this.#dispatcher.dispatch({
+      method,
+      header: name => stream.metadata.get(name)[0]?.toString(),
+      requests: binaryRequests,
+      answers: binaryAnswers,
+      receive: async (work, meter) => {
+        this.#anonymous.delete(connection)
+        if (meter === undefined) {
+          connection.hasKey = true
+          this.#addUnread(connection, -connection.unreadBytes)
+          stopPacing(connection.input!)
+        }
+        // The library reports a message only when all of it is in memory.
+        const message = await (meter ? work.read(() => firstMessage(stream)) : firstMessage(stream))
+        this.#addUnread(connection, -prefixBytes - message.length)
+        meter?.(message.length)
+        return message
+      },
+      connection: {
+        hold: () => {},
+        // The library also reports this after the answer.
+        onClose(listener) {
+          if (stream.cancelled) listener()
+          else stream.once('cancelled', listener)
+        }
+      }
+    })
+    if ('problem' in outcome) done(statusOf(outcome.problem))
+    else done(null, Buffer.concat(outcome.pieces))
+  }
+}
+
+function firstMessage(stream: Stream): Promise<Buffer> {
+  return new Promise(resolve => {
+    const end = (message?: Buffer): void => {
+      clearTimeout(timer)
+      stream.off('data', end).off('end', end).off('close', end).pause()
+      const text = 'the call has no message'
+      resolve(message ?? Promise.reject(new RingsetError('BAD_REQUEST', text)))
+    }
+    const timer = setTimeout(end, requestMs)
+    stream.on('data', end).on('end', end).on('close', end)
+    if (stream.destroyed) end()
+  })
+}
+
+function statusOf(problem: Plain<Problem>): StatusObject {
+  const metadata = new Metadata()
+  metadata.set('ringset-code', problem.code)
+  metadata.set('ringset-outcome', problem.outcome)
+  const retryAfter = retryAfterOf(problem)
+  if (retryAfter !== undefined) metadata.set('retry-after', retryAfter)
+  const other = problem.retry ? status.ABORTED : status.FAILED_PRECONDITION
+  const details = problem.detail.toWellFormed()
+  return { code: grpcStatuses[problem.status] ?? other, details, metadata }
+}

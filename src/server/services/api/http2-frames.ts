@@ -1,0 +1,47 @@
+import { PieceBudget, pieceLimits } from '@ringset/net/piece-budget.ts'
+
+const prefaceBytes = 24
+const headerBytes = 9
+const frameTypes = { data: 0, headers: 1 }
+/** A call may have this many frames of data without a size: its message, and its end. */
+const smallFramesPerCall = 3
+
+/**
+ * Follows the frames that a client of HTTP/2 sends (RFC 9113, section 4.1). The library of gRPC
+ * keeps each piece of an unfinished message, and reports none of them.
+ */
+export class Http2Frames {
+  /** Set when the frames of data have been too small: see `PieceBudget`. */
+  isFragmented = false
+  readonly #pieces = new PieceBudget()
+  readonly #header = Buffer.alloc(headerBytes)
+  #filledBytes = 0
+  #skippedBytes = prefaceBytes
+
+  /** Returns the size of the frames of data that begin in this part of the connection. */
+  take(chunk: Buffer): number {
+    let dataBytes = 0
+    for (let at = 0; at < chunk.length; ) {
+      const skipped = Math.min(this.#skippedBytes, chunk.length - at)
+      this.#skippedBytes -= skipped
+      const copied = chunk.copy(this.#header, this.#filledBytes, at + skipped)
+      at += skipped + copied
+      this.#filledBytes += copied
+      if (this.#filledBytes === headerBytes) dataBytes += this.#beginFrame()
+    }
+    return dataBytes
+  }
+
+  #beginFrame(): number {
+    const sizeBytes = this.#header.readUIntBE(0, 3)
+    const type = this.#header[3]
+    this.#filledBytes = 0
+    this.#skippedBytes = sizeBytes
+    if (type === frameTypes.headers) {
+      this.#pieces.take((1 + smallFramesPerCall) * pieceLimits.averageBytes)
+    }
+    if (type !== frameTypes.data) return 0
+    if (!this.#pieces.take(sizeBytes)) this.isFragmented = true
+    return sizeBytes
+  }
+}

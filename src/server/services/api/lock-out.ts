@@ -1,0 +1,54 @@
+/** The checks that keep the administrators from ending their own access (ADR 253). */
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
+import type { Caller } from './callers.ts'
+import type { Call, Method } from './method.ts'
+
+type AnyMethod = Method<object, object>
+
+const ownAccount = (): RingsetError =>
+  new RingsetError('FORBIDDEN', 'only another administrator can do this to your account')
+
+/** Throws FORBIDDEN if an operator names the own account. */
+export function refuseOwn({ uid }: Pick<Caller, 'uid'>, method: AnyMethod, request: object): void {
+  if (method.locksOut && uid !== undefined && method.names(request).includes(uid))
+    throw ownAccount()
+}
+
+/** Rejects with FORBIDDEN if an API key names the administrator who has created it. */
+export async function refuseCreator(call: Call, method: AnyMethod, request: object): Promise<void> {
+  const { key } = call.caller
+  if (!method.locksOut || key === undefined) return
+  const ownKeys = call.records.collection(operatorRecords.ownKey)
+  for (const uid of method.names(request)) if (await ownKeys.get(uid, key.hash)) throw ownAccount()
+}
+
+/**
+ * Rejects with FORBIDDEN if an API key is about to end the access of the last administrator. The
+ * creator of a key from the command line is unknown.
+ */
+export async function keepAnAdministrator(call: Call, uid: string): Promise<void> {
+  const { caller, config, accounts, asBackend } = call
+  if (caller.key === undefined) return
+  const isListed = config.entry.administrators.includes(uid)
+  if (!isListed && (await accounts.get(uid))?.role !== 'administrator') return
+  if (await asBackend().isBanned(uid)) return
+  for await (const other of administrators(call)) {
+    if (other !== uid && !(await asBackend().isBanned(other))) return
+  }
+  const text = `${uid} is the last administrator: appoint another one, or use the command line`
+  throw new RingsetError('FORBIDDEN', text)
+}
+
+/** Accounts have no index by role. */
+async function* administrators({ config, accounts }: Call): AsyncGenerator<string> {
+  yield* config.entry.administrators
+  let after: string | undefined
+  do {
+    const page = await accounts.list(after)
+    for (const { uid, role, state } of page.accounts) {
+      if (role === 'administrator' && (state === 'active' || state === 'provider')) yield uid
+    }
+    after = page.next
+  } while (after !== undefined)
+}

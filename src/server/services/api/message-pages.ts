@@ -1,0 +1,96 @@
+import { eraMessages, ordinalOf } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { pageBefore, type ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
+
+/** The content messages of one page of a history, oldest first. */
+export interface MessagePage {
+  readonly messages: readonly Message[]
+  readonly latest: number
+  readonly stale: boolean
+  /** The msgid that the next page lies before or after. Undefined at the end. */
+  readonly next: number | undefined
+}
+
+/** Whether a page must end, although it has only this number of messages. */
+type IsFull = (count: number) => boolean
+
+/** A run of other messages is skipped after this many. The search takes up to 32 reads. */
+const runMessages = 32
+const readMessagesMax = 1_000
+
+/** The newest `limit` content messages before a msgid. @param readsMax for one range of them. */
+export async function contentBefore(
+  read: ReadPage,
+  before: number,
+  limit: number,
+  bound: { readonly isFull: IsFull; readonly readsMax: number }
+): Promise<MessagePage> {
+  const { messages, latest, stale, hasOlder, last } = await pageBefore(
+    read,
+    before,
+    limit,
+    isContent,
+    {
+      ...bound,
+      skip: (oldest, skipped, lowest) =>
+        skipped < runMessages ? undefined : endOfRun(read, oldest, lowest)
+    }
+  )
+  return {
+    messages: messages.filter(isContent),
+    latest,
+    stale,
+    next: hasOlder ? last + 1 : undefined
+  }
+}
+
+/** The oldest `limit` content messages after a msgid, or fewer if they are large. */
+export async function contentAfter(
+  read: ReadPage,
+  after: number,
+  limit: number,
+  isFull: IsFull
+): Promise<MessagePage> {
+  const messages: Message[] = []
+  let stale = false
+  for (let last = after, skipped = 0; ; ) {
+    const page = await read(last + 1, Math.min(limit - messages.length + skipped, readMessagesMax))
+    const latest = Math.min(page.latest, page.readable?.at(-1)?.to ?? page.latest)
+    const found = page.messages.filter(isContent).slice(0, limit - messages.length)
+    const hasSkipped = found.length < page.messages.length
+    messages.push(...found)
+    stale ||= page.stale
+    skipped += page.messages.length - found.length
+    const newest = messages.length === limit ? found.at(-1) : page.messages.at(-1)
+    last = newest?.msgid ?? latest
+    if (newest && found.length === 0 && skipped >= runMessages) {
+      last = await endOfRun(read, newest, latest)
+    }
+    if (last >= latest) return { messages, latest, stale, next: undefined }
+    const isComplete = messages.length === limit || !hasSkipped || isFull(messages.length)
+    if (isComplete) return { messages, latest, stale, next: last }
+  }
+}
+
+/**
+ * The msgid that is farthest from a message, towards `bound`, without a content message after the
+ * lower one of the two. Such messages have the same ordinal, so a binary search finds it. A user
+ * can add any number of reactions, and a large group any number of joins.
+ */
+async function endOfRun(read: ReadPage, from: Message, bound: number): Promise<number> {
+  const eraStart = from.msgid - (from.msgid % eraMessages)
+  const isBackward = bound < from.msgid
+  let end = from.msgid
+  let low = isBackward ? Math.max(bound, eraStart) : end + 1
+  let high = isBackward ? end - 1 : Math.min(bound, eraStart + eraMessages - 1)
+  while (low <= high) {
+    const middle = low + Math.floor((high - low) / 2)
+    const [found] = (await read(middle, 1)).messages
+    const isInRun = found !== undefined && ordinalOf(found) === ordinalOf(from)
+    if (isInRun) end = isBackward ? Math.min(end, found.msgid) : Math.max(end, found.msgid)
+    if (isInRun === isBackward) high = middle - 1
+    else low = middle + 1
+  }
+  return end
+}

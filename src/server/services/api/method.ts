@@ -1,0 +1,150 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { FileRecord } from '@ringset/core/protocol/records/file-records.ts'
+import { groupSession, namesOfSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import type { ApiRequest, ApiResponse, MethodName } from '@ringset/net/rpc/api-calls.ts'
+import type { BackendCalls } from '@ringset/sdk/backend/logic-client.ts'
+import type { SmsGateway } from '../adapters/sms/sms-gateway.ts'
+import type { CallStore } from '../features/calls/call-store.ts'
+import type { ServiceContext } from '../foundation/context/context.ts'
+import type { Caller } from './callers.ts'
+import type { SyncConnection, SyncDevices } from './sync/sync.ts'
+
+export interface ApiFiles {
+  /** A signed URL. Without `reader`, for any file of a message. Rejects with FILE_NOT_FOUND. */
+  address(
+    reader: string | undefined,
+    session: string,
+    id: string
+  ): Promise<{ url: string; expiresInMs: number }>
+  /** Reserves a file, and returns the signed URL for its content. */
+  beginUpload(
+    uid: string,
+    file: Pick<FileRecord, 'session' | 'name' | 'type' | 'sizeBytes'>,
+    botKeyHash: string | undefined
+  ): Promise<{ id: string; url: string }>
+}
+
+/** What methods use of their node. */
+export interface ApiPorts extends ServiceContext {
+  /** The accepted cluster secrets. The first one signs. */
+  readonly tokenKeys: Current<readonly Buffer[]>
+  files(): Promise<ApiFiles>
+  readonly calls: CallStore
+  readonly sms: SmsGateway
+  readonly devices: SyncDevices
+}
+
+/** One authorized call. */
+export interface Call extends ApiPorts {
+  readonly caller: Caller
+  /** Makes the changes of the call: as `caller.actsAs` if it has one, otherwise as a back end. */
+  readonly actor: Pick<BackendCalls, 'append' | 'edit' | 'recall' | 'react' | 'unreact' | 'group'>
+  /** Defined if the call has an `Idempotency-Key`. */
+  readonly idempotency: Idempotency | undefined
+  /** Undefined for an operator. */
+  readonly origin: Origin | undefined
+  /** Set by a method whose answer must not be returned to a retry. */
+  isPartial: boolean
+}
+
+/** What a call that waits needs to know of its request. */
+export interface Origin {
+  /** The key or the token. */
+  readonly secret: string
+  readonly connection: SyncConnection
+  /** Rejects if the secret is not valid any more. */
+  verify(): Promise<unknown>
+}
+
+/** Texts that are the same in each retry of a call, at any server. */
+export interface Idempotency {
+  /** From the method and the header. For routers that compare the content themselves. */
+  readonly id: string
+  /** Also from the request. */
+  readonly contentId: string
+}
+
+/** How the audit log records the calls of a method. */
+export interface Audit<Request> {
+  /**
+   * `people`: only the calls of operators. For the daily work of back ends, which would fill the
+   * log.
+   */
+  readonly of: 'all' | 'people'
+  /** Undefined for a call that continues a recorded one. It must not contain a secret. */
+  title(request: Request): string | undefined
+}
+
+/** What the console shows before and after a call. It offers only methods that have this. */
+export interface Confirmation<Request, Response> {
+  effects(request: Request): readonly string[]
+  result(response: Response, request: Request): string
+}
+
+export interface Method<Request, Response> {
+  /**
+   * Every uid, group and room whose data the call reads or changes. A key with a tenant must own
+   * all. Data that the request does not name must be filtered with `call.caller.owns`.
+   */
+  names(request: Request): readonly string[]
+  /** Required for a method with effects. */
+  readonly audit?: Audit<Request>
+  readonly confirmation?: Confirmation<Request, Response>
+  /** It can end the access of the users that it names. See lock-out.ts. */
+  readonly locksOut?: boolean
+  /** Converts the names in a request to their stored form, before anything else sees them. */
+  resolve?(request: Request): Request
+  /** The uids for which a mistake would look like a success: see `refuseMistakenUids`. */
+  targets?(request: Request): readonly string[]
+  run(request: Request, call: Call): Promise<Response>
+}
+
+/** An implementation for each method of api.proto. */
+export type Methods = {
+  readonly [Name in MethodName]: Method<ApiRequest<Name>, ApiResponse<Name>>
+}
+
+/** A key that can act as a user could reach the other tenants. Throws TENANT_NOT_ISOLATED. */
+export function requireIsolation({ caller, config }: Call): void {
+  if (caller.key?.tenant && !config.cluster.isolateTenants)
+    throw new RingsetError('TENANT_NOT_ISOLATED')
+}
+
+/** Throws BAD_REQUEST. */
+export function inRange(name: string, value: number, min: number, max: number): number {
+  if (value >= min && value <= max) return value
+  throw new RingsetError('BAD_REQUEST', `${name} must be from ${min} to ${max}`)
+}
+
+/** The one of these fields that a request has. Throws BAD_REQUEST. */
+export function oneOf<T>(fields: Readonly<Record<string, T | undefined>>): T {
+  const [only, ...others] = Object.values(fields).filter(value => value !== undefined)
+  if (only !== undefined && others.length === 0) return only
+  const names = Object.keys(fields).join(', ')
+  throw new RingsetError('BAD_REQUEST', `exactly one of these fields is required: ${names}`)
+}
+
+/** The fields of a request that name a conversation. */
+export interface ConversationFields {
+  readonly to?: string | undefined
+  readonly group?: string | undefined
+  readonly session?: string | undefined
+}
+
+/** The conversation as `uid` names it. Throws BAD_REQUEST, BAD_UID and BAD_SESSION. */
+export function sessionAt(uid: string, { to, group, session }: ConversationFields): string {
+  const given = oneOf({ to, group, session })
+  if (to !== undefined) return p2pSession(uid, to)
+  return group === undefined ? given : groupSession(group)
+}
+
+/** Whether a list may show the conversation to the caller. Throws BAD_SESSION. */
+export function ownsSession({ caller }: Call, session: string): boolean {
+  return caller.actsAs !== undefined || namesOfSession(session).every(name => caller.owns(name))
+}
+
+/** `names` of a request about one conversation. @param uid may be empty in a group. */
+export function namesAt(uid: string, place: ConversationFields): readonly string[] {
+  return [...namesOfSession(sessionAt(uid, place)), ...(uid === '' ? [] : [uid])]
+}

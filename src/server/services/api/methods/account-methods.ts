@@ -1,0 +1,236 @@
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Account } from '@ringset/core/protocol/records/account-records.ts'
+import { rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
+import { mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
+import { TeamLinks } from '../../features/team/team-links.ts'
+import { type AccountGuard, accountUid } from '../../foundation/accounts/accounts.ts'
+import { checkRecipient, type MailedLink, mailLink } from '../../foundation/accounts/link-mail.ts'
+import { readAvailable } from '../../foundation/records/sets.ts'
+import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { hasConversations } from '../../foundation/users/known-users.ts'
+import { keepAnAdministrator } from '../lock-out.ts'
+import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
+import { pageTokenOf, positionOf } from '../page-token.ts'
+import { invitationTexter, maskedNumber } from './sms-methods.ts'
+
+const linkSecondsMax = 90 * 86_400
+const nameLength = 256
+const teamLinkUsesMax = 5_000
+
+const names = ({ uid }: { readonly uid: string }): string[] => [uid]
+
+function resolve<Request extends { readonly uid: string }>(request: Request): Request {
+  const uid = accountUid(request.uid)
+  if (uid !== undefined) return { ...request, uid }
+  throw new RingsetError('BAD_REQUEST', "a user name has up to 64 of a-z, 0-9 and . _ @ + ' = -")
+}
+
+function requireAccounts({ config: { entry } }: Call): void {
+  if (entry.signIn === 'accounts') return
+  const text = `\`entry.signIn\` is \`${entry.signIn}\`, and must be \`accounts\``
+  throw new RingsetError('BAD_REQUEST', text)
+}
+
+/** The holder of a link becomes the user, and gets the role of that user (ADR 159). */
+function linkGuard(call: Call, uid: string): AccountGuard | undefined {
+  requireAccounts(call)
+  requireIsolation(call)
+  if (call.caller.isOnChatPage) {
+    return (role, isReset) => {
+      if (isReset || hasRole(call, uid, role)) throw new RingsetError('ACCOUNT_EXISTS')
+    }
+  }
+  return call.caller.hasScope(rolesScope) ? undefined : roleGuard(call, uid)
+}
+
+function hasRole({ config: { entry } }: Call, uid: string, role = 'none'): boolean {
+  return role !== 'none' || entry.administrators.includes(uid) || entry.viewers.includes(uid)
+}
+
+const isNarrowKey = ({ caller }: Call): true | undefined =>
+  !caller.hasScope(rolesScope) || undefined
+
+/** Throws SCOPE_MISSING for a user who has a role in the console. */
+export function roleGuard(call: Call, uid: string): AccountGuard {
+  return role => {
+    if (!hasRole(call, uid, role)) return
+    const text = `an account with a role needs the scope ${rolesScope}, and a key without a tenant`
+    throw new RingsetError('SCOPE_MISSING', text)
+  }
+}
+
+function lifetimeOf({ config }: Call, ttlSeconds: number | undefined, isReset = false): number {
+  if (ttlSeconds !== undefined) return inRange('ttlSeconds', ttlSeconds, 1, linkSecondsMax) * 1_000
+  return isReset ? config.entry.accounts.resetLinkMs : config.entry.accounts.linkMs
+}
+
+/** Checks the address before the account changes. The result sends the link, and never rejects. */
+function mailerOf(call: Call, email: string | undefined, isReset: boolean) {
+  if (email !== undefined) {
+    checkRecipient(call.config, email)
+    mustBeProduction(call.table().table)
+  }
+  return async (link: Omit<MailedLink, 'isReset'>) => {
+    if (email === undefined) return link
+    return await mailLink(call.config, email, { ...link, isReset }).then(
+      () => ({ ...link, mailed: true }),
+      error => ({ ...link, mailed: false, mailError: reasonOf(error).slice(0, 200) })
+    )
+  }
+}
+
+const mailText = (email?: string): string => (email ? `, by mail to ${email}` : '')
+
+const roleName = (role: string): string =>
+  role === 'viewer' ? 'viewer (read-only administrator)' : role
+
+const roleEffects = {
+  administrator: 'The user can change the whole cluster, and can obtain access to all messages.',
+  viewer: 'The user can see everything in the console, and change nothing.',
+  none: 'The user can no longer use the console.'
+}
+
+export const accountMethods = {
+  inviteAccount: {
+    audit: {
+      of: 'all',
+      title: ({ uid, role, email, phone }) =>
+        `Invite ${uid}${role ? ` with the role ${roleName(role)}` : ''}${mailText(email)}${phone ? `, by SMS to ${maskedNumber(phone)}` : ''}`
+    },
+    resolve,
+    names,
+    async run(request, call) {
+      const { uid, name = '', ttlSeconds } = request
+      const role = request.role as Account['role'] | undefined
+      const guard = linkGuard(call, uid)
+      guard?.(role)
+      const mail = mailerOf(call, request.email, false)
+      const text = invitationTexter(call, request.phone)
+      inRange('the length of name', name.length, 0, nameLength)
+      // An invitation can also replace the link of a reset.
+      const lifetimeMs = lifetimeOf(call, ttlSeconds, (await call.accounts.get(uid))?.link?.isReset)
+      if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
+      const isOfNewUser = !(await hasConversations(call, uid))
+      const invitation = { name, role, isOfNarrowKey: isNarrowKey(call), isOfNewUser }
+      const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
+      // With a profile, other users can find the person and add them to groups.
+      await call.directory.ensure(
+        { uid, name: name || undefined, userName: uid.split('@')[0] },
+        true
+      )
+      return mail({ uid, ...link }).then(text)
+    }
+  },
+  resetAccount: {
+    audit: {
+      of: 'all',
+      title: ({ uid, secondFactors, email }) =>
+        `Reset ${secondFactors ? 'the second factors of ' : ''}${uid}${mailText(email)}`
+    },
+    locksOut: true,
+    resolve,
+    names,
+    async run({ uid, secondFactors, ttlSeconds, email }, call) {
+      const { accounts, asBackend } = call
+      const guard = linkGuard(call, uid)
+      const lifetimeMs = lifetimeOf(call, ttlSeconds, true)
+      const mail = mailerOf(call, email, true)
+      const before = await accounts.get(uid)
+      guard?.(before?.role)
+      // Also before, so that a crash cannot leave the old sign-ins.
+      if (before?.passwordHash) await asBackend().signOut(uid)
+      const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard)
+      await asBackend().signOut(uid)
+      return mail({ uid, ...link })
+    }
+  },
+  setAccountRole: {
+    audit: { of: 'all', title: ({ uid, role }) => `Give ${uid} the role ${roleName(role)}` },
+    confirmation: {
+      effects: ({ role }) => [roleEffects[role as Account['role']]],
+      result: () => 'The role applies within seconds.'
+    },
+    locksOut: true,
+    resolve,
+    names,
+    async run({ uid, role }, call) {
+      requireAccounts(call)
+      const keepsAccess = role === 'administrator' || call.config.entry.administrators.includes(uid)
+      if (!keepsAccess) await keepAnAdministrator(call, uid)
+      await call.accounts.setRole(uid, role as Account['role'])
+      return { uid }
+    }
+  },
+  listAccounts: {
+    names: () => [],
+    async run({ pageToken }, call) {
+      const after = positionOf(call, pageToken, 'accounts') || undefined
+      const { accounts, next, isPartial } = await call.accounts.list(
+        after,
+        call.caller.tenant?.prefix
+      )
+      const deactivations = new Deactivations(call)
+      const { found, hasGaps } = await readAvailable(
+        accounts.filter(({ uid }) => call.caller.owns(uid)),
+        async account => ({
+          ...account,
+          state: (await deactivations.has(account.uid)) ? 'deactivated' : account.state
+        })
+      )
+      return {
+        accounts: found,
+        isPartial: isPartial || hasGaps,
+        nextPageToken: next && pageTokenOf(call, next, 'accounts')
+      }
+    }
+  },
+  createTeamLink: {
+    audit: { of: 'all', title: ({ limit }) => `Create a team link with the limit ${limit}` },
+    names: ({ prefix }) => [prefix],
+    async run({ prefix, limit, ttlSeconds }, call) {
+      const { name: createdBy, uid: creatorUid, key } = call.caller
+      requireAccounts(call)
+      requireIsolation(call)
+      inRange('limit', limit, 1, teamLinkUsesMax)
+      if (call.directory.prefixOf(prefix) !== prefix) {
+        throw new RingsetError('BAD_REQUEST', 'prefix must be that of a tenant')
+      }
+      const keyLeftMs = (key?.expiresAtMs || Number.POSITIVE_INFINITY) - call.clock.wallMs()
+      return await new TeamLinks(call).create(
+        {
+          prefix,
+          limit,
+          createdBy,
+          creatorUid,
+          keyHash: key?.hash,
+          isOfNarrowKey: isNarrowKey(call)
+        },
+        Math.min(lifetimeOf(call, ttlSeconds), keyLeftMs)
+      )
+    }
+  },
+  listTeamLinks: {
+    names: () => [],
+    async run({ pageToken }, call) {
+      const after = positionOf(call, pageToken, 'team links') || undefined
+      const { links, next, isPartial } = await new TeamLinks(call).list(after)
+      return {
+        links: links.filter(({ prefix }) => call.caller.owns(prefix)),
+        isPartial,
+        nextPageToken: next && pageTokenOf(call, next, 'team links')
+      }
+    }
+  },
+  revokeTeamLink: {
+    audit: { of: 'all', title: ({ id }) => `Revoke the team link ${id}` },
+    confirmation: {
+      effects: () => ['It creates no further accounts. The existing ones stay.'],
+      result: () => 'The link has ended.'
+    },
+    names: () => [],
+    async run({ id }, call) {
+      await new TeamLinks(call).revoke(id, prefix => call.caller.owns(prefix))
+      return {}
+    }
+  }
+} satisfies Partial<Methods>

@@ -1,0 +1,181 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type {
+  Group,
+  GroupMember,
+  GroupSettings,
+  MemberPage,
+  MemberQuery
+} from '@ringset/sdk/client/groups/group-api.ts'
+import { sortedMembers } from '@ringset/sdk/client/groups/group-state.ts'
+import { type Call, inRange, type Methods } from '../method.ts'
+import { namePage } from '../name-pages.ts'
+
+interface OfGroup {
+  readonly group: string
+}
+type OfUsers = OfGroup & { readonly uids: readonly string[] }
+type OfUser = OfGroup & { readonly uid: string }
+
+/** A tenant may restrict any user in its own groups, so those uids are not among the names. */
+const groupName = ({ group }: OfGroup): string[] => [group]
+const withUsers = ({ group, uids }: OfUsers): string[] => [group, ...uids]
+const withUser = ({ group, uid }: OfUser): string[] => [group, uid]
+
+const statusChanges: Record<string, { verb: string; effect: string } | undefined> = {
+  archived: {
+    verb: 'Archive',
+    effect: 'Its members can read it, but not write. You can restore it later.'
+  },
+  active: { verb: 'Restore', effect: 'Its members can write again.' }
+}
+
+function groupOf({ group }: OfGroup, { actor, idempotency }: Call, uid?: string): Group {
+  return actor.group(group, { uid, key: idempotency?.contentId })
+}
+
+async function shownGroup(request: OfGroup, call: Call) {
+  const group = groupOf(request, call)
+  const info = await group.info()
+  // The code lets its holder change the members. For a user, the router has decided.
+  const { caller } = call
+  const isUser = caller.actsAs !== undefined && caller.bot === undefined
+  const invitation = isUser || caller.hasScope('groups:write') ? info.invitation : undefined
+  return { ...info, group: group.name, session: group.session, settings: info, invitation }
+}
+
+/** For the audit log. */
+const some = (uids: readonly string[]): string =>
+  uids.length > 3 ? `${uids.length} users` : uids.join(', ')
+
+export const groupMethods = {
+  createGroup: {
+    audit: { of: 'people', title: ({ group }) => `Create group ${group}` },
+    names: ({ group, owner, members }) => [group, owner, ...members],
+    run(request, call) {
+      const members = [...new Set([request.owner, ...request.members])]
+      return groupOf(request, call).create({ ...(request.settings as GroupSettings), members })
+    }
+  },
+  getGroup: { names: groupName, run: shownGroup },
+  listGroups: {
+    names: () => [],
+    async run({ pageToken }, call) {
+      const { names, ...page } = await namePage(call, 'groups', pageToken)
+      const groups = await Promise.all(names.map(group => shownGroup({ group }, call)))
+      return { groups, ...page }
+    }
+  },
+  listGroupMembers: {
+    names: ({ group, uids }) => [group, ...uids],
+    async run(request, call) {
+      const { pageToken = '', pageSize = groupLimits.listedMembers, prefix, uids } = request
+      inRange('pageSize', pageSize, 1, groupLimits.listedMembers)
+      if (!/^\d{0,5}$/.test(pageToken))
+        throw new RingsetError('BAD_REQUEST', 'an invalid pageToken')
+      const only = request.only as MemberQuery['only']
+      const query = { prefix, only, uids: uids.length > 0 ? uids : undefined }
+      const group = groupOf(request, call)
+      const members: GroupMember[] = []
+      let after: number | undefined = Number(pageToken)
+      while (after !== undefined && members.length < pageSize) {
+        const enough = pageSize - members.length
+        const page: MemberPage = await group.memberPage({ ...query, after, enough })
+        members.push(...page.members)
+        after = page.next
+      }
+      return { members: sortedMembers(members), nextPageToken: after?.toString() }
+    }
+  },
+  listGroupReaders: {
+    names: groupName,
+    run: (request, call) => groupOf(request, call).readBy(request.msgid)
+  },
+  updateGroup: {
+    audit: {
+      of: 'people',
+      title: ({ group, settings }) =>
+        `${statusChanges[settings?.status ?? '']?.verb ?? 'Change'} group ${group}`
+    },
+    confirmation: {
+      effects: ({ settings }) => [
+        statusChanges[settings?.status ?? '']?.effect ?? 'Changes its settings.'
+      ],
+      result: () => 'The group is changed.'
+    },
+    names: groupName,
+    run: (request, call) => groupOf(request, call).update(request.settings as GroupSettings)
+  },
+  addGroupMembers: {
+    audit: { of: 'people', title: ({ uids, group }) => `Add ${some(uids)} to group ${group}` },
+    names: withUsers,
+    run: (request, call) => groupOf(request, call).add(request.uids)
+  },
+  removeGroupMembers: {
+    audit: { of: 'people', title: ({ uids, group }) => `Remove ${some(uids)} from group ${group}` },
+    names: groupName,
+    run: (request, call) => groupOf(request, call).remove(request.uids)
+  },
+  declineGroupRequests: {
+    audit: { of: 'people', title: ({ uids, group }) => `Decline ${some(uids)} in group ${group}` },
+    names: groupName,
+    run: (request, call) => groupOf(request, call).decline(request.uids)
+  },
+  joinGroup: {
+    audit: { of: 'people', title: ({ uid, group }) => `Let ${uid} join group ${group}` },
+    names: withUser,
+    run: async (request, call) => ({
+      state: await groupOf(request, call, request.uid).join({ invitation: request.invitation })
+    })
+  },
+  leaveGroup: {
+    audit: { of: 'people', title: ({ uid, group }) => `Let ${uid} leave group ${group}` },
+    names: withUser,
+    run: (request, call) => groupOf(request, call, request.uid).leave()
+  },
+  setGroupRole: {
+    audit: {
+      of: 'people',
+      title: ({ uids, group, role }) => `Make ${some(uids)} ${role} of group ${group}`
+    },
+    confirmation: {
+      effects: ({ role }) =>
+        role === 'owner' ? ['The present owner becomes an admin of the group.'] : [],
+      result: () => 'The role is changed.'
+    },
+    names: withUsers,
+    async run(request, call) {
+      const { uids, role } = request
+      const group = groupOf(request, call)
+      if (role !== 'owner') return await group.setRole(uids, role as 'member' | 'admin')
+      if (uids.length > 1) throw new RingsetError('BAD_REQUEST', 'a group has one owner')
+      return await group.setOwner(uids[0]!)
+    }
+  },
+  muteGroupMembers: {
+    audit: { of: 'people', title: ({ uids, group }) => `Mute ${some(uids)} in group ${group}` },
+    names: groupName,
+    run: (request, call) => groupOf(request, call).mute(request.uids, { untilMs: request.untilMs })
+  },
+  unmuteGroupMembers: {
+    audit: { of: 'people', title: ({ uids, group }) => `Unmute ${some(uids)} in group ${group}` },
+    names: groupName,
+    run: (request, call) => groupOf(request, call).unmute(request.uids)
+  },
+  createGroupInvitation: {
+    audit: { of: 'people', title: ({ group }) => `Create an invitation to group ${group}` },
+    names: groupName,
+    // Without the key: a retry has another random code, which must be stored.
+    run: ({ group, expiresAtMs }, { actor }) => actor.group(group).invite({ expiresAtMs })
+  },
+  revokeGroupInvitation: {
+    audit: { of: 'people', title: ({ group }) => `Revoke the invitation to group ${group}` },
+    names: groupName,
+    run: (request, call) => groupOf(request, call).revokeInvitation()
+  },
+  dissolveGroup: {
+    audit: { of: 'all', title: ({ group }) => `Dissolve group ${group}` },
+    names: groupName,
+    run: (request, call) => groupOf(request, call).dissolve()
+  }
+} satisfies Partial<Methods>

@@ -1,0 +1,337 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import { fileLimits, isFileId } from '@ringset/core/protocol/files.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import { searchLimits } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import {
+  checkUid,
+  isGroup,
+  namesOfSession,
+  parseSession,
+  peerOf
+} from '@ringset/core/protocol/session.ts'
+import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { emojiRule } from '@ringset/sdk/client/conversations/amendments.ts'
+import { searchResults } from '@ringset/sdk/client/conversations/search.ts'
+import { currentWork } from '../../foundation/budgets/call-work.ts'
+import { contentAfter, contentBefore, type MessagePage } from '../message-pages.ts'
+import {
+  type Call,
+  type ConversationFields,
+  inRange,
+  type Methods,
+  namesAt,
+  oneOf,
+  ownsSession,
+  sessionAt
+} from '../method.ts'
+import { pageTokenOf, positionOf } from '../page-token.ts'
+import { problemOf } from '../problem.ts'
+import { mapPaced, shownMessage } from '../shown-message.ts'
+
+type SendRequest = Plain<api.SendMessageRequest>
+
+const pageItems = { initial: 50, max: 200 } as const
+const limitOf = (limit: number = pageItems.initial): number =>
+  inRange('limit', limit, 1, pageItems.max)
+
+function bodyOf({ text, content, data }: Pick<SendRequest, 'text' | 'content' | 'data'>): Body {
+  return oneOf<unknown>({ text, content, data }) as Body
+}
+
+async function send(request: SendRequest, { actor }: Call, key: string | undefined) {
+  const { from: uid, notice } = request
+  const message = { uid, session: sessionAt(uid, request), body: bodyOf(request), notice }
+  return await actor.append(key === undefined ? message : { ...message, key })
+}
+
+/**
+ * Limit of the messages of one sender to one conversation in a batch with an `Idempotency-Key`.
+ * Routers remember 255 keys of that sender; the rest is for other calls before the retry.
+ */
+const keyedBatchItems = 100
+
+/** Throws BAD_REQUEST if a retry of the batch could store its messages again. */
+function checkRepeatable(messages: readonly SendRequest[]): void {
+  const counts = new Map<string, number>()
+  for (const message of messages) {
+    const session = sessionAt(message.from, message)
+    const sender = JSON.stringify([message.from, session])
+    const count = (counts.get(sender) ?? 0) + 1
+    counts.set(sender, count)
+    if (count > keyedBatchItems) {
+      throw new RingsetError(
+        'BAD_REQUEST',
+        `with an Idempotency-Key, a batch has at most ${keyedBatchItems} messages of one sender ` +
+          `to ${session}; divide it, and complete each part before the next`
+      )
+    }
+  }
+}
+
+const names = (request: Pick<SendRequest, 'from' | 'to' | 'group' | 'session'>) => {
+  if (request.from !== '' || request.to === undefined) return namesAt(request.from, request)
+  throw new RingsetError('BAD_REQUEST', 'from is required in a conversation of two')
+}
+
+const hasPlace = ({ to, group, session }: ConversationFields): boolean =>
+  (to ?? group ?? session) !== undefined
+
+/**
+ * A page of messages ends after this much work. That of a back end has room for the most messages
+ * of the default size limit.
+ */
+const pageWorkBytes = { user: 1024 * 1024, key: 16 * 1024 * 1024 } as const
+/** The size of the largest page of a router. */
+const readBytes = 256 * 1024
+
+const pageWorkOf = ({ caller }: Call): number => pageWorkBytes[caller.actsAs ? 'user' : 'key']
+const isPageFull = (call: Call): boolean => (currentWork()?.spentBytes ?? 0) >= pageWorkOf(call)
+
+/** @param from is not included. */
+async function readMessages(
+  { uid, thread: root, pageToken, ...request }: Plain<api.ListMessagesRequest>,
+  call: Call,
+  { session, isBackward, from }: { session: string; isBackward: boolean; from: number }
+): Promise<MessagePage> {
+  const limit = limitOf(request.limit)
+  if (root !== undefined) {
+    const range = { uid, session, root, limit, backward: isBackward }
+    const msgid = isBackward ? from : from + 1
+    const { page, hasOlder } = await call.asBackend().request(uid, 'THREAD', { ...range, msgid })
+    const edge = page.messages.at(isBackward ? 0 : -1)?.msgid
+    const hasMore = isBackward ? hasOlder : edge !== undefined && edge < page.latest
+    return { ...page, messages: page.messages.filter(isContent), next: hasMore ? edge : undefined }
+  }
+  const read = call.asBackend().pageReader(uid, session)
+  // A caller without page tokens takes an empty page for the end of the history.
+  const isFull = (count: number) => (count > 0 || pageToken !== undefined) && isPageFull(call)
+  if (!isBackward) return await contentAfter(read, from, limit, isFull)
+  return await contentBefore(read, from, limit, { isFull, readsMax: pageWorkOf(call) / readBytes })
+}
+
+function reacting(kind: 'react' | 'unreact'): Methods['addReaction'] {
+  return {
+    audit: { of: 'people', title: ({ uid }) => `Change a reaction of ${uid}` },
+    names: request => namesAt(request.uid, request),
+    async run(request, { actor, idempotency }) {
+      const { uid, msgid, emoji } = request
+      const session = sessionAt(uid, request)
+      await actor[kind]({ uid, session, msgid, emoji, key: idempotency?.id })
+      return {}
+    }
+  }
+}
+
+export const messageMethods = {
+  sendMessage: {
+    audit: {
+      of: 'people',
+      title: request => `Send a message in ${sessionAt(request.from, request)}`
+    },
+    names,
+    run: (request, call) => send(request, call, call.idempotency?.id)
+  },
+  sendMessages: {
+    audit: { of: 'people', title: ({ messages }) => `Send ${messages.length} messages` },
+    names: ({ messages }) => messages.flatMap(names),
+    async run({ messages }, call) {
+      if (call.idempotency !== undefined) checkRepeatable(messages)
+      const results = await Promise.all(
+        messages.map((message, i) =>
+          send(message, call, call.idempotency && `${call.idempotency.id}/${i}`).then(
+            sent => ({ sent }),
+            error => ({ problem: problemOf(error) })
+          )
+        )
+      )
+      const failed = results.filter(result => 'problem' in result).length
+      call.isPartial = failed > 0
+      return { results, failed }
+    }
+  },
+  editMessage: {
+    audit: {
+      of: 'people',
+      title: request => `Edit a message in ${sessionAt(request.from, request)}`
+    },
+    names,
+    async run(request, { actor, idempotency }) {
+      const { from: uid, msgid } = request
+      const session = sessionAt(uid, request)
+      await actor.edit({ uid, session, msgid, body: bodyOf(request), key: idempotency?.id })
+      return {}
+    }
+  },
+  recallMessage: {
+    audit: {
+      of: 'people',
+      title: request => `Recall a message in ${sessionAt(request.from, request)}`
+    },
+    names,
+    async run(request, { actor, idempotency }) {
+      const { from: uid, msgid } = request
+      await actor.recall({ uid, session: sessionAt(uid, request), msgid, key: idempotency?.id })
+      return {}
+    }
+  },
+  addReaction: reacting('react'),
+  removeReaction: reacting('unreact'),
+  listReactors: {
+    names: request => namesAt(request.uid, request),
+    async run(request, call) {
+      const { uid, msgid } = request
+      checkUid(uid)
+      const emoji = emojiRule(request.emoji, 'emoji')
+      return await call.asBackend().request(uid, 'REACTIONS', {
+        uid,
+        session: sessionAt(uid, request),
+        msgid,
+        emoji
+      })
+    }
+  },
+  listMessages: {
+    names: request => namesAt(request.uid, request),
+    async run(request, call) {
+      const { uid, afterMsgid, beforeMsgid, pageToken } = request
+      if (afterMsgid !== undefined) oneOf({ afterMsgid, beforeMsgid })
+      checkUid(uid)
+      const session = sessionAt(uid, request)
+      const position = /^(after|before) (\d+)$/.exec(positionOf(call, pageToken, session))
+      const isBackward = position ? position[1] === 'before' : afterMsgid === undefined
+      const from = Number(position?.[2] ?? afterMsgid ?? beforeMsgid ?? Number.MAX_SAFE_INTEGER)
+      const page = await readMessages(request, call, { session, isBackward, from })
+      const next = `${isBackward ? 'before' : 'after'} ${page.next}`
+      return {
+        messages: await mapPaced(page.messages, message => shownMessage(session, message)),
+        latestMsgid: page.latest,
+        stale: page.stale,
+        nextPageToken: page.next === undefined ? undefined : pageTokenOf(call, next, session)
+      }
+    }
+  },
+  listThreads: {
+    names: ({ uid }) => [uid],
+    async run({ uid }, call) {
+      checkUid(uid)
+      const { threads } = await call.asBackend().request(uid, 'THREADS', { uid, session: '' })
+      return {
+        threads: threads
+          .filter(({ session }) => ownsSession(call, session))
+          .map(({ session, root, latest, readTo, unread }) => ({
+            session,
+            root,
+            latest,
+            readTo,
+            unread
+          }))
+      }
+    }
+  },
+  markRead: {
+    audit: { of: 'people', title: ({ uid }) => `Mark messages as read for ${uid}` },
+    names: request => namesAt(request.uid, request),
+    async run(request, call) {
+      const { uid, msgid, thread: root } = request
+      checkUid(uid)
+      const session = sessionAt(uid, request)
+      const user = call.asUser(uid)
+      if (root === undefined) return await user.request(uid, 'READ', { session, msgid })
+      const mark = { session, root, readTo: msgid, version: 0, following: undefined }
+      return await user.request(uid, 'THREAD_MARK', mark)
+    }
+  },
+  followThread: {
+    audit: { of: 'people', title: ({ uid }) => `Change the threads that ${uid} follows` },
+    names: request => namesAt(request.uid, request),
+    async run(request, call) {
+      const { uid, thread: root, following = true } = request
+      checkUid(uid)
+      const user = call.asUser(uid)
+      const mark = { session: sessionAt(uid, request), root, readTo: 0, version: 0 }
+      const { version } = await user.request(uid, 'THREAD_MARK', { ...mark, following: undefined })
+      const state = await user.request(uid, 'THREAD_MARK', { ...mark, version, following })
+      if (state.version === version) throw new RingsetError('MESSAGE_NOT_FOUND')
+      return {}
+    }
+  },
+  getFileAddress: {
+    names: ({ session }) => namesOfSession(session),
+    async run({ session, id }, { files, caller, clock }) {
+      if (!isFileId(id)) throw new RingsetError('BAD_REQUEST', 'id must be 32 hex digits')
+      const nowMs = Math.floor(clock.wallMs())
+      const { url, expiresInMs } = await (await files()).address(caller.actsAs, session, id)
+      return { url, expiresAtMs: nowMs + expiresInMs }
+    }
+  },
+  createUpload: {
+    // The message that gets the file has an entry.
+    audit: { of: 'people', title: () => undefined },
+    names,
+    async run(request, { files, caller }) {
+      const { from, name, type, sizeBytes } = request
+      checkUid(from)
+      inRange('the size of name', Buffer.byteLength(name), 1, fileLimits.nameBytes)
+      inRange('the size of type', Buffer.byteLength(type), 1, fileLimits.typeBytes)
+      const file = { session: sessionAt(from, request), name, type, sizeBytes }
+      return await (await files()).beginUpload(from, file, caller.bot && caller.key?.hash)
+    }
+  },
+  searchMessages: {
+    names: request =>
+      (hasPlace(request) ? namesAt(request.uid, request) : [request.uid]).concat(
+        request.from || []
+      ),
+    async run(request, call) {
+      const { uid, words = '', limit = 20, pageToken, from, hasFiles, sinceMs, beforeMs } = request
+      const range = {
+        from,
+        hasFiles,
+        sinceMs,
+        beforeMs,
+        in: hasPlace(request) ? sessionAt(uid, request) : undefined,
+        limit: inRange('limit', limit, 1, searchLimits.results),
+        after: positionOf(call, pageToken) || undefined
+      }
+      // The router skips other tenants: a page that was filtered here would reveal their matches.
+      const prefix = call.caller.tenant?.prefix
+      const read = call.asBackend().resultReader(uid, prefix)
+      const { results, next, partial } = await searchResults(read, uid, words, range, () =>
+        isPageFull(call)
+      )
+      return {
+        messages: await mapPaced(results, ({ session, message }) => shownMessage(session, message)),
+        nextPageToken: next && pageTokenOf(call, next),
+        partial
+      }
+    }
+  },
+  listConversations: {
+    names: ({ uid }) => [uid],
+    async run({ uid, limit, pageToken }, call) {
+      checkUid(uid)
+      const page = { uid, limit: limitOf(limit), after: positionOf(call, pageToken) }
+      const { conversations, next } = await call.asBackend().request(uid, 'CONVERSATIONS', page)
+      const visible = conversations.filter(({ state }) => ownsSession(call, state.session))
+      return {
+        conversations: await mapPaced(visible, ({ state, message, group }) => {
+          const { session, unread, readTo, peerReadTo } = state
+          const parts = parseSession(session)
+          return {
+            session,
+            unread,
+            readTo,
+            peerReadTo,
+            title: group?.title,
+            peer: peerOf(parts, uid),
+            group: isGroup(session) ? parts.routingKey : undefined,
+            latest: isContent(message) ? shownMessage(session, message) : undefined
+          }
+        }),
+        nextPageToken: next === '' ? undefined : pageTokenOf(call, next)
+      }
+    }
+  }
+} satisfies Partial<Methods>

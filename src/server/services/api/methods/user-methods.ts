@@ -1,0 +1,211 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { UserChange } from '@ringset/core/protocol/packets/layouts.ts'
+import { isBotUid } from '@ringset/core/protocol/session.ts'
+import { createToken, operatorOrigin } from '@ringset/net/clients/token.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { Bots } from '../../features/bots/bots.ts'
+import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { KeyCaller } from '../callers.ts'
+import { keepAnAdministrator } from '../lock-out.ts'
+import { type Call, inRange, type Methods, ownsSession, requireIsolation } from '../method.ts'
+import { checkUser } from '../mistaken-uids.ts'
+import { namePage } from '../name-pages.ts'
+import { pageTokenOf, positionOf } from '../page-token.ts'
+import { roleGuard } from './account-methods.ts'
+
+const ttlSecondsMax = 31_536_000
+
+const names = ({ uid }: { readonly uid: string }): string[] => [uid]
+
+/** One tenant must not decide whether an operator of the whole cluster has access. */
+async function protectOperator(call: Call, uid: string): Promise<void> {
+  if (call.caller.key?.tenant) roleGuard(call, uid)((await call.accounts.get(uid))?.role)
+}
+
+const botSignOutEffect =
+  'Revokes the key of the bot. `ringset bot update --new-key` makes a new one.'
+
+function changing(change: UserChange, verb: string, effect: string): Methods['banUser'] {
+  return {
+    audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
+    confirmation: {
+      effects: ({ uid }) => [change === 'sign-out' && isBotUid(uid) ? botSignOutEffect : effect],
+      result: ({ connections }) =>
+        change === 'unban' ? effect : `${counted(connections, 'connection')} closed.`
+    },
+    locksOut: change === 'ban',
+    names,
+    targets: names,
+    async run({ uid }, call) {
+      await protectOperator(call, uid)
+      if (change === 'ban') await keepAnAdministrator(call, uid)
+      const deactivations = new Deactivations(call)
+      if ((change === 'ban' || change === 'unban') && (await deactivations.has(uid))) {
+        if (change === 'unban') throw new RingsetError('USER_DEACTIVATED')
+        await deactivations.keepBanned(uid)
+      }
+      if (change === 'sign-out' && isBotUid(uid)) await new Bots(call).signOut(uid)
+      return await call.asBackend().changeUser(uid, change)
+    }
+  }
+}
+
+const activationEffects = {
+  deactivate: [
+    'Signs all devices out, and refuses new sign-ins and new messages to the user.',
+    'Groups that the user owns pass to an active member.',
+    'Messages and files stay. You can reactivate the user later.'
+  ],
+  reactivate: ['The user can sign in and get messages again. Groups keep their new owners.']
+}
+
+/** Groups that the result of a deactivation names. */
+const namedGroups = 5
+
+function activationText(
+  state: string,
+  { groups, isComplete }: ApiResponse<'deactivateUser'>,
+  uid: string
+) {
+  const owners = groups
+    .slice(0, namedGroups)
+    .map(({ group, owner }) =>
+      owner === uid ? `${group} has no other active member.` : `${owner} now owns ${group}.`
+    )
+  if (groups.length > namedGroups) owners.push(`The user owned ${groups.length} groups.`)
+  if (!isComplete) owners.push('A set is down. The rest follows when it is back.')
+  return [`The user ${state}.`, ...owners].join(' ')
+}
+
+function activating(change: 'deactivate' | 'reactivate', verb: string): Methods['deactivateUser'] {
+  return {
+    audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
+    confirmation: {
+      effects: () => activationEffects[change],
+      result(response, { uid }) {
+        const state = response.banned ? 'still has a ban' : 'is active'
+        return activationText(change === 'deactivate' ? 'is deactivated' : state, response, uid)
+      }
+    },
+    locksOut: change === 'deactivate',
+    names,
+    targets: names,
+    async run({ uid }, call) {
+      await protectOperator(call, uid)
+      if (change === 'deactivate') await keepAnAdministrator(call, uid)
+      const { groups, ...outcome } = await new Deactivations(call)[change](uid)
+      return {
+        ...outcome,
+        groups: groups.filter(({ group }) => call.caller.owns(group)),
+        banned: await call.asBackend().isBanned(uid)
+      }
+    }
+  }
+}
+
+async function usersOf({ asBackend }: Call, uids: readonly string[]) {
+  return (await asBackend().lookup(uids)).map(({ uid, routes, bannedSinceMs }) => ({
+    uid,
+    online: routes.length > 0,
+    devices: routes.map(route => ({ ...route, deviceClass: route.class })),
+    bannedSinceMs: bannedSinceMs || undefined
+  }))
+}
+
+export const userMethods = {
+  getKey: {
+    names: () => [],
+    async run(_, { caller }) {
+      if (!(caller instanceof KeyCaller))
+        throw new RingsetError('BAD_REQUEST', 'the call has no key')
+      const { key, tenant, callsPerSecond } = caller
+      return {
+        name: key.name,
+        scopes: key.scopes,
+        tenant: tenant?.id,
+        prefix: tenant?.prefix,
+        expiresAtMs: key.expiresAtMs || undefined,
+        callsPerSecond
+      }
+    }
+  },
+  issueToken: {
+    audit: { of: 'people', title: ({ uid }) => `Issue a token for ${uid}` },
+    names,
+    async run({ uid, ttlSeconds = 3_600 }, call) {
+      const { caller, clock, tokenKeys } = call
+      requireIsolation(call)
+      const nowMs = Math.floor(clock.wallMs())
+      const wantedMs = nowMs + inRange('ttlSeconds', ttlSeconds, 1, ttlSecondsMax) * 1_000
+      const expiresAtMs = Math.min(wantedMs, caller.key?.expiresAtMs || wantedMs)
+      // Without a sign-in method, such a token carries the role of its user in the console.
+      const origin = caller.via === 'control' ? operatorOrigin : undefined
+      const token = createToken(tokenKeys.value[0]!, uid, expiresAtMs, nowMs, origin)
+      return { token, expiresAtMs }
+    }
+  },
+  getUsers: {
+    names: ({ uids }) => uids,
+    run: async ({ uids }, call) => ({ users: await usersOf(call, uids) })
+  },
+  listUsers: {
+    names: () => [],
+    async run({ pageToken }, call) {
+      const { names, ...page } = await namePage(call, 'users', pageToken)
+      return { users: await usersOf(call, names), ...page }
+    }
+  },
+  checkUser: { names, run: ({ uid }, call) => checkUser(call, uid) },
+  kickUser: changing('kick', 'Kick', 'Closes all connections of the user, who may reconnect.'),
+  signOutUser: changing(
+    'sign-out',
+    'Sign out',
+    'Closes all connections of the user, who must sign in again.'
+  ),
+  banUser: changing(
+    'ban',
+    'Ban',
+    'Closes all connections of the user, revokes their tokens, and refuses new ones.'
+  ),
+  unbanUser: changing('unban', 'Unban', 'The user may sign in again.'),
+  deactivateUser: activating('deactivate', 'Deactivate'),
+  reactivateUser: activating('reactivate', 'Reactivate'),
+  exportUser: {
+    audit: {
+      of: 'all',
+      title: ({ uid, pageToken }) => (pageToken ? undefined : `Export the data of ${uid}`)
+    },
+    names,
+    targets: ({ uid, pageToken }) => (pageToken ? [] : [uid]),
+    async run({ uid, pageToken }, call) {
+      const owns = (name: string): boolean => call.caller.owns(name)
+      const inTenant = ({ session }: { session: string }): boolean => ownsSession(call, session)
+      // Only the first page is audited, so the token must not fit the export of another user.
+      const list = `export ${uid}`
+      const page = await call
+        .asBackend()
+        .exportUser(uid, positionOf(call, pageToken, list), call.caller.tenant)
+      return {
+        user: page.user && { ...page.user, blocked: page.user.blocked.filter(owns) },
+        conversations: page.conversations.filter(inTenant),
+        messages: page.messages.filter(inTenant),
+        roomMessages: page.roomMessages.filter(({ room }) => owns(room)),
+        isPartial: page.isPartial,
+        nextPageToken: page.next && pageTokenOf(call, page.next, list)
+      }
+    }
+  },
+  eraseUser: {
+    audit: { of: 'all', title: ({ uid }) => `Erase ${uid}` },
+    locksOut: true,
+    names,
+    targets: names,
+    async run({ uid }, call) {
+      await protectOperator(call, uid)
+      await keepAnAdministrator(call, uid)
+      return await call.asBackend().eraseUser(uid)
+    }
+  },
+  getErasure: { names, run: ({ uid }, { asBackend }) => asBackend().erasure(uid) }
+} satisfies Partial<Methods>

@@ -1,0 +1,42 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
+import { accountUid } from '../foundation/accounts/accounts.ts'
+import type { Call } from './method.ts'
+
+/** See `CheckUser`. It never names a user outside the tenant of the caller. */
+export async function checkUser(
+  { accounts, caller, config, directory }: Call,
+  uid: string
+): Promise<ApiResponse<'checkUser'>> {
+  checkUid(uid)
+  const knowsUsers = config.entry.signIn === 'accounts' || config.entry.signIn === 'oidc'
+  if (!knowsUsers || (await accounts.get(uid))) return { unknown: false }
+  const similarUid = accountUid(uid) ?? uid
+  // Before the profile, which an earlier call with the same mistake may have created.
+  if (similarUid !== uid && caller.owns(similarUid) && (await accounts.get(similarUid))) {
+    return { unknown: true, similarUid }
+  }
+  if (await directory.fullProfile(uid)) return { unknown: false }
+  const holder = await directory.resolve(uid).catch(ignoreUnknownUser)
+  return { unknown: true, similarUid: holder && caller.owns(holder.uid) ? holder.uid : undefined }
+}
+
+export function ignoreUnknownUser(error: RingsetError): undefined {
+  if (error.code !== 'USER_UNKNOWN') throw error
+}
+
+/**
+ * Any uid can be banned or erased, so a mistaken one would succeed and leave the user signed in.
+ * The call does not go to the similar user instead: both may exist. Rejects with USER_UNKNOWN.
+ */
+export async function refuseMistakenUids(call: Call, uids: readonly string[]): Promise<void> {
+  const refuse = async (uid: string): Promise<void> => {
+    const { similarUid } = await checkUser(call, uid)
+    if (similarUid === undefined) return
+    const remedy = call.caller.via === 'api' ? 'set `exact`' : 'add --exact'
+    const text = `${uid} has no account; did you mean ${similarUid}? If not, ${remedy}`
+    throw new RingsetError('USER_UNKNOWN', text)
+  }
+  await Promise.all(uids.filter(uid => call.caller.owns(uid)).map(refuse))
+}

@@ -1,0 +1,56 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { namesPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import type { Call } from './method.ts'
+import { pageTokenOf, positionOf } from './page-token.ts'
+
+/** Limits of one page. */
+const requestsMax = 256
+const slotsAtOnce = 32
+
+/**
+ * A page of the users or groups that the caller owns. It goes by slots, so it is complete also
+ * while they move. `isPartial`: it has skipped slots of a set that is down.
+ */
+export async function namePage(
+  call: Call,
+  of: 'users' | 'groups',
+  pageToken: string | undefined
+): Promise<{ names: string[]; nextPageToken: string | undefined; isPartial: boolean }> {
+  const { table } = call.table()
+  if (table === undefined) throw new RingsetError('NO_TABLE')
+  const { first, count } = call.caller.tenant ?? { first: 0, count: table.slotCount }
+  const end = first + count
+  const position = /^(\w+) (\d+) (.*)$/s.exec(positionOf(call, pageToken) || `${of} ${first} `)
+  if (position?.[1] !== of) throw new RingsetError('BAD_REQUEST', 'pageToken is from another list')
+  let slot = Number(position[2])
+  let after = position[3]!
+  const names: string[] = []
+  let isPartial = false
+  const skip = (error: RingsetError) => {
+    if (error.code !== 'SET_UNAVAILABLE') throw error
+    isPartial = true
+    return { names: [], next: '' }
+  }
+  for (let requests = 0; slot < end && requests < requestsMax && names.length < namesPage; ) {
+    // One slot may fill the page, or most slots may be empty. So the number doubles.
+    const length = after === '' ? Math.min(requests + 1, slotsAtOnce, end - slot) : 1
+    const reads = Array.from({ length }, (_, i) =>
+      call
+        .asBackend()
+        .request(slot + i, 'NAMES', { slot: slot + i, groups: of === 'groups', after })
+        .catch(skip)
+    )
+    requests += length
+    for (const page of await Promise.all(reads)) {
+      names.push(...page.names.filter(name => call.caller.owns(name)))
+      after = page.next
+      if (after === '') slot++
+      if (after !== '' || names.length >= namesPage) break
+    }
+  }
+  return {
+    names,
+    isPartial,
+    nextPageToken: slot < end ? pageTokenOf(call, `${of} ${slot} ${after}`) : undefined
+  }
+}

@@ -1,0 +1,41 @@
+import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ApiPorts } from './method.ts'
+
+const cipherName = 'aes-256-gcm'
+const nonceBytes = 12
+const authTagLength = 16
+
+const keyOf = (secret: Buffer): Buffer =>
+  createHmac('sha256', secret).update('ringset page token').digest()
+
+/**
+ * Encrypts a position in a list: it can name a conversation outside the caller's tenant.
+ * @param list `positionOf` accepts the token only with the same value.
+ */
+export function pageTokenOf({ tokenKeys }: ApiPorts, position: string, list = ''): string {
+  const nonce = randomBytes(nonceBytes)
+  const cipher = createCipheriv(cipherName, keyOf(tokenKeys.value[0]!), nonce).setAAD(
+    Buffer.from(list)
+  )
+  const text = [cipher.update(position), cipher.final()]
+  return Buffer.concat([nonce, ...text, cipher.getAuthTag()]).toString('base64url')
+}
+
+/** The position in a token; empty without a token. Throws BAD_REQUEST. */
+export function positionOf({ tokenKeys }: ApiPorts, token: string | undefined, list = ''): string {
+  if (!token) return ''
+  const bytes = Buffer.from(token, 'base64url')
+  for (const secret of tokenKeys.value) {
+    try {
+      const nonce = bytes.subarray(0, nonceBytes)
+      const cipher = createDecipheriv(cipherName, keyOf(secret), nonce, { authTagLength })
+      cipher.setAAD(Buffer.from(list)).setAuthTag(bytes.subarray(-authTagLength))
+      const text = [cipher.update(bytes.subarray(nonceBytes, -authTagLength)), cipher.final()]
+      return Buffer.concat(text).toString()
+    } catch {
+      // During a rotation, another secret may fit.
+    }
+  }
+  throw new RingsetError('BAD_REQUEST', 'pageToken is not from an earlier answer')
+}

@@ -1,0 +1,85 @@
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Problem } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
+
+/** The codes by their HTTP status. Other codes follow from their entries: see `statusOf`. */
+export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
+  400: [
+    'BAD_REQUEST',
+    'INVALID_ARGUMENT',
+    'BAD_UID',
+    'BAD_SESSION',
+    'BAD_ROOM',
+    'BAD_SEARCH',
+    'BAD_PROFILE',
+    'BAD_PACKET'
+  ],
+  401: [
+    'API_KEY_INVALID',
+    'API_KEY_EXPIRED',
+    'BAD_TOKEN',
+    'TOKEN_EXPIRED',
+    'TOKEN_REVOKED',
+    'SIGNED_OUT'
+  ],
+  403: [
+    'SCOPE_MISSING',
+    'OUTSIDE_TENANT',
+    'TENANT_NOT_ISOLATED',
+    'FORBIDDEN',
+    'BANNED',
+    'NOT_MEMBER',
+    'NOT_AUTHOR'
+  ],
+  404: [
+    'METHOD_UNKNOWN',
+    'USER_UNKNOWN',
+    'ACCOUNT_NOT_FOUND',
+    'GROUP_NOT_FOUND',
+    'MESSAGE_NOT_FOUND',
+    'FILE_NOT_FOUND'
+  ],
+  409: [
+    'IDEMPOTENCY_KEY_IN_USE',
+    'SYNC_INTERRUPTED',
+    'ACCOUNT_EXISTS',
+    'GROUP_EXISTS',
+    'GROUP_DISSOLVED',
+    'MESSAGE_RECALLED'
+  ],
+  413: ['REQUEST_TOO_LARGE', 'BODY_TOO_LARGE'],
+  422: ['IDEMPOTENCY_KEY_REUSED'],
+  429: ['RATE_LIMITED', 'ROOM_BUSY'],
+  500: ['INTERNAL'],
+  503: ['OVERLOADED', 'SET_UNAVAILABLE', 'TIMEOUT', 'FEATURE_DISABLED']
+}
+
+const statuses = new Map(
+  Object.entries(statusCodes).flatMap(([status, codes]) => codes.map(code => [code, +status]))
+)
+const defaultRetryMs = 1_000
+
+function statusOf(code: ErrorCode): number {
+  const { retry, outcome } = errorCodes[code]
+  return statuses.get(code) ?? (retry || outcome === 'unknown' ? 503 : 409)
+}
+
+/** Anything that was thrown, as callers see it. */
+export function problemOf(thrown: unknown): Plain<Problem> {
+  const error = thrown instanceof RingsetError ? thrown : new RingsetError('INTERNAL')
+  const code = error.code === 'MESSAGE_ID_REUSED' ? 'IDEMPOTENCY_KEY_REUSED' : error.code
+  const { summary, remedy, outcome } = errorCodes[code]
+  const status = statusOf(code)
+  const retry = errorCodes[code].retry || status === 503
+  const retryAfterMs = Math.ceil(Number(error.facts.retryAfterMs)) || defaultRetryMs
+  // Texts about the cluster can name its processes and addresses.
+  const detail = status < 500 && code === error.code ? error.message : summary
+  const text = { type: `urn:ringset:error:${code}`, title: summary, detail, remedy }
+  return { ...text, status, code, outcome, retry, retryAfterMs: retry ? retryAfterMs : undefined }
+}
+
+/** For `Retry-After`. */
+export function retryAfterOf({ retryAfterMs }: Plain<Problem>): string | undefined {
+  return retryAfterMs === undefined ? undefined : String(Math.ceil(retryAfterMs / 1_000))
+}

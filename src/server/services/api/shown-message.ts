@@ -1,0 +1,46 @@
+import { workOfDecoding } from '@ringset/core/protocol/content/content.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
+import { currentWork } from '../foundation/budgets/call-work.ts'
+
+/** Maps items that may take long, such as messages, and waits for the budget between them. */
+export async function mapPaced<T, R>(items: readonly T[], convert: (item: T) => R): Promise<R[]> {
+  const work = currentWork()
+  const converted: R[] = []
+  for (const item of items) {
+    await work?.pace()
+    converted.push(convert(item))
+  }
+  return converted
+}
+
+/** A message as the API returns it. The values of its content are charged to the present call. */
+export function shownMessage(session: string, stored: Message): Plain<api.Message> {
+  const message = new ReceivedMessage(session, stored)
+  const { msgid, from, atMs, type, editedAtMs, recalled, pinned, reactions, content } = message
+  const isOpaque = type === 'bytes' || type === 'other'
+  currentWork()?.debit(workOfDecoding(stored))
+  return {
+    session,
+    msgid,
+    from,
+    atMs,
+    type,
+    editedAtMs,
+    recalled,
+    pinned,
+    reactions,
+    text: isOpaque || type === 'break' ? '' : message.text,
+    content:
+      type === 'structured'
+        ? { ...content, mentions: content.mentions ?? [], files: content.files ?? [] }
+        : undefined,
+    data: isOpaque ? Buffer.from(message.body) : undefined,
+    notice: message.isNotice,
+    thread: message.thread?.root,
+    broadcast: message.thread?.broadcast,
+    replies: message.replies && { count: message.replies.count, uids: message.replies.uids }
+  }
+}

@@ -1,0 +1,64 @@
+import type { ServerResponse } from 'node:http'
+import { workOfValue } from '@ringset/core/protocol/work/work.ts'
+import { EventSchema, type Problem } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { currentWork } from '../../foundation/budgets/call-work.ts'
+import { jsonOf } from '../wire.ts'
+import type { SyncEvent } from './events.ts'
+
+/** The pause of a client before it connects again. */
+const retryMs = 500
+
+/** Some clients, such as `requests` of Python, also end a line at these characters. */
+const lineOf = (value: unknown): string =>
+  JSON.stringify(value).replace(
+    /[\u0085\u2028\u2029]/g,
+    found => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`
+  )
+
+/** A response with Server-Sent Events. Its head is written with the first of them. */
+export class EventStream {
+  readonly #response: ServerResponse
+
+  constructor(response: ServerResponse) {
+    this.#response = response
+  }
+
+  /** Whether the client has yet to read earlier events. */
+  get isFull(): boolean {
+    return this.#response.writableNeedDrain
+  }
+
+  onDrain(listener: () => void): void {
+    this.#response.on('drain', listener)
+  }
+
+  /** Without an event, it only keeps proxies from closing the connection. */
+  write(position: string, event: SyncEvent | undefined): void {
+    if (!this.#response.headersSent) this.#writeHead(retryMs)
+    const data = event && `data: ${lineOf(jsonOf(EventSchema, event))}\n`
+    this.#response.write(`id: ${position}\n${data ?? ''}\n`)
+    const work = currentWork()
+    work?.debit(Math.max(workOfValue(event), data?.length ?? 0))
+    // A stream keeps nothing of what it has read for earlier events.
+    work?.release()
+  }
+
+  /** The client connects again after the pause that the problem asks for. */
+  end(problem: Plain<Problem> | undefined): void {
+    const pauseMs = Math.max(problem?.retryAfterMs ?? 0, retryMs)
+    if (!this.#response.headersSent) this.#writeHead(pauseMs)
+    else if (pauseMs > retryMs) this.#response.write(`retry: ${pauseMs}\n`)
+    this.#response.end(problem && `event: problem\ndata: ${lineOf(problem)}\n\n`)
+  }
+
+  #writeHead(pauseMs: number): void {
+    this.#response.writeHead(200, {
+      'content-type': 'text/event-stream; charset=utf-8',
+      'cache-control': 'no-store',
+      'x-content-type-options': 'nosniff',
+      'x-accel-buffering': 'no'
+    })
+    this.#response.write(`retry: ${pauseMs}\n`)
+  }
+}

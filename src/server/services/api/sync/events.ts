@@ -1,0 +1,59 @@
+import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
+import {
+  disappearanceIn,
+  expiryIn,
+  hasDisappeared
+} from '@ringset/core/protocol/packets/retention-kinds.ts'
+import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '@ringset/net/rpc/plain.ts'
+import { amendmentKind } from '@ringset/sdk/client/conversations/amendments.ts'
+import { groupEventOf } from '@ringset/sdk/client/groups/group-state.ts'
+import { shownMessage } from '../shown-message.ts'
+
+export type SyncEvent = Plain<api.Event>
+
+export function resetEvent(atMs: number): SyncEvent {
+  return { type: 'reset', session: '', msgid: 0, from: '', atMs: Math.floor(atMs), uids: [] }
+}
+
+/** Undefined for a message that only routers use. */
+export function eventOf(uid: string, session: string, message: Message): SyncEvent | undefined {
+  const details = detailsOf(session, message)
+  if (details === undefined) return undefined
+  const { msgid, from, atMs } = message
+  const parts = parseSession(session)
+  const place = parts.type === 'group' ? { group: parts.routingKey } : { peer: peerOf(parts, uid) }
+  return { session, msgid, from, atMs: Math.floor(atMs), ...place, uids: [], ...details }
+}
+
+function detailsOf(
+  session: string,
+  message: Message
+): (Partial<SyncEvent> & { type: string }) | undefined {
+  const shown = () => shownMessage(session, message)
+  if (isBreak(message)) {
+    return { type: 'gap', firstMsgid: lastBefore(message) + 1, lastMsgid: message.msgid }
+  }
+  // A later `delete` covers it.
+  if (hasDisappeared(message)) return undefined
+  if (isContent(message)) return { type: 'message', message: shown() }
+  const type = amendmentKind(message)
+  if (type !== undefined) {
+    const { target } = message.header!
+    if (type === 'react' || type === 'unreact') return { type, target, emoji: `${message.body}` }
+    if (type !== 'edit') return { type, target }
+    const { text, content, data } = shown()
+    return { type, target, text, content, data }
+  }
+  const change = groupEventOf(session, message)
+  if (change !== undefined) return { type: 'group', action: change.action, uids: change.uids }
+  const expiry = expiryIn(message)
+  if (expiry !== undefined && expiry.outcome !== 'archived') {
+    return { type: 'delete', firstMsgid: 1, lastMsgid: expiry.first - 1 }
+  }
+  const range = disappearanceIn(message)
+  return range && { type: 'delete', firstMsgid: range.first, lastMsgid: range.last }
+}

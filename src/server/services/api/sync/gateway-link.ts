@@ -1,0 +1,45 @@
+import type { Duplex } from 'node:stream'
+import { ByteWriter } from '@ringset/core/base/bytes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  decodeFrame,
+  encodeFrame,
+  FrameReader,
+  linkIndex
+} from '@ringset/core/protocol/packets/frame.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { DialEvents } from '@ringset/sdk/client/core-env.ts'
+import { uncharged } from '../../foundation/budgets/call-work.ts'
+
+/**
+ * Speaks the client protocol over a stream to a gateway. That may be in this process, so no packet
+ * is handled during a call of the other side.
+ */
+export function linkGateway(stream: Duplex, events: DialEvents): void {
+  const frames = new FrameReader(hardLimits.frameBytes)
+  const read = (chunk: Buffer): void => {
+    try {
+      frames.push(chunk)
+      while (frames.next()) {
+        // The packet refers to its bytes, and the reader uses its buffer again.
+        const frame = Buffer.from(frames.buffer.subarray(frames.start, frames.end))
+        events.onPacket(decodeFrame(frame, 0, frame.length).packet)
+      }
+    } catch (error) {
+      stream.destroy(error as Error)
+    }
+  }
+  const send = (packet: Packet): boolean => {
+    const writer = new ByteWriter(256)
+    encodeFrame(writer, packet, linkIndex, linkIndex, 0, 0)
+    uncharged(() => queueMicrotask(() => stream.writable && stream.write(writer.finish())))
+    return stream.writable
+  }
+  stream.on('data', (chunk: Buffer) => queueMicrotask(() => read(chunk)))
+  stream.once('close', () => {
+    const cause = stream.errored ?? undefined
+    queueMicrotask(() => events.onClose(new RingsetError('UNREACHABLE', undefined, {}, cause)))
+  })
+  events.onOpen({ send, close: () => uncharged(() => stream.destroy()) })
+}

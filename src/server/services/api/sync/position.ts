@@ -1,0 +1,56 @@
+import { createHmac, timingSafeEqual } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { SessionValue } from '@ringset/core/protocol/records/device-records.ts'
+import { type Mark, markOf, markText } from '@ringset/sdk/client/receiving/high-water-mark.ts'
+
+/** Limit of the cursors in a position, which must fit into a header. */
+export const cursorsBytesMax = 1_350
+
+/** What a client has received beyond its stored session (ADR 222). */
+export interface Position {
+  /** Identifies the `SyncDevice` that has issued it. */
+  readonly issuer: number
+  readonly cursors: ReadonlyMap<string, number>
+  /** Undefined in the positions of version 2.0.0. */
+  readonly basis: Basis | undefined
+}
+
+/** The state to which the cursors of a position must be added (ADR 247). */
+export interface Basis {
+  readonly clusterId: number
+  readonly revision: Revision
+  readonly mark: Mark | undefined
+}
+
+export type Revision = NonNullable<SessionValue['revision']>
+
+export function encodePosition(secret: string, { issuer, cursors, basis }: Position): string {
+  const { clusterId, revision, mark } = basis!
+  // Servers of version 2.0.0 read the first two items.
+  const items = [issuer, [...cursors], clusterId, revision.count, revision.digest]
+  const json = JSON.stringify([...items, mark ? markText(mark) : ''])
+  const text = Buffer.from(json).toString('base64url')
+  return `${text}.${macOf(secret, text)}`
+}
+
+/** Throws BAD_REQUEST. */
+export function checkPosition(given: string): void {
+  if (/^[\w-]{1,1977}\.[\w-]{22}$/.test(given)) return
+  throw new RingsetError(
+    'BAD_REQUEST',
+    'since must be the unchanged position of an earlier answer; omit it to continue after the confirmed events'
+  )
+}
+
+/** Undefined for a position of another stored session. @param given has passed `checkPosition`. */
+export function decodePosition(secret: string, given: string): Position | undefined {
+  const [text = '', mac = ''] = given.split('.')
+  if (!timingSafeEqual(Buffer.from(mac), Buffer.from(macOf(secret, text)))) return undefined
+  const json = Buffer.from(text, 'base64url').toString()
+  const [issuer, cursors, clusterId, count, digest, mark] = JSON.parse(json)
+  const basis = { clusterId, revision: { count, digest }, mark: markOf(mark) }
+  return { issuer, cursors: new Map(cursors), basis: clusterId === undefined ? undefined : basis }
+}
+
+const macOf = (secret: string, text: string): string =>
+  createHmac('sha256', secret).update(text).digest('base64url').slice(0, 22)

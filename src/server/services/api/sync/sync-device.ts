@@ -1,0 +1,299 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Random } from '@ringset/core/base/ports.ts'
+import { breakAt, isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
+import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
+import type { ClientState, ConnectedCluster, DialEvents } from '@ringset/sdk/client/core-env.ts'
+import { HighWaterMark } from '@ringset/sdk/client/receiving/high-water-mark.ts'
+import { type Deliver, defaultInboxOptions, Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
+import { defaultOutboxOptions, Outbox } from '@ringset/sdk/client/sending/outbox.ts'
+import { type ReadReceived, readMissed } from '../../features/bots/missed-messages.ts'
+import { uncharged } from '../../foundation/budgets/call-work.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import type { Forwarder } from '../../foundation/devices/forwarder.ts'
+import { cursorBytes, type StoredSession } from '../../foundation/devices/stored-session.ts'
+import { WaitingMessages } from '../../foundation/devices/waiting-messages.ts'
+import { confirm, type Presented, resume, revisionOf } from './confirmations.ts'
+import { eventOf, resetEvent, type SyncEvent } from './events.ts'
+import { linkGateway } from './gateway-link.ts'
+import { cursorsBytesMax, decodePosition, encodePosition } from './position.ts'
+
+/** The size of the largest cursor as JSON: both uids of its session consist of quotation marks. */
+const longestCursorBytes = 300
+
+export interface DeviceParts {
+  readonly context: ServiceContext
+  readonly forwarder: Forwarder
+  readonly random: Random
+  readonly uid: string
+  readonly deviceId: string
+  readonly stored: StoredSession
+  readonly presented: Presented
+  /** The token or the key with which it was opened. */
+  readonly secret: string
+  /** Makes connect tokens if `secret` is a key. */
+  readonly issue: (() => string) | undefined
+  /** There may be events, or the state has changed. */
+  onChange(): void
+  /** It needs frequent ticks for a while. */
+  onActivity(): void
+}
+
+/** The next step of a conversation. Without a message, it only moves the cursor. */
+interface Step {
+  readonly session: string
+  readonly msgid: number
+  readonly message?: Message
+}
+
+/**
+ * The device of an HTTP client: the SDK's state machine with the cursors of a stored session. It
+ * gives each event once. A client that has lost some needs a new one (ADR 222).
+ */
+export class SyncDevice {
+  /** Why it has no connection. */
+  error: RingsetError | undefined
+  /**
+   * False until the set has checked the presented position, and until a new session has a cursor in
+   * each conversation. `save`, `take` and `position` need that.
+   */
+  isStarted = false
+  readonly #parts: DeviceParts
+  readonly #issuer: number
+  readonly #inbox: Inbox
+  readonly #core: ClientCore
+  readonly #waiting = new WaitingMessages()
+  /** Conversations in which the inbox may have skipped messages. */
+  readonly #moved = new Set<string>()
+  /** What was found in such a range. */
+  #missed: Step[] = []
+  /** The cursors of the events that the client has not confirmed. */
+  readonly #given = new Map<string, number>()
+  #givenBytes = 0
+  /** Undefined before the first connection. */
+  #clusterId: number | undefined
+  #reset: 'none' | 'due' | 'given' = 'none'
+
+  constructor(parts: DeviceParts) {
+    const { context, random, deviceId, stored, presented, secret, issue } = parts
+    const { nowMs, wallMs } = context.clock
+    this.#parts = parts
+    this.#issuer = random.id48()
+    const deliver: Deliver = (session, message) => {
+      this.#waiting.set(session, message)
+      return 'pending'
+    }
+    // `#readSkipped` finds the missed messages, because the archive may have them.
+    const options = { ...defaultInboxOptions, reportsMissed: false }
+    this.#inbox = new Inbox(deliver, stored.cursors, options)
+    if (typeof presented !== 'string') {
+      this.#inbox.highWaterMark = new HighWaterMark(presented.basis?.mark)
+    }
+    this.#core = new ClientCore(
+      {
+        random,
+        nowMs,
+        wallMs,
+        token: done => done(issue?.() ?? secret),
+        dial: (_, events) => uncharged(() => this.#dial(events)),
+        onState: (state, error) => this.#onState(state, error),
+        onCluster: cluster => void this.#onCluster(cluster),
+        onStarted: stored.isResumed ? undefined : () => this.#onStarted()
+      },
+      { deviceId, class: 'bot', connSeq: 0, freshTokens: issue !== undefined, canWait: false },
+      new AddressBook([''], random),
+      this.#inbox,
+      new Outbox(nowMs(), 1, 1, 1, defaultOutboxOptions)
+    )
+  }
+
+  get secret(): string {
+    return this.#parts.secret
+  }
+
+  get hasEnded(): boolean {
+    const { state } = this.#core
+    return state === 'kicked' || state === 'failed' || state === 'closed'
+  }
+
+  get isConnected(): boolean {
+    return this.#core.state === 'connected'
+  }
+
+  /** Whether the lack of an event means that nothing has happened. */
+  get isCurrent(): boolean {
+    return this.isStarted && this.#core.isCurrent
+  }
+
+  /** Whether a position could not hold the cursor of a further conversation. */
+  get isFull(): boolean {
+    return this.#givenBytes > cursorsBytesMax - longestCursorBytes
+  }
+
+  /** Confirms all events that it has given. */
+  get position(): string {
+    const { stored } = this.#parts
+    const mark = this.#inbox.highWaterMark.value
+    const basis = { clusterId: this.#clusterId!, revision: revisionOf(stored), mark }
+    return encodePosition(stored.secret, { issuer: this.#issuer, cursors: this.#given, basis })
+  }
+
+  start(): void {
+    this.#core.start()
+  }
+
+  tick(): void {
+    this.#core.tick()
+  }
+
+  close(): void {
+    this.#core.close()
+  }
+
+  /** Confirms the given events, if the client has all of them. Otherwise it needs a new device. */
+  continues(secret: string, since: string | undefined): boolean {
+    const { stored } = this.#parts
+    if (this.hasEnded || !this.isStarted || secret !== this.secret) return false
+    if (since === undefined) {
+      return this.#given.size === 0 && this.#reset === 'none'
+    }
+    const position = decodePosition(stored.secret, since)
+    if (position?.issuer !== this.#issuer) return false
+    const hasAll = [...this.#given].every(([id, msgid]) => position.cursors.get(id) === msgid)
+    if (!hasAll || !confirm(stored, position, this.#clusterId!)) return false
+    this.#reset = 'none'
+    this.#given.clear()
+    this.#givenBytes = 0
+    return true
+  }
+
+  /** A later position omits the confirmed cursors, so they must be stored before it is issued. */
+  async save(): Promise<void> {
+    const { stored } = this.#parts
+    if (stored.needsSave) await stored.save([])
+  }
+
+  /** The next event, unless there is none or `isFull`. Rejects with the errors of the set. */
+  async take(): Promise<{ event: SyncEvent; sizeBytes: number } | undefined> {
+    const { context, uid, stored } = this.#parts
+    if (this.#reset === 'due') {
+      this.#reset = 'given'
+      return { event: resetEvent(context.clock.wallMs()), sizeBytes: 0 }
+    }
+    const { skipToMs = 0 } = stored.history
+    while (!this.isFull) {
+      const skipped = this.#missed.length === 0 ? this.#findSkipped() : undefined
+      if (skipped !== undefined) this.#missed = await this.#readSkipped(skipped)
+      const step = this.#missed.shift() ?? this.#takeWaiting()
+      if (step === undefined) break
+      const { session, msgid, message } = step
+      const isWanted = message !== undefined && message.atMs > skipToMs
+      const event = isWanted ? eventOf(uid, session, message) : undefined
+      if (this.#given.has(session)) this.#given.set(session, msgid)
+      else if (event === undefined) stored.advance([step])
+      else {
+        this.#given.set(session, msgid)
+        this.#givenBytes += cursorBytes(session)
+      }
+      if (event !== undefined) return { event, sizeBytes: message!.body.length }
+    }
+    return undefined
+  }
+
+  #takeWaiting(): Step | undefined {
+    const [next] = this.#waiting
+    if (next === undefined) return undefined
+    const [session, message] = next
+    this.#waiting.delete(session)
+    this.#inbox.settled(session)
+    this.#parts.onActivity()
+    return { session, msgid: message.msgid, message }
+  }
+
+  #reached(session: string): number {
+    return this.#given.get(session) ?? this.#parts.stored.cursorOf(session)
+  }
+
+  #findSkipped(): string | undefined {
+    for (const { session } of this.#inbox.takeChanged()) this.#moved.add(session)
+    for (const session of this.#moved) {
+      if (this.#inbox.cursor(session) > this.#reached(session)) return session
+      this.#moved.delete(session)
+    }
+    return undefined
+  }
+
+  /** They are archived, deleted, or from a time in which the user was not a member (ADR 208). */
+  async #readSkipped(session: string): Promise<Step[]> {
+    const { context, uid } = this.#parts
+    const after = this.#reached(session)
+    const last = this.#inbox.cursor(session)
+    const nowMs = context.clock.wallMs()
+    const range = { uid, session, copy: true, received: true }
+    const read: ReadReceived = (from, limit) =>
+      context.asBackend().request(uid, 'HISTORY_READ', { ...range, from, limit })
+    const { messages, to } = await readMissed(read, after, last + 1, 0, nowMs).catch(error => {
+      // The other conversations must not wait for the archive.
+      if (error.code !== 'ARCHIVE_UNAVAILABLE') throw error
+      return { messages: [breakAt(last, after, nowMs)], to: last }
+    })
+    const steps = messages.flatMap(found => {
+      const overlaps = found.msgid > last && isBreak(found) && lastBefore(found) < last
+      const message = overlaps ? breakAt(last, lastBefore(found), nowMs) : found
+      return message.msgid > last ? [] : { session, msgid: message.msgid, message }
+    })
+    const msgid = Math.min(to, last)
+    return steps.at(-1)?.msgid === msgid ? steps : [...steps, { session, msgid }]
+  }
+
+  #dial(events: DialEvents): void {
+    const { forwarder, uid } = this.#parts
+    const onPacket = (received: Packet): void => this.#onPacket(received, events)
+    forwarder
+      .open(uid, 'client', () => !this.hasEnded)
+      .then(stream => linkGateway(stream, { ...events, onPacket }), events.onClose)
+  }
+
+  #onPacket(received: Packet, events: DialEvents): void {
+    const { kind } = received
+    if (kind === 'PUSH') {
+      received.payload.pages = this.#waiting.admit(received.payload.pages, this.#inbox)
+    }
+    const wasCurrent = this.isCurrent
+    events.onPacket(received)
+    if (kind === 'NOTICE' || (kind === 'PONG' && wasCurrent && this.isCurrent)) return
+    this.#parts.onActivity()
+    this.#parts.onChange()
+  }
+
+  #onCluster(cluster: ConnectedCluster): void {
+    const { stored, presented } = this.#parts
+    if (this.#clusterId !== undefined) {
+      // The history has changed since the first connection. The next call gets the reset.
+      if (cluster.clusterId !== this.#clusterId || cluster.isRolledBack) this.close()
+      return
+    }
+    this.#clusterId = cluster.clusterId
+    if (!resume(stored, presented, cluster)) this.#reset = 'due'
+    if (typeof presented !== 'string') {
+      const cursors = [...presented.cursors].map(([session, msgid]) => ({ session, msgid }))
+      // These are the cursors that `resume` has confirmed.
+      this.#inbox.restore(cursors.filter(({ session, msgid }) => stored.cursorOf(session) >= msgid))
+    }
+    this.isStarted = stored.isResumed
+  }
+
+  #onStarted(): void {
+    this.#parts.stored.advance(this.#inbox.takeChanged())
+    this.isStarted = true
+  }
+
+  #onState(state: ClientState, error: RingsetError | undefined): void {
+    if (state === 'kicked') this.error = new RingsetError('SYNC_INTERRUPTED')
+    else if (state === 'connected' || error !== undefined) this.error = error
+    this.#parts.onActivity()
+    this.#parts.onChange()
+  }
+}

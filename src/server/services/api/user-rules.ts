@@ -1,0 +1,94 @@
+import type { DescMethod } from '@bufbuild/protobuf'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { MethodName } from '@ringset/net/rpc/api-calls.ts'
+
+/** The holder of a connect token, or of the key of a bot. */
+type Principal = 'user' | 'bot'
+/** The field that names the acting user; empty if a method has none. */
+type OwnField = 'from' | 'uid' | 'owner' | ''
+
+const both = ['user', 'bot'] as const
+const user = ['user'] as const
+const bot = ['bot'] as const
+
+/** The methods that users and bots may call. They act as that user (`Call.actor`). */
+const rules: { readonly [Name in MethodName]?: readonly [readonly Principal[], OwnField] } = {
+  getKey: [both, ''],
+  sync: [both, 'uid'],
+  sendMessage: [both, 'from'],
+  editMessage: [both, 'from'],
+  recallMessage: [both, 'from'],
+  addReaction: [both, 'uid'],
+  removeReaction: [both, 'uid'],
+  listReactors: [both, 'uid'],
+  listMessages: [both, 'uid'],
+  listConversations: [both, 'uid'],
+  listThreads: [both, 'uid'],
+  followThread: [both, 'uid'],
+  markRead: [both, 'uid'],
+  getFileAddress: [both, ''],
+  getGroup: [both, ''],
+  listGroupMembers: [both, ''],
+  leaveGroup: [both, 'uid'],
+
+  searchMessages: [user, 'uid'],
+  createGroup: [user, 'owner'],
+  joinGroup: [user, 'uid'],
+  listGroupReaders: [user, ''],
+  updateGroup: [user, ''],
+  addGroupMembers: [user, ''],
+  removeGroupMembers: [user, ''],
+  declineGroupRequests: [user, ''],
+  setGroupRole: [user, ''],
+  muteGroupMembers: [user, ''],
+  unmuteGroupMembers: [user, ''],
+  createGroupInvitation: [user, ''],
+  revokeGroupInvitation: [user, ''],
+  dissolveGroup: [user, ''],
+
+  // Users have routes of the entry point for profiles and uploads.
+  getProfiles: [bot, ''],
+  createUpload: [bot, 'from'],
+  streamMessage: [bot, 'from'],
+  setBotCommands: [bot, 'uid']
+}
+
+/** As at a gateway, users keep what they have received before the isolation of tenants. */
+const ownDataMethods: readonly MethodName[] = [
+  'listMessages',
+  'listReactors',
+  'listThreads',
+  'followThread',
+  'markRead',
+  'searchMessages',
+  'leaveGroup'
+]
+
+export const isAboutOwnData = ({ localName }: DescMethod): boolean =>
+  ownDataMethods.includes(localName as MethodName)
+
+export const principalsOf = ({ localName }: DescMethod): readonly Principal[] =>
+  rules[localName as MethodName]?.[0] ?? []
+
+export const ownFieldOf = ({ localName }: DescMethod): OwnField =>
+  rules[localName as MethodName]?.[1] ?? ''
+
+/** Throws FORBIDDEN and BAD_REQUEST. */
+export function checkAsUser(
+  uid: string,
+  principal: Principal,
+  method: DescMethod,
+  request: object,
+  idempotencyKey: string | undefined
+): void {
+  const field = ownFieldOf(method)
+  if (field && Reflect.get(request, field) !== uid) {
+    const secret = principal === 'bot' ? 'key' : 'token'
+    throw new RingsetError('FORBIDDEN', `with this ${secret}, ${field} must be ${uid}`)
+  }
+  // Bots of version 1.1.0 send without a key.
+  if (principal === 'user' && method.localName === 'sendMessage' && idempotencyKey === undefined) {
+    const text = 'a message needs the header Idempotency-Key, with the same value in each retry'
+    throw new RingsetError('BAD_REQUEST', text)
+  }
+}

@@ -1,0 +1,142 @@
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample, NodeSample } from './cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from './cluster-status.ts'
+import { atLeader } from './leader-calls.ts'
+
+/**
+ * The part of `ClusterControl` that changes of the routing table need.
+ * @typeParam N the calls to a node.
+ */
+export interface TableCluster<N> {
+  sample(): Promise<ClusterSample>
+  /**
+   * The table of the node that had the newest one in the last sample; undefined if that node does
+   * not respond. Much cheaper than a sample.
+   * @param epoch wait up to `waitMs` for a newer table than this.
+   */
+  tableOfNewest(epoch: number, waitMs: number): Promise<RoutingTable | undefined>
+  /** Throws NODE_UNKNOWN. */
+  node(id: string): N
+  /** See `ClusterControl.slowdown`. Default: 1. */
+  slowdown?(): number
+}
+
+export const operatorTimeoutMs = 5_000
+export const pollMs = 200
+/** Time that a change waits for responding nodes. */
+const spreadMs = 3_000
+const spreadPollMs = 50
+/**
+ * Errors after which a request is repeated. Repeating a change that already took effect is
+ * harmless.
+ */
+const passing: readonly ErrorCode[] = [
+  'NOT_LEADER',
+  'NO_LEADER',
+  'UNREACHABLE',
+  'TIMEOUT',
+  'CANCELLED',
+  'PROPOSAL_DROPPED',
+  'SETTINGS_CHANGED',
+  'OVERLOADED'
+]
+
+/** Sends changes of the routing table to the leader of the arbiters, and reads the result. */
+export class ArbiterCalls<N> {
+  readonly #cluster: TableCluster<N>
+  readonly #plainTimeoutMs: number
+  readonly #over: AbortSignal | undefined
+  /** The leader at the last request. */
+  #leader: string | undefined
+
+  /**
+   * @param timeoutMs for finding a leader and a responding node.
+   * @param over aborted: stop waiting.
+   */
+  constructor(cluster: TableCluster<N>, timeoutMs: number, over?: AbortSignal) {
+    this.#cluster = cluster
+    this.#plainTimeoutMs = timeoutMs
+    this.#over = over
+  }
+
+  get #timeoutMs(): number {
+    return this.#plainTimeoutMs * (this.#cluster.slowdown?.() ?? 1)
+  }
+
+  /** Throws the errors of the arbiters. */
+  ask<T>(ask: (node: N) => Promise<T>): Promise<T> {
+    const look = async () => {
+      const leader = this.#leader
+      this.#leader = undefined
+      return leader === undefined ? clusterStatus(await this.#cluster.sample()).arbiter : { leader }
+    }
+    const arbiters = {
+      look,
+      group: 'the arbiter group',
+      passing,
+      timeoutMs: this.#timeoutMs,
+      over: this.#over
+    }
+    return atLeader(arbiters, async leader => {
+      const answer = await ask(this.#cluster.node(leader))
+      this.#leader = leader
+      return answer
+    })
+  }
+
+  /**
+   * The newest table of any node. Waits for it.
+   * @param epoch minimum epoch. Throws UNREACHABLE, NO_TABLE.
+   */
+  async table(epoch = 1): Promise<RoutingTable> {
+    return (await this.look(epoch)).table
+  }
+
+  /**
+   * Like `table`, but reads from one node only.
+   * @param epoch minimum epoch.
+   * @param known wait up to `waitMs` for a table that is newer than this epoch.
+   */
+  async tableOfNewest(epoch: number, known = 0, waitMs = 0): Promise<RoutingTable | undefined> {
+    const table = await this.#cluster.tableOfNewest(known, waitMs)
+    return table !== undefined && table.epoch >= epoch ? table : undefined
+  }
+
+  /** Waits until the responding nodes have a table. Returns the nodes that may lack it. */
+  async spread(epoch: number): Promise<string[]> {
+    let behind: readonly NodeSample[] = []
+    const hasSpread = async (): Promise<boolean> => {
+      const { nodes } = await this.#cluster.sample()
+      behind = nodes.filter(({ status }) => (status?.epoch ?? 0) < epoch)
+      return behind.every(({ status }) => status === undefined)
+    }
+    await waitUntil(hasSpread, { timeoutMs: spreadMs, intervalMs: spreadPollMs })
+    return behind.map(({ id }) => id)
+  }
+
+  /** Like `table`, with the status of all nodes at the same time. */
+  async look(epoch = 1): Promise<{ table: RoutingTable; status: ClusterStatus }> {
+    const look = async (isLast: boolean) => {
+      const sample = await this.#cluster.sample()
+      const { nodes, table } = sample
+      const silent = nodes.every(({ status }) => status === undefined)
+      if (!silent && table !== undefined && table.epoch >= epoch) {
+        return { table, status: clusterStatus(sample) }
+      }
+      if (isLast) {
+        if (!silent) throw new RingsetError('NO_TABLE', `no node has the table of epoch ${epoch}`)
+        const code = nodes[0]?.error ?? 'UNREACHABLE'
+        throw new RingsetError(code, 'no node of the cluster responds')
+      }
+      return undefined
+    }
+    return (await waitUntil(look, {
+      timeoutMs: this.#timeoutMs,
+      intervalMs: pollMs,
+      signal: this.#over
+    }))!
+  }
+}

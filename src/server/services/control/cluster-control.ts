@@ -1,0 +1,379 @@
+import { randomUUID } from 'node:crypto'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { within } from '@ringset/core/base/wait.ts'
+import { nodesInUse, type RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { apiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { ControlClient, defaultTimeoutMs } from './control-client.ts'
+import type { NodeStatus } from './control-source.ts'
+import { boundedSlowdown, ownSlowdown } from './slowdown.ts'
+
+export interface NodePlace {
+  readonly id: string
+  /** `host:port` of its control interface. */
+  readonly controlAddress: string
+}
+
+/** One node at one time: its status, or the reason why there is none. */
+export interface NodeSample extends NodePlace {
+  readonly status: NodeStatus | undefined
+  readonly error: ErrorCode | undefined
+  /** The wall clock of this process when `status` arrived. */
+  readonly receivedAtMs?: number
+}
+
+/** All nodes at about the same time. */
+export interface ClusterSample {
+  /** Monotonic milliseconds, for rates between two samples. */
+  readonly atMs: number
+  /** In the order of the configuration, then those that it lacks. */
+  readonly nodes: readonly NodeSample[]
+  /** The newest table that any node has. */
+  readonly table: RoutingTable | undefined
+}
+
+interface ClusterControlOptions {
+  readonly nodes: readonly NodePlace[]
+  readonly credential: string
+  readonly timeoutMs?: number
+  /**
+   * `nodes` is only the beginning: each sample also has the nodes that these report, at the address
+   * where they respond, and omits nodes that have left the cluster.
+   */
+  readonly follow?: boolean
+  /**
+   * A sample waits at most this long for a node, and then has its previous result. The request
+   * continues. For live views, which a stalled node must not delay.
+   */
+  readonly staleAfterMs?: number
+}
+
+/**
+ * Time for the first response of each address, so that a dead machine does not delay the others.
+ */
+const discoverMs = 2_000
+/** Time for a node that has left the cluster. Configurations may list its dead machine for long. */
+const absentMs = 100
+/** If a set is down, each node would wait for it in turn. */
+const apiTimeoutsMax = 2
+/** Time limit for a node that responds to get a table that another one has. */
+const spreadMs = 5_000
+/** Shorter than the timeout of a call. */
+const tableWaitMs = 1_000
+
+/** Timeouts are stretched to this multiple of the usual time of a status, or of a node's lag. */
+const timeoutsPerAnswer = 5
+/** The slowdown of a second attempt, if no node has refused the connection or responded. */
+const silentSlowdown = 4
+
+/** The control clients of all nodes of a cluster. */
+export class ClusterControl {
+  /** The server API, through any node. All attempts of a call have one idempotency key. */
+  readonly api = apiCalls((method, request) => {
+    const key = randomUUID()
+    return this.any(node => node.callApi(method, request, key), apiTimeoutsMax)
+  })
+  /** Node id → a client for each known address. The one that responded last is first. */
+  readonly #clients = new Map<string, ControlClient[]>()
+  readonly #follows: boolean
+  /** Nodes that the last sample has omitted. */
+  #absent = new Map<string, NodeSample>()
+  readonly #connect: (address: string, nodeId: string) => ControlClient
+  readonly #staleAfterMs: number | undefined
+  /** With `staleAfterMs`: the last result of each node, and the request in progress. */
+  readonly #previous = new Map<string, NodeSample>()
+  readonly #asking = new Map<string, Promise<NodeSample>>()
+  #table: RoutingTable | undefined
+  /** Node with the newest table in the last sample. */
+  #newest: string | undefined
+  #hasChangedTable = false
+  readonly #timeoutMs: number
+  /** According to the last sample. */
+  #nodesSlowdown = 1
+
+  constructor(options: ClusterControlOptions) {
+    const { nodes, credential, timeoutMs = defaultTimeoutMs, follow = false } = options
+    this.#staleAfterMs = options.staleAfterMs
+    this.#follows = follow
+    this.#timeoutMs = timeoutMs
+    const onTableChange = (): void => {
+      this.#hasChangedTable = true
+    }
+    this.#connect = (address, nodeId) =>
+      new ControlClient({
+        address,
+        nodeId,
+        credential,
+        onTableChange,
+        timeoutMs,
+        slowdown: this.slowdown
+      })
+    this.setNodes(nodes)
+  }
+
+  /**
+   * The factor for all timeouts, 1 or more. It grows while this process or most nodes are starved,
+   * so that a slow cluster is not taken for a dead one.
+   */
+  readonly slowdown = (): number => Math.max(ownSlowdown(), this.#nodesSlowdown)
+
+  /** Replaces the list of nodes. */
+  setNodes(nodes: readonly NodePlace[]): void {
+    const before = new Map(this.#clients)
+    this.#clients.clear()
+    for (const { id, controlAddress } of nodes) {
+      const known = before.get(id)?.find(({ address }) => address === controlAddress)
+      this.#clients.set(id, [known ?? this.#connect(controlAddress, id)])
+    }
+    for (const [id, clients] of before) {
+      for (const client of clients) if (client !== this.#clients.get(id)?.[0]) client.close()
+    }
+  }
+
+  /**
+   * Finds all nodes through some of them. If none responds, throws the first refusal, or else
+   * UNREACHABLE.
+   * @param addresses separated by commas.
+   */
+  static async discover(
+    addresses: string,
+    credential: string,
+    timeoutMs?: number
+  ): Promise<ClusterControl> {
+    const bound = timeoutMs === undefined ? {} : { timeoutMs }
+    const firsts = addresses.split(',').map(address => {
+      return new ControlClient({ address, credential, ...bound })
+    })
+    try {
+      const asked = firsts.map(first => first.status())
+      await Promise.any(asked).catch(({ errors }: AggregateError) => {
+        const refusal = errors.find(({ code }) => code !== 'UNREACHABLE' && code !== 'TIMEOUT')
+        if (refusal !== undefined || errors.length === 1) throw refusal ?? errors[0]
+        const text = `no node responds at ${firsts.map(({ address }) => address).join(', ')}`
+        throw new RingsetError('UNREACHABLE', text, { peer: addresses })
+      })
+      const answers = await Promise.all(
+        asked.map(status =>
+          within(
+            discoverMs,
+            status.catch(() => {})
+          )
+        )
+      )
+      const control = new ClusterControl({ nodes: [], credential, follow: true, ...bound })
+      control.#learn(answers.flatMap(status => status ?? []))
+      return control
+    } finally {
+      for (const first of firsts) first.close()
+    }
+  }
+
+  /** Adds the addresses that nodes report. Returns the ids of the nodes with a new one. */
+  #learn(reports: readonly NodeStatus[]): Set<string> {
+    const changed = new Set<string>()
+    for (const { nodeId, nodes } of reports) {
+      for (const { id, controlAddress } of nodes) {
+        const clients = this.#clients.get(id) ?? []
+        if (clients.some(({ address }) => address === controlAddress)) continue
+        const client = this.#connect(controlAddress, id)
+        this.#clients.set(id, id === nodeId ? [client, ...clients] : [...clients, client])
+        changed.add(id)
+      }
+    }
+    return changed
+  }
+
+  /** Throws NODE_UNKNOWN. */
+  node(id: string): ControlClient {
+    const client = this.#clients.get(id)?.[0]
+    if (client === undefined)
+      throw new RingsetError('NODE_UNKNOWN', `there is no node ${id}`, { id })
+    return client
+  }
+
+  /**
+   * Reads the status of all nodes at once. A node that does not respond is part of the result; it
+   * causes no error.
+   * @param isFresh accept no previous result, in spite of `staleAfterMs`.
+   */
+  async sample(isFresh = false): Promise<ClusterSample> {
+    if (isFresh) this.#previous.clear()
+    const nodes = await this.#samplePatiently()
+    const epochOf = (node: NodeSample) => node.status?.epoch ?? 0
+    const newest = nodes.reduce((best, node) => (epochOf(node) > epochOf(best) ? node : best))
+    this.#newest = newest.status && newest.id
+    if (epochOf(newest) > (this.#table?.epoch ?? 0)) {
+      const client = this.node(newest.id)
+      this.#table = await client.table().catch(() => this.#table)
+    }
+    const table = this.#table
+    const present = this.#follows && table !== undefined ? presentNodes(nodes, table) : nodes
+    this.#absent = new Map(nodes.map(node => [node.id, node]))
+    for (const { id } of present) this.#absent.delete(id)
+    return { atMs: performance.now(), nodes: present, table }
+  }
+
+  /** Asks again with longer timeouts if the responses show that the first ones were too short. */
+  async #samplePatiently(): Promise<NodeSample[]> {
+    const before = this.slowdown()
+    const fromMs = Date.now()
+    const nodes = await this.#sampleAll()
+    const hasTimedOut = Date.now() - fromMs >= this.#timeoutMs * before
+    const timesMs = nodes
+      .flatMap(({ status, receivedAtMs = fromMs }) =>
+        status ? Math.max(receivedAtMs - fromMs, status.process?.eventLoopDelayMs?.p99 ?? 0) : []
+      )
+      .sort((a, b) => a - b)
+    const usualMs = timesMs[(timesMs.length - 1) >> 1]
+    if (usualMs !== undefined) {
+      this.#nodesSlowdown = boundedSlowdown((timeoutsPerAnswer * usualMs) / this.#timeoutMs)
+    } else if (hasTimedOut) this.#nodesSlowdown = Math.max(this.#nodesSlowdown, silentSlowdown)
+    const isIncomplete = hasTimedOut && timesMs.length < nodes.length
+    return isIncomplete && this.slowdown() > 1.5 * before ? await this.#sampleAll() : nodes
+  }
+
+  async #sampleAll(): Promise<NodeSample[]> {
+    const found = new Map<string, NodeSample>()
+    let due = [...this.#clients.keys()]
+    while (due.length > 0) {
+      const nodes = await Promise.all(
+        due.map(id => {
+          const absent = this.#absent.get(id)
+          const asked = this.#sampleOrPrevious(id)
+          return absent === undefined ? asked : within(absentMs, asked).then(node => node ?? absent)
+        })
+      )
+      for (const node of nodes) found.set(node.id, node)
+      const learnt = this.#follows ? this.#learn(nodes.flatMap(({ status }) => status ?? [])) : []
+      due = [...learnt].filter(id => found.get(id)?.status === undefined)
+    }
+    return [...found.values()]
+  }
+
+  #sampleOrPrevious(id: string): Promise<NodeSample> {
+    if (this.#staleAfterMs === undefined) return this.#sampleNode(id)
+    const previous = this.#previous.get(id)
+    const pending = this.#asking.get(id)
+    if (pending !== undefined) return Promise.resolve(previous ?? pending)
+    const asked = this.#sampleNode(id).then(sample => {
+      this.#previous.set(id, sample)
+      this.#asking.delete(id)
+      return sample
+    })
+    this.#asking.set(id, asked)
+    return previous === undefined
+      ? asked
+      : within(this.#staleAfterMs, asked).then(sample => sample ?? previous)
+  }
+
+  /** Asks all known addresses of a node at once. */
+  async #sampleNode(id: string): Promise<NodeSample> {
+    const clients = this.#clients.get(id)!
+    try {
+      const asked = clients.map(async client => ({ client, status: await client.status() }))
+      const { client, status } = await Promise.any(asked)
+      clients.unshift(...clients.splice(clients.indexOf(client), 1))
+      return {
+        id,
+        controlAddress: client.address,
+        status,
+        error: undefined,
+        receivedAtMs: Date.now()
+      }
+    } catch (all) {
+      const [error] = (all as AggregateError).errors
+      const code = error instanceof RingsetError ? error.code : 'INTERNAL'
+      return { id, controlAddress: clients[0]!.address, status: undefined, error: code }
+    }
+  }
+
+  /**
+   * The table of the node that had the newest one in the last sample. Undefined if no node had one,
+   * or if that node does not respond.
+   * @param epoch wait up to `waitMs` for a newer table than this.
+   */
+  async tableOfNewest(epoch = 0, waitMs = 0): Promise<RoutingTable | undefined> {
+    const client = this.#clients.get(this.#newest ?? '')?.[0]
+    return client?.tableAfter(epoch, waitMs).catch(() => undefined)
+  }
+
+  /**
+   * If this object has changed the routing table, waits until each node that responds has the
+   * change (ADR 167). Returns the nodes that have not got it in time.
+   */
+  async awaitChanges(): Promise<string[]> {
+    if (!this.#hasChangedTable) return []
+    this.#hasChangedTable = false
+    const { nodes, table } = await this.sample(true)
+    const epoch = table?.epoch ?? 0
+    const untilMs = performance.now() + spreadMs * this.slowdown()
+    const waits = nodes.map(async ({ id, status }) => {
+      if (status === undefined || status.epoch >= epoch) return []
+      while (performance.now() < untilMs) {
+        const own = await this.node(id)
+          .tableAfter(epoch - 1, tableWaitMs)
+          .catch(() => undefined)
+        if (own === undefined) break
+        if (own.epoch >= epoch) return []
+      }
+      return [id]
+    })
+    return (await Promise.all(waits)).flat()
+  }
+
+  /** The first response of any node, or the error of the last one when all fail. */
+  async any<T>(
+    ask: (client: ControlClient) => Promise<T>,
+    timeoutsMax = Number.POSITIVE_INFINITY
+  ): Promise<T> {
+    let timeouts = 0
+    let last: unknown = new RingsetError('UNREACHABLE', 'the cluster has no nodes')
+    for (const client of [...this.#clients.values()].flat()) {
+      try {
+        return await ask(client)
+      } catch (error) {
+        if (!worthAnother(error)) throw error
+        if ((error as RingsetError).code === 'TIMEOUT' && ++timeouts >= timeoutsMax) throw error
+        last = error
+      }
+    }
+    throw last
+  }
+
+  close(): void {
+    for (const client of [...this.#clients.values()].flat()) client.close()
+  }
+}
+
+/** Whether another node may succeed after this error. */
+function worthAnother(error: unknown): boolean {
+  if (!(error instanceof RingsetError)) return false
+  const passing: readonly ErrorCode[] = [
+    'UNREACHABLE',
+    'TIMEOUT',
+    'CANCELLED',
+    'NO_TABLE',
+    'UNSUPPORTED',
+    'UNAUTHENTICATED',
+    'WRONG_PORT',
+    'WRONG_NODE'
+  ]
+  return passing.includes(error.code)
+}
+
+/**
+ * The nodes that respond, and those that the cluster misses. Configurations may still list a node
+ * that has left. The table decides about nodes with replicas, and the configuration of the last
+ * started process about nodes with only gateways, logics or entry points.
+ */
+function presentNodes(nodes: readonly NodeSample[], table: RoutingTable): NodeSample[] {
+  const [youngest] = nodes
+    .flatMap(({ status }) => status ?? [])
+    .sort((a, b) => a.uptimeMs - b.uptimeMs)
+  if (youngest === undefined) return [...nodes]
+  const stateless = youngest.nodes.flatMap(({ id, hasReplicas }) => (hasReplicas ? [] : id))
+  const expected = new Set([...nodesInUse(table).keys(), ...stateless])
+  const present = nodes.filter(({ id, status }) => expected.delete(id) || status !== undefined)
+  const unknown = { controlAddress: '', status: undefined, error: 'NODE_UNKNOWN' } as const
+  return [...present, ...[...expected].map(id => ({ id, ...unknown }))]
+}

@@ -1,0 +1,526 @@
+import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
+import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import type {
+  ClusterMode,
+  ProcessEntry,
+  ReplicaEntry,
+  RouterEntry,
+  RoutingTable,
+  SetEntry
+} from '@ringset/core/protocol/table/table.ts'
+import type { ClusterSample, NodeSample } from './cluster-control.ts'
+import type {
+  ArbiterStatus,
+  ArchiveHealth,
+  NodeStatus,
+  ReplicaStatus,
+  RouterStatus
+} from './control-source.ts'
+import type { RelayView, SinkView } from './service-views.ts'
+
+export interface GroupView {
+  /** Node id of the leader; null while there is none. */
+  readonly leader: string | null
+  readonly term: number
+  readonly commit: number
+  /** Whether a change of the members is in progress (joint consensus). */
+  readonly joint: boolean
+  readonly replicas: readonly ReplicaView[]
+}
+
+export interface ReplicaView {
+  readonly id: number
+  readonly node: string
+  /**
+   * Role in Raft, or `learner` (no vote yet), `quarantined` (may have lost data and does not vote),
+   * `waiting` (not added yet), `removed`, `unreachable`.
+   */
+  readonly role: string
+  /**
+   * Whether the replica counts for majorities, according to the leader. Without a leader, according
+   * to the replica or the table.
+   */
+  readonly voter: boolean
+  /** Highest entry that the replica has, according to the leader. 0 without a leader. */
+  readonly match: number
+  readonly applied: number
+  /** Present if the replica runs, but its leader has had no response from it recently. */
+  readonly isolated?: true
+  /** Present for a leading arbiter that makes no changes, because nodes have a newer table. */
+  readonly stateLost?: true
+}
+
+export interface TransferView {
+  readonly id: string
+  readonly node: string
+  readonly state: string
+  readonly connections: number
+  readonly addresses: readonly string[]
+  readonly sends: number
+  readonly acks: number
+  readonly pushes: number
+  /** Present if it runs and should serve, but is down in the routing table. */
+  readonly downInTable?: true
+}
+
+export interface LogicView {
+  readonly id: string
+  readonly node: string
+  readonly state: string
+  readonly requests: number
+  /** Present if it runs and should serve, but is down in the routing table. */
+  readonly downInTable?: true
+}
+
+/** An HTTP entry point. */
+export interface EntryView {
+  readonly id: string
+  readonly node: string
+  /** Its web address. */
+  readonly url: string
+  /** Whether it serves the web console. */
+  readonly console: boolean
+}
+
+export interface OutboxView {
+  readonly to: string
+  readonly waiting: number
+}
+
+export interface SetView {
+  readonly id: string
+  /**
+   * `active`, `draining`, `lost`, `unavailable` while its router group has no leader, or `unlisted`
+   * if nodes have its roles although it was removed or is not added yet.
+   */
+  readonly state: string
+  /** The site in which it keeps its leader, if it has one. */
+  readonly home?: string
+  /** Present if the leader is in another site. */
+  readonly isAway?: true
+  readonly slots: number
+  readonly users: number
+  readonly sessions: number
+  readonly appends: number
+  /** Slots that have moved away, but whose old data is not deleted yet. */
+  readonly leaving: number
+  /** Messages that wait for delivery to other sets, by set. */
+  readonly outboxes: readonly OutboxView[]
+  readonly router: GroupView
+  readonly transfers: readonly TransferView[]
+  readonly logics: readonly LogicView[]
+}
+
+export interface MoveView {
+  readonly slot: number
+  /** The present owner. */
+  readonly from: string
+  readonly to: string
+  /** Epoch of the table that started the move. */
+  readonly epoch: number
+}
+
+/**
+ * Progress of the scrubber of a node: it repeatedly verifies the checksums of all database files.
+ */
+export interface ScrubView {
+  /** Progress of the present pass, 0 to 1. */
+  readonly share: number
+  /** End of the last full pass, in ms since 1970; 0: none yet. */
+  readonly finishedAtMs: number
+  /** Number of damaged files since the data folder was created. */
+  readonly damagedFiles: number
+  /** The last damaged file is not repaired yet. */
+  readonly repairPending: boolean
+}
+
+export interface NodeView {
+  readonly id: string
+  /** Failure domain. Empty while no node that knows it responds. */
+  readonly zone: string
+  /**
+   * `starting`, `running`, `stopping`, `unreachable`, or `WRONG_NODE` when another process uses the
+   * port.
+   */
+  readonly state: string
+  readonly pid: number
+  /** The highest feature level that its program knows; 0 while it does not respond. */
+  readonly knownLevel: number
+  readonly epoch: number
+  readonly uptimeMs: number
+  readonly rssBytes: number
+  readonly cpuMicros: number
+  readonly eventLoopP99Ms: number
+  readonly roles: readonly string[]
+  readonly controlAddress: string
+  /** Null for a node that does not respond or does not scrub. */
+  readonly scrub: ScrubView | null
+  /** Used share of the disk of its data folder, 0 to 1, if it is known. */
+  readonly diskShare?: number | undefined
+}
+
+/** The whole cluster as `ringset status --json` prints it; field names are stable. */
+export interface ClusterStatus {
+  readonly cluster: string
+  readonly clusterId: string
+  /** Only a cluster in production changes other systems. */
+  readonly mode: ClusterMode
+  readonly epoch: number
+  /** Feature level of the cluster; 0 without a table. */
+  readonly level: number
+  readonly arbiter: GroupView
+  readonly sets: readonly SetView[]
+  /** Slots that are moving between sets, ascending. */
+  readonly moves: readonly MoveView[]
+  readonly sinks: readonly SinkView[]
+  /** Over all sets that have a leader. Missing without an archive. */
+  readonly archive?: ArchiveHealth | undefined
+  /** Present if the cluster has relays. */
+  readonly relays?: readonly RelayView[]
+  /** Entry points of the nodes that respond. */
+  readonly entries: readonly EntryView[]
+  /** The address for users, if one is configured. */
+  readonly publicUrl?: string | undefined
+  readonly nodes: readonly NodeView[]
+}
+
+/** Combines the reports of the nodes with the newest table. */
+export function clusterStatus(sample: ClusterSample): ClusterStatus {
+  const { table } = sample
+  const answered = sample.nodes.flatMap(node => node.status ?? [])
+  const zones = zonesOf(sample)
+  const relays = relayViews(sample)
+  const mode = modeOf(table ?? {})
+  const listed = table && withoutRetired(table, sample)
+  const setIds = new Set<string>(table?.sets.map(set => set.id))
+  for (const status of answered) {
+    for (const { set } of [...status.routers, ...status.transfers, ...status.logics])
+      setIds.add(set)
+  }
+  return {
+    cluster: answered[0]?.cluster ?? '',
+    clusterId: table?.clusterId ?? '',
+    mode,
+    epoch: table?.epoch ?? 0,
+    level: table?.level ?? 0,
+    arbiter: groupView(
+      answered.flatMap(status => status.arbiters.map(own => ({ status, own }))),
+      table?.arbiters ?? []
+    ),
+    sets: [...setIds].sort().map(id => setView(id, answered, listed, zones)),
+    moves: table === undefined ? [] : moveViews(table),
+    archive: archiveView(answered),
+    sinks: sinkViews(answered, mode),
+    ...(relays.length > 0 && { relays }),
+    entries: answered.flatMap(({ nodeId: node, entries }) =>
+      entries.map(({ id, url, console }) => ({ id, node, url, console }))
+    ),
+    publicUrl: answered.find(({ publicUrl }) => publicUrl !== '')?.publicUrl,
+    nodes: sample.nodes.map(node => nodeView(node, zones))
+  }
+}
+
+/** The sets of the routing table. The others have no leader and no data. */
+export function listedSets({ sets }: Pick<ClusterStatus, 'sets'>): SetView[] {
+  return sets.filter(({ state }) => state !== 'unlisted')
+}
+
+export function relayViews({ nodes }: ClusterSample): RelayView[] {
+  const uses = nodes
+    .flatMap(({ status }) => status?.transfers ?? [])
+    .flatMap(({ id: gateway, relays }) => relays.map(use => ({ gateway, ...use })))
+  return [...new Set(uses.map(({ id }) => id))].map(id => {
+    const own = uses.filter(use => use.id === id)
+    return {
+      id,
+      addresses: own[0]!.addresses,
+      linked: own.filter(({ links }) => links > 0).map(({ gateway }) => gateway),
+      unlinked: own.filter(({ links }) => links === 0).map(({ gateway }) => gateway),
+      connections: own.reduce((sum, { connections }) => sum + connections, 0)
+    }
+  })
+}
+
+/** The table keeps the gateways and logics of a node that has left the cluster, as `down`. */
+function withoutRetired(table: RoutingTable, { nodes }: ClusterSample): RoutingTable {
+  const ids = new Set(nodes.map(({ id }) => id))
+  const stays = ({ nodeId, state }: ProcessEntry): boolean => state !== 'down' || ids.has(nodeId)
+  const sets = table.sets.map(set => {
+    return { ...set, transfers: set.transfers.filter(stays), logics: set.logics.filter(stays) }
+  })
+  return { ...table, sets }
+}
+
+/**
+ * The feature level that some nodes know and the cluster does not have yet, and the nodes that are
+ * older or do not respond. Undefined when no upgrade is in progress.
+ */
+export function pendingLevel({
+  level,
+  nodes
+}: Pick<ClusterStatus, 'level' | 'nodes'>): { level: number; waitsFor: string[] } | undefined {
+  const highest = Math.max(...nodes.map(({ knownLevel }) => knownLevel))
+  if (level === 0 || highest <= level) return undefined
+  const waitsFor = nodes.filter(({ knownLevel }) => knownLevel < highest).map(({ id }) => id)
+  return { level: highest, waitsFor }
+}
+
+/** Node id → zone, from the configurations of the nodes. */
+export function zonesOf(sample: ClusterSample): ReadonlyMap<string, string> {
+  const answered = sample.nodes.flatMap(({ status }) => status?.nodes ?? [])
+  return new Map(answered.map(({ id, zone }) => [id, zone]))
+}
+
+function sinkViews(answered: readonly NodeStatus[], mode: ClusterMode): SinkView[] {
+  const all = answered.flatMap(({ routers }) => routers.flatMap(({ sinks }) => sinks))
+  return [...new Set(all.map(({ sink }) => sink))].sort().map(id => {
+    const sets = all.filter(({ sink }) => sink === id)
+    const error = sets.find(set => set.error !== '')?.error ?? ''
+    const states = [
+      ['held', mode !== 'production'],
+      ['paused', sets.some(({ paused }) => paused)],
+      ['failing', error !== ''],
+      ['behind', sets.some(({ behind }) => behind)],
+      ['scanning', sets.some(({ scanning }) => scanning > 0)]
+    ] as const
+    return {
+      id,
+      state: states.find(([, applies]) => applies)?.[0] ?? 'ok',
+      waiting: sets.reduce((sum, { waiting }) => sum + waiting, 0),
+      lagMs: Math.max(...sets.map(({ lagMs }) => lagMs)),
+      missed: sets.reduce((sum, { missed }) => sum + missed, 0),
+      setAside: sets.reduce((sum, { setAside }) => sum + setAside, 0),
+      warning: sets.find(set => set.warning !== '')?.warning ?? '',
+      error,
+      exporters: [...new Set(sets.flatMap(({ exporter }) => exporter || []))].sort()
+    }
+  })
+}
+
+function archiveView(answered: readonly NodeStatus[]): ArchiveHealth | undefined {
+  const sets = answered.flatMap(({ routers }) => routers.flatMap(({ archive }) => archive ?? []))
+  if (sets.length === 0) return undefined
+  return {
+    error: sets.find(({ error }) => error !== '')?.error ?? '',
+    sink: sets[0]!.sink,
+    verifiedAgoMs: Math.max(...sets.map(({ verifiedAgoMs }) => verifiedAgoMs)),
+    refilling: sets.reduce((sum, { refilling }) => sum + refilling, 0),
+    behindAtMs: Math.max(...sets.map(({ behindAtMs }) => behindAtMs)),
+    missing: Math.max(...sets.map(({ missing }) => missing)),
+    isRemoved: sets.some(({ isRemoved }) => isRemoved)
+  }
+}
+
+function moveViews({ moves, runs }: RoutingTable): MoveView[] {
+  if (moves.length === 0) return []
+  const owners = ownersOf(runs)
+  return moves.map(({ slot, to, epoch }) => ({ slot, from: owners[slot] ?? '', to, epoch }))
+}
+
+interface Placed<T> {
+  readonly status: NodeStatus
+  readonly own: T
+}
+
+function setView(
+  id: string,
+  answered: readonly NodeStatus[],
+  table: RoutingTable | undefined,
+  zones: ReadonlyMap<string, string>
+): SetView {
+  const entry = table?.sets.find(set => set.id === id)
+  const ofSet = <T extends { set: string }>(
+    pick: (status: NodeStatus) => readonly T[]
+  ): Placed<T>[] =>
+    answered.flatMap(status =>
+      pick(status)
+        .filter(own => own.set === id)
+        .map(own => ({ status, own }))
+    )
+  const replicas = ofSet(status => status.routers)
+  const router = groupView(replicas, entry?.routers ?? [])
+  const leading = leaderOf(replicas)
+  const runs = table?.runs.filter(run => run.setId === id) ?? []
+  const home = (leading ?? replicas[0])?.own.home
+  const isAway = router.leader !== null && zones.get(router.leader) !== home
+  return {
+    id,
+    ...(home && { home, ...(isAway && { isAway }) }),
+    state: table !== undefined && entry === undefined ? 'unlisted' : stateOf(entry, router),
+    slots: runs.reduce((sum, run) => sum + run.count, 0),
+    users: leading?.own.users ?? 0,
+    sessions: leading?.own.sessions ?? 0,
+    appends: leading?.own.appends ?? 0,
+    leaving: leading?.own.leaving ?? 0,
+    outboxes: (leading?.own.channels ?? [])
+      .filter(({ waiting }) => waiting > 0)
+      .map(({ targetSet, waiting }) => ({ to: targetSet, waiting })),
+    router,
+    transfers: transferViews(
+      entry,
+      ofSet(status => status.transfers)
+    ),
+    logics: logicViews(
+      entry,
+      ofSet(status => status.logics)
+    )
+  }
+}
+
+function stateOf(entry: SetEntry | undefined, { leader }: GroupView): string {
+  if (entry?.state === 'lost') return entry.state
+  return leader === null ? 'unavailable' : (entry?.state ?? 'active')
+}
+
+function transferViews(
+  entry: SetEntry | undefined,
+  live: Placed<NodeStatus['transfers'][number]>[]
+): TransferView[] {
+  const views = live.map(({ status, own }) => ({
+    id: own.id,
+    node: status.nodeId,
+    state: own.state,
+    connections: own.connections,
+    addresses: own.clientAddresses,
+    sends: own.sends,
+    acks: own.acks,
+    pushes: own.pushes,
+    ...(own.state === 'up' ? tableMark(entry?.transfers, own.id) : {})
+  }))
+  const silent = (entry?.transfers ?? []).filter(({ id }) => !views.some(view => view.id === id))
+  const none = { connections: 0, sends: 0, acks: 0, pushes: 0 }
+  for (const { id, nodeId, clientAddresses } of silent) {
+    const addresses = clientAddresses.filter(address => !address.startsWith('relay:'))
+    views.push({ id, node: nodeId, state: 'unreachable', addresses, ...none })
+  }
+  return views.sort(byId)
+}
+
+function logicViews(
+  entry: SetEntry | undefined,
+  live: Placed<NodeStatus['logics'][number]>[]
+): LogicView[] {
+  const views = live.map(({ status, own }) => ({
+    id: own.id,
+    node: status.nodeId,
+    state: 'up',
+    requests: own.requests,
+    ...tableMark(entry?.logics, own.id)
+  }))
+  const silent = (entry?.logics ?? []).filter(({ id }) => !views.some(view => view.id === id))
+  for (const { id, nodeId } of silent) {
+    views.push({ id, node: nodeId, state: 'unreachable', requests: 0 })
+  }
+  return views.sort(byId)
+}
+
+function tableMark(entries: SetEntry['logics'] = [], id: string): { downInTable?: true } {
+  return entries.some(entry => entry.id === id && entry.state === 'down')
+    ? { downInTable: true }
+    : {}
+}
+
+const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1 : 1)
+
+type GroupMember = Placed<RouterStatus | ArbiterStatus>
+
+function groupView(members: readonly GroupMember[], known: readonly ReplicaEntry[]): GroupView {
+  const leading = leaderOf(members)
+  const raft = leading?.own.raft
+  const matchOf = (own: ReplicaStatus): number => {
+    if (own.replica === raft?.replica) return own.lastIndex
+    return raft?.peers.find(peer => peer.replica === own.replica)?.match ?? 0
+  }
+  const votes = (id: number, otherwise: boolean): boolean =>
+    raft === undefined ? otherwise : raft.voters.includes(id) || raft.outgoing.includes(id)
+  const replicas: ReplicaView[] = members.flatMap(({ status, own: member }) => {
+    const own = member.raft
+    if (own === undefined) return []
+    const { replica: id, applied, membership } = own
+    const voter = votes(id, membership === 'voter')
+    const view = { id, node: status.nodeId, role: roleOf(own), voter, match: matchOf(own), applied }
+    const isolated = raft?.peers.some(peer => peer.replica === id && !peer.active)
+    const stateLost = 'stateLost' in member && member.stateLost
+    return [{ ...view, ...(isolated && { isolated }), ...(stateLost && { stateLost }) }]
+  })
+  for (const entry of known) {
+    const { replicaId: id, nodeId: node } = entry
+    if (replicas.some(replica => replica.id === id)) continue
+    const match = raft?.peers.find(peer => peer.replica === id)?.match ?? 0
+    const voter = votes(id, (entry as Partial<RouterEntry>).role !== 'learner')
+    replicas.push({ id, node, role: 'unreachable', voter, match, applied: 0 })
+  }
+  return {
+    leader: leading?.status.nodeId ?? null,
+    term: raft?.term ?? Math.max(0, ...members.map(({ own }) => own.raft?.term ?? 0)),
+    commit: raft?.commit ?? 0,
+    joint: (raft?.outgoing.length ?? 0) > 0,
+    replicas: replicas.sort((a, b) => a.id - b.id)
+  }
+}
+
+function roleOf({ role, membership, quarantined }: ReplicaStatus): string {
+  if (membership === 'waiting' || membership === 'removed') return membership
+  if (quarantined) return 'quarantined'
+  return membership === 'learner' ? 'learner' : role
+}
+
+/** If two replicas report that they lead, the one with the higher term is the leader. */
+function leaderOf<T extends RouterStatus | ArbiterStatus>(
+  members: readonly Placed<T>[]
+): Placed<T> | undefined {
+  let best: Placed<T> | undefined
+  for (const member of members) {
+    if (member.own.raft?.role !== 'leader' || member.own.raft.membership === 'removed') continue
+    if (member.own.raft.term > (best?.own.raft?.term ?? 0)) best = member
+  }
+  return best
+}
+
+function nodeView(
+  { id, controlAddress, status, error }: NodeSample,
+  zones: ReadonlyMap<string, string>
+): NodeView {
+  return {
+    id,
+    zone: zones.get(id) ?? '',
+    state: status?.state ?? (error === 'WRONG_NODE' ? error : 'unreachable'),
+    pid: status?.pid ?? 0,
+    knownLevel: status?.knownLevel ?? 0,
+    epoch: status?.epoch ?? 0,
+    uptimeMs: status?.uptimeMs ?? 0,
+    rssBytes: status?.process?.rssBytes ?? 0,
+    cpuMicros: status?.process?.cpuMicros ?? 0,
+    eventLoopP99Ms: status?.process?.eventLoopDelayMs?.p99 ?? 0,
+    roles: status === undefined ? [] : roleNames(status),
+    controlAddress,
+    scrub: scrubView(status?.metrics),
+    diskShare: diskShareOf(status?.metrics)
+  }
+}
+
+export function diskShareOf(metrics: NodeStatus['metrics'] = {}): number | undefined {
+  const { disk_free_bytes: freeBytes = 0, disk_size_bytes: sizeBytes } = metrics
+  return sizeBytes ? 1 - freeBytes / sizeBytes : undefined
+}
+
+export function scrubView(metrics: NodeStatus['metrics'] | undefined): ScrubView | null {
+  const damagedFiles = metrics?.storage_damaged_files
+  if (damagedFiles === undefined) return null
+  return {
+    share: metrics?.storage_scrub_share ?? 0,
+    finishedAtMs: metrics?.storage_scrub_finished_ms ?? 0,
+    damagedFiles,
+    repairPending: metrics?.storage_repair_pending === 1
+  }
+}
+
+function roleNames(status: NodeStatus): string[] {
+  return [
+    ...status.arbiters.map(({ raft }) => `arbiter/${raft?.replica ?? 0}`),
+    ...status.routers.map(({ set, raft }) => `router/${set}/${raft?.replica ?? 0}`),
+    ...status.transfers.map(({ id }) => `transfer/${id}`),
+    ...status.logics.map(({ id }) => `logic/${id}`),
+    ...status.entries.map(({ id }) => `entry/${id}`)
+  ]
+}

@@ -1,0 +1,296 @@
+import type { DescMethod } from '@bufbuild/protobuf'
+import { Client, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { parseDialed } from '@ringset/net/address.ts'
+import { idempotencyHeader } from '@ringset/net/rpc/api-calls.ts'
+import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
+import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
+import {
+  type CallName,
+  type ControlCalls,
+  forEachCall,
+  type NodeSight,
+  type NodeStatus
+} from './control-source.ts'
+import { NodeCredentials } from './control-tls.ts'
+import { fromGrpcError } from './grpc-errors.ts'
+import { ownSlowdown } from './slowdown.ts'
+
+export interface ControlClientOptions {
+  /** `host:port` of a node's control interface, or `node@host:port`. */
+  readonly address: string
+  /** The expected node. Default: the one in `address`, or any. */
+  readonly nodeId?: string
+  /** PEM text of the credential of an admin or a node. */
+  readonly credential: string
+  /** Timeout of each call, including the connection. */
+  readonly timeoutMs?: number
+  /** The factor of all timeouts. Default: `ownSlowdown`. */
+  readonly slowdown?: () => number
+  /** Called before each request that may change the routing table. */
+  readonly onTableChange?: () => void
+}
+
+/** These calls lead to a new routing table. */
+const tableChanges: ReadonlySet<CallName> = new Set([
+  'changeReplica',
+  'placeReplica',
+  'recoverArbiters',
+  'moveSlots',
+  'abortMoves',
+  'changeSet',
+  'addPin',
+  'removePin',
+  'setGrey',
+  'undoGrey',
+  'addApiKey',
+  'setApiKeyScopes',
+  'revokeApiKey',
+  'takeOver',
+  'changeSettings',
+  'drainTransfer',
+  'undrainTransfer'
+])
+/** These calls respond when the change is complete or has failed. */
+const changes: ReadonlySet<CallName> = new Set([
+  ...tableChanges,
+  'listEvents',
+  'replayEvents',
+  'listRefusedEvents',
+  'resolveRefusedEvents',
+  'testSink',
+  'getArchive',
+  'readArchive',
+  'fillArchive',
+  'takeArchive',
+  'acceptArchiveLoss',
+  'transferLeadership',
+  'eraseReplica',
+  'measureDeletion'
+])
+export const defaultTimeoutMs = 5_000
+const changeTimeoutMs = 8_000
+/** These calls wait for a store outside the cluster. */
+const storeCalls: ReadonlySet<CallName> = new Set([
+  'readFile',
+  'checkFiles',
+  'sampleFiles',
+  'checkPromises',
+  'writeFile',
+  'getFileStore',
+  'takeFileStore'
+])
+const storeTimeoutMs = 30_000
+/** Longer than the time for which a node repeats a request to the routers. */
+const apiTimeoutMs = 30_000
+const maxAnswerBytes = 16 * 1024 * 1024
+/**
+ * gRPC has no timeout for an attempt to connect. At the former address of a node, the attempt lasts
+ * for minutes. So a channel is replaced after this time without a connection.
+ */
+const renewChannelMs = 10_000
+
+/**
+ * Client of one node. Calls throw UNREACHABLE when the connection failed (the request had no
+ * effect), TIMEOUT or CANCELLED when no response arrived (it may have taken effect),
+ * UNAUTHENTICATED for a wrong credential, or the error of the node.
+ */
+export class ControlClient {
+  readonly address: string
+  readonly calls: ControlCalls
+  readonly #timeoutMs: number
+  readonly #slowdown: () => number
+  readonly #onTableChange: (() => void) | undefined
+  readonly #credentials: NodeCredentials
+  #client: Client
+  #unconnectedSinceMs: number | undefined
+
+  constructor({
+    address,
+    nodeId,
+    credential,
+    timeoutMs = defaultTimeoutMs,
+    slowdown = ownSlowdown,
+    onTableChange
+  }: ControlClientOptions) {
+    const dialed = parseDialed(address)
+    this.address = dialed.address
+    this.#timeoutMs = timeoutMs
+    this.#slowdown = slowdown
+    this.#onTableChange = onTableChange
+    this.#credentials = new NodeCredentials(credential, nodeId ?? dialed.nodeId)
+    this.#client = this.#newClient()
+    this.calls = forEachCall(name => {
+      return (request: object) => this.#call(name, request)
+    }) as unknown as ControlCalls
+  }
+
+  #newClient(): Client {
+    return new Client(this.address, this.#credentials, {
+      'grpc.max_receive_message_length': maxAnswerBytes,
+      // The default of 64 KiB would limit a backup to that amount per round trip.
+      'grpc-node.flow_control_window': 4 * 1024 * 1024,
+      'grpc.initial_reconnect_backoff_ms': 50,
+      'grpc.max_reconnect_backoff_ms': 500,
+      // A restarted container has another address. The default would hide that for 30 s.
+      'grpc.dns_min_time_between_resolutions_ms': 500,
+      'grpc.use_local_subchannel_pool': 1,
+      'grpc.service_config_disable_resolution': 1,
+      'grpc.enable_http_proxy': 0
+    })
+  }
+
+  status(): Promise<NodeStatus> {
+    return this.calls.status({})
+  }
+
+  /**
+   * Reports the state of the node immediately and then at an interval, until the node ends the call
+   * or `signal` aborts. Rejects when the connection breaks (CANCELLED) or the node rejects the call
+   * (USAGE, OVERLOADED).
+   */
+  async watch(
+    everyMs: number,
+    signal: AbortSignal,
+    onSight: (sight: NodeSight) => void
+  ): Promise<void> {
+    await this.#connected(this.#deadline(this.#timeoutMs))
+    if (signal.aborted) return
+    const call = this.#client.makeServerStreamRequest(...wireOf(NodeControl.method.watch), {
+      everyMs
+    })
+    const cancel = (): void => call.cancel()
+    signal.addEventListener('abort', cancel)
+    try {
+      await new Promise<void>((resolve, reject) => {
+        call.on('data', onSight)
+        call.once('end', resolve)
+        call.on('error', (error: ServiceError) => {
+          if (signal.aborted) resolve()
+          else reject(fromGrpcError(error, this.address))
+        })
+      })
+    } finally {
+      signal.removeEventListener('abort', cancel)
+    }
+  }
+
+  /** The routing table of the node. Throws NO_TABLE if it has none. */
+  async table(epoch?: number): Promise<RoutingTable> {
+    return tableOf(await this.calls.table({ epoch, newerThan: undefined, waitMs: 0 }))
+  }
+
+  /** Waits up to `waitMs` for a table newer than `epoch`, then returns the newest one. */
+  async tableAfter(epoch: number, waitMs: number): Promise<RoutingTable> {
+    return tableOf(await this.calls.table({ epoch: undefined, newerThan: epoch, waitMs }))
+  }
+
+  async stop(graceful = true): Promise<void> {
+    await this.calls.stop({ graceful, restart: false })
+  }
+
+  close(): void {
+    this.#client.close()
+    this.#credentials.close()
+  }
+
+  async #call(name: CallName, request: object): Promise<unknown> {
+    if (tableChanges.has(name)) this.#onTableChange?.()
+    const timeoutMs = Math.max(
+      this.#timeoutMs,
+      changes.has(name) ? changeTimeoutMs : 0,
+      storeCalls.has(name) ? storeTimeoutMs : 0
+    )
+    const deadline = this.#deadline(timeoutMs)
+    await this.#connected(deadline)
+    return await this.#unary(wireOf(NodeControl.method[name]), request, deadline)
+  }
+
+  /** A method of the server API. See `ClusterControl.api`. */
+  async callApi(method: DescMethod, request: object, idempotencyKey: string): Promise<unknown> {
+    await this.#connected(this.#deadline(this.#timeoutMs))
+    const isToken = method.name === 'IssueToken'
+    const deadline = this.#deadline(isToken ? changeTimeoutMs : apiTimeoutMs)
+    const metadata = new Metadata()
+    metadata.set(idempotencyHeader, idempotencyKey)
+    return await this.#unary(wireOf(method), request, deadline, metadata).catch(error => {
+      if (error.code !== 'UNSUPPORTED') throw error
+      const text = `${this.address} runs an older version, whose control port lacks ${method.name}`
+      throw new RingsetError('UNSUPPORTED', text, error.facts, error)
+    })
+  }
+
+  #deadline(timeoutMs: number): number {
+    return Date.now() + Math.round(timeoutMs * this.#slowdown())
+  }
+
+  #unary(
+    wire: ReturnType<typeof wireOf>,
+    request: object,
+    deadline: number,
+    metadata = new Metadata()
+  ): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const done = (error: ServiceError | null, answer: unknown): void => {
+        if (error === null) resolve(answer)
+        else reject(fromGrpcError(error, this.address))
+      }
+      this.#client.makeUnaryRequest(...wire, request, metadata, { deadline }, done)
+    })
+  }
+
+  /**
+   * Waits for the connection before it sends a call, so that UNREACHABLE means that nothing was
+   * sent.
+   */
+  async #connected(deadline: number): Promise<void> {
+    this.#renewStuckChannel()
+    const channel = this.#client.getChannel()
+    for (;;) {
+      const state = channel.getConnectivityState(true)
+      if (state === connectivityState.READY) {
+        this.#unconnectedSinceMs = undefined
+        return
+      }
+      this.#unconnectedSinceMs ??= performance.now()
+      const failed = state === connectivityState.TRANSIENT_FAILURE
+      if (failed || state === connectivityState.SHUTDOWN) throw this.#unreachable()
+      await new Promise<void>((resolve, reject) => {
+        channel.watchConnectivityState(state, deadline, error => {
+          if (error === undefined) resolve()
+          else reject(this.#unreachable())
+        })
+      })
+    }
+  }
+
+  #renewStuckChannel(): void {
+    const nowMs = performance.now()
+    if (nowMs - (this.#unconnectedSinceMs ?? nowMs) < renewChannelMs * this.#slowdown()) return
+    const state = this.#client.getChannel().getConnectivityState(false)
+    if (state === connectivityState.READY || state === connectivityState.SHUTDOWN) return
+    this.#unconnectedSinceMs = undefined
+    this.#client.close()
+    this.#client = this.#newClient()
+  }
+
+  #unreachable(): RingsetError {
+    const { refusal } = this.#credentials
+    const text = `no node responds at ${this.address}`
+    if (refusal === undefined) return new RingsetError('UNREACHABLE', text, { peer: this.address })
+    const { code, message } = refusal
+    return new RingsetError(code, `${this.address}: ${message}`, { peer: this.address }, refusal)
+  }
+}
+
+function tableOf({ json }: { readonly json: string }): RoutingTable {
+  return JSON.parse(json) as RoutingTable
+}
+
+/** The first arguments of a call of grpc-js. */
+function wireOf(method: DescMethod) {
+  const write = (request: object): Buffer => encodePlain(method.input, request)
+  const read = (bytes: Buffer): unknown => decodePlain(method.output, bytes)
+  return [grpcPathOf(method), write, read] as const
+}

@@ -1,0 +1,211 @@
+import {
+  type handleUnaryCall,
+  Server,
+  ServerCredentials,
+  type StatusObject,
+  type UntypedServiceImplementation
+} from '@grpc/grpc-js'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import {
+  type ApiOperator,
+  type EncodedCall,
+  idempotencyHeader
+} from '@ringset/net/rpc/api-calls.ts'
+import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
+import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
+import type { Credential } from '@ringset/net/tls/credential.ts'
+import { TlsListener } from '@ringset/net/tls/tls-listener.ts'
+import { type CallName, type ControlSource, forEachCall, type RequestOf } from './control-source.ts'
+import { refusalFrames } from './control-tls.ts'
+import { toGrpcError } from './grpc-errors.ts'
+import { WatchStreams } from './watch-streams.ts'
+
+export interface ControlServerOptions {
+  readonly host: string
+  /** 0 selects a free port; see `ControlServer.port`. */
+  readonly port: number
+  readonly credential: Current<Credential>
+  /** Limit of unfinished handshakes. At most 256, which is also the default. */
+  readonly unauthenticatedConnections?: number
+  readonly source: ControlSource
+  readonly log: Log
+  /** Executes a call of the server API. Without it, the port has only `source`. */
+  readonly serveApi?: (operator: ApiOperator, call: EncodedCall) => Promise<Buffer>
+  /** A call with the credential of an admin has succeeded. */
+  readonly onAdminCall?: (name: CallName, request: never, admin: string) => void
+}
+
+export interface ControlServer {
+  readonly port: number
+  /** Gives calls in progress a short time to finish, then closes their connections. */
+  close(): Promise<void>
+}
+
+/** The largest request has a position in the journal of each slot. */
+const maxRequestBytes = 2 * 1024 * 1024
+const maxConcurrentCalls = 100
+const maxDrainMs = 86_400_000
+const maxWaitMs = 10_000
+/** Limit per call. */
+const maxSlots = 1_024
+const closeGraceMs = 1000
+const unauthenticatedMax = 256
+/** A starved command makes its handshakes with all nodes at once. */
+const handshakeMs = 10_000
+
+/** Starts the control interface of one node. Throws ALREADY_RUNNING when the port is in use. */
+export async function startControlServer(options: ControlServerOptions): Promise<ControlServer> {
+  const server = new Server({
+    'grpc.max_receive_message_length': maxRequestBytes,
+    'grpc.max_concurrent_streams': maxConcurrentCalls,
+    'grpc.max_connection_idle_ms': 600_000
+  })
+  const streams = new WatchStreams(options.source)
+  /** The remote address of a connection, as gRPC writes it → the holder of its certificate. */
+  const operators = new Map<string, ApiOperator>()
+  const served = handlers(options, streams, operators)
+  for (const method of NodeControl.methods) {
+    server.register(
+      grpcPathOf(method),
+      served[method.localName]!,
+      (answer: object) => encodePlain(method.output, answer),
+      bytes => decodePlain(method.input, bytes),
+      method.methodKind === 'unary' ? 'unary' : 'serverStream'
+    )
+  }
+  addApi(server, options, operators)
+  // The listener has already done TLS on the connections that gRPC receives.
+  const injector = server.createConnectionInjector(ServerCredentials.createInsecure())
+  const { credential, log, unauthenticatedConnections = unauthenticatedMax } = options
+  const listener = new TlsListener({
+    port: 'control',
+    credential,
+    connections: Number.MAX_SAFE_INTEGER,
+    handshakes: Math.min(unauthenticatedConnections, unauthenticatedMax),
+    handshakeMs,
+    log,
+    nowMs: () => performance.now(),
+    onAuthenticated: (socket, { role, name }) => {
+      if (role === 'backend') {
+        throw new RingsetError('UNAUTHENTICATED', `backend ${name} may not use the control port`)
+      }
+      const peer = `${socket.remoteAddress}:${socket.remotePort}`
+      operators.set(peer, { name, via: 'control', isPerson: role === 'admin' })
+      socket.once('close', () => operators.delete(peer))
+      injector.injectConnection(socket)
+    },
+    refusal: refusalFrames
+  })
+  const { port } = await listener.listen(options)
+  return {
+    port,
+    close: () => {
+      streams.close()
+      void listener.close()
+      return close(server, listener)
+    }
+  }
+}
+
+/** Limits of requests. Each function throws USAGE. */
+const checks: { readonly [Name in CallName]?: (request: RequestOf<Name>) => void } = {
+  table: ({ waitMs }) => mustBe(waitMs <= maxWaitMs, `a wait is at most ${maxWaitMs} ms`),
+  changeReplica: mustBeReplica,
+  placeReplica: mustBeReplica,
+  recoverArbiters: ({ term }) => mustBe(term < 2 ** 31, 'the term is too high'),
+  drainTransfer: ({ overMs = 0 }) => {
+    mustBe(overMs <= maxDrainMs, `a drain takes at most ${maxDrainMs} ms`)
+  },
+  moveSlots: ({ slots }) => mustBeSlots(slots, 1),
+  abortMoves: ({ slots }) => mustBeSlots(slots, 0),
+  changeSet: ({ routers }) => routers.forEach(mustBeReplica)
+}
+
+function handlers(
+  options: ControlServerOptions,
+  streams: WatchStreams,
+  operators: ReadonlyMap<string, ApiOperator>
+): UntypedServiceImplementation {
+  const { source, log } = options
+  const unary = forEachCall((name): handleUnaryCall<never, unknown> => {
+    return async (call, callback) => {
+      const { request } = call
+      const operator = operators.get(call.getPeer())
+      try {
+        checks[name]?.(request)
+        const answer = await source[name](request)
+        if (operator?.isPerson) options.onAdminCall?.(name, request, operator.name)
+        callback(null, answer)
+      } catch (error) {
+        callback(refusal(log, name, error))
+      }
+    }
+  })
+  const watch: WatchStreams['open'] = call => {
+    try {
+      streams.open(call)
+    } catch (error) {
+      call.emit('error', refusal(log, 'watch', error))
+    }
+  }
+  return { ...unary, watch } as unknown as UntypedServiceImplementation
+}
+
+function addApi(
+  server: Server,
+  { serveApi, log }: ControlServerOptions,
+  operators: ReadonlyMap<string, ApiOperator>
+): void {
+  if (serveApi === undefined) return
+  const same = (bytes: Buffer): Buffer => bytes
+  for (const method of ServerApi.methods) {
+    const path = grpcPathOf(method)
+    const handler: handleUnaryCall<Buffer, Buffer> = async (call, callback) => {
+      const operator = operators.get(call.getPeer())
+      const idempotencyKey = call.metadata.get(idempotencyHeader)[0]?.toString()
+      try {
+        if (operator === undefined) throw new RingsetError('UNAUTHENTICATED')
+        callback(null, await serveApi(operator, { method, request: call.request, idempotencyKey }))
+      } catch (error) {
+        // The remedy of BAD_REQUEST is about HTTP.
+        const isUsage = error instanceof RingsetError && error.code === 'BAD_REQUEST'
+        const shown = isUsage ? new RingsetError('USAGE', error.message) : error
+        callback(refusal(log, method.localName, shown))
+      }
+    }
+    server.register(path, handler, same, same, 'unary')
+  }
+}
+
+function refusal(log: Log, call: string, error: unknown): StatusObject {
+  const expected = error instanceof RingsetError && error.code !== 'INTERNAL'
+  if (expected) log.debug('control_refused', { call, code: error.code })
+  else log.error('control_failed', { call, error })
+  return toGrpcError(error)
+}
+
+function mustBe(valid: boolean, text: string): void {
+  if (!valid) throw new RingsetError('USAGE', text)
+}
+
+function mustBeReplica({ replica }: { readonly replica: number }): void {
+  mustBe(replica >= 1 && replica <= 255, 'replica numbers are 1 to 255')
+}
+
+function mustBeSlots(slots: readonly number[], least: number): void {
+  const valid = slots.length >= least && slots.length <= maxSlots
+  mustBe(valid, `a call takes ${least} to ${maxSlots} slots`)
+}
+
+function close(server: Server, listener: TlsListener): Promise<void> {
+  return new Promise(resolve => {
+    const timer = setTimeout(() => listener.cut(), closeGraceMs)
+    server.tryShutdown(() => {
+      clearTimeout(timer)
+      resolve()
+    })
+  })
+}

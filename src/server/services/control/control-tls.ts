@@ -1,0 +1,116 @@
+import type { Socket } from 'node:net'
+import { connect, type TLSSocket } from 'node:tls'
+import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Credential, parseCredential, refuseExpired } from '@ringset/net/tls/credential.ts'
+import { dialOptions, handshakeError } from '@ringset/net/tls/tls-dial.ts'
+import { closeOnError } from '@ringset/net/transports/socket-transport.ts'
+
+/** The gRPC type that prepares connections. */
+type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>
+
+/** HTTP/2 (RFC 9113): an empty SETTINGS frame, and the size of GOAWAY before its text. */
+const emptySettings = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0])
+const goAwayBytes = 17
+const goAwayType = 7
+const inadequateSecurity = 0xc
+
+/** What a control port sends to a client that it refuses. gRPC tools show the text. */
+export function refusalFrames({ message }: RingsetError): Buffer {
+  const text = Buffer.from(message)
+  const goAway = Buffer.alloc(goAwayBytes)
+  goAway.writeUIntBE(8 + text.length, 0, 3)
+  goAway[3] = goAwayType
+  goAway[goAwayBytes - 1] = inadequateSecurity
+  return Buffer.concat([emptySettings, goAway, text])
+}
+
+/** The reverse of `refusalFrames`. @param first the first bytes from a control port. */
+function refusalIn(first: Buffer): RingsetError | undefined {
+  const start = emptySettings.length
+  if (!first.subarray(0, start).equals(emptySettings)) return undefined
+  if (first[start + 3] !== goAwayType) return undefined
+  return new RingsetError('UNAUTHENTICATED', first.subarray(start + goAwayBytes).toString())
+}
+
+/** A cluster has many nodes, and the clients of all have the same credential. */
+let parsed: { readonly text: string; readonly credential: Credential } | undefined
+
+/**
+ * Mutual TLS for the connections to one node. The credentials of grpc-js would do the same, but do
+ * not report why a handshake failed, and cannot end one that a paused node does not answer.
+ */
+export class NodeCredentials extends ChannelCredentials {
+  /** Error of the last connection attempt, if its handshake failed. */
+  refusal: RingsetError | undefined
+  readonly #credential: Credential
+  readonly #nodeId: string
+  readonly #sockets = new Set<Socket>()
+  #closed = false
+
+  /** Throws BAD_CREDENTIAL. @param nodeId the expected node; empty: any. */
+  constructor(text: string, nodeId: string) {
+    super()
+    if (parsed?.text !== text) parsed = { text, credential: parseCredential(text) }
+    refuseExpired(parsed.credential, Date.now())
+    this.#credential = parsed.credential
+    this.#nodeId = nodeId
+  }
+
+  /** gRPC would wait for a node that does not respond, and leave handshakes in progress. */
+  close(): void {
+    this.#closed = true
+    for (const socket of this.#sockets) socket.destroy()
+  }
+
+  override _isSecure(): boolean {
+    return true
+  }
+
+  override _equals(other: ChannelCredentials): boolean {
+    return this === other
+  }
+
+  override _createSecureConnector(): Connector {
+    const callCredentials = CallCredentials.createEmpty()
+    return {
+      // gRPC calls this directly before it begins to connect.
+      waitForReady: async () => {
+        this.refusal = undefined
+      },
+      connect: async socket => ({ socket: await this.#secure(socket), secure: true }),
+      getCallCredentials: () => callCredentials,
+      destroy: () => {}
+    }
+  }
+
+  /** In TLS 1.3 only the first data of the server shows that it has accepted the client. */
+  #secure(tcp: Socket): Promise<TLSSocket> {
+    // gRPC would forget a connection that is completed after `close`, and the process not end.
+    if (this.#closed) {
+      tcp.destroy()
+      return Promise.reject(new RingsetError('UNREACHABLE'))
+    }
+    const socket = connect({
+      socket: tcp,
+      ...dialOptions(this.#credential, 'control', this.#nodeId)
+    })
+    this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)))
+    return new Promise((resolve, reject) => {
+      const onClose = (): void => {
+        this.refusal = handshakeError(socket.errored, 'control')
+        reject(this.refusal ?? new RingsetError('UNREACHABLE'))
+      }
+      socket.on('error', closeOnError).once('close', onClose)
+      socket.once('data', (first: Buffer) => {
+        const refusal = refusalIn(first)
+        if (refusal !== undefined) {
+          socket.destroy(refusal)
+          return
+        }
+        socket.off('close', onClose).pause().unshift(first)
+        resolve(socket)
+      })
+    })
+  }
+}

@@ -1,0 +1,42 @@
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import pRetry from 'p-retry'
+import type { GroupView } from './cluster-status.ts'
+
+interface LedGroup<V extends Led> {
+  look(): Promise<V>
+  /** Name for messages. */
+  readonly group: string
+  /** Temporary errors, after which the call is repeated. */
+  readonly passing: readonly ErrorCode[]
+  /** Time limit of the repetitions. */
+  readonly timeoutMs: number
+  /** Aborted: stop waiting. */
+  readonly over?: AbortSignal | undefined
+}
+
+/** Node id of the leader, or null. */
+type Led = Pick<GroupView, 'leader'>
+
+const steadily = { retries: Number.POSITIVE_INFINITY, minTimeout: 100, factor: 1 } as const
+
+/**
+ * Calls the leader of a group, and the next leader if the leadership has changed. Throws NO_LEADER
+ * and the errors of the leader.
+ */
+export async function atLeader<T, V extends Led>(
+  { look, group, passing, timeoutMs, over }: LedGroup<V>,
+  ask: (leader: string, view: V) => Promise<T>
+): Promise<T> {
+  const attempt = async (): Promise<T> => {
+    const view = await look()
+    if (view.leader === null) throw new RingsetError('NO_LEADER', `${group} has no leader`)
+    return await ask(view.leader, view)
+  }
+  return await pRetry(attempt, {
+    ...steadily,
+    maxRetryTime: timeoutMs,
+    shouldRetry: ({ error }) =>
+      error instanceof RingsetError && passing.includes(error.code) && !over?.aborted
+  })
+}

@@ -1,0 +1,52 @@
+import type { ServerWritableStream } from '@grpc/grpc-js'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { ControlSource, NodeSight } from './control-source.ts'
+
+const leastEveryMs = 10
+const mostEveryMs = 60_000
+const watchersMax = 32
+
+/**
+ * Streams the state of this node to its watchers, at the interval of each. Slow readers miss
+ * states.
+ */
+export class WatchStreams {
+  readonly #source: ControlSource
+  readonly #ends = new Set<() => void>()
+
+  constructor(source: ControlSource) {
+    this.#source = source
+  }
+
+  /** Throws USAGE, OVERLOADED. */
+  open(call: ServerWritableStream<{ readonly everyMs: number }, NodeSight>): void {
+    const { everyMs } = call.request
+    if (everyMs < leastEveryMs || everyMs > mostEveryMs) {
+      throw new RingsetError('USAGE', `the interval is ${leastEveryMs} to ${mostEveryMs} ms`)
+    }
+    if (this.#ends.size >= watchersMax) {
+      throw new RingsetError('OVERLOADED', `${watchersMax} clients already watch this node`)
+    }
+    const show = (): void => {
+      if (!call.writableNeedDrain) call.write(this.#source.sight())
+    }
+    const timer = setInterval(show, everyMs)
+    const forget = (): void => {
+      clearInterval(timer)
+      this.#ends.delete(end)
+    }
+    const end = (): void => {
+      forget()
+      call.end()
+    }
+    this.#ends.add(end)
+    call.once('cancelled', forget)
+    call.once('error', forget)
+    show()
+  }
+
+  /** Ends all of them. */
+  close(): void {
+    for (const end of this.#ends) end()
+  }
+}

@@ -1,0 +1,149 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { preferringTcp } from '@ringset/core/base/host-port.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { createToken, verifyToken } from '@ringset/net/clients/token.ts'
+import type { FastifyInstance } from 'fastify'
+import {
+  type ClientFacts,
+  type LoginBody,
+  type RenewalBody,
+  routeSchemas,
+  type SignedIn,
+  type SignInMethod,
+  schemesOf
+} from './api-schemas.ts'
+import type { ChoiceRules } from './choice-rules.ts'
+import type { DeviceOptions, SignInClaim } from './devices/devices.ts'
+import { chooseGateways, type RankedGateway } from './gateway-choice.ts'
+import type { GatewayLoads } from './gateway-loads.ts'
+import { bearerOf } from './service/callers.ts'
+import type { EntryContext } from './service/service.ts'
+import type { SignInOptions } from './sign-in.ts'
+import { demoGroup } from './user-verifier.ts'
+
+export interface ApiOptions extends SignInOptions, DeviceOptions {
+  /** Name of the cluster. */
+  readonly cluster: string
+  readonly rules: ChoiceRules
+  readonly loads: Pick<GatewayLoads, 'of' | 'refresh'>
+  table(): TableView
+  /** Creates `demoGroup` unless it exists. */
+  ensureDemoGroup(): Promise<void>
+}
+
+type Addresses = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays'>
+
+/** The names of `entry.signIn` for clients, which need to know what to ask the user for. */
+const methods = {
+  none: 'none',
+  demo: 'demo',
+  accounts: 'password',
+  oidc: 'oidc',
+  jwt: 'token',
+  webhook: 'password'
+} as const
+
+/** The calls of clients, described in docs/build/entry-point.md. */
+export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
+  const { routes, devices, verifier } = context
+  const { app } = routes
+  app.addHook('onRequest', async request => context.callers.limitAddress(request))
+  const { cluster, settings, tokenKeys, clock } = options
+
+  const choose = async (uid: string, facts: ClientFacts, address: string): Promise<Addresses> => {
+    const client = { ...facts, uid, address, schemes: schemesOf(facts) }
+    await options.loads.refresh(uid)
+    const { gateways, fallbacks, relays } = chooseGateways(options.table(), options, client)
+    return {
+      gateways: addressesOf(gateways),
+      fallbacks: addressesOf(fallbacks),
+      relays: relays.flatMap(({ addresses }) => preferringTcp(addresses))
+    }
+  }
+
+  /** Always signs the renewal secret again, so that devices follow a new cluster secret. */
+  const signedIn = async (
+    claim: SignInClaim,
+    { body, ip }: { readonly body: ClientFacts; readonly ip: string }
+  ): Promise<SignedIn> => {
+    const { uid, signInId, untilMs } = claim
+    const nowMs = clock.wallMs()
+    if (nowMs >= untilMs) throw new RingsetError('TOKEN_EXPIRED')
+    const renewal = devices.renewalOf(claim)
+    const expiresInMs = Math.min(claim.tokenMs ?? settings.tokenMs, untilMs - nowMs)
+    const token = createToken(
+      tokenKeys.value[0]!,
+      uid,
+      nowMs + expiresInMs,
+      signInId,
+      settings.signIn
+    )
+    const choice = await choose(uid, body, ip)
+    return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }
+  }
+
+  app.get('/openapi.json', { schema: { hide: true } }, async () => ({
+    ...app.swagger(),
+    // Relative, because a proxy may serve the entry point below a path.
+    servers: [{ url: '..' }]
+  }))
+  app.get('/sign-in', { schema: routeSchemas.signInMethod }, async (): Promise<SignInMethod> => {
+    const { signIn, jwt, oidc, accounts } = settings
+    return {
+      cluster,
+      method: methods[signIn],
+      ...(signIn === 'jwt' && { uidClaim: jwt.uidClaim }),
+      ...(signIn === 'oidc' && { provider: oidc.name }),
+      ...(signIn === 'accounts' && { passwordMinLength: accounts.passwordMinLength })
+    }
+  })
+  app.post<{ Body: LoginBody }>('/login', { schema: routeSchemas.login }, async request => {
+    const user = await verifier.login(request.body, request.ip)
+    return signedIn(await devices.signIn(user, request, request.body.deviceName), request)
+  })
+  app.post<{ Body: RenewalBody }>('/token', { schema: routeSchemas.token }, async request => {
+    const claim = await devices.renew(request.body.renewal, request, request.body.rotates)
+    await requireCondition(context, options, claim)
+    return signedIn(claim, request)
+  })
+  app.get<{ Querystring: ClientFacts }>(
+    '/gateways',
+    { schema: routeSchemas.gateways },
+    async request => {
+      const { uid } = claimOf(tokenKeys.value, bearerOf(request), clock.wallMs())
+      return choose(uid, request.query, request.ip)
+    }
+  )
+  if (settings.signIn === 'demo') addDemoGroup(app, options)
+}
+
+/** Unless second factors are required, a renewal continues if the set does not respond. */
+async function requireCondition(
+  { callers }: EntryContext,
+  { settings }: ApiOptions,
+  claim: SignInClaim
+): Promise<void> {
+  const isMet = await callers.meetsCondition(claim).catch(error => {
+    if (settings.accounts.secondFactor !== 'optional') throw error
+    return true
+  })
+  if (!isMet) throw new RingsetError('TOKEN_REVOKED', 'sign in again, with a second factor')
+}
+
+/** The group is created on request, so that a cluster without visitors remains empty. */
+function addDemoGroup(app: FastifyInstance, options: ApiOptions): void {
+  app.post('/demo-group', { schema: routeSchemas.demoGroup }, async () => {
+    await options.ensureDemoGroup()
+    return { name: demoGroup.name }
+  })
+}
+
+function addressesOf(gateways: readonly RankedGateway[]): string[] {
+  return gateways.flatMap(({ addresses }) => addresses)
+}
+
+function claimOf(keys: readonly Buffer[], token: string, nowMs: number) {
+  const claim = verifyToken(keys, token, nowMs)
+  if (typeof claim === 'string') throw new RingsetError(claim)
+  return claim
+}

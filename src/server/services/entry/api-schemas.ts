@@ -1,0 +1,179 @@
+import { type ClientScheme, clientSchemes } from '@ringset/core/base/host-port.ts'
+import type { FastifySchema } from 'fastify'
+import { z } from 'zod'
+import { httpCodes } from './http-errors.ts'
+
+const schemeWord = clientSchemes.join('|')
+
+/** What a client tells about itself in each request. */
+const client = {
+  schemes: z
+    .string()
+    .regex(new RegExp(`^(${schemeWord})(,(${schemeWord})){0,5}$`))
+    .default('ws,wss')
+    .describe('Schemes of the gateway addresses that the client can use, separated by commas.'),
+  sdkVersion: z.string().max(32).default('').describe('Version of the SDK.'),
+  environment: z
+    .string()
+    .max(32)
+    .default('')
+    .describe('Label that a rule of the operator can refer to, such as `beta`.'),
+  room: z
+    .string()
+    .max(64)
+    .optional()
+    .describe('A room that the client will listen to. Its listeners are placed on few gateways.')
+}
+
+export const deviceKey = z
+  .string()
+  .min(16)
+  .max(128)
+  .optional()
+  .describe('A random secret that the device keeps. Guesses of others do not delay a known device.')
+
+const login = z.object({
+  user: z.string().max(256).optional().describe('Name of the user.'),
+  password: z.string().max(1_024).optional(),
+  deviceKey,
+  deviceName: z
+    .string()
+    .max(64)
+    .regex(/^[^\p{Cc}\p{Cf}]*$/u)
+    .optional()
+    .describe("Name in the user's list of devices. By default it comes from the user agent."),
+  credential: z
+    .string()
+    .max(8_192)
+    .optional()
+    .describe('A JWT, or what else the service of the operator accepts.')
+})
+
+const renewal = z.object({
+  renewal: z.string().max(1_024).describe('`renewal` of the latest answer.'),
+  rotates: z
+    .boolean()
+    .optional()
+    .describe('The client stores the `renewal` of each answer. Earlier ones then end the sign-in.')
+})
+
+const choice = {
+  gateways: z
+    .array(z.string())
+    .describe("Addresses of the gateways of the user's set. Try them in this order."),
+  fallbacks: z
+    .array(z.string())
+    .describe(
+      'Addresses of standby gateways, and of gateways of other sets, which redirect the client.'
+    ),
+  relays: z
+    .array(z.string())
+    .describe('Addresses of relays near the client, best first. A client may ignore them.')
+}
+
+const signedIn = z.object({
+  uid: z.string().describe('The uid of the user.'),
+  token: z.string().describe('Connect token for the gateways.'),
+  expiresInMs: z.int().describe('Remaining lifetime of `token`.'),
+  renewal: z.string().describe('Secret that gets further tokens from `POST /v1/token`.'),
+  renewableForMs: z.int().describe('Remaining lifetime of `renewal`.'),
+  ...choice
+})
+
+const failure = z.object({
+  code: z.enum(httpCodes).describe('Stable name of the error; see docs/reference/errors.md.'),
+  message: z.string(),
+  remedy: z.string(),
+  ticket: z.string().optional().describe('With SECOND_FACTOR_REQUIRED: continues the sign-in.'),
+  retryAfterMs: z.int().optional().describe('The same request may succeed after this time.')
+})
+
+const signInMethod = z.object({
+  cluster: z.string().describe('Name of the cluster.'),
+  method: z
+    .enum(['none', 'demo', 'password', 'token', 'oidc'])
+    .describe(
+      'Fields that `POST /v1/login` requires. `demo`: `user`. `password`: `user` and `password`. `token`: `credential`. `oidc`: use `POST /v1/oidc/start` instead. `none`: sign-in is disabled.'
+    ),
+  uidClaim: z
+    .string()
+    .optional()
+    .describe('Only for `token`: the claim of the JWT that contains the uid.'),
+  provider: z.string().optional().describe('Only for `oidc`: the name of the identity provider.'),
+  passwordMinLength: z
+    .int()
+    .optional()
+    .describe('Only for built-in accounts: the least number of characters of a new password.')
+})
+
+export type LoginBody = z.output<typeof login> & ClientFacts
+export type RenewalBody = z.output<typeof renewal> & ClientFacts
+export type SignedIn = z.output<typeof signedIn>
+export type SignInMethod = z.output<typeof signInMethod>
+
+export interface ClientFacts {
+  readonly schemes: string
+  readonly sdkVersion: string
+  readonly environment: string
+  readonly room?: string | undefined
+}
+
+/** The schemes of a checked request. */
+export function schemesOf({ schemes: text }: ClientFacts): ClientScheme[] {
+  return text.split(',') as ClientScheme[]
+}
+
+/** Fastify checks requests with these schemas and generates the OpenAPI description from them. */
+export const routeSchemas = {
+  signInMethod: {
+    summary: 'How users sign in',
+    response: answers(signInMethod)
+  },
+  login: {
+    summary: 'Sign a user in',
+    body: jsonSchema(login.extend(client)),
+    response: answers(signedIn)
+  },
+  token: {
+    summary: 'Get a new connect token without credentials',
+    body: jsonSchema(renewal.extend(client)),
+    response: answers(signedIn)
+  },
+  demoGroup: {
+    summary: 'Create the open group of demo mode, unless it exists',
+    response: answers(z.object({ name: z.string().describe('Name of the group.') }))
+  },
+  gateways: {
+    summary: 'The gateways for the user of a connect token',
+    querystring: jsonSchema(z.object(client)),
+    security: [{ token: [] }],
+    response: answers(z.object(choice))
+  }
+} satisfies Record<string, FastifySchema & { readonly security?: unknown }>
+
+/** The answers of a route. */
+export function answers(
+  success: z.ZodType | undefined,
+  statuses: Readonly<Record<number, string>> = success ? { 200: 'Success.' } : {}
+): Record<string, unknown> {
+  const body = success ? jsonSchema(success) : { type: 'null' }
+  const successes = Object.entries(statuses).map(([status, description]) => [
+    status,
+    { description, ...body }
+  ])
+  const refused = { description: 'The request has failed.', ...jsonSchema(failure) }
+  return {
+    ...Object.fromEntries(successes),
+    '4xx': refused,
+    '5xx': refused
+  }
+}
+
+export function jsonSchema(schema: z.ZodType): Record<string, unknown> {
+  const { $schema: _, ...plain } = z.toJSONSchema(schema, {
+    target: 'draft-7',
+    io: 'input',
+    unrepresentable: 'any'
+  })
+  return plain
+}

@@ -1,0 +1,124 @@
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { NetworkBlock } from '@ringset/net/clients/network-block.ts'
+import { relayAddresses } from '#config/node-ports.ts'
+import { homeZoneOf } from '#config/rules/zone-rules.ts'
+import type { ClusterConfig, RoleConfigOf } from '#config/schema/schema.ts'
+import { CountryDatabase } from './countries.ts'
+
+/** What the choice of a gateway depends on, apart from the uid. */
+export interface ClientTraits {
+  /** IP address. */
+  readonly address: string
+  /** Empty if unknown. */
+  readonly sdkVersion: string
+  /** Empty if the client has none. */
+  readonly environment: string
+}
+
+export type PoolRule = ClusterConfig['entry']['rules'][number]
+type Network = ClusterConfig['entry']['networks'][number]
+
+/** The network or the country of a client. */
+export interface ClientPlace extends Pick<Network, 'zone' | 'relays'> {
+  /** In CIDR notation, or the code of the country. */
+  readonly name: string
+}
+
+/** The configured properties of a gateway. */
+export interface GatewayFacts
+  extends Pick<RoleConfigOf<'transfer'>, 'pool' | 'weight' | 'standby'> {
+  readonly zone: string
+}
+
+/** The parts of the configuration that the choice of a gateway depends on. */
+export class ChoiceRules {
+  /** By id. Gateways that were added after the start of this process are missing. */
+  readonly gateways: ReadonlyMap<string, GatewayFacts>
+  /** Set id → the zone in which it keeps its leader. */
+  readonly homeZones: ReadonlyMap<string, string | undefined>
+  readonly #countries: CountryDatabase | undefined
+  readonly #entry: ClusterConfig['entry']
+  readonly #cluster: Pick<ClusterConfig['cluster'], 'relays'> | undefined
+  /** The list that `#blocks` was made from. A cluster-wide setting may replace it. */
+  #networks: readonly Network[] | undefined
+  /** Smallest first. */
+  #blocks: readonly { readonly network: Network; readonly block: NetworkBlock }[] = []
+
+  /** Throws CONFIG_INVALID if the database of countries cannot be read. */
+  constructor(
+    config: Pick<ClusterConfig, 'nodes' | 'entry'> & Partial<ClusterConfig>,
+    log = silentLog
+  ) {
+    const { nodes, entry, cluster, sets = [] } = config
+    const file = entry.countryDatabaseFile
+    this.#countries = file === undefined ? undefined : new CountryDatabase(file, log)
+    this.homeZones = new Map(sets.map(({ id }) => [id, homeZoneOf(config, id)]))
+    this.#cluster = cluster
+    this.#entry = entry
+    this.gateways = new Map(
+      nodes.flatMap(({ zone, roles }) =>
+        roles.flatMap(role =>
+          role.role === 'transfer'
+            ? [
+                [
+                  role.id,
+                  { zone, pool: role.pool, weight: role.weight, standby: role.standby }
+                ] as const
+              ]
+            : []
+        )
+      )
+    )
+  }
+
+  /** The addresses for clients of one relay, or of all. A relay that was removed has none. */
+  relayAddresses(id?: string): string[] {
+    const relays = this.#cluster?.relays ?? []
+    return relays.filter(relay => relay.id === (id ?? relay.id)).flatMap(relayAddresses)
+  }
+
+  /** The first rule whose conditions are all true. */
+  ruleFor(tenant: string | undefined, client: ClientTraits): PoolRule | undefined {
+    const { sdkVersion, environment } = client
+    return this.#entry.rules.find(
+      rule =>
+        (rule.tenant === undefined || rule.tenant === tenant) &&
+        (rule.environment === undefined || rule.environment === environment) &&
+        (rule.sdkFrom === undefined || compareVersions(sdkVersion, rule.sdkFrom) >= 0) &&
+        (rule.sdkBelow === undefined || compareVersions(sdkVersion, rule.sdkBelow) < 0)
+    )
+  }
+
+  /** A network has priority over a country. */
+  placeOf(address: string): ClientPlace | undefined {
+    const network = this.#networkOf(address)
+    if (network !== undefined) return { ...network, name: network.cidr }
+    const name = this.#countries?.countryOf(address) ?? ''
+    const country = this.#entry.countries.find(({ codes }) => codes.includes(name))
+    return country && { ...country, name }
+  }
+
+  /** The smallest network that contains the address. */
+  #networkOf(address: string): Network | undefined {
+    if (this.#networks !== this.#entry.networks) {
+      this.#networks = this.#entry.networks
+      this.#blocks = this.#networks
+        .map(network => ({ network, block: new NetworkBlock(network.cidr) }))
+        .sort((a, b) => b.block.bits - a.block.bits)
+    }
+    return this.#blocks.find(({ block }) => block.contains(address))?.network
+  }
+}
+
+/** Negative if `a` is older. Compares numbers; a suffix such as `-beta` does not count. */
+export function compareVersions(a: string, b: string): number {
+  const numbers = (version: string): number[] =>
+    (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '-1').split('.').map(Number)
+  const left = numbers(a)
+  const right = numbers(b)
+  for (let i = 0; i < Math.max(left.length, right.length); i++) {
+    const difference = (left[i] ?? 0) - (right[i] ?? 0)
+    if (difference !== 0) return difference
+  }
+  return 0
+}

@@ -1,0 +1,50 @@
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+
+/** Beyond this number of hosts, the header would be too large. */
+const hostsMax = 100
+
+/**
+ * The Content-Security-Policy of the chat page: its own files, and connections to the gateways on
+ * any port, because sets can be added while the page is open. Pictures and recordings come from the
+ * store of the files, or are not sent yet.
+ *
+ * @param relays their addresses for clients.
+ */
+export function contentPolicy(
+  { table }: TableView,
+  fileStoreUrl?: string,
+  relays: readonly string[] = []
+): string {
+  const gateways = (table?.sets ?? []).flatMap(({ transfers }) => transfers)
+  const hosts = new Set(
+    gateways
+      .flatMap(({ clientAddresses }) => clientAddresses)
+      .concat(relays)
+      .flatMap(address => /^(wss?:\/\/[^/]+?)(:\d+)?(\/|$)/.exec(address)?.[1] ?? [])
+  )
+  // A policy cannot name an IPv6 address.
+  const nameable = hosts.size <= hostsMax && ![...hosts].some(host => host.includes('['))
+  const known = hosts.size > 0 && nameable
+  const sources = known ? [...hosts].sort().map(host => `${host}:*`) : ['ws:', 'wss:']
+  const store = fileStoreUrl === undefined ? '' : ` ${originSource(fileStoreUrl)}`
+  return [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    `img-src 'self' blob:${store}`,
+    `media-src 'self' blob:${store}`,
+    "font-src 'self'",
+    "manifest-src 'self'",
+    `connect-src 'self' ${sources.join(' ')}${store}`,
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+    "require-trusted-types-for 'script'",
+    'trusted-types service-worker'
+  ].join('; ')
+}
+
+function originSource(url: string): string {
+  const { origin, protocol } = new URL(url)
+  return origin.includes('[') ? protocol : origin
+}

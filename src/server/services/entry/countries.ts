@@ -1,0 +1,59 @@
+import { readFileSync, statSync } from 'node:fs'
+import { readFile, stat } from 'node:fs/promises'
+import { isIP } from 'node:net'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { type CountryResponse, Reader } from 'mmdb-lib'
+
+const checkEveryMs = 60_000
+
+/** A database in MaxMind's format. A changed file is used within a minute of requests. */
+export class CountryDatabase {
+  readonly #file: string
+  readonly #log: Log
+  #reader: Reader<CountryResponse>
+  #modifiedMs: number
+  #checkedAtMs = performance.now()
+
+  /** Throws CONFIG_INVALID. */
+  constructor(file: string, log: Log) {
+    this.#file = file
+    this.#log = log
+    try {
+      this.#modifiedMs = statSync(file).mtimeMs
+      this.#reader = new Reader(readFileSync(file))
+    } catch (cause) {
+      const text = `${file} is not a database in MaxMind's format: ${reasonOf(cause)}`
+      throw new RingsetError('CONFIG_INVALID', text, {}, cause)
+    }
+  }
+
+  /** The code of ISO 3166-1, such as `DE`. Undefined if it is unknown. */
+  countryOf(given: string): string | undefined {
+    if (performance.now() > this.#checkedAtMs + checkEveryMs) void this.reload()
+    const address = given.replace(/^::ffff:(?=\d+\.)/i, '')
+    const version = isIP(address)
+    if (version === 0 || version > this.#reader.metadata.ipVersion) return undefined
+    try {
+      const found = this.#reader.get(address)
+      return (found?.country ?? found?.registered_country)?.iso_code
+    } catch {
+      // A damaged database must not prevent a sign-in.
+      return undefined
+    }
+  }
+
+  /** While the file is invalid or missing, the earlier content stays. */
+  async reload(): Promise<void> {
+    this.#checkedAtMs = performance.now()
+    try {
+      const { mtimeMs } = await stat(this.#file)
+      if (mtimeMs === this.#modifiedMs) return
+      this.#reader = new Reader(await readFile(this.#file))
+      this.#modifiedMs = mtimeMs
+      this.#log.info('country_database_reloaded', { file: this.#file })
+    } catch (error) {
+      this.#log.warn('country_database_refused', { file: this.#file, reason: reasonOf(error) })
+    }
+  }
+}

@@ -1,0 +1,76 @@
+import { userRoles } from '@ringset/core/protocol/records/account-records.ts'
+import { z } from 'zod'
+import { refusalOf, type UserAccess } from '../service/callers.ts'
+import type { EntryContext } from '../service/service.ts'
+import { deviceSchema } from './devices.ts'
+
+const signedOut = z.object({ devices: z.int().describe('Number of devices that were signed out.') })
+
+/** The calls with which users see and end their sign-ins. */
+export function addDeviceRoutes(
+  { routes, callers, devices, signIns }: EntryContext,
+  accessOf: (uid: string) => Promise<UserAccess>
+): void {
+  routes.add(
+    {
+      method: 'GET',
+      path: '/me',
+      access: 'user',
+      summary: 'The user of the token',
+      answer: z.object({ uid: z.string(), role: z.enum(userRoles) })
+    },
+    async ({ caller }) => ({ uid: caller.uid, role: await callers.roleOf(caller) })
+  )
+  routes.add(
+    {
+      method: 'GET',
+      path: '/devices',
+      access: 'user',
+      isRecovery: true,
+      summary: 'The devices on which the user is signed in',
+      answer: z.object({ devices: z.array(deviceSchema) })
+    },
+    async ({ caller }) => ({ devices: await devices.list(caller) })
+  )
+  routes.add(
+    {
+      method: 'DELETE',
+      path: '/devices/:id',
+      access: 'user',
+      isRecovery: true,
+      summary: 'Sign a device out: end its renewal secret, its tokens and its connections',
+      params: z.object({
+        id: z
+          .string()
+          .regex(/^(\d{1,15}|others)$/)
+          .describe('`id` of a device, or `others` for all except this one.')
+      }),
+      answer: signedOut
+    },
+    async ({ caller, params: { id } }) => {
+      // First, so that a sign-in that finishes in between is listed.
+      if (id === 'others') await signIns.cancelPending(caller.uid)
+      const count = await devices.signOut(caller, device =>
+        id === 'others' ? !device.isCurrent : device.id === Number(id)
+      )
+      return { devices: count }
+    }
+  )
+  routes.add(
+    {
+      method: 'POST',
+      path: '/logout',
+      access: 'public',
+      summary: 'Sign this device out, also after its token has expired',
+      body: z.object({ renewal: z.string().max(1_024).describe('`renewal` of the sign-in.') }),
+      answer: signedOut
+    },
+    async ({ body }) => {
+      const { uid, signInId } = devices.claimOf(body.renewal)
+      // An ended sign-in must not cause writes, for example after the erasure of its user.
+      if (refusalOf(await accessOf(uid), signInId) !== undefined) return { devices: 0 }
+      await devices.end(uid, [signInId])
+      return { devices: 1 }
+    }
+  )
+}

@@ -1,0 +1,336 @@
+import { createHmac } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { signInLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import {
+  accountRecords,
+  type Generation,
+  type StoredSignIn,
+  type UserRole
+} from '@ringset/core/protocol/records/account-records.ts'
+import { createToken, verifyToken } from '@ringset/net/clients/token.ts'
+import { z } from 'zod'
+import type { Collection } from '../../foundation/records/collection.ts'
+import type { Records } from '../../foundation/records/records.ts'
+import { type Caller, type CallerOptions, refusalOf, type UserAccess } from '../service/callers.ts'
+import type { SignInHooks } from '../service/sign-in-hooks.ts'
+import type { VerifiedUser } from '../user-verifier.ts'
+import { deviceNameOf } from './device-name.ts'
+import {
+  generationText,
+  isReplaced,
+  isSettled,
+  newGeneration,
+  parseGeneration
+} from './rotation.ts'
+
+/** Limit of the sign-ins of one user; the one that was used longest ago is ended. */
+const signInsMax = 100
+/** A renewal updates the time of the last use and calls the `Recheck`, if that time is older. */
+const useStepMs = 60_000
+/** Lifetime of a token whose renewal secret could not be compared with its record. */
+const uncheckedTokenMs = 60_000
+
+export const deviceSchema = z.object({
+  id: z.int().describe('Identifies the sign-in among those of the user.'),
+  name: z.string().describe('Such as `Firefox, Windows`. Empty if it is unknown.'),
+  address: z.string().describe('IP address of the last use. Empty if it is unknown.'),
+  signedInAtMs: z.int(),
+  lastUsedAtMs: z.int(),
+  isOnline: z.boolean(),
+  isCurrent: z.boolean().describe('Whether this request comes from the device.')
+})
+type Device = z.output<typeof deviceSchema>
+
+/** What a renewal secret proves. */
+export interface SignInClaim extends Caller {
+  /** Wall clock. */
+  readonly untilMs: number
+  readonly generation?: Generation
+  /** Replaces `entry.tokenMs`. */
+  readonly tokenMs?: number
+}
+
+/** Verifies the `proof` of a sign-in again. Resolves with what has changed; undefined ends it. */
+type Recheck = (
+  uid: string,
+  proof: string
+) => Promise<{ proof?: string | undefined; role?: UserRole } | undefined>
+
+/** The request with which a device signs in or renews its token. */
+export interface DeviceRequest {
+  readonly ip: string
+  readonly headers: { readonly 'user-agent'?: string | undefined }
+}
+
+export interface DeviceOptions extends CallerOptions {
+  readonly records: Records
+  readonly log: Log
+  /** Revokes the tokens of these sign-ins, and closes their connections. */
+  endSignIns(uid: string, ids: readonly number[]): Promise<void>
+}
+
+/**
+ * The sign-ins of users: each one is a device. The set of the user decides whether a sign-in is
+ * valid. Its record describes it, tracks its renewal secret, and is the task that reports its end
+ * (ADR 115).
+ */
+export class Devices {
+  readonly #options: DeviceOptions
+  readonly #hooks: SignInHooks
+  readonly #list: Collection<StoredSignIn>
+  readonly #onEnded: (uid: string) => void
+  #recheck: Recheck = async () => ({})
+
+  /** @param onEnded called when this entry point has ended sign-ins of the user. */
+  constructor(options: DeviceOptions, hooks: SignInHooks, onEnded: (uid: string) => void) {
+    const { records } = options
+    this.#options = options
+    this.#hooks = hooks
+    this.#onEnded = onEnded
+    this.#list = records.collection(accountRecords.signIn)
+    records.onDue(this.#list, ({ owner, key }) => hooks.end({ uid: owner, signInId: Number(key) }))
+  }
+
+  setRecheck(recheck: Recheck): void {
+    this.#recheck = recheck
+  }
+
+  /**
+   * Begins a sign-in. Rejects with BANNED, TOKEN_REVOKED, SIGN_IN_REFUSED and the errors of the
+   * hooks. It continues if the set does not respond, unless the role would be lost or the
+   * credentials can change. That is safe: the tokens have the time of the credentials, and the set
+   * checks it for each connection.
+   * @param name of the device; by default from its user agent.
+   */
+  async signIn(user: VerifiedUser, request: DeviceRequest, name?: string): Promise<SignInClaim> {
+    const claim = await this.#begin(user, request, name)
+    const { uid, signInId } = claim
+    this.#options.log.info('signed_in', { uid, signInId, address: request.ip })
+    return claim
+  }
+
+  async #begin(user: VerifiedUser, request: DeviceRequest, name?: string): Promise<SignInClaim> {
+    const { settings, clock } = this.#options
+    const nowMs = clock.wallMs()
+    const { uid, role = 'none', issuedAtMs = nowMs, isStillValid, proof, session } = user
+    const lifetimeMs = Math.min(settings.renewalMs, settings.signInMaxMs)
+    const untilMs = Math.floor(Math.min(nowMs + lifetimeMs, user.untilMs ?? Infinity))
+    const unlisted = { uid, signInId: Math.floor(Math.min(issuedAtMs, nowMs)), untilMs }
+    const tolerate = (error: unknown): undefined => {
+      if (role !== 'none' || (isStillValid ?? session) !== undefined) throw error
+    }
+    const access = await this.#options.accessOf(uid).catch(tolerate)
+    // One credential can begin several sign-ins, so their ends do not revoke it.
+    if (access) requireValid({ ...access, endedSignIns: [] }, issuedAtMs)
+    await this.#hooks.begin({ uid, ...user.claims })
+    if (access === undefined) return unlisted
+    const value = { ...this.#useOf(request), role, proof, session, ...(name && { name }) }
+    const signInId = await this.#add({ uid, signInId: nowMs, untilMs }, value, access).catch(
+      tolerate
+    )
+    if (signInId === undefined) return unlisted
+    if (isStillValid === undefined || (await isStillValid())) return { uid, signInId, untilMs }
+    await this.end(uid, [signInId])
+    throw new RingsetError('SIGN_IN_REFUSED')
+  }
+
+  /**
+   * Rejects with BAD_TOKEN, TOKEN_EXPIRED and TOKEN_REVOKED. Like `signIn`, it continues if the set
+   * does not respond.
+   * @param rotates the client stores the next secret.
+   */
+  async renew(renewal: string, request: DeviceRequest, rotates = false): Promise<SignInClaim> {
+    const { settings, clock } = this.#options
+    const claim = this.claimOf(renewal)
+    const { uid, signInId, generation } = claim
+    const unchecked = { ...claim, tokenMs: uncheckedTokenMs }
+    const access = await this.#options.accessOf(uid).catch(() => undefined)
+    if (access === undefined) return unchecked
+    requireValid({ ...access, bannedSinceMs: 0 }, signInId)
+    const item = await this.#list.get(uid, `${signInId}`).catch(() => null)
+    if (item === null) return unchecked
+    const use = this.#useOf(request)
+    const before: StoredSignIn = item?.value ?? { ...use, role: 'none' }
+    if (hasEnded(before)) throw new RingsetError('TOKEN_REVOKED')
+    if (isReplaced(generation, before.used)) await this.revoke(claim, 'reuse', request)
+    const nowMs = clock.wallMs()
+    const isDue = item === undefined || nowMs - before.lastUsedAtMs >= useStepMs
+    // Also after a recent use: a thief must not be able to postpone it.
+    const advances = rotates && isSettled(generation, nowMs)
+    const next = advances ? newGeneration(generation.step + 1, nowMs) : generation
+    const used = advances && generation.step > (before.used?.step ?? 0) ? generation : before.used
+    if (!isDue && used === before.used) return { ...claim, generation: next }
+    // With the other methods, another system has to confirm the user from time to time.
+    const extendedMs = Math.min(nowMs + settings.renewalMs, signInId + settings.signInMaxMs)
+    const untilMs = settings.signIn === 'accounts' ? extendedMs : claim.untilMs
+    const value = { ...before, ...(isDue && use), name: before.name, used }
+    const write = { version: item?.version ?? 0, dueAtMs: untilMs }
+    const isWritten = await this.#list.put(uid, `${signInId}`, value, write).catch(() => false)
+    if (!isWritten) return unchecked
+    // Only one request gets here: a provider may accept its refresh token only once.
+    if (isDue && before.proof) await this.#confirm(claim, before.proof, request)
+    return { uid, signInId, untilMs, generation: next }
+  }
+
+  async #confirm(claim: Caller, proof: string, request: DeviceRequest): Promise<void> {
+    const changed = await this.#recheck(claim.uid, proof)
+    if (changed === undefined) await this.revoke(claim, 'credentials', request)
+    else if (Object.keys(changed).length > 0) {
+      await this.#list.update(claim.uid, `${claim.signInId}`, now =>
+        now?.proof === proof ? { ...now, ...changed } : now
+      )
+    }
+  }
+
+  /** Ends a sign-in that may be stolen, and rejects with TOKEN_REVOKED. */
+  async revoke({ uid, signInId }: Caller, reason: string, { ip }: DeviceRequest): Promise<never> {
+    this.#options.log.warn('sign_in_revoked', { uid, signInId, reason, address: ip })
+    await this.end(uid, [signInId])
+    throw new RingsetError('TOKEN_REVOKED')
+  }
+
+  /**
+   * For new credentials: ends all renewal secrets of the caller's sign-in. Resolves with the next
+   * one, unless the caller has no sign-in.
+   */
+  async replaceSecret(caller: Caller, proof: string): Promise<string | undefined> {
+    const { uid, signInId, isSignedIn } = caller
+    const { clock } = this.#options
+    // The time is above each step that was issued, also before a restore.
+    const generation = newGeneration(Math.floor(clock.wallMs()), clock.wallMs())
+    const change = { proof, used: generation }
+    await this.#list.update(uid, `${signInId}`, before => before && { ...before, ...change })
+    const item = await this.#list.get(uid, `${signInId}`)
+    if (!isSignedIn || item?.value.used === undefined) return undefined
+    return this.renewalOf({ uid, signInId, untilMs: item.dueAtMs, generation })
+  }
+
+  /** Ends the sign-ins up to `untilMs`: those of one session at the identity provider, or all. */
+  async endSession(uid: string, session: string | undefined, untilMs: number): Promise<void> {
+    const known = await this.#valid(uid, await this.#options.accessOf(uid))
+    const ids = [...known].flatMap(([id, one]) =>
+      id <= untilMs && (!session || !one.session || one.session === session) ? id : []
+    )
+    await this.end(uid, ids)
+  }
+
+  /** Throws BAD_TOKEN and TOKEN_EXPIRED. It does not check whether the sign-in has ended. */
+  claimOf(renewal: string): SignInClaim & { readonly generation: Generation } {
+    const { clock, settings } = this.#options
+    const claim = verifyToken(this.#renewalKeys(), renewal, clock.wallMs())
+    if (typeof claim === 'string') throw new RingsetError(claim)
+    const { uid, issuedAtMs: signInId, expiresAtMs, origin } = claim
+    const untilMs = Math.min(expiresAtMs, signInId + settings.signInMaxMs)
+    if (clock.wallMs() >= untilMs) throw new RingsetError('TOKEN_EXPIRED')
+    return { uid, signInId, untilMs, generation: parseGeneration(origin) }
+  }
+
+  /** The renewal secret of a sign-in. */
+  renewalOf({ uid, signInId, untilMs, generation }: SignInClaim): string {
+    return createToken(this.#renewalKeys()[0]!, uid, untilMs, signInId, generationText(generation))
+  }
+
+  /** For new credentials: a copy of a token of this sign-in cannot be told from the original. */
+  async withdrawRole({ uid, signInId }: Caller): Promise<void> {
+    await this.#list.update(uid, `${signInId}`, now => now && { ...now, isRoleWithdrawn: true })
+  }
+
+  /** Undefined if there is no such sign-in, or if it can have no role. */
+  async roleOf({ uid, signInId }: Caller): Promise<UserRole | undefined> {
+    const item = await this.#list.get(uid, `${signInId}`)
+    if (item === undefined || hasEnded(item.value) || item.value.isRoleWithdrawn) return undefined
+    return item.value.role
+  }
+
+  /**
+   * The caller's device first, then by the last use. Each connection belongs to one of them: also
+   * one with a token of a back end, or whose sign-in has expired.
+   */
+  async list({ uid, signInId }: Caller): Promise<Device[]> {
+    const access = await this.#options.accessOf(uid)
+    const nowMs = this.#options.clock.wallMs()
+    const known = await this.#valid(uid, access)
+    const online = new Set(access.routeSignIns)
+    online.delete(0)
+    const devices = [...new Set([...known.keys(), ...online])].map(id => ({
+      id,
+      name: known.get(id)?.name ?? '',
+      address: known.get(id)?.address ?? '',
+      signedInAtMs: id,
+      lastUsedAtMs: online.has(id) ? nowMs : known.get(id)!.lastUsedAtMs,
+      isOnline: online.has(id),
+      isCurrent: id === signInId
+    }))
+    return devices.sort((a, b) => +b.isCurrent - +a.isCurrent || b.lastUsedAtMs - a.lastUsedAtMs)
+  }
+
+  /** Ends the devices of `list` that `selects` accepts, and resolves with their number. */
+  async signOut(caller: Caller, selects: (device: Device) => boolean): Promise<number> {
+    const ids = (await this.list(caller)).filter(selects).map(({ id }) => id)
+    await this.end(caller.uid, ids)
+    return ids.length
+  }
+
+  /** When it resolves, the renewal secrets, tokens and connections of these sign-ins have ended. */
+  async end(uid: string, ids: readonly number[]): Promise<void> {
+    const { records, clock } = this.#options
+    for (let at = 0; at < ids.length; at += signInLimits.endedAtOnce) {
+      const some = ids.slice(at, at + signInLimits.endedAtOnce)
+      await this.#options.endSignIns(uid, some)
+      this.#onEnded(uid)
+      const ended: StoredSignIn = { name: '', address: '', lastUsedAtMs: 0, role: 'none' }
+      const due = { dueAtMs: clock.wallMs() }
+      const tasks = some.map(id => this.#list.putting(`${id}`, ended, due))
+      await records.write(uid, tasks)
+    }
+  }
+
+  /** Resolves with a free id near that of `claim`. */
+  async #add(claim: SignInClaim, value: StoredSignIn, access: UserAccess): Promise<number> {
+    const { uid, untilMs: dueAtMs } = claim
+    const known = await this.#valid(uid, access)
+    const lastUse = ([id, { lastUsedAtMs }]: [number, StoredSignIn]): number =>
+      access.routeSignIns?.includes(id) ? Number.MAX_SAFE_INTEGER : lastUsedAtMs
+    const excess = [...known].sort((a, b) => lastUse(b) - lastUse(a)).slice(signInsMax - 1)
+    await this.end(
+      uid,
+      excess.map(([id]) => id)
+    )
+    // An id in the future would survive a sign-out, and one before the last sign-out is revoked.
+    const step = claim.signInId - access.notBeforeMs > 1_000 ? -1 : 1
+    for (let id = claim.signInId; ; id += step) {
+      if (known.has(id) || access.endedSignIns?.includes(id)) continue
+      if (await this.#list.put(uid, `${id}`, value, { version: 0, dueAtMs })) return id
+    }
+  }
+
+  async #valid(uid: string, access: UserAccess): Promise<Map<number, StoredSignIn>> {
+    const valid = new Map<number, StoredSignIn>()
+    for await (const { key, value, dueAtMs } of this.#list.all(uid)) {
+      const isOver = dueAtMs <= this.#options.clock.wallMs() || refusalOf(access, Number(key))
+      if (!isOver) valid.set(Number(key), value)
+    }
+    return valid
+  }
+
+  #useOf({ ip, headers }: DeviceRequest): Omit<StoredSignIn, 'role'> {
+    const lastUsedAtMs = this.#options.clock.wallMs()
+    return { name: deviceNameOf(headers['user-agent']), address: ip.slice(0, 45), lastUsedAtMs }
+  }
+
+  /** A renewal secret ends with the sign-in method: any visitor can get one of a demo user. */
+  #renewalKeys(): Buffer[] {
+    const { tokenKeys, settings } = this.#options
+    return tokenKeys.value.map(key =>
+      createHmac('sha256', key).update(`ringset renewal ${settings.signIn}`).digest()
+    )
+  }
+}
+
+const hasEnded = ({ lastUsedAtMs }: StoredSignIn): boolean => lastUsedAtMs === 0
+
+function requireValid(access: UserAccess, signInId: number): void {
+  const code = refusalOf(access, signInId)
+  if (code !== undefined) throw new RingsetError(code)
+}

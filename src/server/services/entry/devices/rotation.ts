@@ -1,0 +1,34 @@
+import { randomBytes } from 'node:crypto'
+import type { Generation } from '@ringset/core/protocol/records/account-records.ts'
+
+export const firstGeneration: Generation = { step: 0, id: '', atMs: 0 }
+
+/** A younger secret replaces no other, so concurrent requests of several tabs are harmless. */
+const settleMs = 60_000
+
+export function newGeneration(step: number, nowMs: number): Generation {
+  return { step, id: randomBytes(8).toString('hex'), atMs: Math.floor(nowMs) }
+}
+
+export function isSettled({ atMs }: Generation, nowMs: number): boolean {
+  return nowMs - atMs >= settleMs
+}
+
+/**
+ * Any later step is valid, because a restored backup has an earlier `used`.
+ * @param used the newest secret that was exchanged for another.
+ */
+export function isReplaced(given: Generation, used = firstGeneration): boolean {
+  return given.step <= used.step && given.id !== used.id
+}
+
+/** The first secret has no such text. */
+export function generationText({ step, id, atMs } = firstGeneration): string | undefined {
+  return step === 0 ? undefined : `${step}-${id}-${atMs}`
+}
+
+export function parseGeneration(text: string | undefined): Generation {
+  if (text === undefined) return firstGeneration
+  const [step, id = '', atMs] = text.split('-')
+  return { step: Number(step), id, atMs: Number(atMs) }
+}

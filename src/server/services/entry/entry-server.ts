@@ -1,0 +1,208 @@
+import type { AddressInfo } from 'node:net'
+import swagger from '@fastify/swagger'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import { type HostPort, listenFailure } from '@ringset/net/address.ts'
+import type { Certificate } from '@ringset/net/certificate.ts'
+import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
+import { type HttpLimits, HttpServer } from '@ringset/net/clients/http-server.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
+import { type ApiOptions, addApiRoutes } from './api-routes.ts'
+import { addDeviceRoutes } from './devices/device-routes.ts'
+import { Devices } from './devices/devices.ts'
+import { readForwardedFor } from './forwarded-for.ts'
+import { codedError, failureOf } from './http-errors.ts'
+import { refuseForeignHosts, refuseForeignPages } from './known-hosts.ts'
+import { addPage } from './page-files.ts'
+import { Callers } from './service/callers.ts'
+import { readJsonBodies } from './service/json-bodies.ts'
+import type { EntryContext, EntryService } from './service/service.ts'
+import { ServiceRoutes } from './service/service-routes.ts'
+import { SignInHooks } from './service/sign-in-hooks.ts'
+import { SignIn } from './sign-in.ts'
+
+export interface EntryServerOptions extends ApiOptions {
+  /** Without it, the server speaks plain HTTP. */
+  readonly certificate?: Certificate | undefined
+  readonly at: HostPort
+  readonly pages: AllowedPages
+  /** Version of the program. */
+  readonly version: string
+  readonly limits: HttpLimits
+  /** The built chat page. */
+  readonly pageDirectory: string
+  /** Address of the store from which browsers get files, unless the entry point serves them. */
+  readonly fileStoreUrl?: string | undefined
+  readonly services: readonly EntryService[]
+  readonly addConsole?: EntryExtension | undefined
+}
+
+/** Adds routes with their own hooks and error handler. */
+export type EntryExtension = (app: FastifyInstance, callers: Callers) => Promise<void>
+
+export interface EntryServer {
+  readonly port: number
+  /** Gives requests in progress a short time to finish, then closes all connections. */
+  close(): Promise<void>
+}
+
+const maxBodyBytes = 16 * 1024
+/** Time limit of the requests in progress when the server is closed. */
+const closeGraceMs = 1_000
+
+/** Starts the HTTP server of an entry point. Rejects with a `listenFailure`. */
+export async function startEntryServer(options: EntryServerOptions): Promise<EntryServer> {
+  const { at, log, metrics, settings } = options
+  const onRefused = () => metrics.count('entry_connections_refused_total')
+  const http = new HttpServer({ ...options, onRefused }, (request, response) =>
+    app.routing(request, response)
+  )
+  const app = Fastify({
+    serverFactory: () => http.server,
+    trustProxy: settings.trustedProxies.length > 0 && settings.trustedProxies,
+    bodyLimit: maxBodyBytes,
+    // A request with a field of the wrong type is an error; by default, Fastify converts it.
+    // zod has generated the schemas, so their validation would only delay the start.
+    ajv: { customOptions: { coerceTypes: false, validateSchema: false, meta: false } },
+    // To a path that cannot be decoded.
+    frameworkErrors: (thrown, _, reply) => {
+      const { error, status } = codedError(thrown)
+      const answer: FastifyReply = reply
+      answer.code(status).send(failureOf(error))
+    },
+    clientErrorHandler: (error, socket) => {
+      if (http.ignores(error, socket)) return
+      // Browsers connect in advance, and would take this for the answer to their first request.
+      if (socket.writable && socket.bytesRead > 0) socket.write(malformedAnswer)
+      // `end` would keep the descriptor until the client closes its side.
+      socket.destroy()
+    }
+  })
+  // Browsers send other types without asking whether the site of the page may send requests here.
+  app.removeContentTypeParser('text/plain')
+  readJsonBodies(app)
+  handleErrors(app, log, metrics)
+  readForwardedFor(app, log, metrics)
+  if (settings.hstsMs > 0 && settings.publicUrl?.startsWith('https:')) {
+    app.addHook('onSend', async (_, reply) => {
+      reply.header('strict-transport-security', `max-age=${Math.floor(settings.hstsMs / 1_000)}`)
+    })
+  }
+  await app.register(swagger, {
+    transform: ({ schema, url, route }) => ({
+      url,
+      schema: { ...schema, operationId: operationIdOf(`${route.method}`, url) }
+    }),
+    openapi: {
+      openapi: '3.1.0',
+      info: {
+        title: 'ringset entry point',
+        version: options.version,
+        license: { name: 'Apache-2.0', identifier: 'Apache-2.0' }
+      },
+      // Routes that need a token say so.
+      security: [],
+      components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } }
+    }
+  })
+  const signIns = new SignInHooks()
+  const devices: Devices = new Devices(options, signIns, uid => callers.forget(uid))
+  const callers = new Callers(options, caller => devices.roleOf(caller))
+  const users = { callers, signIns, devices }
+  await app.register(api => addServices(api, http, options, users), { prefix: '/v1' })
+  await app.register(async page => {
+    if (settings.signIn === 'demo') refuseForeignHosts(page)
+    await addPage(page, options)
+  })
+  await app.register(async scope => {
+    // An operator may name as many users as a body can hold.
+    readJsonBodies(scope, maxBodyBytes)
+    await options.addConsole?.(scope, callers)
+  })
+  try {
+    await app.listen({ host: at.host, port: at.port })
+  } catch (cause) {
+    await app.close()
+    throw listenFailure(cause, at)
+  }
+  return {
+    port: (app.server.address() as AddressInfo).port,
+    close: async () => {
+      // Node waits for connections without a request, which browsers open in advance.
+      const timer = setTimeout(() => http.closeConnections(), closeGraceMs)
+      await app.close()
+      clearTimeout(timer)
+    }
+  }
+}
+
+async function addServices(
+  api: FastifyInstance,
+  http: HttpServer,
+  options: EntryServerOptions,
+  users: Pick<EntryContext, 'callers' | 'signIns' | 'devices'>
+): Promise<void> {
+  await refuseForeignPages(api, options)
+  if (options.settings.signIn === 'demo') refuseForeignHosts(api)
+  api.addHook('onSend', async (_, reply) => {
+    if (!reply.hasHeader('cache-control')) reply.header('cache-control', 'no-store')
+  })
+  const extendDeadline = ({ raw }: FastifyRequest): void => http.extend(raw.socket)
+  const shared = { ...users, records: options.records, verifier: new SignIn(options) }
+  const own: EntryService[] = [
+    context => addApiRoutes(context, options),
+    context => addDeviceRoutes(context, options.accessOf)
+  ]
+  for (const service of [...own, ...options.services]) {
+    await api.register(async scope => {
+      await service({ routes: new ServiceRoutes(scope, users.callers), extendDeadline, ...shared })
+    })
+  }
+}
+
+const malformedText = JSON.stringify(failureOf(new RingsetError('BAD_REQUEST')))
+/** To bytes that are not an HTTP request, or not in time. */
+const malformedAnswer = [
+  'HTTP/1.1 400 Bad Request',
+  'content-type: application/json',
+  `content-length: ${Buffer.byteLength(malformedText)}`,
+  'connection: close',
+  '',
+  malformedText
+].join('\r\n')
+
+function handleErrors(app: FastifyInstance, log: Log, metrics: Metrics): void {
+  app.addHook('onSend', async (_, reply) => {
+    reply.header('x-content-type-options', 'nosniff').header('referrer-policy', 'no-referrer')
+  })
+  app.addHook('onResponse', async (_, reply) => {
+    metrics.count('entry_requests_total')
+    metrics.observe('entry_request_ms', reply.elapsedTime)
+  })
+  const failures = new FailureLog(log, 'entry_failed')
+  const bugs = new FailureLog(log, 'entry_failed', 'error')
+  app.setErrorHandler((thrown, request, reply) => {
+    const { error, status } = codedError(thrown)
+    const { code } = error
+    metrics.count(status < 500 ? 'entry_refused_total' : 'entry_failed_total')
+    const path = request.routeOptions.url ?? ''
+    if (code === 'INTERNAL') bugs.warn(path, { path, error })
+    else if (status >= 500) failures.warn(code, { path, code, reason: reasonOf(error) })
+    else log.debug('entry_refused', { path, code })
+    const { retryAfterMs } = error.facts
+    if (retryAfterMs !== undefined) reply.header('retry-after', Math.ceil(+retryAfterMs / 1_000))
+    return reply.code(status).send(failureOf(error))
+  })
+  app.setNotFoundHandler((_, reply) =>
+    reply
+      .code(404)
+      .send(failureOf(new RingsetError('BAD_REQUEST', 'there is nothing at this path')))
+  )
+}
+
+/** `GET /v1/files/:id` is `getFilesById`. */
+function operationIdOf(method: string, url: string): string {
+  const path = url.replace(/^\/v1/, '').replaceAll(':', 'by-')
+  return method.toLowerCase() + path.replaceAll(/\W+(\w?)/g, (_, first) => first.toUpperCase())
+}

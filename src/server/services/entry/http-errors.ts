@@ -1,0 +1,118 @@
+import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import { clientErrorCodes } from '@ringset/core/protocol/packets/client-errors.ts'
+import type { FastifyError } from 'fastify'
+
+/** The codes of the answers, and their HTTP status. */
+const statuses = {
+  ADDRESS_FORBIDDEN: 400,
+  BAD_REQUEST: 400,
+  BAD_UID: 400,
+  PASSWORD_WEAK: 400,
+  BAD_TOKEN: 401,
+  TOKEN_EXPIRED: 401,
+  TOKEN_REVOKED: 401,
+  SIGN_IN_REFUSED: 401,
+  CONSOLE_SECRET_WRONG: 401,
+  SIGN_IN_TOO_OLD: 403,
+  BANNED: 403,
+  INVITATION_INVALID: 403,
+  SECOND_FACTOR_REQUIRED: 403,
+  SECOND_FACTOR_REFUSED: 403,
+  TICKET_EXPIRED: 403,
+  CODES_PAUSED: 429,
+  NOT_ADMITTED: 403,
+  FORBIDDEN: 403,
+  ORIGIN_REFUSED: 403,
+  FILE_UPLOADS_OFF: 403,
+  FILE_STORE_MISSING: 403,
+  FILE_QUOTA_EXCEEDED: 403,
+  FILE_NOT_FOUND: 404,
+  TRANSFER_TOO_SLOW: 408,
+  FILE_ALREADY_USED: 409,
+  BODY_TOO_LARGE: 413,
+  FILE_TOO_LARGE: 413,
+  FILE_TYPE_REFUSED: 415,
+  NOT_IN_PRODUCTION: 409,
+  FILE_STORE_NOT_OWNED: 507,
+  FILE_STORE_FAILED: 507,
+  PUSH_DISABLED: 403,
+  CALL_NOT_ALLOWED: 403,
+  CALL_OVER: 409,
+  CALL_FULL: 409,
+  MEDIA_FAILED: 502,
+  USER_BLOCKED: 403,
+  NOT_MEMBER: 403,
+  MEMBER_MUTED: 403,
+  GROUP_MUTED: 403,
+  GROUP_ARCHIVED: 409,
+  SLOW_MODE: 409,
+  GROUP_DISSOLVED: 409,
+  GROUP_NOT_FOUND: 404,
+  BAD_SESSION: 400,
+  BAD_ROOM: 400,
+  TOO_MANY_NEW_CONVERSATIONS: 403,
+  STORAGE_QUOTA_EXCEEDED: 403,
+  MESSAGE_REFUSED: 403,
+  HOOK_FAILED: 424,
+  RATE_LIMITED: 429,
+  BAD_PROFILE: 400,
+  DIRECTORY_SEARCH_OFF: 403,
+  USER_UNKNOWN: 404,
+  HANDLE_TAKEN: 409,
+  ACCOUNT_EXISTS: 409,
+  USER_DEACTIVATED: 409,
+  UNSUPPORTED: 404,
+  INTERNAL: 500,
+  DISK_NEARLY_FULL: 503,
+  FEATURE_DISABLED: 503,
+  NO_TABLE: 503,
+  OVERLOADED: 503,
+  SET_UNAVAILABLE: 503,
+  TIMEOUT: 503,
+  UNREACHABLE: 503
+} as const satisfies Partial<Record<ErrorCode, number>>
+
+type HttpCode = keyof typeof statuses
+
+/** The refusals that a gateway sends to users, such as NOT_AUTHOR. Their default status is 403. */
+const refusals = [...clientErrorCodes].filter(code => isFinalRefusal(new RingsetError(code)))
+
+export const httpCodes = [...new Set([...(Object.keys(statuses) as HttpCode[]), ...refusals])]
+
+/** The coded error of anything that a handler or Fastify has thrown, and its HTTP status. */
+export function codedError(thrown: unknown): { error: RingsetError; status: number } {
+  if (thrown instanceof RingsetError && thrown.code in statuses) {
+    return { error: thrown, status: statuses[thrown.code as HttpCode] }
+  }
+  // The store refuses a value of the request that the schema has allowed, such as a long key.
+  if (thrown instanceof RingsetError && thrown.code === 'INVALID_ARGUMENT') {
+    return { error: new RingsetError('BAD_REQUEST', thrown.message), status: 400 }
+  }
+  if (thrown instanceof RingsetError && refusals.includes(thrown.code)) {
+    return { error: thrown, status: 403 }
+  }
+  // Errors between the servers, such as NO_LEADER, which clients need not tell apart.
+  if (thrown instanceof RingsetError && errorCodes[thrown.code].retry) {
+    const code = thrown.outcome === 'unknown' ? 'TIMEOUT' : 'UNREACHABLE'
+    return { error: new RingsetError(code, undefined, {}, thrown), status: 503 }
+  }
+  // Fastify refuses malformed requests with a status, such as 413 for a large body.
+  const { statusCode = 500, message } = thrown as Partial<FastifyError>
+  if (statusCode >= 400 && statusCode < 500) {
+    return { error: new RingsetError('BAD_REQUEST', message), status: statusCode }
+  }
+  return { error: new RingsetError('INTERNAL', undefined, {}, thrown), status: 500 }
+}
+
+/** The body of an answer that refuses a request. */
+export function failureOf({ code, message, remedy, facts }: RingsetError): object {
+  const { retryAfterMs, ticket } = facts
+  return {
+    code,
+    message,
+    remedy,
+    ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+    ...(ticket ? { ticket } : {})
+  }
+}

@@ -1,0 +1,67 @@
+import cors from '@fastify/cors'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isLoopback } from '@ringset/core/base/host-port.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import {
+  type AllowedPages,
+  isAllowedPage,
+  originRefusal
+} from '@ringset/net/clients/allowed-pages.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { FastifyInstance } from 'fastify'
+
+/**
+ * Refuses the requests of pages that are not allowed, before they have any effect. All pages may
+ * read the answer: otherwise a browser would report the refusal as a network error.
+ */
+export async function refuseForeignPages(
+  app: FastifyInstance,
+  { pages, log, metrics }: { pages: AllowedPages; log: Log; metrics: Metrics }
+): Promise<void> {
+  await app.register(cors, {
+    origin: true,
+    methods: ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'],
+    allowedHeaders: ['authorization', 'content-type'],
+    maxAge: 600
+  })
+  const refused = new FailureLog(log, 'origin_refused')
+  app.addHook('onRequest', async ({ headers, host }) => {
+    const { origin } = headers
+    // The browser knows that the page is from here, also if a proxy has replaced the host.
+    if (origin === undefined || headers['sec-fetch-site'] === 'same-origin') return
+    if (isAllowedPage(origin, host, pages)) return
+    const error = originRefusal(origin)
+    metrics.count('client_origins_refused_total')
+    refused.warn('', error.facts)
+    throw error
+  })
+}
+
+/** A proxy adds at least one of these. It may make the entry point public. */
+const proxyHeaders = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host']
+
+/**
+ * Refuses requests that name another host than loopback, and those of pages from other hosts.
+ * Otherwise any web site could sign in as any demo user: its name server resolves its own host name
+ * to 127.0.0.1, and the browser allows the page to read the answers (DNS rebinding).
+ */
+export function refuseForeignHosts(app: FastifyInstance): void {
+  app.addHook('onRequest', async ({ headers }) => {
+    const { host = '', origin } = headers
+    const forwarded = proxyHeaders.some(name => headers[name] !== undefined)
+    // Some proxies replace the host and add no header, but the page still has its public origin.
+    const isOwnPage = origin === undefined || isLoopback(hostOf(origin.replace(/^https?:\/\//, '')))
+    if (isLoopback(hostOf(host)) && isOwnPage && !forwarded) return
+    const text =
+      'demo users can sign in only from this machine, at an address such as 127.0.0.1, and not through a proxy'
+    throw new RingsetError('BAD_REQUEST', text)
+  })
+}
+
+/** Without port and brackets. */
+function hostOf(header: string): string {
+  return header
+    .replace(/:\d*$/, '')
+    .replace(/^\[(.*)\]$/, '$1')
+    .toLowerCase()
+}

@@ -1,0 +1,12 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { readKeyFile } from '#config/secrets.ts'
+
+const minBytes = 32
+
+/** Throws CONFIG_INVALID, also for a secret that could be guessed. */
+export function readSecretFile(path: string): Buffer {
+  const secret = Buffer.from(readKeyFile(path), 'utf8')
+  if (secret.length >= minBytes) return secret
+  const text = `${path} has a secret of ${secret.length} bytes, at least ${minBytes} are needed`
+  throw new RingsetError('CONFIG_INVALID', text, { file: path })
+}

@@ -1,0 +1,204 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { networkOf, RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { type UserRole, userRoles } from '@ringset/core/protocol/records/account-records.ts'
+import { operatorOrigin, verifyToken } from '@ringset/net/clients/token.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import type { Budgets, UserAccount } from '../../foundation/budgets/budgets.ts'
+import { RecentAnswers } from './recent-answers.ts'
+
+/** The owner of a connect token. */
+export interface Caller {
+  readonly uid: string
+  /**
+   * Identifies the sign-in among those of the user, and so the device: all its tokens have this
+   * time of issue. Each token that a back end has issued counts as a sign-in of its own.
+   */
+  readonly signInId: number
+  /**
+   * The token states that it comes from the present sign-in method; without one, from an operator.
+   */
+  readonly isSignedIn?: boolean
+}
+
+/** What the set of a user knows about the validity of the user's tokens. */
+export interface UserAccess {
+  /** 0 for a user who is not banned. */
+  readonly bannedSinceMs: number
+  /** Tokens that were issued earlier are revoked. */
+  readonly notBeforeMs: number
+  readonly endedSignIns?: readonly number[] | undefined
+  /** The sign-in of each connection; 0 if it is unknown. */
+  readonly routeSignIns?: readonly number[] | undefined
+}
+
+export interface CallerOptions {
+  readonly settings: ClusterConfig['entry']
+  /** The accepted cluster secrets. The first one signs connect tokens. */
+  readonly tokenKeys: Current<readonly Buffer[]>
+  readonly clock: Clock
+  readonly budgets: Budgets
+  /** Rejects if the set of the user does not respond. */
+  accessOf(uid: string): Promise<UserAccess>
+}
+
+interface Request {
+  readonly headers: { readonly authorization?: string | undefined }
+  readonly ip: string | undefined
+}
+
+/** What each sign-in has for `Route.isRecovery` after the limit of its user is used up. */
+const recoveryRequestsPerMinute = 30
+
+/** Authenticates requests by their connect token, and limits them per user or per address. */
+export class Callers {
+  readonly #options: CallerOptions
+  readonly #ofAddress: RateLimit
+  readonly #ofUser: RateLimit
+  readonly #ofSignIn: RateLimit
+  readonly #access: RecentAnswers<UserAccess>
+  readonly #roles: RecentAnswers<UserRole>
+  readonly #roleOfSignIn: (caller: Caller) => Promise<UserRole | undefined>
+  readonly #roleSources: ((uid: string) => Promise<UserRole>)[] = []
+  #condition = async (_: Caller): Promise<boolean> => true
+
+  /** @param roleOfSignIn undefined for a token that does not come from a sign-in. */
+  constructor(
+    options: CallerOptions,
+    roleOfSignIn: (caller: Caller) => Promise<UserRole | undefined>
+  ) {
+    const { settings, clock } = options
+    this.#options = options
+    this.#ofAddress = new RateLimit(() => settings.requestsPerMinutePerAddress, clock.nowMs)
+    this.#ofUser = new RateLimit(() => settings.requestsPerMinutePerUser, clock.nowMs)
+    this.#ofSignIn = new RateLimit(recoveryRequestsPerMinute, clock.nowMs)
+    this.#roleOfSignIn = roleOfSignIn
+    this.#roles = new RecentAnswers(clock.nowMs)
+    this.#access = new RecentAnswers(clock.nowMs)
+  }
+
+  /** Counts a request without a user. Throws RATE_LIMITED. */
+  limitAddress({ ip }: Pick<Request, 'ip'>): void {
+    // A socket that was reset before this has no address.
+    if (ip === undefined) throw new RingsetError('BAD_REQUEST', 'the connection has ended')
+    this.#ofAddress.take(networkOf(ip))
+  }
+
+  /**
+   * The caller of a request with `authorization: Bearer TOKEN`. A refused request counts for its
+   * address, so that a revoked token cannot use up the limit of its user. Rejects as `check`, and
+   * with BAD_TOKEN, TOKEN_EXPIRED and RATE_LIMITED.
+   */
+  async authenticate(request: Request, isRecovery = false): Promise<Caller> {
+    const { tokenKeys, clock, settings } = this.#options
+    let caller: Caller
+    try {
+      const claim = verifyToken(tokenKeys.value, bearerOf(request), clock.wallMs())
+      if (typeof claim === 'string') throw new RingsetError(claim)
+      const origin = settings.signIn === 'none' ? operatorOrigin : settings.signIn
+      const isSignedIn = claim.origin === origin
+      caller = { uid: claim.uid, signInId: claim.issuedAtMs, isSignedIn }
+      await this.check(caller)
+    } catch (error) {
+      this.limitAddress(request)
+      throw error
+    }
+    const { uid, signInId, isSignedIn } = caller
+    await this.accountOf(caller).limited(() => {
+      if (!isRecovery || !isSignedIn) this.#ofUser.take(uid)
+      else if (this.#ofUser.tryTake(uid) > 0) this.#ofSignIn.take(`${signInId} ${uid}`)
+    })
+    return caller
+  }
+
+  accountOf({ uid }: Caller): UserAccount {
+    return this.#options.budgets.of(uid)
+  }
+
+  /**
+   * Rejects with BANNED or TOKEN_REVOKED, within a second of a ban or a sign-out. While the set
+   * of the user does not respond, its last answer counts; without one, rejects with its error.
+   */
+  async check(caller: Caller): Promise<void> {
+    const code = refusalOf(await this.#accessOf(caller.uid), caller.signInId)
+    if (code !== undefined) throw new RingsetError(code)
+  }
+
+  /** For a user without a token. Rejects with BANNED, and with the error of the user's set. */
+  async requireUnbanned(uid: string): Promise<void> {
+    if ((await this.#options.accessOf(uid)).bannedSinceMs > 0) throw new RingsetError('BANNED')
+  }
+
+  /** Whether the sign-in was signed out or its user is banned. Otherwise like `check`. */
+  async hasEnded({ uid, signInId }: Caller): Promise<boolean> {
+    return refusalOf(await this.#accessOf(uid), signInId) !== undefined
+  }
+
+  /** This entry point has ended a sign-in of the user, which counts at once. */
+  forget(uid: string): void {
+    this.#access.delete(uid)
+  }
+
+  /** Sets what a sign-in needs for its role and for further tokens, such as a second factor. */
+  setCondition(condition: (caller: Caller) => Promise<boolean>): void {
+    this.#condition = condition
+  }
+
+  meetsCondition(caller: Caller): Promise<boolean> {
+    return this.#condition(caller)
+  }
+
+  /** Adds the roles of a sign-in method that stores them by user. */
+  addRoles(source: (uid: string) => Promise<UserRole>): void {
+    this.#roleSources.push(source)
+  }
+
+  /**
+   * The highest role of an authenticated caller. A token of a back end has none:
+   * the right to issue tokens must not include the control of the cluster.
+   */
+  roleOf(caller: Caller): Promise<UserRole> {
+    const { uid, signInId } = caller
+    if (!caller.isSignedIn) return Promise.resolve('none')
+    return this.#roles.get(`${signInId} ${uid}`, async () => {
+      const { signIn, administrators, viewers } = this.#options.settings
+      const own = signIn === 'none' ? 'none' : await this.#roleOfSignIn(caller)
+      if (own === undefined) return 'none'
+      const roles = [own, ...(await Promise.all(this.#roleSources.map(source => source(uid))))]
+      // After the roles, because it depends on them.
+      if (!(await this.#condition(caller))) return 'none'
+      if (administrators.includes(uid) || roles.includes('administrator')) return 'administrator'
+      return viewers.includes(uid) || roles.includes('viewer') ? 'viewer' : 'none'
+    })
+  }
+
+  /** Rejects with FORBIDDEN unless the caller has this role or a higher one. */
+  async requireRole(caller: Caller, needed: UserRole): Promise<void> {
+    if (userRoles.indexOf(await this.roleOf(caller)) >= userRoles.indexOf(needed)) return
+    throw new RingsetError('FORBIDDEN', `this request needs the role ${needed}`)
+  }
+
+  #accessOf(uid: string): Promise<UserAccess> {
+    return this.#access.get(uid, async () => {
+      // Without the other fields of the answer, which the cache would keep in memory.
+      const { bannedSinceMs, notBeforeMs, endedSignIns } = await this.#options.accessOf(uid)
+      return { bannedSinceMs, notBeforeMs, endedSignIns }
+    })
+  }
+}
+
+/** Why the tokens of a sign-in are not valid. */
+export function refusalOf(
+  access: UserAccess,
+  signInId: number
+): 'BANNED' | 'TOKEN_REVOKED' | undefined {
+  if (access.bannedSinceMs > 0) return 'BANNED'
+  const isRevoked = signInId < access.notBeforeMs || access.endedSignIns?.includes(signInId)
+  return isRevoked ? 'TOKEN_REVOKED' : undefined
+}
+
+/** Empty without a token. */
+export function bearerOf({ headers }: Pick<Request, 'headers'>): string {
+  return /^Bearer (\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? ''
+}

@@ -1,0 +1,54 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hasLoneSurrogate, parseExactJson } from '@ringset/core/base/parse-json.ts'
+import { admitJson, type ShapeLimits } from '@ringset/core/protocol/work/json-shape.ts'
+import { textOfBody } from '@ringset/net/body-text.ts'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+
+/** The schema of a route examines each value, also after the first mistake. */
+const bodyShape: ShapeLimits = { values: 512, depth: 16 }
+
+interface JsonSize {
+  readonly bytes: number
+  readonly values: number
+}
+
+const sizes = new WeakMap<FastifyRequest, JsonSize>()
+
+/**
+ * Makes a scope refuse a JSON body with too many values or levels before it is parsed, and one
+ * whose texts or numbers the parser would change.
+ */
+export function readJsonBodies(scope: FastifyInstance, valuesMax = bodyShape.values): void {
+  // The parser of Fastify also refuses keys such as `__proto__`.
+  const parse = scope.getDefaultJsonParser('error', 'error')
+  const read = async (request: FastifyRequest, body: Buffer): Promise<unknown> => {
+    const json = await textOfBody(body, request.headers['content-type'])
+    sizes.set(request, { bytes: body.length, values: admitted(json, valuesMax) })
+    await new Promise((resolve, reject) => {
+      parse(request, json, (error, value) => (error ? reject(error) : resolve(value)))
+    })
+    try {
+      const value = parseExactJson(json)
+      if (hasLoneSurrogate(value)) throw new Error('a text has half of a surrogate pair')
+      return value
+    } catch (error) {
+      throw new RingsetError('BAD_REQUEST', (error as Error).message)
+    }
+  }
+  scope.removeContentTypeParser('application/json')
+  scope.addContentTypeParser('application/json', { parseAs: 'buffer' }, read)
+}
+
+/** Returns the number of values. Refuses as Fastify does for a body with too many bytes. */
+function admitted(json: string, values: number): number {
+  try {
+    return admitJson(json, { ...bodyShape, values })
+  } catch (error) {
+    throw Object.assign(new Error((error as Error).message), { statusCode: 413 })
+  }
+}
+
+/** Zeros for a request without a JSON body. */
+export function jsonSizeOf(request: FastifyRequest): JsonSize {
+  return sizes.get(request) ?? { bytes: 0, values: 0 }
+}

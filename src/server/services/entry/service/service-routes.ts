@@ -1,0 +1,173 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { prices, workOfValue } from '@ringset/core/protocol/work/work.ts'
+import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
+import type { z } from 'zod'
+import type { CallWork } from '../../foundation/budgets/call-work.ts'
+import { answers, jsonSchema } from '../api-schemas.ts'
+import type { Caller, Callers } from './callers.ts'
+import { jsonSizeOf } from './json-bodies.ts'
+
+/**
+ * Who may call a route. `user`, `viewer`, `administrator`: the owner of a connect token with at
+ * least this role, limited per user. `public`: anyone, limited per address. `custom`: the handler
+ * authenticates and limits its requests, for example by a signed URL.
+ */
+export type Access = 'user' | 'viewer' | 'administrator' | 'public' | 'custom'
+
+type Schema = z.ZodType | undefined
+type Parsed<S> = S extends z.ZodType ? z.output<S> : undefined
+
+export interface Route<A, Body, Query, Params, Answer> {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+  /** Below `/v1`, such as `/files/:id`. */
+  readonly path: string
+  /** For the OpenAPI description, like the descriptions in the schemas. */
+  readonly summary: string
+  readonly access: A
+  /** A user needs it to remove an intruder, so other devices cannot use up its limit. */
+  readonly isRecovery?: boolean
+  readonly body?: Body
+  /** Its values are texts, like those of `params`: use `z.coerce.number()`. */
+  readonly query?: Query
+  readonly params?: Params
+  /** Other fields of the result are not sent. Without it, the result is sent as it is. */
+  readonly answer?: Answer
+  /** Of a route that answers without JSON: the statuses of success, and their meanings. */
+  readonly statuses?: Readonly<Record<number, string>>
+  /** Further options of Fastify. */
+  readonly options?: Pick<RouteShorthandOptions, 'bodyLimit' | 'exposeHeadRoute'>
+}
+
+export interface Call<A, Body, Query, Params> {
+  readonly caller: A extends 'public' | 'custom' ? undefined : Caller
+  readonly body: Parsed<Body>
+  readonly query: Parsed<Query>
+  readonly params: Parsed<Params>
+  readonly request: FastifyRequest
+  readonly reply: FastifyReply
+}
+
+/** A request whose head was accepted. Without `work`, it is not charged to a user. */
+interface Admitted {
+  readonly caller?: Caller
+  readonly work?: CallWork
+}
+
+/** The HTTP routes of one service. */
+export class ServiceRoutes {
+  /** A scope of Fastify for this service alone: for content type parsers and `onClose`. */
+  readonly app: FastifyInstance
+  readonly #callers: Callers
+
+  constructor(app: FastifyInstance, callers: Callers) {
+    this.app = app
+    this.#callers = callers
+  }
+
+  /**
+   * The caller is checked before and after the body is read. A `RingsetError` of the handler
+   * becomes the answer, with the status that http-errors.ts lists for its code.
+   */
+  add<
+    A extends Access,
+    Body extends Schema = undefined,
+    Query extends Schema = undefined,
+    Params extends Schema = undefined,
+    Answer extends Schema = undefined
+  >(
+    route: Route<A, Body, Query, Params, Answer>,
+    handle: (
+      call: Call<A, Body, Query, Params>
+    ) => Promise<Answer extends z.ZodType ? z.input<Answer> : unknown>
+  ): void {
+    const { method, path, summary, access, body, query, params, answer } = route
+    const admitted = new WeakMap<FastifyRequest, Admitted>()
+    const isOpen = access === 'public' || access === 'custom'
+    this.app.route({
+      ...route.options,
+      method,
+      url: path,
+      schema: {
+        summary,
+        ...(body && { body: jsonSchema(body) }),
+        ...(query && { querystring: jsonSchema(query) }),
+        ...(params && { params: jsonSchema(params) }),
+        ...(!isOpen && { security: [{ token: [] }] }),
+        response: answers(answer, route.statuses)
+      },
+      // The schemas above only describe the route: zod also applies refinements and conversions.
+      validatorCompiler: () => () => true,
+      onRequest: async request => {
+        admitted.set(request, await this.#admit(request, access, route.isRecovery))
+      },
+      handler: async (request, reply) => {
+        const { caller, work } = admitted.get(request)!
+        // A client can hold the body back until after its sign-out.
+        if (caller !== undefined && request.body !== undefined) {
+          await this.#callers.check(caller)
+          await this.#requireAccess(caller, access)
+        }
+        const run = () => {
+          const call = {
+            caller,
+            request,
+            reply,
+            params: parse(params, request.params, 'params'),
+            query: parse(query, request.query, 'querystring'),
+            body: parse(body, request.body, 'body')
+          }
+          return handle(call as unknown as Call<A, Body, Query, Params>)
+        }
+        if (caller === undefined || work === undefined) return await run()
+        return await this.#charged({ caller, work }, reply, run, answer !== undefined)
+      }
+    })
+  }
+
+  async #admit(request: FastifyRequest, access: Access, isRecovery?: boolean): Promise<Admitted> {
+    if (access === 'public') this.#callers.limitAddress(request)
+    if (access === 'public' || access === 'custom') return {}
+    const caller = await this.#callers.authenticate(request, isRecovery)
+    await this.#requireAccess(caller, access)
+    // An intruder could use up the budget of the user.
+    if (isRecovery) return { caller }
+    const account = this.#callers.accountOf(caller)
+    return { caller, work: await account.limited(() => account.admit()) }
+  }
+
+  /** Charges the body, all that the handler does, and its answer if that is JSON. */
+  async #charged(
+    { caller, work }: Required<Admitted>,
+    { request, raw }: FastifyReply,
+    run: () => Promise<unknown>,
+    isJson: boolean
+  ): Promise<unknown> {
+    const { bytes, values } = jsonSizeOf(request)
+    this.#callers.accountOf(caller).meterInput()(bytes)
+    work.debit(bytes + values * prices.requestValue)
+    try {
+      return await work.run(async () => {
+        await work.pace()
+        const result = await run()
+        if (isJson) work.hold(workOfValue(result))
+        return result
+      })
+    } finally {
+      if (raw.destroyed || raw.writableFinished) work.release()
+      else raw.once('close', () => work.release())
+    }
+  }
+
+  async #requireAccess(caller: Caller, access: Access): Promise<void> {
+    if (access === 'viewer' || access === 'administrator') {
+      await this.#callers.requireRole(caller, access)
+    }
+  }
+}
+
+function parse(schema: Schema, value: unknown, part: string): unknown {
+  const result = schema?.safeParse(value)
+  if (result?.error === undefined) return result?.data
+  const { path, message } = result.error.issues[0]!
+  throw new RingsetError('BAD_REQUEST', `${[part, ...path].join('/')}: ${message}`.slice(0, 300))
+}

@@ -1,0 +1,193 @@
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Clock, Instruments } from '@ringset/core/base/ports.ts'
+import { pause, within } from '@ringset/core/base/wait.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import type { Records } from '../foundation/records/records.ts'
+import { type Attempt, GuessLimits } from './guesses/guess-limits.ts'
+import { hashOf, KnownSources, type Source } from './guesses/known-sources.ts'
+import { jwtVerifier } from './jwt-verifier.ts'
+import { type Credentials, demoGroup, type VerifiedUser, type VerifyUser } from './user-verifier.ts'
+import { checkVisibleUid } from './visible-uid.ts'
+import { webhookVerifier } from './webhook-verifier.ts'
+
+/**
+ * A refusal is sent after a multiple of this time: how long the check took could reveal whether the
+ * user exists.
+ */
+const refusalStepMs = 500
+
+/** A sign-in continues without the known sources if their set takes longer. */
+const sourcesTimeoutMs = 1_000
+
+/** Gauge: 1 when the last user could not be verified, because a service did not respond. */
+const failingMetric = 'entry_sign_in_failing'
+
+export interface SignInOptions extends Instruments {
+  readonly settings: ClusterConfig['entry']
+  readonly records: Records
+}
+
+/** Verifies credentials, and limits the refused attempts per client address and per user. */
+export class SignIn {
+  readonly #options: SignInOptions
+  #verify: VerifyUser
+  #uidOf: (user: string) => Promise<string | undefined>
+  readonly #limits: GuessLimits
+  readonly #sources: KnownSources
+  readonly #badUids: FailureLog
+
+  /** Throws CONFIG_INVALID. */
+  constructor(options: SignInOptions) {
+    const { settings, clock } = options
+    this.#options = options
+    options.metrics.count('entry_sign_ins_total', 0)
+    this.#badUids = new FailureLog(options.log, 'uid_refused')
+    this.#verify = userVerifier(settings, clock)
+    this.#limits = new GuessLimits(settings, clock.nowMs)
+    this.#sources = new KnownSources(options.records, clock.wallMs)
+    this.#uidOf = user => this.#sources.uidOf(keyOf(user))
+    options.records.onErase(uid => this.#sources.forget(uid))
+  }
+
+  /** Replaces the verifier with that of a service, which derives the uid from the user name. */
+  use(verify: VerifyUser, uidOf: (user: string) => string | undefined): void {
+    this.#verify = verify
+    this.#uidOf = async user => uidOf(user)
+  }
+
+  /** Rejects as `VerifyUser`, and with RATE_LIMITED. */
+  async login(credentials: Credentials, address: string): Promise<VerifiedUser> {
+    const { signIn } = this.#options.settings
+    // A JWT cannot be guessed, so the refusals of others must not keep a valid one out.
+    if (signIn !== 'webhook' && signIn !== 'accounts') {
+      return await this.attempt(() => this.#verify(credentials, []), address)
+    }
+    const { user: name = '', deviceKey, credential } = credentials
+    const key = keyOf(name)
+    const source = { address, deviceKey }
+    const known =
+      key &&
+      (await ifAvailable(this.#uidOf(name).then(uid => uid && this.#sources.find(uid, source))))
+    const attempt = known
+      ? this.#limits.admitKnown(key, address, known)
+      : await this.#limits.admitUnknown(key, address)
+    const user = await this.attempt(() => this.#verify(credentials, attempt.path), address, attempt)
+    // A credential may belong to another user than the named one.
+    if (credential === undefined) {
+      await this.remember(user.uid, source, signIn === 'webhook' ? key : undefined)
+    }
+    return user
+  }
+
+  /**
+   * Checks the password of a user who is signed in. Rejects as `login`.
+   * @param signIn has a budget of its own. Callers without one share a budget per user.
+   */
+  async confirm<T>(
+    uid: string,
+    address: string,
+    signIn: { readonly id: number; onUsedUp(): Promise<void> } | undefined,
+    verify: (attempt: Attempt) => Promise<T>
+  ): Promise<T> {
+    let attempt: Attempt
+    try {
+      attempt = this.#limits.admitKnown(keyOf(uid), address, `signed in ${signIn?.id ?? ''}`)
+    } catch (error) {
+      await signIn?.onUsedUp()
+      throw error
+    }
+    return await this.attempt(() => verify(attempt), address, attempt)
+  }
+
+  /** Gives the source of a complete sign-in its own budget and reserved capacity. */
+  async remember(uid: string, source: Source, nameKey?: string): Promise<void> {
+    await ifAvailable(this.#sources.add(uid, source, nameKey))
+  }
+
+  /** After a new password: the other sources may belong to someone who knew the old one. */
+  async rememberOnly(uid: string, source: Source): Promise<void> {
+    await ifAvailable(this.#sources.forget(uid).then(() => this.remember(uid, source)))
+  }
+
+  /**
+   * Counts, logs and delays the refusals of `verify`. Rejects as it does, and with RATE_LIMITED.
+   * @param attempt if the credentials can be guessed.
+   */
+  async attempt<T>(verify: () => Promise<T>, address: string, attempt?: Attempt): Promise<T> {
+    const { settings, clock, metrics } = this.#options
+    const startMs = clock.nowMs()
+    try {
+      const user = await verify()
+      attempt?.forget()
+      metrics.gauge(failingMetric, 0)
+      metrics.count('entry_sign_ins_total')
+      return user
+    } catch (error) {
+      const code = error instanceof RingsetError ? error.code : 'INTERNAL'
+      if (code === 'BAD_UID' && settings.signIn !== 'demo') {
+        this.#badUids.warn('', { reason: reasonOf(error) })
+      }
+      if (code === 'UNREACHABLE') metrics.gauge(failingMetric, 1)
+      if (code === 'SIGN_IN_REFUSED' || code === 'NOT_ADMITTED') {
+        metrics.gauge(failingMetric, 0)
+        if (attempt === undefined) this.#limits.countRefusal(address)
+        await this.#refused(address, clock.nowMs() - startMs, (error as Error).cause)
+      } else attempt?.forget()
+      throw error
+    }
+  }
+
+  /**
+   * @param cause why a JWT or the answer of a provider is refused; undefined for wrong passwords.
+   */
+  async #refused(address: string, tookMs: number, cause: unknown): Promise<void> {
+    const reason = reasonOf(cause)
+    // Without the name: some users type their password there.
+    this.#options.log.info('sign_in_refused', { address, ...(reason === '' ? {} : { reason }) })
+    await pause(refusalStepMs - (tookMs % refusalStepMs))
+  }
+}
+
+/** Verifies users as configured. Throws CONFIG_INVALID when a key cannot be read. */
+export function userVerifier(settings: ClusterConfig['entry'], clock: Clock): VerifyUser {
+  switch (settings.signIn) {
+    case 'jwt':
+      return jwtVerifier(settings.jwt, clock)
+    case 'webhook':
+      return webhookVerifier(settings.webhook)
+    case 'demo':
+      return async ({ user = '' }) => {
+        checkVisibleUid(user, 'the name')
+        if (user === demoGroup.owner) throw new RingsetError('BAD_UID', 'the name is reserved')
+        return { uid: user, claims: { userName: user } }
+      }
+    case 'accounts':
+    case 'oidc':
+      // `SignIn.use` brings the verifier of built-in accounts.
+      return async () => {
+        throw new RingsetError('SIGN_IN_REFUSED', 'sign in with the identity provider')
+      }
+    case 'none':
+      return async () => {
+        const text = 'sign-in is disabled: `entry.signIn` is `none`'
+        throw new RingsetError('UNSUPPORTED', text)
+      }
+  }
+}
+
+/**
+ * A service may accept a name in several forms, which must not have a budget each. The key is a
+ * hash because normalisation can make a name 18 times as long. Empty without a name.
+ */
+function keyOf(user: string): string {
+  const name = user.normalize('NFKC').trim().toLowerCase()
+  return name && hashOf(name)
+}
+
+function ifAvailable<T>(call: Promise<T>): Promise<T | undefined> {
+  return within(
+    sourcesTimeoutMs,
+    call.catch(() => undefined)
+  )
+}

@@ -1,0 +1,56 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { textOfBody } from '@ringset/net/body-text.ts'
+import { HttpClient } from '@ringset/net/http-client.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import { PrefixScheduler } from './guesses/prefix-queue.ts'
+import { readSecretFile } from './secret-file.ts'
+import { userClaims, type VerifyUser } from './user-verifier.ts'
+import { checkVisibleUid } from './visible-uid.ts'
+
+const answerBytesMax = 16 * 1024
+/** Limit of the requests in progress. */
+const requestsMax = 256
+
+/**
+ * Sends credentials to a service of the operator. It answers 200 and `{"uid": "…"}`, or 401 or 403.
+ */
+export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): VerifyUser {
+  const { url, secretFile, timeoutMs } = settings
+  const authorization = `Bearer ${readSecretFile(secretFile!)}`
+  const requests = new PrefixScheduler(requestsMax)
+  const http = new HttpClient()
+
+  const ask = async (body: string): Promise<{ status: number; text: string }> => {
+    const answer = await http.request(url!, {
+      method: 'POST',
+      headers: { authorization, 'content-type': 'application/json' },
+      body: Buffer.from(body),
+      timeoutMs,
+      answerBytes: answerBytesMax
+    })
+    const { status, headers } = answer
+    // With replaced bytes, two users could get one uid.
+    const text = status === 200 ? await textOfBody(answer.body, headers['content-type']) : ''
+    return { status, text }
+  }
+
+  return async ({ user, password, credential }, path) => {
+    const body = JSON.stringify({ user, password, credential })
+    const { status, text } = await requests.run(path, () => ask(body).catch(unavailable))
+    if (status === 401 || status === 403) throw new RingsetError('SIGN_IN_REFUSED')
+    const fields = (status === 200 && parseJson<Record<string, unknown>>(text)) || {}
+    const { uid } = fields
+    if (uid !== undefined) {
+      checkVisibleUid(uid, 'the uid from the sign-in service')
+      return { uid, claims: userClaims(fields) }
+    }
+    const wanted = status === 200 ? ' without a uid' : ''
+    return unavailable(new Error(`it answered with status ${status}${wanted}`))
+  }
+}
+
+function unavailable(cause: unknown): never {
+  const text = 'the service that verifies users does not respond as expected'
+  throw new RingsetError('UNREACHABLE', text, {}, cause)
+}

@@ -1,0 +1,178 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { botCommand, botRecords } from '@ringset/core/protocol/records/bot-records.ts'
+import { isBotUid, isUid, parseSession, readSession } from '@ringset/core/protocol/session.ts'
+import { z } from 'zod'
+import type { EntryContext, EntryService } from '../../entry/service/service.ts'
+import { ServiceRoutes } from '../../entry/service/service-routes.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
+import { readAvailable } from '../../foundation/records/sets.ts'
+import { BotWebhook } from './bot-webhook.ts'
+import { Bots } from './bots.ts'
+import { IncomingWebhooks, webhookLimits } from './incoming-webhooks.ts'
+import { Streams } from './streams.ts'
+
+const ofSession = z.object({
+  session: z
+    .string()
+    .max(hardLimits.sessionBytes)
+    .refine(id => readSession(id) !== undefined, { error: 'is not the id of a conversation' })
+})
+const ofGroup = z.object({
+  group: z.string().refine(isUid, { error: 'is not the name of a group' })
+})
+const webhook = z.object({
+  id: z.string(),
+  name: z.string(),
+  createdBy: z.string(),
+  createdAtMs: z.number(),
+  managedBy: z.string().describe('The creator, or the admin who has taken it over.'),
+  isActive: z.boolean().describe('False while it is suspended.')
+})
+/** Bots of one group whose commands are offered. */
+const botsMax = 50
+
+/** The routes of docs/build/bots.md. The entry point also calls the webhooks of bots. */
+export function botService(context: ServiceContext, parser: ParserThread): EntryService {
+  return entry => {
+    const { records, routes, signIns } = entry
+    const closing = new AbortController()
+    routes.app.addHook('onClose', async () => closing.abort())
+    records.onDue(records.collection(botRecords.delivery), lease =>
+      new BotWebhook(context, lease.owner, closing.signal).start(lease)
+    )
+    signIns.onBegin(async ({ uid }) => {
+      if (isBotUid(uid) && (await context.directory.fullProfile(uid))?.isBot)
+        throw new RingsetError('SIGN_IN_REFUSED')
+    })
+    const webhooks = new IncomingWebhooks(context, parser)
+    addReads(entry, context)
+    addManagement(entry, webhooks, context)
+    routes.app.register(async scope => addPosts(new ServiceRoutes(scope, entry.callers), webhooks))
+  }
+}
+
+function addReads({ routes }: EntryContext, context: ServiceContext): void {
+  const bots = new Bots(context)
+  const streams = new Streams(context)
+  streams.handleTasks()
+  routes.add(
+    {
+      method: 'POST',
+      path: '/streams',
+      access: 'user',
+      summary: 'The messages that bots are writing in a conversation',
+      body: ofSession,
+      answer: z.array(
+        z.object({
+          id: z.string(),
+          from: z.string(),
+          text: z.string(),
+          thread: z.number().optional()
+        })
+      )
+    },
+    ({ caller, body }) => streams.of(caller.uid, body.session)
+  )
+  // Each request may read all members of a large group.
+  const commandReads = new RateLimit(60, context.clock.nowMs)
+  routes.add(
+    {
+      method: 'POST',
+      path: '/commands',
+      access: 'user',
+      summary: 'The slash commands of the bots in a conversation',
+      body: ofSession,
+      answer: z.array(botCommand.extend({ bot: z.string() }))
+    },
+    async ({ caller: { uid }, body }) => {
+      commandReads.take(uid)
+      const parts = parseSession(body.session)
+      const ofGroup = () =>
+        context.asUser(uid).group(parts.routingKey).members({ only: 'bots', limit: botsMax })
+      const members = parts.type === 'p2p' ? parts.members : (await ofGroup()).map(bot => bot.uid)
+      const { found } = await readAvailable(
+        members.filter(isBotUid),
+        async bot =>
+          (await context.directory.profile(bot, uid)) &&
+          (await bots.commands(bot)).map(command => ({ ...command, bot }))
+      )
+      return found.flat()
+    }
+  )
+}
+
+function addManagement(
+  { routes }: EntryContext,
+  webhooks: IncomingWebhooks,
+  { config }: ServiceContext
+): void {
+  const common = { method: 'POST', access: 'user' } as const
+  routes.add(
+    {
+      ...common,
+      path: '/webhooks/list',
+      summary: 'The incoming webhooks of a group, for its admins',
+      body: ofGroup,
+      answer: z.array(webhook)
+    },
+    ({ caller, body }) => webhooks.list(caller.uid, body.group)
+  )
+  routes.add(
+    {
+      ...common,
+      path: '/webhooks/create',
+      summary: 'Create an incoming webhook',
+      body: ofGroup.extend({ name: z.string().max(1_024) }),
+      answer: z.object({
+        id: z.string(),
+        url: z.string().describe('A secret. It is shown only once.')
+      })
+    },
+    async ({ caller, body, request }) => {
+      const { id, path } = await webhooks.create(caller.uid, body.group, body.name)
+      const base = config.entry.publicUrl ?? `${request.protocol}://${request.host}`
+      return { id, url: base.replace(/(?<!\/)\/+$/, '') + path }
+    }
+  )
+  routes.add(
+    {
+      ...common,
+      path: '/webhooks/remove',
+      summary: 'Remove an incoming webhook',
+      body: ofGroup.extend({ id: z.string().max(64) }),
+      answer: z.object({})
+    },
+    ({ caller, body }) => webhooks.remove(caller.uid, body.group, body.id).then(() => ({}))
+  )
+}
+
+function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
+  // Like Slack, it ignores the media type: `curl -d` sends JSON as a form.
+  routes.app.removeAllContentTypeParsers()
+  routes.app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
+  routes.add(
+    {
+      method: 'POST',
+      path: '/hooks/:group/:secret',
+      access: 'public',
+      summary: "Post a message in Slack's format, as JSON or in the form field `payload`",
+      params: z.object({ group: z.string(), secret: z.string() }),
+      statuses: { 200: 'The message is stored. The answer is `ok`.' },
+      options: { bodyLimit: webhookLimits.requestBytes }
+    },
+    async ({ params, request, reply }) => {
+      const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
+      const type = request.headers['content-type']
+      const unreached = await webhooks.post(params.group, params.secret, body, type)
+      // Programs compare the body with `ok`.
+      if (unreached.length > 0) {
+        const names = unreached.map(name => encodeURIComponent(name.slice(0, 64).toWellFormed()))
+        reply.header('ringset-not-notified', names.join(', '))
+      }
+      return reply.type('text/plain').send('ok')
+    }
+  )
+}

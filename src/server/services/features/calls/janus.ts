@@ -1,0 +1,277 @@
+import { createHmac, randomBytes, randomUUID } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { callLimits, type EndReason } from '@ringset/core/protocol/calls/call-types.ts'
+import type { HttpClient } from '@ringset/net/http-client.ts'
+import type { MediaLink, MediaServer, OpenLink, PhoneProgress, Trunk } from './media-server.ts'
+
+type Body = { readonly request: string; readonly [field: string]: unknown }
+type Plugin = 'videoroom' | 'streaming' | 'sip'
+
+/** The used fields of the answers and events of Janus. */
+interface Answer {
+  readonly janus: string
+  readonly transaction?: string
+  readonly error?: { readonly code: number }
+  readonly data?: { readonly id: number }
+  readonly jsep?: { readonly type: string; readonly sdp: string }
+  readonly plugindata?: {
+    readonly data: {
+      readonly error_code?: number
+      readonly result?: { readonly event: string; readonly code?: number }
+      readonly stream?: { readonly ports: readonly { readonly port: number }[] }
+    }
+  }
+}
+
+const codes = { unauthorized: 403, noRoom: 426, roomExists: 427, noMountpoint: 455, noSession: 458 }
+const requestLimits = { timeoutMs: 4_000, answerBytes: 1024 * 1024 }
+const pollsMax = 20
+/** Janus asks each publisher to stay below it. */
+const bitsPerSecond = 1_500_000
+/** By the status of SIP. Other failures are `failed`. */
+const phoneEnds: Record<number, EndReason> = {
+  200: 'completed',
+  480: 'missed',
+  486: 'busy',
+  487: 'missed',
+  600: 'busy',
+  603: 'declined'
+}
+
+const failure = (text: string, janusCode = 0) =>
+  new RingsetError('MEDIA_FAILED', text, { janusCode })
+const allowing =
+  (code: number) =>
+  (error: RingsetError): undefined => {
+    if (error.facts?.janusCode !== code) throw error
+  }
+
+/**
+ * Janus 1.x, through its HTTP interface. Each link is a session whose id follows from its name, so
+ * any entry point can end it.
+ */
+export class Janus implements MediaServer {
+  readonly #url: string
+  readonly #secret: () => string
+  readonly #http: HttpClient
+
+  constructor(url: string, secret: () => string, http: HttpClient) {
+    this.#url = url.replace(/\/+$/, '')
+    this.#secret = secret
+    this.#http = http
+  }
+
+  async check(): Promise<void> {
+    const codeFor = (apisecret: string) =>
+      this.#request('/1', { janus: 'keepalive', apisecret }).catch(error => {
+        if (!error.facts.janusCode) throw error
+        return error.facts.janusCode
+      })
+    if ((await codeFor('')) !== codes.unauthorized) throw failure('Janus has no `api_secret`')
+    if ((await codeFor(this.#secret())) === codes.unauthorized)
+      throw failure('Janus has another `api_secret`')
+  }
+
+  async publish(link: MediaLink, feed: string, offer: string): Promise<OpenLink> {
+    const handle = await this.#open(link, 'videoroom')
+    const room = this.#idOf(link.room)
+    // Publishers that were replaced may still count.
+    const settings = {
+      publishers: 2 * callLimits.members,
+      bitrate: bitsPerSecond,
+      is_private: true
+    }
+    await this.#message(link, handle, { request: 'create', room, ...settings }).catch(
+      allowing(codes.roomExists)
+    )
+    const body = { request: 'joinandconfigure', ptype: 'publisher', room, id: this.#idOf(feed) }
+    return {
+      handle,
+      sdp: (await this.#message(link, handle, body, jsep('offer', offer))).jsep?.sdp
+    }
+  }
+
+  async ingest(link: MediaLink) {
+    const key = randomBytes(30).toString('base64')
+    const media = [
+      { type: 'audio', mid: 'a', port: 0, pt: 111, codec: 'opus' },
+      { type: 'video', mid: 'v', port: 0, pt: 96, codec: 'vp8' }
+    ]
+    const settings = { type: 'rtp', is_private: true, media, srtpsuite: 80, srtpcrypto: key }
+    const { plugindata } = await this.#message(link, await this.#open(link, 'streaming'), {
+      request: 'create',
+      id: this.#idOf(link.room),
+      ...settings
+    })
+    const [audio, video] = plugindata!.data.stream!.ports
+    return { audioPort: audio!.port, videoPort: video!.port, key }
+  }
+
+  async subscribe(link: MediaLink, feed: string | undefined): Promise<OpenLink> {
+    const handle = await this.#open(link, feed ? 'videoroom' : 'streaming')
+    const room = this.#idOf(link.room)
+    const body = feed
+      ? {
+          request: 'join',
+          ptype: 'subscriber',
+          room,
+          autoupdate: false,
+          streams: [{ feed: this.#idOf(feed) }]
+        }
+      : { request: 'watch', id: room }
+    return { handle, sdp: (await this.#message(link, handle, body)).jsep?.sdp }
+  }
+
+  async accept(link: MediaLink, handle: number, answer: string): Promise<void> {
+    await this.#message(link, handle, { request: 'start' }, jsep('answer', answer))
+  }
+
+  async dial(
+    link: MediaLink,
+    { host, user, password }: Trunk,
+    number: string,
+    offer: string
+  ): Promise<OpenLink> {
+    const handle = await this.#open(link, 'sip')
+    await this.#message(link, handle, {
+      request: 'register',
+      type: 'guest',
+      username: `sip:${user}@${host}`,
+      // A redirect would otherwise reach any host, which could ask for a digest of the password.
+      outbound_proxy: `sip:${host}`
+    })
+    const body = {
+      request: 'call',
+      uri: `sip:${number}@${host}`,
+      ...(password && { authuser: user, secret: password })
+    }
+    await this.#post(link, handle, body, jsep('offer', offer))
+    return { handle }
+  }
+
+  async redirect(link: MediaLink, handle: number, offer: string): Promise<void> {
+    await this.#post(link, handle, { request: 'update' }, jsep('offer', offer))
+  }
+
+  async progress(link: MediaLink, handle: number): Promise<PhoneProgress> {
+    // A poll blocks without an event, so this causes one: the refusal of an unknown request.
+    const { transaction } = await this.#post(link, handle, { request: 'mark' })
+    const progress: PhoneProgress = {}
+    for (const event of await this.#eventsUntil(link, transaction)) {
+      const { result, error_code } = event.plugindata?.data ?? {}
+      if (event.jsep?.type === 'answer') progress.sdp = event.jsep.sdp
+      if (result?.event === 'accepted') progress.isPickedUp = true
+      if (result?.event === 'hangup') progress.end ??= phoneEnds[result.code!] ?? 'failed'
+      if (error_code && event.transaction?.startsWith('call ')) progress.end ??= 'failed'
+    }
+    return progress
+  }
+
+  async keep(link: MediaLink): Promise<void> {
+    await this.#request(this.#pathOf(link), { janus: 'keepalive' })
+  }
+
+  async close(link: MediaLink): Promise<void> {
+    await this.#request(this.#pathOf(link), { janus: 'destroy' }).catch(allowing(codes.noSession))
+  }
+
+  async closeRoom(name: string): Promise<void> {
+    const id = this.#idOf(name)
+    await this.#once('videoroom', { request: 'destroy', room: id }).catch(allowing(codes.noRoom))
+    await this.#once('streaming', { request: 'destroy', id }).catch(allowing(codes.noMountpoint))
+  }
+
+  #idOf(name: string): number {
+    return createHmac('sha256', this.#secret()).update(name).digest().readUIntBE(0, 6) + 2
+  }
+
+  #pathOf({ name }: MediaLink): string {
+    return `/${this.#idOf(name)}`
+  }
+
+  /** Returns the handle. */
+  async #open(link: MediaLink, plugin: Plugin): Promise<number> {
+    await this.close(link)
+    await this.#request('', { janus: 'create', id: this.#idOf(link.name) })
+    return (
+      await this.#request(this.#pathOf(link), { janus: 'attach', plugin: `janus.plugin.${plugin}` })
+    ).data!.id
+  }
+
+  async #once(plugin: Plugin, body: Body): Promise<Answer> {
+    const link = { name: randomUUID(), room: '' }
+    return await this.#message(link, await this.#open(link, plugin), body).finally(() =>
+      this.close(link)
+    )
+  }
+
+  /** The answer of a plugin, which may arrive as an event. */
+  async #message(
+    link: MediaLink,
+    handle: number,
+    body: Body,
+    description?: object
+  ): Promise<Answer> {
+    const first = await this.#post(link, handle, body, description)
+    const events =
+      first.janus === 'ack' ? await this.#eventsUntil(link, first.transaction) : [first]
+    const answer = events.find(({ transaction }) => transaction === first.transaction)!
+    const code = answer.plugindata?.data.error_code
+    if (code) throw failure(`Janus has refused \`${body.request}\` with code ${code}`, code)
+    return answer
+  }
+
+  #post(link: MediaLink, handle: number, body: Body, description?: object): Promise<Answer> {
+    const transaction = `${body.request} ${randomUUID()}`
+    return this.#request(`${this.#pathOf(link)}/${handle}`, {
+      janus: 'message',
+      transaction,
+      body,
+      jsep: description
+    })
+  }
+
+  async #eventsUntil(link: MediaLink, last: string | undefined): Promise<Answer[]> {
+    const events: Answer[] = []
+    const query = new URLSearchParams({ maxev: '20', apisecret: this.#secret() })
+    for (let polls = 0; polls < pollsMax; polls++) {
+      events.push(...[await this.#request(`${this.#pathOf(link)}?${query}`)].flat())
+      if (events.some(({ transaction }) => transaction === last)) return events
+    }
+    throw failure('Janus has not answered')
+  }
+
+  /** Users see the messages of these errors, so only their causes have addresses. */
+  async #request(path: string, fields?: object): Promise<Answer> {
+    const body =
+      fields &&
+      Buffer.from(
+        JSON.stringify({ transaction: randomUUID(), apisecret: this.#secret(), ...fields })
+      )
+    let answer: Answer
+    try {
+      const response = await this.#http.request(this.#url + path, {
+        ...requestLimits,
+        ...(body && { method: 'POST', body })
+      })
+      answer = JSON.parse(response.body.toString())
+    } catch (cause) {
+      throw new RingsetError('MEDIA_FAILED', 'Janus does not respond', {}, cause)
+    }
+    if (answer.error)
+      throw failure(`Janus has answered with code ${answer.error.code}`, answer.error.code)
+    return answer
+  }
+}
+
+/**
+ * Without candidates, with which a user could make Janus send packets to private addresses. Janus
+ * learns the address of a device from its first packet.
+ */
+function jsep(type: 'offer' | 'answer', sdp: string): object {
+  const lines = sdp.split(/[\r\n]+/).filter(line => line !== '' && !/candidate/i.test(line))
+  // Each subscriber would have to decode all of them.
+  if (lines.filter(line => /^\s*m=/.test(line)).length > 2)
+    throw new RingsetError('BAD_REQUEST', 'a description has at most two tracks')
+  return { type, sdp: `${lines.join('\r\n')}\r\n` }
+}

@@ -1,0 +1,54 @@
+import type { EndReason, Ingest } from '@ringset/core/protocol/calls/call-types.ts'
+
+/** One connection between a device and a media server. All names are chosen by the caller. */
+export interface MediaLink {
+  /** Unique in the cluster. Opening a link again replaces it. */
+  readonly name: string
+  /** The same for all links of a call. */
+  readonly room: string
+}
+
+/** `handle`: to be passed to later calls for this link. It gives no access to other links. */
+export interface OpenLink {
+  readonly handle: number
+  readonly sdp?: string | undefined
+}
+
+export interface Trunk {
+  readonly host: string
+  readonly user: string
+  readonly password: string | undefined
+}
+
+/** What has happened to a call to a telephone since the last request. */
+export interface PhoneProgress {
+  sdp?: string | undefined
+  isPickedUp?: boolean
+  end?: EndReason
+}
+
+/**
+ * What ringset needs of a media server. An implementation keeps no state, because any entry point
+ * may make the next call. It checks no permissions. All methods reject with MEDIA_FAILED.
+ */
+export interface MediaServer {
+  /** Resolves if the server works, and refuses callers without its secret. */
+  check(): Promise<void>
+  /** Receives a feed from a device. Returns the answer. */
+  publish(link: MediaLink, feed: string, offer: string): Promise<OpenLink>
+  /** Receives the only feed of a room from an encoder. */
+  ingest(link: MediaLink): Promise<Omit<Ingest, 'host'>>
+  /** Sends a feed to a device; by default that of the encoder. Returns the offer. */
+  subscribe(link: MediaLink, feed: string | undefined): Promise<OpenLink>
+  /** Completes `subscribe`. */
+  accept(link: MediaLink, handle: number, answer: string): Promise<void>
+  dial(link: MediaLink, trunk: Trunk, number: string, offer: string): Promise<OpenLink>
+  progress(link: MediaLink, handle: number): Promise<PhoneProgress>
+  /** Restarts ICE for a call to a telephone. `progress` has the answer. */
+  redirect(link: MediaLink, handle: number, offer: string): Promise<void>
+  /** A link ends a minute after the last call for it. */
+  keep(link: MediaLink): Promise<void>
+  /** These two ignore what does not exist. */
+  close(link: MediaLink): Promise<void>
+  closeRoom(room: string): Promise<void>
+}

@@ -1,0 +1,103 @@
+import { PassThrough } from 'node:stream'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isFileId } from '@ringset/core/protocol/files.ts'
+import { isStored } from '@ringset/core/protocol/records/file-records.ts'
+import type { FileRef } from './file-catalog.ts'
+import type { Files } from './files.ts'
+
+/** A part of a file that is put back. */
+export interface Piece extends FileRef {
+  readonly offset: number
+  readonly data: Buffer
+}
+
+interface Upload {
+  readonly id: string
+  readonly sizeBytes: number
+  readonly content: PassThrough
+  readonly stored: Promise<void>
+  readonly idle: NodeJS.Timeout
+  offset: number
+}
+
+const pieceBytes = 1024 * 1024
+const uploadIdleMs = 60_000
+
+/** What backups and takeovers do with the files. Calls reject with the errors of the store. */
+export class FileRecovery {
+  readonly files: Files
+  /** A new upload ends the one before, which an interrupted takeover may have left. */
+  #upload: Upload | undefined
+
+  constructor(files: Files) {
+    this.files = files
+  }
+
+  async read(id: string, offset: number): Promise<{ data: Buffer; found: boolean; last: boolean }> {
+    const { raw } = this.files.requireStore()
+    const absent = { data: Buffer.alloc(0), found: false, last: true }
+    const sizeBytes = await raw.sizeOf(checkedId(id))
+    if (sizeBytes === undefined) return absent
+    if (offset >= sizeBytes) return { ...absent, found: true }
+    const data = await raw.read(id, offset, Math.min(sizeBytes - offset, pieceBytes))
+    return data?.length ? { data, found: true, last: offset + data.length === sizeBytes } : absent
+  }
+
+  /**
+   * `missing` includes a wrong size. A deletion changes the record before the store, so the record
+   * is read last.
+   */
+  async stateOf(ref: FileRef): Promise<'present' | 'missing' | 'deleted'> {
+    const sizeBytes = await this.files.store?.raw.sizeOf(checkedId(ref.id))
+    const file = (await this.files.catalog.get(ref))?.value
+    if (file === undefined || !isStored(file)) return 'deleted'
+    return sizeBytes === file.sizeBytes ? 'present' : 'missing'
+  }
+
+  /**
+   * Takes the pieces of a missing file in their order. Returns whether it needs more of them.
+   * Throws FILE_STORE_NOT_OWNED, and CANCELLED if the upload has ended.
+   */
+  async write(piece: Piece): Promise<boolean> {
+    const { id, offset, data } = piece
+    if (offset === 0 && !(await this.#begin(piece))) return false
+    const upload = this.#upload
+    if (upload?.id !== id || upload.offset !== offset) throw interrupted()
+    const { content, stored, sizeBytes, idle } = upload
+    if (offset + data.length > sizeBytes) throw new RingsetError('FILE_TOO_LARGE')
+    upload.offset += data.length
+    idle.refresh()
+    await Promise.race([stored, new Promise(done => content.write(data, done))])
+    if (upload.offset < sizeBytes) return true
+    content.end()
+    await stored
+    if ((await this.stateOf(piece)) === 'deleted') await this.files.requireStore().raw.remove(id)
+    return false
+  }
+
+  /** False if the file is not missing. A trial may write here, once it owns the store. */
+  async #begin(ref: FileRef): Promise<boolean> {
+    const { id } = ref
+    const store = this.files.requireStore()
+    this.#upload?.content.destroy(interrupted())
+    await this.#upload?.stored.catch(() => {})
+    if ((await store.ownership()).relation !== 'own') throw new RingsetError('FILE_STORE_NOT_OWNED')
+    const sizeBytes = (await this.files.catalog.get(ref))?.value.sizeBytes
+    if (sizeBytes === undefined || (await this.stateOf(ref)) !== 'missing') return false
+    await store.raw.remove(id)
+    const content = new PassThrough().on('error', () => {})
+    const idle = setTimeout(() => content.destroy(interrupted()), uploadIdleMs).unref()
+    const stored = store.raw.put(id, content, sizeBytes).finally(() => clearTimeout(idle))
+    stored.catch(() => {})
+    this.#upload = { id, sizeBytes, content, stored, idle, offset: 0 }
+    return true
+  }
+}
+
+const interrupted = (): RingsetError =>
+  new RingsetError('CANCELLED', 'the upload of a file was interrupted')
+
+function checkedId(id: string): string {
+  if (isFileId(id)) return id
+  throw new RingsetError('USAGE', 'this is not the id of a file')
+}

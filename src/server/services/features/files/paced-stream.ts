@@ -1,0 +1,75 @@
+import { Readable, Transform } from 'node:stream'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+
+export interface Pace {
+  readonly minBytesPerSecond: number
+  /** Time limit of the whole upload or download. */
+  readonly totalMs?: number
+  /** Called at the start, and then at least once in each window while it lives. */
+  onProgress(): void
+  onBytes?(sizeBytes: number): void
+}
+
+/** The speed of an upload or download is judged over this time. */
+const paceWindowMs = 30_000
+
+/**
+ * Passes the bytes of `source` on, and fails with TRANSFER_TOO_SLOW, or with BAD_REQUEST if
+ * `source` ends early. It does not destroy `source`, so that a request can still be answered.
+ */
+export function paced(
+  source: Readable,
+  { minBytesPerSecond, totalMs, onProgress, onBytes }: Pace
+): Readable {
+  const windowBytes = (minBytesPerSecond * paceWindowMs) / 1_000
+  let passedBytes = 0
+  const meter = new Transform({
+    transform(piece: Buffer, _, done) {
+      passedBytes += piece.length
+      onBytes?.(piece.length)
+      if (passedBytes >= windowBytes) {
+        passedBytes = 0
+        window.refresh()
+        onProgress()
+      }
+      done(null, piece)
+    }
+  })
+  const fail = (): void => void meter.destroy(new RingsetError('TRANSFER_TOO_SLOW'))
+  const window = setTimeout(fail, paceWindowMs)
+  const total = totalMs === undefined ? undefined : setTimeout(fail, totalMs)
+  const onClose = (): void => {
+    if (!source.readableEnded)
+      meter.destroy(new RingsetError('BAD_REQUEST', 'the content has ended early'))
+  }
+  // The reader may begin after a failure, and then finds the error.
+  meter.on('error', () => {})
+  meter.once('close', () => {
+    clearTimeout(window)
+    clearTimeout(total)
+    source.unpipe(meter)
+  })
+  onProgress()
+  if (source.destroyed) onClose()
+  source.on('error', onClose).once('close', onClose).pipe(meter)
+  return meter
+}
+
+/** The first bytes of a stream, and a stream of all its bytes. */
+export async function peek(
+  source: Readable,
+  headBytes: number
+): Promise<{ readonly head: Buffer; readonly content: Readable }> {
+  const pieces: AsyncIterableIterator<Buffer> = source[Symbol.asyncIterator]()
+  let head = Buffer.alloc(0)
+  while (head.length < headBytes) {
+    const { done, value } = await pieces.next()
+    if (done) break
+    head = Buffer.concat([head, value])
+  }
+  async function* all(): AsyncGenerator<Buffer> {
+    yield head
+    yield* pieces
+  }
+  return { head: head.subarray(0, headBytes), content: Readable.from(all(), { objectMode: false }) }
+}

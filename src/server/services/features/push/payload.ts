@@ -1,0 +1,115 @@
+import { createHash } from 'node:crypto'
+import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
+import { decodeBody } from '@ringset/core/protocol/content/content.ts'
+import { messageTypes } from '@ringset/core/protocol/content/message-check.ts'
+import {
+  type Notification,
+  notificationLimits
+} from '@ringset/core/protocol/push/notification-kinds.ts'
+import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
+
+/** Created on demand: the first one of a process takes many milliseconds. */
+let graphemes: Intl.Segmenter | undefined
+const headingBytes = 256
+const ellipsis = '…'
+
+/**
+ * What a device gets. Its JSON has at most `limitBytes`: a text is cut between characters, and
+ * another body is omitted.
+ */
+export function payloadOf(
+  notification: Notification,
+  limitBytes: number,
+  fromName?: string
+): PushPayload {
+  const { uid, session, msgid, atMs, from, title, unread, isMention, content } = notification
+  const place = {
+    uid,
+    session,
+    msgid,
+    atMs,
+    unread,
+    call: notification.call,
+    title: title || undefined
+  }
+  if (notification.isWithdrawn) return { type: 'withdrawn', ...place }
+  const sender = { from, fromName: fromName === from ? undefined : fromName }
+  const bare = {
+    type: 'message',
+    ...place,
+    ...sender,
+    mentioned: isMention,
+    thread: notification.thread
+  } as const
+  if (content === undefined) return bare
+  if (content.type === messageTypes.text || content.type === messageTypes.url) {
+    const roomBytes = limitBytes - jsonBytes({ ...bare, text: '' })
+    return { ...bare, text: cutText(content.body.toString(), roomBytes) }
+  }
+  const whole = { ...bare, bodyType: content.type, body: content.body.toString('base64') }
+  return jsonBytes(whole) <= limitBytes ? whole : bare
+}
+
+/** Equal for the notifications that replace each other. APNs allows 64 bytes. */
+export function collapseKeyOf({ uid, session }: PushPayload): string {
+  return createHash('sha256').update(`${uid} ${session}`).digest('base64url').slice(0, 22)
+}
+
+/** How long a push service may keep a notification. A call must not ring after its time. */
+export function lifetimeMsOf({ call, atMs }: PushPayload, ttlMs: number, wallMs: number): number {
+  return call === 'ringing'
+    ? Math.max(Math.min(ttlMs, atMs + callLimits.ringMs - wallMs), 0)
+    : ttlMs
+}
+
+const defaultTexts = {
+  ringing: 'Incoming call',
+  over: 'Call handled on another device',
+  message: 'New message',
+  withdrawn: 'Message deleted',
+  test: 'Test notification'
+}
+
+/**
+ * A message for a service whose phones show it themselves. Its JSON fits the limit of APNs and FCM.
+ * @param wrap gets the texts to show, and the payload without them.
+ */
+export function fittedAlert<T>(
+  { text, bodyType, body, title, fromName, ...facts }: PushPayload,
+  wrap: (alert: { title: string; body: string }, facts: PushPayload) => T
+): T {
+  const content =
+    bodyType === messageTypes.structured
+      ? decodeBody({ type: bodyType, body: Buffer.from(body!, 'base64') }).content
+      : undefined
+  const shown =
+    (facts.call && defaultTexts[facts.call]) ||
+    text ||
+    content?.text ||
+    content?.files?.[0]?.name ||
+    defaultTexts[facts.type]
+  const group = title ?? (isGroup(facts.session) ? parseSession(facts.session).routingKey : '')
+  const heading = cutText([fromName ?? facts.from, group].filter(Boolean).join(' · '), headingBytes)
+  const roomBytes =
+    notificationLimits.payloadBytes - jsonBytes(wrap({ title: heading, body: '' }, facts))
+  return wrap({ title: heading, body: cutText(shown, roomBytes) }, facts)
+}
+
+const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stringify(value))
+/** In JSON, without the quotes. */
+const textBytes = (text: string): number => jsonBytes(text) - 2
+
+function cutText(text: string, roomBytes: number): string {
+  if (textBytes(text) <= roomBytes) return text
+  let end = 0
+  let leftBytes = roomBytes - textBytes(ellipsis)
+  for (const character of text) {
+    leftBytes -= textBytes(character)
+    if (leftBytes < 0) break
+    end += character.length
+  }
+  graphemes ??= new Intl.Segmenter()
+  // An emoji or a letter with accents has several code points.
+  return text.slice(0, graphemes.segment(text).containing(end)!.index) + ellipsis
+}

@@ -1,0 +1,71 @@
+import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
+import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
+import { type HttpAnswer, retryAfterMsOf } from '@ringset/net/http-client.ts'
+import type { Outcome } from './send-queue.ts'
+
+export const requestLimits = { timeoutMs: 10_000, answerBytes: 16 * 1024 } as const
+
+/** The result of a request to a push service. `detail`: a status, or why there is none. */
+export interface Delivery extends Outcome {
+  readonly result: 'sent' | 'ended' | 'failed'
+  readonly detail: string
+  readonly isTooLarge?: boolean
+}
+
+/** The protocol of one kind of push service. */
+export interface PushClient {
+  /** Limit of the JSON of a payload for `send`. */
+  readonly payloadBytes: number
+  /** Rejects with HTTP_FAILED, ADDRESS_FORBIDDEN, CONFIG_INVALID, and the errors of the routers. */
+  send(subscription: Subscription, payload: PushPayload): Promise<Delivery>
+  close?(): void
+}
+
+/** Undefined for a service whose notifications become events. */
+export type PushClients = Record<Subscription['service'], PushClient | undefined>
+
+/** @param hasEnded the service no longer knows the address. @param reason a word of the service. */
+export function deliveryOf(
+  { status, headers }: HttpAnswer,
+  hasEnded: boolean,
+  reason = ''
+): Delivery {
+  const answered = { detail: `status ${status} ${reason}`.trim(), isHostFault: status >= 500 }
+  if (status >= 200 && status < 300) return { ...answered, result: 'sent' }
+  if (hasEnded) return { ...answered, result: 'ended' }
+  const isTemporary = status === 408 || status === 429 || status >= 500
+  const retryAfterMs = isTemporary ? retryAfterMsOf(headers['retry-after']) : undefined
+  return { ...answered, result: 'failed', retryAfterMs, isTooLarge: status === 413 }
+}
+
+/** The first value of a field of a JSON answer, at any depth, if it is a word. Otherwise empty. */
+export function wordIn({ body }: HttpAnswer, field: string): string {
+  return new RegExp(`"${field}"\\s*:\\s*"(\\w{1,64})"`).exec(body.toString())?.[1] ?? ''
+}
+
+/** A credential that all requests share. APNs and FCM both accept one for an hour. */
+export class BearerToken {
+  readonly #create: () => Promise<string>
+  #present: { readonly token: Promise<string>; readonly atMs: number } | undefined
+
+  constructor(create: () => Promise<string>) {
+    this.#create = create
+  }
+
+  get(wallMs: number): Promise<string> {
+    if (this.#present === undefined || Math.abs(wallMs - this.#present.atMs) > renewalMs) {
+      const token = this.#create()
+      this.#present = { token, atMs: wallMs }
+      token.catch(() => this.discard(token))
+    }
+    return this.#present.token
+  }
+
+  /** @param token a result of `get` that the service has refused. */
+  discard(token: Promise<string>): void {
+    if (this.#present?.token === token) this.#present = undefined
+  }
+}
+
+/** APNs refuses renewals within 20 minutes. */
+const renewalMs = 40 * 60_000

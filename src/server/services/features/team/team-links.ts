@@ -1,0 +1,178 @@
+import { randomBytes } from 'node:crypto'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { type StoredTeamLink, teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { hashOf } from '../../entry/guesses/known-sources.ts'
+import { accountUid } from '../../foundation/accounts/accounts.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import type { Collection } from '../../foundation/records/collection.ts'
+import { placedId } from '../../foundation/records/placed-id.ts'
+import { isTaken } from '../../foundation/users/known-users.ts'
+
+/** The page uses the personal link of a new account at once. */
+const personalLinkMs = 600_000
+
+/** From this feature level, the link of a tenant is stored in the slots of that tenant. */
+const tenantLinksLevel = 4
+
+/** The id of such a link ends with the first slot of its tenant, in four more digits. */
+const isId = (text: string): boolean => /^[0-9a-f]{12}([0-9a-f]{4})?$/.test(text)
+
+/** Links with which a limited number of people create their own accounts (ADR 191). */
+export class TeamLinks {
+  readonly #context: ServiceContext
+  readonly #links: Collection<StoredTeamLink>
+
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#links = context.records.collection(teamRecords.link)
+  }
+
+  /** Only the hash of the code is stored. */
+  async create(
+    facts: Pick<
+      StoredTeamLink,
+      'prefix' | 'limit' | 'createdBy' | 'creatorUid' | 'keyHash' | 'isOfNarrowKey'
+    >,
+    lifetimeMs: number
+  ) {
+    const expiresAtMs = Math.ceil(this.#context.records.wallMs() + lifetimeMs)
+    for (const id of this.#newIds(facts.prefix, facts.creatorUid)) {
+      const code = `${id}.${randomBytes(24).toString('base64url')}`
+      const link = { ...facts, hash: hashOf(code), used: 0 }
+      const isStored = await this.#links
+        .put(this.#ownerOf(id), id, link, { dueAtMs: expiresAtMs })
+        .catch(ignoring('SET_UNAVAILABLE'))
+      if (isStored) return { ...shown(id, link, expiresAtMs), code }
+    }
+    throw new RingsetError('SET_UNAVAILABLE')
+  }
+
+  /** One for each set that can store the link. The creator's set is first: each use needs it. */
+  *#newIds(prefix: string, creatorUid: string | undefined): Generator<string> {
+    const view = this.#context.table()
+    const setOf = (slot: number) => view.owner(slot)?.setId
+    const tenants = hasLevel(view.table, tenantLinksLevel) ? view.table!.tenants : []
+    const tenant = tenants.find(tenant => tenant.prefix === prefix)
+    const suffix = tenant?.first.toString(16).padStart(4, '0') ?? ''
+    const preferred = creatorUid && setOf(view.slotOf(creatorUid))
+    const setIds = this.#context.records
+      .requireSets()
+      .ids(tenant?.prefix ?? '')
+      .toSorted((a, b) => Number(b === preferred) - Number(a === preferred))
+    const nameOf = (id: string) => this.#ownerOf(id + suffix)
+    for (const setId of setIds)
+      yield placedId(view.table!.slotCount, id => setOf(view.slotOf(nameOf(id))) === setId) + suffix
+  }
+
+  #ownerOf(id: string): string {
+    const firstSlot = Number.parseInt(id.slice(12), 16)
+    const tenant = this.#context.table().table?.tenants.find(({ first }) => first === firstSlot)
+    return `${tenant?.prefix ?? ''}#team-link/${id}`
+  }
+
+  async list(after: string | undefined) {
+    const { items, ...page } = await this.#links.find({ after })
+    return { links: items.map(({ key, value, dueAtMs }) => shown(key, value, dueAtMs)), ...page }
+  }
+
+  /** Rejects with INVITATION_INVALID. @param owns gets the prefix of the link. */
+  async revoke(id: string, owns: (prefix: string) => boolean): Promise<void> {
+    const found = isId(id) && (await this.#links.get(this.#ownerOf(id), id))
+    if (!found || !owns(found.value.prefix)) {
+      throw new RingsetError('INVITATION_INVALID', 'no team link has this id')
+    }
+    await this.#links.delete(this.#ownerOf(id), id)
+  }
+
+  /** Rejects with INVITATION_INVALID unless the link admits another person. */
+  async open(code: string): Promise<{ id: string; link: StoredTeamLink }> {
+    const id = code.split('.')[0]!
+    const link = usable(
+      isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined,
+      code
+    )
+    const { apiKeys = [] } = this.#context.table().table ?? {}
+    const isRevoked =
+      (link.keyHash !== undefined &&
+        !apiKeys.some(key => key.hash === link.keyHash && key.scopes.includes('accounts:write'))) ||
+      (link.creatorUid !== undefined && !(await this.#isAdministrator(link.creatorUid)))
+    if (isRevoked) throw new RingsetError('INVITATION_INVALID')
+    return { id, link }
+  }
+
+  async #isAdministrator(uid: string): Promise<boolean> {
+    const { accounts, config } = this.#context
+    const hasRole =
+      config.entry.administrators.includes(uid) ||
+      (await accounts.get(uid))?.role === 'administrator'
+    return hasRole && !(await this.#context.asBackend().isBanned(uid))
+  }
+
+  /** The uid that a user name would get. Throws BAD_UID. */
+  #uidFor({ prefix }: StoredTeamLink, userName: string): string {
+    const name = accountUid(userName) ?? ''
+    const uid = name.startsWith(prefix) ? name : prefix + name
+    // Nothing proves that an e-mail address belongs to this person.
+    const isValid = uid !== prefix && uid === accountUid(uid) && !name.includes('@')
+    if (isValid && this.#context.directory.prefixOf(uid) === prefix) return uid
+    throw new RingsetError('BAD_UID', "a user name has up to 64 of a-z, 0-9 and . _ + ' = -")
+  }
+
+  /**
+   * Creates an account, and resolves with the code of its personal link. The use is counted first,
+   * so a crash can waste one but not exceed the limit. Rejects with ACCOUNT_EXISTS.
+   * @param check may refuse the uid before anything changes.
+   */
+  async join(code: string, userName: string, name: string, check: (uid: string) => Promise<void>) {
+    const { id, link } = await this.open(code)
+    const uid = this.#uidFor(link, userName)
+    await check(uid)
+    if (reservedNames.includes(uid.slice(this.#context.directory.prefixOf(uid).length)))
+      throw taken()
+    if (await isTaken(this.#context, uid)) throw taken()
+    await this.#links.update(this.#ownerOf(id), id, now => ({
+      ...usable(now, code),
+      used: now!.used + 1
+    }))
+    try {
+      const invitation = { name, isOfNarrowKey: link.isOfNarrowKey }
+      const personal = await this.#context.accounts.invite(
+        uid,
+        invitation,
+        personalLinkMs,
+        role => {
+          if (role !== undefined) throw taken()
+        }
+      )
+      return { id, uid, code: personal.code }
+    } catch (error) {
+      if (error instanceof RingsetError && error.code === 'ACCOUNT_EXISTS') {
+        await this.#links.update(
+          this.#ownerOf(id),
+          id,
+          now => now && { ...now, used: now.used - 1 }
+        )
+      }
+      throw error
+    }
+  }
+}
+
+/** Reserved to prevent impersonation of the service and conflicts with mentions of all. */
+const reservedNames = ['ringset', 'all', 'channel', 'here', 'everyone']
+
+const taken = () => new RingsetError('ACCOUNT_EXISTS', 'this user name is taken')
+
+function usable(link: StoredTeamLink | undefined, code: string): StoredTeamLink {
+  if (link?.hash === hashOf(code) && link.used < link.limit) return link
+  throw new RingsetError('INVITATION_INVALID')
+}
+
+function shown(
+  id: string,
+  { prefix, limit, used, createdBy }: StoredTeamLink,
+  expiresAtMs: number
+) {
+  return { id, prefix, limit, used, createdBy, expiresAtMs }
+}

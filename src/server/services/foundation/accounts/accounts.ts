@@ -1,0 +1,252 @@
+import { randomBytes } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock, Log } from '@ringset/core/base/ports.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import {
+  type Account,
+  accountRecords,
+  type Passkey,
+  type UserRole
+} from '@ringset/core/protocol/records/account-records.ts'
+import { readUid } from '@ringset/core/protocol/token-claim.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import { hashOf } from '../../entry/guesses/known-sources.ts'
+import type { Collection } from '../records/collection.ts'
+import type { Records } from '../records/records.ts'
+import { readAvailable } from '../records/sets.ts'
+import { SharedIndex } from '../records/shared-index.ts'
+
+export interface BuiltInOptions {
+  readonly settings: ClusterConfig['entry']
+  /** Name of the cluster, which authenticator apps show. */
+  readonly cluster: string
+  readonly clock: Clock
+  readonly log: Log
+}
+
+/** An account as operators see it. */
+export interface AccountView {
+  readonly uid: string
+  readonly name: string
+  readonly role: UserRole
+  readonly state: 'active' | 'invited' | 'reset' | 'expired' | 'provider'
+  readonly createdAtMs: number
+  /** The kinds of its second factors. */
+  readonly factors: string[]
+}
+
+export interface Invitation {
+  readonly name?: string | undefined
+  readonly role?: UserRole | undefined
+  /** See `Account.isOfNarrowKey`. */
+  readonly isOfNarrowKey?: boolean | undefined
+  /** See `Account.isOfNewUser`. It counts only for a new account. */
+  readonly isOfNewUser?: boolean | undefined
+}
+
+/**
+ * For a caller that may not give roles. It sees the role of an account in the same write that
+ * changes it, and throws to refuse that.
+ */
+export type AccountGuard = (role: UserRole | undefined, isReset?: boolean) => void
+
+/** The secret part of a link. */
+export interface Link {
+  readonly code: string
+  readonly expiresAtMs: number
+}
+
+/** The owner of the list of all accounts. */
+const listOwner = 'accounts'
+/** Accounts in one page of `list`. */
+const pageAccounts = 100
+
+/**
+ * The uid of a built-in account, or undefined for an invalid name. Names have no case and only
+ * ASCII, so `Bob`, `bob` and `ｂob` are one account, and no letter of another script imitates one.
+ * Phones type the apostrophe as `’`.
+ */
+export function accountUid(userName: string): string | undefined {
+  const uid = userName.normalize('NFKC').trim().toLowerCase().replaceAll('’', "'")
+  return uid.length <= hardLimits.uidBytes && /^[a-z0-9][a-z0-9._@+'=-]*$/.test(uid)
+    ? uid
+    : undefined
+}
+
+/** The accounts of users, in records. All methods also reject with the errors of the routers. */
+export class Accounts {
+  /** By the id of their factor. One counts only while the account lists it. */
+  readonly passkeys: Collection<Passkey>
+  readonly #accounts: Collection<Account>
+  readonly #listed: SharedIndex<unknown>
+  readonly #wallMs: () => number
+
+  constructor(records: Records, wallMs: () => number) {
+    this.#wallMs = wallMs
+    this.#accounts = records.collection(accountRecords.account)
+    this.passkeys = records.collection(accountRecords.passkey)
+    this.#listed = new SharedIndex(records, accountRecords.list)
+  }
+
+  async get(uid: string): Promise<Account | undefined> {
+    return (await this.#accounts.get(uid))?.value
+  }
+
+  /** Creates an account, or replaces its unused link. Rejects with ACCOUNT_EXISTS. */
+  async invite(
+    uid: string,
+    { name, role, isOfNarrowKey, isOfNewUser }: Invitation,
+    lifetimeMs: number,
+    guard?: AccountGuard
+  ): Promise<Link> {
+    const { link, secret } = this.#newLink(uid, lifetimeMs)
+    await this.#listed.write(uid, { owner: listOwner, key: uid, value: {} })
+    await this.#accounts.update(uid, '', before => {
+      guard?.(before?.role, before?.link?.isReset)
+      if (before?.passwordHash ?? before?.provider) throw new RingsetError('ACCOUNT_EXISTS')
+      const known = before ?? {
+        name: '',
+        role: 'none' as const,
+        createdAtMs: this.#wallMs(),
+        isOfNewUser
+      }
+      const isReset = before?.link?.isReset ?? false
+      return {
+        ...known,
+        ...(name && { name }),
+        ...(role && { role }),
+        link: { ...link, isReset },
+        isOfNarrowKey
+      }
+    })
+    return secret
+  }
+
+  /** Deletes the password. The caller then signs the user out. Rejects with ACCOUNT_NOT_FOUND. */
+  async reset(
+    uid: string,
+    lifetimeMs: number,
+    withFactors = false,
+    guard?: AccountGuard
+  ): Promise<Link> {
+    const { link, secret } = this.#newLink(uid, lifetimeMs)
+    await this.change(uid, ({ passwordHash, ...rest }) => {
+      guard?.(rest.role)
+      const isReset = passwordHash !== undefined || rest.link?.isReset === true
+      const deleted = withFactors && { factors: [], factorSecrets: undefined }
+      return { ...rest, ...deleted, link: { ...link, isReset }, isOfNarrowKey: guard && true }
+    })
+    if (withFactors) {
+      for await (const { key } of this.passkeys.all(uid)) await this.passkeys.delete(uid, key)
+    }
+    return secret
+  }
+
+  /** Rejects with ACCOUNT_NOT_FOUND, and with FORBIDDEN if a narrow key could gain the role. */
+  async setRole(uid: string, role: UserRole): Promise<void> {
+    await this.change(uid, before => {
+      if (role === 'none' || !before.isOfNarrowKey) return { ...before, role }
+      const remedy = 'first reset its password and its second factors'
+      throw new RingsetError('FORBIDDEN', `an API key has had the link of this account: ${remedy}`)
+    })
+  }
+
+  /** The account of a link. Rejects with INVITATION_INVALID. */
+  async open(code: string): Promise<{ uid: string; account: Account }> {
+    const uid = readUid(code.split('.')[0]!)
+    const found = uid === undefined ? undefined : await this.get(uid)
+    return { uid: uid!, account: this.#requireLink(found, code) }
+  }
+
+  /** Sets the password, and ends the link in the same write. Rejects with INVITATION_INVALID. */
+  async accept(uid: string, code: string, passwordHash: string): Promise<Account> {
+    return await this.#accounts.update(uid, '', before => {
+      const { link: _, ...rest } = this.#requireLink(before, code)
+      return withNewPassword(rest as Account, passwordHash)
+    })
+  }
+
+  /** Rejects with SIGN_IN_REFUSED if the password has changed since `oldHash` was read. */
+  async changePassword(uid: string, oldHash: string, passwordHash: string): Promise<void> {
+    await this.#accounts.update(uid, '', before => {
+      if (before?.passwordHash !== oldHash) throw new RingsetError('SIGN_IN_REFUSED')
+      return withNewPassword(before, passwordHash)
+    })
+  }
+
+  /** Records a user of an identity provider, so that operators can find the uid. */
+  async note(uid: string, facts: Pick<Account, 'name' | 'role' | 'provider'>): Promise<void> {
+    await this.#accounts.update(uid, '', async before => {
+      if (before === undefined)
+        await this.#listed.write(uid, { owner: listOwner, key: uid, value: {} })
+      return { createdAtMs: this.#wallMs(), ...before, ...facts }
+    })
+  }
+
+  /** The account itself is deleted with the other records of the user. */
+  async erase(uid: string): Promise<void> {
+    await this.#listed.write(uid, { owner: listOwner, key: uid })
+  }
+
+  /**
+   * Ascending by uid. `isPartial`: users of a set that is down are missing.
+   * @param after `next` of the previous page. @param prefix of a tenant.
+   */
+  async list(
+    after?: string,
+    prefix = ''
+  ): Promise<{ accounts: AccountView[]; next: string | undefined; isPartial: boolean }> {
+    const { items, next, isPartial } = await this.#listed.listAll(listOwner, {
+      prefix,
+      tenant: prefix || undefined,
+      after,
+      limit: pageAccounts
+    })
+    const { found, hasGaps } = await readAvailable(items, ({ key }) => this.#accounts.get(key))
+    const accounts = found.map(item => {
+      const { name, role, createdAtMs } = item.value
+      const factors = [...new Set(item.value.factors?.map(({ kind }) => kind))]
+      return { uid: item.owner, name, role, factors, createdAtMs, state: this.#stateOf(item.value) }
+    })
+    return { accounts, next, isPartial: isPartial || hasGaps }
+  }
+
+  #stateOf({ provider, link }: Account): AccountView['state'] {
+    if (provider !== undefined) return 'provider'
+    if (link === undefined) return 'active'
+    if (link.expiresAtMs <= this.#wallMs()) return 'expired'
+    return link.isReset ? 'reset' : 'invited'
+  }
+
+  /** Rejects with ACCOUNT_NOT_FOUND. */
+  change(uid: string, change: (before: Account) => Account): Promise<Account> {
+    return this.#accounts.update(uid, '', before => {
+      if (before === undefined || before.provider) throw new RingsetError('ACCOUNT_NOT_FOUND')
+      return change(before)
+    })
+  }
+
+  /** Only the hash is stored, so a backup contains no usable link. */
+  #newLink(uid: string, lifetimeMs: number) {
+    const code = [Buffer.from(uid), randomBytes(24)]
+      .map(part => part.toString('base64url'))
+      .join('.')
+    const expiresAtMs = this.#wallMs() + lifetimeMs
+    return { link: { hash: hashOf(code), expiresAtMs }, secret: { code, expiresAtMs } }
+  }
+
+  #requireLink(found: Account | undefined, code: string): Account {
+    if (found?.link?.hash === hashOf(code) && found.link.expiresAtMs > this.#wallMs()) return found
+    throw new RingsetError('INVITATION_INVALID')
+  }
+}
+
+/** Also ends the pause that a thief of the old password may have caused with wrong codes. */
+function withNewPassword(before: Account, passwordHash: string): Account {
+  const secrets = before.factorSecrets
+  return {
+    ...before,
+    passwordHash,
+    factorSecrets: secrets && { ...secrets, wrongCodes: 0, pausedUntilMs: 0 }
+  }
+}

@@ -1,0 +1,268 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  type Account,
+  accountRecords,
+  factor
+} from '@ringset/core/protocol/records/account-records.ts'
+import { z } from 'zod'
+import { deviceKey } from '../../entry/api-schemas.ts'
+import type { DeviceRequest } from '../../entry/devices/devices.ts'
+import { reservedPath } from '../../entry/guesses/guess-limits.ts'
+import { hashOf } from '../../entry/guesses/known-sources.ts'
+import type { QueuePath } from '../../entry/guesses/prefix-queue.ts'
+import type { Caller } from '../../entry/service/callers.ts'
+import type { EntryContext } from '../../entry/service/service.ts'
+import type { VerifiedUser } from '../../entry/user-verifier.ts'
+import { type Accounts, accountUid, type BuiltInOptions } from './accounts.ts'
+import { addFactorRoutes, withTicket } from './factors/factor-routes.ts'
+import { Factors } from './factors/factors.ts'
+import { checkPassword, Passwords } from './passwords.ts'
+
+/** After a crash, a change of password blocks the next one for this time. */
+const changeMaxMs = 30_000
+
+const password = z.string().max(1_024)
+const code = z.string().max(256).describe('What follows `#invitation=` in the link.')
+
+/** The answer of a call that signs a user in without `POST /v1/login`. */
+export const begunSignIn = z.object({
+  uid: z.string(),
+  renewal: z.string().describe('Secret that gets tokens from `POST /v1/token`.')
+})
+
+interface Parts extends EntryContext, BuiltInOptions {
+  readonly accounts: Accounts
+  readonly factors: Factors
+  readonly passwords: Passwords
+}
+
+/** Sign-in with the passwords of built-in accounts, and the calls that set them. */
+export function addBuiltInAccounts(
+  context: EntryContext,
+  accounts: Accounts,
+  options: BuiltInOptions
+): void {
+  const { settings, clock } = options
+  const factors = new Factors(context, accounts, options)
+  const parts: Parts = { ...context, ...options, accounts, factors, passwords: new Passwords() }
+  context.verifier.use(async ({ user = '', password: given, deviceName, deviceKey }, path) => {
+    // A reset while the hash is computed must end this sign-in too.
+    const issuedAtMs = clock.wallMs()
+    const uid = accountUid(user)
+    if (uid === undefined || given === undefined) throw new RingsetError('SIGN_IN_REFUSED')
+    const account = await verify(parts, uid, given, path)
+    await factors.demand(uid, account, { issuedAtMs, deviceName, deviceKey })
+    return userOf(parts, uid, account, issuedAtMs)
+  }, accountUid)
+  context.callers.addRoles(async uid => (await accounts.get(uid))?.role ?? 'none')
+  context.devices.setRecheck(async (uid, proof) =>
+    hashOf((await accounts.get(uid))?.passwordHash ?? '') === proof ? {} : undefined
+  )
+  addInvitationRoutes(parts)
+  addTicketRoutes(parts)
+  addFactorRoutes(context.routes, factors)
+  const changes = context.records.collection(accountRecords.passwordChange)
+  context.routes.add(
+    {
+      method: 'POST',
+      path: '/password',
+      access: 'user',
+      isRecovery: true,
+      summary: 'Change the password of the user, and sign the other devices out',
+      body: z.object({ current: password, password: password.describe('The new password.') }),
+      answer: z.object({
+        devices: z.int().describe('Number of devices that were signed out.'),
+        renewal: z.string().optional().describe('Replaces the renewal secret of this device.')
+      })
+    },
+    async ({ caller, body, request }) => {
+      const { uid } = caller
+      await checkPassword(body.password, uid, settings.accounts.passwordMinLength)
+      const oldHash = await confirm(parts, caller, body.current, request)
+      const hash = await newHash(parts, uid, body.password)
+      // Of simultaneous changes, only the one that succeeds may end sign-ins and secrets.
+      if (
+        !(await changes.put(uid, '', {}, { version: 0, dueAtMs: clock.wallMs() + changeMaxMs }))
+      ) {
+        throw new RingsetError('RATE_LIMITED', 'the password is being changed', {
+          retryAfterMs: 1_000
+        })
+      }
+      try {
+        return await replacePassword(parts, caller, { oldHash, hash, address: request.ip })
+      } finally {
+        await changes.delete(uid, '').catch(() => {})
+      }
+    }
+  )
+}
+
+async function replacePassword(
+  { accounts, devices, verifier, log }: Parts,
+  caller: Caller,
+  { oldHash, hash, address }: Record<'oldHash' | 'hash' | 'address', string>
+) {
+  const { uid } = caller
+  if ((await accounts.get(uid))?.passwordHash !== oldHash) throw new RingsetError('SIGN_IN_REFUSED')
+  const signOutOthers = () => devices.signOut(caller, ({ isCurrent }) => !isCurrent)
+  // In this order, a crash cannot leave the new password with the old sign-ins.
+  const earlier = await signOutOthers()
+  await devices.withdrawRole(caller)
+  const renewal = await devices.replaceSecret(caller, hashOf(hash))
+  await accounts.changePassword(uid, oldHash, hash)
+  log.info('credentials_changed', { uid, change: 'password', address })
+  const later = await signOutOthers()
+  await verifier.rememberOnly(uid, { address })
+  return { devices: earlier + later, renewal }
+}
+
+function addInvitationRoutes(parts: Parts): void {
+  const { routes, callers, devices, verifier, accounts, factors, clock, log } = parts
+  routes.add(
+    {
+      // Proxies log the URL of a GET request.
+      method: 'POST',
+      path: '/invitation',
+      access: 'public',
+      summary:
+        'The account of a link from `ringset user invite` or `reset`, without using the link',
+      body: z.object({ code }),
+      answer: z.object({ uid: z.string(), name: z.string(), isReset: z.boolean() })
+    },
+    async ({ body }) => {
+      const { uid, account } = await accounts.open(body.code)
+      await callers.requireUnbanned(uid)
+      return { uid, name: account.name, isReset: account.link!.isReset }
+    }
+  )
+  routes.add(
+    {
+      method: 'POST',
+      path: '/invitation/accept',
+      access: 'public',
+      summary: 'Use a link: choose the password, and sign in',
+      body: z.object({ code, password, deviceKey }),
+      answer: begunSignIn
+    },
+    async ({ body, request }) => {
+      const issuedAtMs = clock.wallMs()
+      const { uid } = await accounts.open(body.code)
+      await callers.requireUnbanned(uid)
+      const account = await accounts.accept(
+        uid,
+        body.code,
+        await newHash(parts, uid, body.password)
+      )
+      log.info('credentials_changed', { uid, change: 'link', address: request.ip })
+      await verifier.rememberOnly(uid, { address: request.ip, deviceKey: body.deviceKey })
+      await factors.demand(uid, account, { issuedAtMs })
+      const signIn = await devices.signIn(userOf(parts, uid, account, issuedAtMs), request)
+      return { uid, renewal: devices.renewalOf(signIn) }
+    }
+  )
+}
+
+function addTicketRoutes(parts: Parts): void {
+  const { routes, devices, verifier, accounts, factors, clock } = parts
+  routes.add(
+    {
+      method: 'GET',
+      path: '/second-factor',
+      access: 'user',
+      isRecovery: true,
+      summary: 'The second factors of the user',
+      answer: z.object({ factors: z.array(factor) })
+    },
+    async ({ caller }) => ({ factors: (await accounts.get(caller.uid))?.factors ?? [] })
+  )
+  routes.add(
+    {
+      method: 'POST',
+      path: '/second-factor/begin',
+      access: 'user',
+      isRecovery: true,
+      summary: 'Get a ticket with which the user changes the second factors',
+      body: z.object({ password }),
+      answer: withTicket
+    },
+    async ({ caller, body, request }) => {
+      const { uid, signInId } = caller
+      const passwordHash = await confirm(parts, caller, body.password, request)
+      const facts = { passwordHash, signInId, issuedAtMs: clock.wallMs() }
+      return { ticket: await factors.tickets.issue(uid, facts) }
+    }
+  )
+  routes.add(
+    {
+      method: 'POST',
+      path: '/second-factor/finish',
+      access: 'public',
+      summary: 'Sign in with a ticket that has proved a second factor, or added the first one',
+      body: withTicket,
+      answer: begunSignIn
+    },
+    async ({ body, request }) => {
+      const finish = async () => {
+        const { uid, ticket, account } = await factors.open(body.ticket, request)
+        const { epoch, issuedAtMs, deviceName, deviceKey, signInId } = ticket.value
+        if (signInId !== undefined)
+          throw new RingsetError('FORBIDDEN', 'the ticket is not for a sign-in')
+        if (epoch !== account.factorSecrets?.epoch) throw new RingsetError('SECOND_FACTOR_REQUIRED')
+        const user = userOf(parts, uid, account, issuedAtMs)
+        // The ticket ends after the device is listed, so a sign-out finds one of the two.
+        const isStillValid = async () => (await factors.tickets.end(ticket)) && user.isStillValid!()
+        const signIn = await devices.signIn({ ...user, isStillValid }, request, deviceName)
+        await factors.noteProof(signIn, epoch)
+        await verifier.remember(uid, { address: request.ip, deviceKey })
+        return { uid, renewal: devices.renewalOf(signIn) }
+      }
+      return await verifier.attempt(finish, request.ip)
+    }
+  )
+}
+
+async function verify({ accounts, passwords }: Parts, uid: string, given: string, path: QueuePath) {
+  const account = await accounts.get(uid)
+  if (await passwords.matches(path, given, account?.passwordHash)) return account!
+  throw new RingsetError('SIGN_IN_REFUSED')
+}
+
+/** Resolves with the hash. A stolen token must not allow more guesses than the sign-in does. */
+async function confirm(
+  parts: Parts,
+  caller: Caller,
+  given: string,
+  request: DeviceRequest
+): Promise<string> {
+  const { uid, signInId: id, isSignedIn } = caller
+  const onUsedUp = () => parts.devices.revoke(caller, 'guesses', request)
+  // A back end could issue a token for each guess.
+  const signIn = isSignedIn ? { id, onUsedUp } : undefined
+  const account = await parts.verifier.confirm(uid, request.ip, signIn, ({ path }) =>
+    verify(parts, uid, given, path)
+  )
+  return account.passwordHash!
+}
+
+async function newHash({ settings, passwords }: Parts, uid: string, text: string): Promise<string> {
+  await checkPassword(text, uid, settings.accounts.passwordMinLength)
+  return await passwords.hash(reservedPath(uid), text)
+}
+
+function userOf(
+  { accounts }: Parts,
+  uid: string,
+  account: Account,
+  issuedAtMs: number
+): VerifiedUser {
+  // A new password and a first factor sign out only the devices that are listed by then.
+  const isStillValid = async (): Promise<boolean> => {
+    const now = await accounts.get(uid)
+    return (
+      now?.passwordHash === account.passwordHash &&
+      now?.factorSecrets?.epoch === account.factorSecrets?.epoch
+    )
+  }
+  const claims = { name: account.name || undefined, userName: uid.split('@')[0] }
+  return { uid, issuedAtMs, claims, isStillValid, proof: hashOf(account.passwordHash ?? '') }
+}

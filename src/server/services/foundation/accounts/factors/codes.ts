@@ -1,0 +1,62 @@
+import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
+import type { FactorSecrets } from '@ringset/core/protocol/records/account-records.ts'
+import { Secret, TOTP } from 'otpauth'
+import { hashOf } from '#services/entry/guesses/known-sources.ts'
+
+const stepMs = 30_000
+/** Wrong codes in a row before the first pause. Each further one doubles the pause. */
+const wrongCodesMax = 5
+const pauseMaxMs = 86_400_000
+const recoveryCodeCount = 10
+
+export const newTotpSecret = (): string => new Secret({ size: 20 }).base32
+
+/** The address that authenticator apps read from a QR code. */
+export const totpUri = (secret: string, issuer: string, label: string): string =>
+  new TOTP({ secret, issuer, label }).toString()
+
+/** Without the separators that users copy or type. */
+export const plainCode = (code: string): string =>
+  code.normalize('NFKC').replace(/[\s-]/g, '').toLowerCase()
+
+export const isTotpCode = (code: string): boolean => /^\d{6}$/.test(code)
+
+/** The time step of a valid code (RFC 6238). The clocks may differ by one step. */
+export function totpStep(secret: string, code: string, wallMs: number): number | undefined {
+  if (!isTotpCode(code)) return undefined
+  const delta = new TOTP({ secret }).validate({ token: code, timestamp: wallMs, window: 1 })
+  return delta === null ? undefined : Math.floor(wallMs / stepMs) + delta
+}
+
+/** A code has 80 random bits, so it needs neither a slow hash nor a limit of guesses. */
+export function newRecoveryCodes(): { codes: string[]; hashes: string[] } {
+  const plain = Array.from({ length: recoveryCodeCount }, () =>
+    new Secret({ size: 10 }).base32.toLowerCase()
+  )
+  return { codes: plain.map(code => code.match(/.{4}/g)!.join('-')), hashes: plain.map(hashOf) }
+}
+
+/** The secrets after a code was used up, or undefined if it is wrong. */
+export function afterCode(
+  secrets: FactorSecrets,
+  code: string,
+  wallMs: number
+): FactorSecrets | undefined {
+  const { totp } = secrets
+  const accepted = { ...secrets, wrongCodes: 0, pausedUntilMs: 0 }
+  const step = totp && totpStep(totp.secret, code, wallMs)
+  if (totp && step && step > totp.usedStep)
+    return { ...accepted, totp: { ...totp, usedStep: step } }
+  const recovery = secrets.recovery.filter(hash => hash !== hashOf(code))
+  return recovery.length < secrets.recovery.length ? { ...accepted, recovery } : undefined
+}
+
+export function afterWrongCode(secrets: FactorSecrets, wallMs: number): FactorSecrets {
+  const wrongCodes = secrets.wrongCodes + 1
+  const pauseMs = backoffMs(wrongCodes - wrongCodesMax, stepMs, pauseMaxMs)
+  return {
+    ...secrets,
+    wrongCodes,
+    pausedUntilMs: wrongCodes < wrongCodesMax ? 0 : wallMs + pauseMs
+  }
+}

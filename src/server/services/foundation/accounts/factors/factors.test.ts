@@ -1,0 +1,147 @@
+import { Onboarding } from '@ringset/sdk/client/accounts/accounts.ts'
+import { SecondFactor } from '@ringset/sdk/client/accounts/second-factor.ts'
+import { EntryHarness, get, post } from '@ringset/test/support/entry-harness.ts'
+import { TOTP } from 'otpauth'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { Accounts } from '../accounts.ts'
+
+const test = new EntryHarness()
+const accounts = new Accounts(test.store.records, () => test.wallMs)
+const password = 'correct horse battery'
+const linkMs = 60_000
+/** Require a factor of administrators, and of all. */
+let base = ''
+let strict = ''
+beforeAll(async () => {
+  base = await test.start({
+    signIn: 'accounts',
+    viewers: ['listed'],
+    accounts: { secondFactor: 'administrators' }
+  })
+  strict = await test.start({ signIn: 'accounts', accounts: { secondFactor: 'all' } })
+})
+afterAll(() => test.close())
+
+const codeOf = (call: Promise<unknown>) => call.then(() => 'OK').catch(error => error.code)
+const appCode = (secret: string) => ({
+  code: new TOTP({ secret }).generate({ timestamp: test.wallMs })
+})
+const renew = async ({ renewal }: { renewal: string }, at = base) =>
+  (await post(`${at}/v1/token`, { renewal })).body
+const bearer = ({ token }: { token: string }) => ({ authorization: `Bearer ${token}` })
+const join = async (uid: string) =>
+  renew(await new Onboarding(base).accept((await accounts.invite(uid, {}, linkMs)).code, password))
+
+async function secondStep(path: string, fields: object): Promise<SecondFactor> {
+  test.wallMs += 30_000
+  const { body } = await post(`${base}/v1/${path}`, { ...fields, password })
+  expect(body.code).toBe('SECOND_FACTOR_REQUIRED')
+  const step = new SecondFactor(base, body.ticket)
+  expect(await codeOf(step.finish())).toBe('SECOND_FACTOR_REQUIRED')
+  return step
+}
+
+async function addApp(step: SecondFactor) {
+  const { secret } = (await step.state()).totp
+  return { secret, step, ...(await step.add(appCode(secret))) }
+}
+
+const newAdministrator = async (uid: string) =>
+  addApp(
+    await secondStep(
+      'invitation/accept',
+      await accounts.invite(uid, { role: 'administrator' }, linkMs)
+    )
+  )
+
+it('a password or a reset link neither signs in nor changes the factors', async () => {
+  const { step, secret } = await newAdministrator('ann')
+  expect(await codeOf(step.remove('totp'))).toBe('FORBIDDEN')
+  const own = await renew(await step.finish())
+  expect((await get(`${base}/v1/me`, bearer(own))).body.role).toBe('administrator')
+  expect(await codeOf(step.finish())).toBe('TICKET_EXPIRED')
+
+  const old = await secondStep('login', { user: 'ann' })
+  const thief = await secondStep('invitation/accept', await accounts.reset('ann', linkMs))
+  expect(await codeOf(old.prove(appCode(secret)))).toBe('TICKET_EXPIRED')
+  const changes = [addApp(thief), thief.remove('totp'), thief.replaceRecoveryCodes()]
+  expect(await Promise.all(changes.map(codeOf))).toEqual(Array(3).fill('SECOND_FACTOR_REQUIRED'))
+  expect(await codeOf(thief.prove({ passkey: { id: 'totp' } }))).toBe('SECOND_FACTOR_REFUSED')
+  expect(JSON.stringify([await thief.state(), test.logged])).not.toContain(secret)
+  const events = test.logged.filter(({ uid }) => uid === 'ann').map(one => one.change ?? one.event)
+  expect(events).toEqual(['link', 'add-totp', 'signed_in', 'link', 'second_factor_refused'])
+
+  const fresh = await secondStep('invitation/accept', await accounts.reset('ann', linkMs, true))
+  expect(await fresh.state()).toMatchObject({ factors: [], recoveryCodesLeft: 0 })
+  await test.store.erase('ann')
+  expect([...test.store.stored.keys()]).toEqual([])
+})
+
+it('a code works once, and wrong ones pause the app but not the recovery codes', async () => {
+  const { secret, recoveryCodes } = await newAdministrator('bob')
+  const one = await secondStep('login', { user: 'bob' })
+  const two = await secondStep('login', { user: 'bob' })
+  const race = async (steps: SecondFactor[], proof: { code: string }) =>
+    (await Promise.all(steps.map(step => codeOf(step.prove(proof))))).toSorted()
+  const once = ['OK', 'SECOND_FACTOR_REFUSED']
+  expect(await race([one, two], appCode(secret))).toEqual(once)
+  const guesses = await race(Array(6).fill(one), appCode(secret))
+  expect(guesses.filter(code => code === 'CODES_PAUSED')).toHaveLength(2)
+  expect(await race([one, two], { code: recoveryCodes[0]!.toUpperCase() })).toEqual(once)
+  test.wallMs += 900_000
+  expect(await codeOf(two.state())).toBe('TICKET_EXPIRED')
+})
+
+it('a sign-in without a factor ends when its user needs one', async () => {
+  const promoted = await join('cy')
+  await accounts.setRole('cy', 'administrator')
+  expect((await get(`${base}/v1/me`, bearer(promoted))).body.role).toBe('none')
+  expect((await renew(promoted)).code).toBe('TOKEN_REVOKED')
+  expect((await renew(await join('di'), strict)).code).toBe('TOKEN_REVOKED')
+  expect(await codeOf(join('listed'))).toBe('SECOND_FACTOR_REQUIRED')
+})
+
+it('a secret that was copied before the first factor gets no role', async () => {
+  const copied = await join('fay')
+  const { body } = await post(`${base}/v1/second-factor/begin`, { password }, bearer(copied))
+  const { secret } = await addApp(new SecondFactor(base, body.ticket))
+  await accounts.setRole('fay', 'administrator')
+  const roleOf = async (signIn: { renewal: string }) =>
+    (await get(`${base}/v1/me`, bearer(await renew(signIn)))).body.role
+  expect(await roleOf(copied)).toBe('none')
+  const step = await secondStep('login', { user: 'fay' })
+  await step.prove(appCode(secret))
+  expect(await roleOf(await step.finish())).toBe('administrator')
+})
+
+it('a proved ticket ends with a change of the factors, and with the other devices', async () => {
+  const { step, secret } = await newAdministrator('gil')
+  const signOutOthers = async () => {
+    const headers = bearer(await renew(await step.finish()))
+    await fetch(`${base}/v1/devices/others`, { method: 'DELETE', headers })
+  }
+  for (const recover of [() => step.replaceRecoveryCodes(), signOutOthers]) {
+    const held = await secondStep('login', { user: 'gil' })
+    await held.prove(appCode(secret))
+    await recover()
+    expect(await codeOf(addApp(held))).toBe('TICKET_EXPIRED')
+    expect(await codeOf(held.finish())).toBe('TICKET_EXPIRED')
+  }
+})
+
+it('a first factor ends other sign-ins and enrolments', async () => {
+  const own = await join('eve')
+  const other = (await post(`${base}/v1/login`, { user: 'eve', password })).body
+  const begin = async () => {
+    const { body } = await post(`${base}/v1/second-factor/begin`, { password }, bearer(own))
+    return new SecondFactor(base, body.ticket)
+  }
+  const step = await begin()
+  const late = await begin()
+  expect((await addApp(step)).recoveryCodes).toHaveLength(10)
+  expect(await codeOf(addApp(late))).toBe('TICKET_EXPIRED')
+  expect((await get(`${base}/v1/me`, bearer(other))).body.code).toBe('TOKEN_REVOKED')
+  expect((await renew(own)).uid).toBe('eve')
+  await secondStep('login', { user: 'eve' })
+  expect(await step.remove('totp')).toMatchObject({ factors: [], recoveryCodesLeft: 0 })
+})

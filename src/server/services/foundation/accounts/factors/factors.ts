@@ -1,0 +1,272 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type {
+  Account,
+  Factor,
+  FactorSecrets
+} from '@ringset/core/protocol/records/account-records.ts'
+import { accountRecords, type TicketFacts } from '@ringset/core/protocol/records/account-records.ts'
+import { deviceNameOf } from '#services/entry/devices/device-name.ts'
+import type { DeviceRequest } from '#services/entry/devices/devices.ts'
+import { hashOf } from '#services/entry/guesses/known-sources.ts'
+import type { Caller } from '#services/entry/service/callers.ts'
+import type { EntryContext } from '#services/entry/service/service.ts'
+import type { Collection } from '../../records/collection.ts'
+import type { Accounts, BuiltInOptions } from '../accounts.ts'
+import {
+  afterCode,
+  afterWrongCode,
+  isTotpCode,
+  newRecoveryCodes,
+  totpStep,
+  totpUri
+} from './codes.ts'
+import { passkeyOptions, verifyNewPasskey, verifyPasskey } from './passkeys.ts'
+import { expired, type Ticket, Tickets } from './tickets.ts'
+
+const factorsMax = 8
+/** An account has one authenticator app. */
+const totpId = 'totp'
+
+/** A plain code, or the answer of `navigator.credentials`. */
+type Proof = { readonly code: string } | { readonly passkey: { readonly id: string } }
+
+/** One request with a valid ticket. */
+export interface Step {
+  readonly uid: string
+  readonly ticket: Ticket
+  readonly account: Account
+  readonly request: DeviceRequest & { readonly headers: { readonly origin?: string | undefined } }
+}
+
+/** The second factors of built-in accounts (ADR 151). */
+export class Factors {
+  readonly tickets: Tickets
+  readonly #context: EntryContext
+  readonly #accounts: Accounts
+  readonly #options: BuiltInOptions
+  /** The epoch of the factors that each sign-in has proved. */
+  readonly #proofs: Collection<string>
+
+  constructor(context: EntryContext, accounts: Accounts, options: BuiltInOptions) {
+    const { records, signIns, callers } = context
+    this.#context = context
+    this.#accounts = accounts
+    this.#options = options
+    this.tickets = new Tickets(records)
+    this.#proofs = records.collection(accountRecords.factorProof)
+    signIns.onEnd(async ({ uid, signInId }) => void (await this.#proofs.delete(uid, `${signInId}`)))
+    signIns.onCancelPending(uid => this.tickets.endAll(uid))
+    callers.setCondition(caller => this.#mayContinue(caller))
+  }
+
+  /** Whether the password alone is not enough. */
+  isNeeded(uid: string, account: Account | undefined): boolean {
+    return account?.factorSecrets !== undefined || this.#isRequired(uid, account)
+  }
+
+  /** Rejects with SECOND_FACTOR_REQUIRED, which has a ticket, if the password is not enough. */
+  async demand(
+    uid: string,
+    account: Account,
+    facts: Omit<TicketFacts, 'passwordHash'>
+  ): Promise<void> {
+    if (!this.isNeeded(uid, account)) return
+    await this.#context.callers.check({ uid, signInId: facts.issuedAtMs })
+    const ticket = await this.tickets.issue(uid, { ...facts, passwordHash: account.passwordHash! })
+    throw new RingsetError('SECOND_FACTOR_REQUIRED', undefined, { ticket })
+  }
+
+  /** Rejects with TICKET_EXPIRED, also after a new password, a sign-out or a ban. */
+  async open(secret: string, request: Step['request']): Promise<Step> {
+    const ticket = await this.tickets.open(secret)
+    const { owner: uid, value } = ticket
+    const signInId = value.signInId ?? value.issuedAtMs
+    if (await this.#context.callers.hasEnded({ uid, signInId })) expired()
+    return { uid, ticket, request, account: withPassword(await this.#accounts.get(uid), ticket) }
+  }
+
+  async state({ uid, ticket, account, request }: Step) {
+    const { challenge, totpSecret: secret } = ticket.value
+    const { factors = [], factorSecrets } = account
+    const passkeys = await Promise.all(
+      factors.map(({ id }) => this.#accounts.passkeys.get(uid, id))
+    )
+    const known = passkeys.flatMap(item => item?.value ?? [])
+    return {
+      uid,
+      factors,
+      needsProof: !mayChange(account, ticket),
+      isRequired: this.#isRequired(uid, account),
+      recoveryCodesLeft: factorSecrets?.recovery.length ?? 0,
+      totp: { secret, uri: totpUri(secret, this.#options.cluster, uid) },
+      ...passkeyOptions(uid, request.headers.origin ?? '', challenge, known)
+    }
+  }
+
+  /** Rejects with SECOND_FACTOR_REFUSED and CODES_PAUSED. */
+  async prove(step: Step, proof: Proof): Promise<void> {
+    const { uid, ticket, account, request } = step
+    const { epoch } = account.factorSecrets ?? refuse()
+    const kind = 'passkey' in proof ? 'passkey' : isTotpCode(proof.code) ? 'totp' : 'recovery'
+    const facts = { uid, kind, address: request.ip }
+    try {
+      if ('code' in proof) await this.#useCode(step, proof.code)
+      else {
+        const id = passkeyId(proof.passkey)
+        if (!account.factors?.some(factor => factor.id === id)) refuse()
+        await this.#accounts.passkeys.update(uid, id, passkey =>
+          verifyPasskey(proof.passkey, passkey, ticket.value.challenge)
+        )
+      }
+    } catch (error) {
+      const isRefused = error instanceof RingsetError && error.code === 'SECOND_FACTOR_REFUSED'
+      if (isRefused) this.#options.log.info('second_factor_refused', facts)
+      throw error
+    }
+    await this.tickets.advance(ticket, epoch)
+    this.#options.log.info('second_factor_proved', facts)
+  }
+
+  /** The first factor signs the other devices out, and resolves with the recovery codes. */
+  async add(step: Step, proof: Proof): Promise<string[]> {
+    const { uid, ticket, account } = step
+    const { epoch, signInId = 0 } = ticket.value
+    requireProof(account, ticket)
+    const { factor, totp, passkey } = await this.#newFactor(step, proof)
+    withFactor(account, factor)
+    await this.tickets.advance(ticket)
+    if (passkey) await this.#accounts.passkeys.put(uid, factor.id, passkey)
+    const isFirst = account.factorSecrets === undefined
+    if (isFirst && signInId > 0) {
+      // The sign-in continues, but its secret may have been copied before there was a factor.
+      await this.#context.devices.withdrawRole({ uid, signInId })
+      await this.noteProof({ uid, signInId }, epoch)
+    }
+    const { codes, hashes: recovery } = newRecoveryCodes()
+    const { factorSecrets } = await this.#change(step, `add-${factor.kind}`, before => {
+      const secrets = before.factorSecrets ?? { epoch, recovery, wrongCodes: 0, pausedUntilMs: 0 }
+      return { ...withFactor(before, factor), factorSecrets: { ...secrets, ...(totp && { totp }) } }
+    })
+    if (factorSecrets?.recovery !== recovery) return []
+    // The user must get the codes. After a failure, `#mayContinue` ends these sign-ins.
+    await this.#context.devices
+      .signOut({ uid, signInId }, ({ id }) => id !== signInId)
+      .catch(() => {})
+    return codes
+  }
+
+  /** Rejects with FORBIDDEN for the last factor, if one is required. */
+  async remove(step: Step, id: string): Promise<void> {
+    await this.#change(step, id === totpId ? 'remove-totp' : 'remove-passkey', before => {
+      const factors = before.factors?.filter(factor => factor.id !== id) ?? []
+      if (factors.length > 0) {
+        const factorSecrets = {
+          ...before.factorSecrets!,
+          ...(id === totpId && { totp: undefined })
+        }
+        return { ...before, factors, factorSecrets }
+      }
+      if (this.#isRequired(step.uid, before)) {
+        throw new RingsetError('FORBIDDEN', 'a second factor is required: add another one first')
+      }
+      return { ...before, factors, factorSecrets: undefined }
+    })
+    await this.#accounts.passkeys.delete(step.uid, id)
+  }
+
+  async replaceRecoveryCodes(step: Step): Promise<string[]> {
+    const { codes, hashes: recovery } = newRecoveryCodes()
+    await this.#change(step, 'recovery-codes', before => ({
+      ...before,
+      factorSecrets: { ...(before.factorSecrets ?? refuse()), recovery }
+    }))
+    return codes
+  }
+
+  async noteProof({ uid, signInId }: Caller, epoch: string): Promise<void> {
+    await this.#proofs.put(uid, `${signInId}`, epoch)
+  }
+
+  async #newFactor({ ticket, request: { headers } }: Step, proof: Proof) {
+    const { challenge, totpSecret: secret } = ticket.value
+    const createdAtMs = this.#options.clock.wallMs()
+    if ('code' in proof) {
+      const totp = { secret, usedStep: totpStep(secret, proof.code, createdAtMs) ?? refuse() }
+      return { totp, factor: { id: totpId, kind: 'totp', name: '', createdAtMs } satisfies Factor }
+    }
+    const passkey = await verifyNewPasskey(proof.passkey, headers.origin ?? '', challenge)
+    const name = deviceNameOf(headers['user-agent'])
+    const factor: Factor = { id: passkeyId(passkey), kind: 'passkey', name, createdAtMs }
+    return { passkey, factor }
+  }
+
+  /** One write uses the code or counts it, so parallel requests and entry points gain nothing. */
+  async #useCode({ uid, ticket }: Step, code: string): Promise<void> {
+    let accepted: FactorSecrets | undefined
+    await this.#accounts.change(uid, before => {
+      const secrets = withPassword(before, ticket).factorSecrets ?? refuse()
+      const wallMs = this.#options.clock.wallMs()
+      const retryAfterMs = Math.ceil(secrets.pausedUntilMs - wallMs)
+      if (isTotpCode(code) && retryAfterMs > 0) {
+        throw new RingsetError('CODES_PAUSED', undefined, { retryAfterMs })
+      }
+      accepted = afterCode(secrets, code, wallMs)
+      if (accepted === undefined && !isTotpCode(code)) refuse()
+      return { ...before, factorSecrets: accepted ?? afterWrongCode(secrets, wallMs) }
+    })
+    if (accepted === undefined) refuse()
+  }
+
+  async #change(
+    { uid, ticket, request }: Step,
+    change: string,
+    apply: (before: Account) => Account
+  ) {
+    const after = await this.#accounts.change(uid, before => {
+      requireProof(withPassword(before, ticket), ticket)
+      return apply(before)
+    })
+    this.#options.log.info('credentials_changed', { uid, change, address: request.ip })
+    await this.tickets.endAll(uid, ticket)
+    return after
+  }
+
+  /** Ends a sign-in that has begun before its user needed a second factor. */
+  async #mayContinue({ uid, signInId }: Caller): Promise<boolean> {
+    const account = await this.#accounts.get(uid)
+    if (!this.isNeeded(uid, account)) return true
+    const proof = await this.#proofs.get(uid, `${signInId}`)
+    if (proof !== undefined && proof.value === account?.factorSecrets?.epoch) return true
+    await this.#context.devices.end(uid, [signInId])
+    return false
+  }
+
+  #isRequired(uid: string, account: Account | undefined): boolean {
+    const { accounts, administrators, viewers } = this.#options.settings
+    if (accounts.secondFactor !== 'administrators') return accounts.secondFactor === 'all'
+    return account?.role !== 'none' || administrators.includes(uid) || viewers.includes(uid)
+  }
+}
+
+const passkeyId = ({ id }: { readonly id: string }): string => hashOf(id).slice(0, 22)
+
+const withPassword = (account: Account | undefined, { value }: Ticket): Account =>
+  account?.passwordHash === value.passwordHash ? account : expired()
+
+const mayChange = ({ factorSecrets }: Account, { value }: Ticket): boolean =>
+  factorSecrets === undefined || factorSecrets.epoch === value.epoch
+
+function requireProof(account: Account, ticket: Ticket): void {
+  if (!mayChange(account, ticket)) throw new RingsetError('SECOND_FACTOR_REQUIRED')
+}
+
+/** Throws BAD_REQUEST above `factorsMax`. */
+function withFactor(account: Account, factor: Factor): Account {
+  const factors = [...(account.factors ?? []).filter(({ id }) => id !== factor.id), factor]
+  if (factors.length <= factorsMax) return { ...account, factors }
+  throw new RingsetError('BAD_REQUEST', `an account has at most ${factorsMax} second factors`)
+}
+
+function refuse(): never {
+  throw new RingsetError('SECOND_FACTOR_REFUSED')
+}

@@ -1,0 +1,72 @@
+import { randomBytes } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  accountRecords,
+  type StoredTicket,
+  type TicketFacts
+} from '@ringset/core/protocol/records/account-records.ts'
+import { readUid } from '@ringset/core/protocol/token-claim.ts'
+import { hashOf } from '#services/entry/guesses/known-sources.ts'
+import type { Collection, Item } from '../../records/collection.ts'
+import type { Records } from '../../records/records.ts'
+import { newTotpSecret } from './codes.ts'
+
+const ticketMs = 900_000
+const endedAtOnce = 16
+
+export type Ticket = Item<StoredTicket>
+
+const randomText = (): string => randomBytes(24).toString('base64url')
+
+/** A ticket proves that its holder has given the password. Methods reject with TICKET_EXPIRED. */
+export class Tickets {
+  readonly #tickets: Collection<StoredTicket>
+
+  constructor(records: Records) {
+    this.#tickets = records.collection(accountRecords.ticket)
+  }
+
+  /** Resolves with the secret, of which only the hash is stored. */
+  async issue(uid: string, given: TicketFacts): Promise<string> {
+    const secret = `${Buffer.from(uid).toString('base64url')}.${randomText()}`
+    const value = {
+      ...given,
+      epoch: randomText(),
+      challenge: randomText(),
+      totpSecret: newTotpSecret()
+    }
+    await this.#tickets.put(uid, hashOf(secret), value, { dueAtMs: given.issuedAtMs + ticketMs })
+    return secret
+  }
+
+  async open(secret: string): Promise<Ticket> {
+    const uid = readUid(secret.split('.')[0]!)
+    return (uid && (await this.#tickets.get(uid, hashOf(secret)))) || expired()
+  }
+
+  /** Also replaces the challenge and the secret for an app, so that each one is used once. */
+  async advance(
+    { owner, key, value, version, dueAtMs }: Ticket,
+    epoch = value.epoch
+  ): Promise<void> {
+    const next = { ...value, epoch, challenge: randomText(), totpSecret: newTotpSecret() }
+    if (!(await this.#tickets.put(owner, key, next, { version, dueAtMs }))) expired()
+  }
+
+  /** False if the ticket has ended or changed. */
+  end({ owner, key, version }: Ticket): Promise<boolean> {
+    return this.#tickets.delete(owner, key, version)
+  }
+
+  async endAll(uid: string, except?: Ticket): Promise<void> {
+    const keys: string[] = []
+    for await (const { key } of this.#tickets.all(uid)) if (key !== except?.key) keys.push(key)
+    while (keys.length > 0) {
+      await Promise.all(keys.splice(0, endedAtOnce).map(key => this.#tickets.delete(uid, key)))
+    }
+  }
+}
+
+export function expired(): never {
+  throw new RingsetError('TICKET_EXPIRED')
+}

@@ -1,0 +1,66 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isLoopback } from '@ringset/core/base/host-port.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import { addressOf } from '#config/secrets.ts'
+
+/** For each step of the exchange with the server. */
+const stepMs = 8_000
+/** Exactly one recipient, without a name, a comment or a route. */
+const addressPattern = /^[\w.+'=-]{1,64}@[a-z0-9.-]{1,189}$/i
+
+export interface MailedLink {
+  readonly uid: string
+  readonly code: string
+  readonly expiresAtMs: number
+  readonly isReset: boolean
+}
+
+/** Throws BAD_REQUEST unless the cluster can send mail to this address. */
+export function checkRecipient({ mail }: Pick<ClusterConfig, 'mail'>, address: string): void {
+  if (mail.from === undefined) throw new RingsetError('BAD_REQUEST', '`mail` is not configured')
+  if (!addressPattern.test(address)) throw new RingsetError('BAD_REQUEST', 'invalid e-mail address')
+}
+
+/** The user name, if the cluster can send mail to it. */
+export function mailAddressOf(
+  { mail }: Pick<ClusterConfig, 'mail'>,
+  userName: string
+): string | undefined {
+  return mail.from !== undefined && addressPattern.test(userName) ? userName : undefined
+}
+
+/** Resolves when the server has accepted the mail. Callers can put no free text into it. */
+export async function mailLink(
+  { mail, entry }: Pick<ClusterConfig, 'mail' | 'entry'>,
+  to: string,
+  { uid, code, expiresAtMs, isReset }: MailedLink
+): Promise<void> {
+  const page = entry.publicUrl!.replace(/\/+$/, '')
+  const site = new URL(page).host
+  const until = new Date(expiresAtMs).toISOString().slice(0, 16).replace('T', ' ')
+  const subject = isReset ? `Your password at ${site} was reset` : `You are invited to ${site}`
+  const text = [
+    `${subject}. Your user name is ${uid}.`,
+    `Choose your password here:\n${page}/#invitation=${code}`,
+    `The link works once, until ${until} UTC. Do not pass it on.\n`
+  ].join('\n\n')
+  const { protocol, hostname, port, username, password } = new URL(addressOf(mail))
+  const host = hostname.replace(/^\[|\]$/g, '')
+  const isPlain = mail.allowPlaintext || isLoopback(host)
+  const { createTransport } = await import('nodemailer')
+  const transport = createTransport({
+    host,
+    port: Number(port) || (protocol === 'smtps:' ? 465 : 587),
+    secure: protocol === 'smtps:',
+    requireTLS: !isPlain,
+    ignoreTLS: isPlain,
+    auth: username
+      ? { user: decodeURIComponent(username), pass: decodeURIComponent(password) }
+      : undefined,
+    dnsTimeout: stepMs / 4,
+    connectionTimeout: stepMs,
+    greetingTimeout: stepMs,
+    socketTimeout: stepMs
+  })
+  await transport.sendMail({ from: mail.from, to, subject, text }).finally(() => transport.close())
+}

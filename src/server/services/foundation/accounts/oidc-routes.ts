@@ -1,0 +1,98 @@
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import { z } from 'zod'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import type { EntryContext } from '../../entry/service/service.ts'
+import type { Accounts } from './accounts.ts'
+import { begunSignIn } from './built-in.ts'
+import { callbackPath, consoleState, OidcProvider } from './oidc-provider.ts'
+import { OidcSessions } from './oidc-sessions.ts'
+import { noteAddress } from './verified-addresses.ts'
+
+export interface OidcOptions {
+  readonly settings: ClusterConfig['entry']
+  readonly tokenKeys: Current<readonly Buffer[]>
+  readonly log: Log
+}
+
+const secret = z
+  .string()
+  .regex(/^[\w-]{32,128}$/)
+  .describe('Random text that the client keeps from the start of the sign-in to its end.')
+
+/** The address that the operator registers at the provider. */
+export function redirectUriOf({ publicUrl }: ClusterConfig['entry']): string {
+  return `${publicUrl!.replace(/\/+$/, '')}/v1${callbackPath}`
+}
+
+/** Sign-in with OpenID Connect. Throws CONFIG_INVALID. */
+export function addOidcRoutes(
+  context: EntryContext,
+  accounts: Accounts,
+  { settings, tokenKeys, log }: OidcOptions
+): void {
+  const { routes, devices, verifier } = context
+  const provider = new OidcProvider(settings.oidc)
+  const sessions = new OidcSessions(context, provider, tokenKeys, log)
+  routes.add(
+    {
+      method: 'POST',
+      path: '/oidc/start',
+      access: 'public',
+      summary: 'The address at which the user signs in with the identity provider',
+      body: z.object({
+        secret,
+        page: z
+          .enum(['chat', 'console'])
+          .default('chat')
+          .describe('The page to which the user returns.')
+      }),
+      answer: z.object({ url: z.string() })
+    },
+    async ({ body: { secret, page } }) => {
+      const prefix = page === 'console' ? consoleState : ''
+      return {
+        url: await provider.start(tokenKeys.value[0]!, secret, redirectUriOf(settings), prefix)
+      }
+    }
+  )
+  routes.add(
+    {
+      method: 'GET',
+      path: callbackPath,
+      statuses: { 303: 'Leads to the page.' },
+      access: 'public',
+      summary: 'Redirects to the page, with the query of the provider after `#oidc=`'
+    },
+    async ({ request, reply }) => {
+      const { search, searchParams } = new URL(request.url, 'http://entry')
+      const page = searchParams.get('state')?.startsWith(consoleState) ? 'console/' : ''
+      return reply.redirect(`../../${page}#oidc=${encodeURIComponent(search.slice(1))}`, 303)
+    }
+  )
+  routes.add(
+    {
+      method: 'POST',
+      path: '/oidc/finish',
+      access: 'public',
+      summary: 'Sign in with the answer of the identity provider',
+      body: z.object({
+        secret,
+        response: z.string().max(8_192).describe('The query that the provider has sent.')
+      }),
+      answer: begunSignIn
+    },
+    async ({ body, request }) => {
+      const callback = new URL(redirectUriOf(settings))
+      callback.search = body.response
+      const finish = () => provider.finish(tokenKeys.value, body.secret, callback)
+      const user = await verifier.attempt(finish, request.ip)
+      const { uid, role, claims } = user
+      const signIn = await sessions.signIn(user, request)
+      const name = claims?.name ?? claims?.userName ?? ''
+      await accounts.note(uid, { name, role, provider: user.provider })
+      await noteAddress(context.records, uid, user.address)
+      return { uid, renewal: devices.renewalOf(signIn) }
+    }
+  )
+}

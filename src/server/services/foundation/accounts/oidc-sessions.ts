@@ -1,0 +1,120 @@
+import { createHmac } from 'node:crypto'
+import { reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import { CompactEncrypt, compactDecrypt } from 'jose'
+import { z } from 'zod'
+import type { DeviceRequest, SignInClaim } from '../../entry/devices/devices.ts'
+import type { EntryContext } from '../../entry/service/service.ts'
+import { firstValue, SharedIndex } from '../records/shared-index.ts'
+import type { OidcProvider, ProviderUser } from './oidc-provider.ts'
+
+/** A longer token does not fit into the record of its sign-in. */
+const refreshTokenBytes = 2_600
+/** The clock of the provider may be behind by this time. */
+const clockLagMs = 5_000
+
+/** Ends sign-ins when the identity provider reports a logout, or no longer confirms their user. */
+export class OidcSessions {
+  readonly #context: EntryContext
+  readonly #provider: OidcProvider
+  readonly #keys: Current<readonly Buffer[]>
+  readonly #failures: FailureLog
+  /** The uid by the session, for logout tokens without a subject. */
+  readonly #users: SharedIndex<string>
+
+  constructor(
+    context: EntryContext,
+    provider: OidcProvider,
+    keys: Current<readonly Buffer[]>,
+    log: Log
+  ) {
+    this.#context = context
+    this.#provider = provider
+    this.#keys = keys
+    this.#failures = new FailureLog(log, 'sign_in_unchecked')
+    this.#users = new SharedIndex(context.records, accountRecords.providerSession)
+    context.devices.setRecheck((uid, proof) =>
+      this.#recheck(uid, proof).catch(error => {
+        this.#failures.warn('', { reason: reasonOf(error) })
+        return {}
+      })
+    )
+    this.#addLogoutRoute()
+  }
+
+  /** Rejects as `Devices.signIn`. */
+  async signIn(user: ProviderUser, request: DeviceRequest): Promise<SignInClaim> {
+    const { uid, session, refreshToken } = user
+    const proof = await this.#encrypt(uid, refreshToken)
+    const claim = await this.#context.devices.signIn({ ...user, proof }, request)
+    if (session)
+      await this.#users.write(uid, { owner: session, value: uid, dueAtMs: claim.untilMs })
+    return claim
+  }
+
+  /** Also asks the copies: after an outage, the entry may not be written yet. */
+  async #userOf(session: string): Promise<string | undefined> {
+    return (
+      firstValue(await this.#users.list(session)) ?? firstValue(await this.#users.copies(session))
+    )
+  }
+
+  async #recheck(uid: string, proof: string) {
+    const attempts = this.#keys.value.map(key => compactDecrypt(proof, keyOf(key, uid)))
+    const opened = await Promise.any(attempts).catch(() => undefined)
+    const answer = opened && (await this.#provider.refresh(`${Buffer.from(opened.plaintext)}`))
+    if (answer === undefined) return undefined
+    const { refreshToken, ...changed } = answer
+    return { ...changed, proof: await this.#encrypt(uid, refreshToken) }
+  }
+
+  async #encrypt(uid: string, token: string | undefined): Promise<string | undefined> {
+    if (token === undefined || Buffer.byteLength(token) > refreshTokenBytes) {
+      const reason = token ? 'the refresh token is too long' : 'no refresh token for offline_access'
+      this.#failures.warn('', { reason })
+      return undefined
+    }
+    return await new CompactEncrypt(Buffer.from(token))
+      .setProtectedHeader({ alg: 'dir', enc: 'A256GCM' })
+      .encrypt(keyOf(this.#keys.value[0]!, uid))
+  }
+
+  #addLogoutRoute(): void {
+    const { routes, devices } = this.#context
+    // The other routes of this scope get no fields from a form, which any page could send.
+    routes.app.addContentTypeParser(
+      'application/x-www-form-urlencoded',
+      { parseAs: 'string' },
+      (_, form, done) =>
+        done(null, { logout_token: new URLSearchParams(`${form}`).get('logout_token') })
+    )
+    routes.add(
+      {
+        method: 'POST',
+        path: '/oidc/logout',
+        access: 'public',
+        summary: 'Back-channel logout, which the identity provider sends as a form',
+        body: z.object({ logout_token: z.string().max(8_192) }),
+        answer: z.object({})
+      },
+      async ({ body }) => {
+        const {
+          session,
+          issuedAtMs,
+          uid: named
+        } = await this.#provider.verifyLogout(body.logout_token)
+        const uid = named ?? (await this.#userOf(session!))
+        // A repeated token must not end later sign-ins.
+        if (uid !== undefined) await devices.endSession(uid, session, issuedAtMs + clockLagMs)
+        return {}
+      }
+    )
+  }
+}
+
+function keyOf(clusterSecret: Buffer, uid: string): Buffer {
+  return createHmac('sha256', clusterSecret).update(`ringset refresh token ${uid}`).digest()
+}

@@ -1,0 +1,199 @@
+import { randomBytes } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import { within } from '@ringset/core/base/wait.ts'
+import {
+  type AuditEntry,
+  operatorRecords
+} from '@ringset/core/protocol/records/operator-records.ts'
+import { uncharged } from '../budgets/call-work.ts'
+import { type Collection, type FoundPage, newestFirst } from '../records/collection.ts'
+import type { Records } from '../records/records.ts'
+import { ignoreUnavailable, readAvailable } from '../records/sets.ts'
+
+type AuditFacts = Pick<AuditEntry, 'actor' | 'via' | 'node' | 'title' | 'action'>
+
+/** The owner of the records of the audit log and of the alerts. */
+export const operatorsOwner = 'ringset-operators'
+export const auditKeepMs = 90 * 86_400_000
+/** Entries that wait for a set. */
+const unstoredMax = 10_000
+/** API keys are refused at this number, so that they cannot displace an entry. */
+export const unstoredOfKeysMax = 5_000
+const entriesPerWrite = 32
+/** A call waits this long for its entry. */
+const storeWaitMs = 1_000
+const retryMs = 1_000
+const textMax = 400
+
+/**
+ * Who has changed what. While the set of the log is down, another one takes the entries (ADR 177).
+ * An action does not wait long for its entry: it may be the one that repairs the sets. So each
+ * entry is also in the log of its node.
+ */
+export class AuditLog {
+  readonly #records: Records
+  readonly #entries: Collection<AuditEntry>
+  readonly #ofKeys: Collection<AuditEntry>
+  readonly #diverted: Collection<AuditEntry>
+  /** Its one record is written with each entry. Reading it is cheaper than a list. */
+  readonly #head: Collection<string>
+  readonly #log: Log
+  readonly #unstored = new Map<string, AuditEntry>()
+  #storing: Promise<void> | undefined
+  #isClosed = false
+
+  constructor(records: Records, log: Log) {
+    this.#records = records
+    this.#entries = records.collection(operatorRecords.audit)
+    this.#ofKeys = records.collection(operatorRecords.auditOfKeys)
+    this.#diverted = records.collection(operatorRecords.divertedAudit)
+    this.#head = records.collection(operatorRecords.auditHead)
+    this.#log = log
+  }
+
+  /** A running entry. It is not written yet. */
+  begin(facts: AuditFacts): AuditEntry {
+    const atMs = Date.now()
+    const id = newestFirst(atMs) + randomBytes(4).toString('hex')
+    const title = shortened(facts.title)
+    this.#log.info('operator_action', { id, actor: facts.actor, via: facts.via, title })
+    return { ...facts, id, title, atMs, updatedAtMs: atMs, state: 'running', text: '' }
+  }
+
+  /** Adds or replaces an entry. Resolves when all are stored or given up, and never rejects. */
+  write(entry: AuditEntry): Promise<void> {
+    const text = shortened(entry.text)
+    this.#unstored.set(entry.id, { ...entry, text, updatedAtMs: Date.now() })
+    if (this.#unstored.size > unstoredMax)
+      this.#unstored.delete(this.#unstored.keys().next().value!)
+    this.#storing ??= uncharged(() => this.#store())
+    return this.#storing
+  }
+
+  /** Runs a short action, and records its result. Also rejects with OVERLOADED. */
+  async record<T>(facts: AuditFacts, action: () => Promise<T>): Promise<T> {
+    if (facts.via === 'api' && this.#unstored.size >= unstoredOfKeysMax) {
+      throw new RingsetError('OVERLOADED', 'the audit log cannot store its entries')
+    }
+    let entry: AuditEntry = { ...this.begin(facts), state: 'done' }
+    try {
+      return await action()
+    } catch (error) {
+      entry = { ...entry, state: 'failed', text: failureText(error) }
+      throw error
+    } finally {
+      // With a backlog, the set of the log may be down.
+      const isIdle = this.#storing === undefined
+      const stored = this.write(entry)
+      if (isIdle) await within(storeWaitMs, stored)
+    }
+  }
+
+  /** Changes whenever an entry is written, and all the time while the set of the log is down. */
+  version(): Promise<number> {
+    return this.#head.get(operatorsOwner).then(head => head?.version ?? 0, Date.now)
+  }
+
+  /** The newest entries, without those of API keys. */
+  async ofOperators(limit: number): Promise<AuditEntry[]> {
+    return (await this.#list([this.#entries], limit)).entries
+  }
+
+  /**
+   * Newest first. `isPartial`: a set is down, and its entries are missing.
+   * @param after the id of the last entry of the previous page.
+   */
+  list(limit: number, after?: string): Promise<{ entries: AuditEntry[]; isPartial: boolean }> {
+    return this.#list([this.#entries, this.#ofKeys], limit, after)
+  }
+
+  async #list(collections: Collection<AuditEntry>[], limit: number, first?: string) {
+    const sources = collections.flatMap((collection): Source[] => {
+      const prefix = `${collection.name}/`
+      return [
+        async (after = first) => ({
+          ...(await collection.list(operatorsOwner, { limit, after })),
+          isPartial: false
+        }),
+        (after = first && prefix + first) => this.#diverted.find({ prefix, limit, after })
+      ]
+    })
+    const { found, hasGaps } = await readAvailable(sources, source => pagesOf(source, limit))
+    const all = found.flat().flatMap(page => page.items.map(({ value }) => value))
+    // Several sets may have an entry, each in another state. The last one counts.
+    const hasEnded = ({ state }: AuditEntry): number => Number(state !== 'running')
+    all.sort((a, b) => hasEnded(a) - hasEnded(b) || a.updatedAtMs - b.updatedAtMs)
+    const entries = [...new Map(all.map(entry => [entry.id, entry])).values()]
+    return {
+      entries: entries.sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, limit),
+      isPartial: hasGaps || found.flat().some(page => page.isPartial)
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  async #store(): Promise<void> {
+    do {
+      const batch = [...this.#unstored.values()].slice(0, entriesPerWrite)
+      const isSettled = await this.#put(batch).then(
+        () => true,
+        error => error instanceof RingsetError && error.code === 'INVALID_ARGUMENT'
+      )
+      if (!isSettled) await sleep(retryMs, undefined, { ref: false })
+      else
+        for (const one of batch)
+          if (this.#unstored.get(one.id) === one) this.#unstored.delete(one.id)
+    } while (this.#unstored.size > 0 && !this.#isClosed)
+    this.#storing = undefined
+  }
+
+  async #put(batch: readonly AuditEntry[]): Promise<void> {
+    const records = this.#records
+    const homeOf = ({ via }: AuditEntry) => (via === 'api' ? this.#ofKeys : this.#entries)
+    const expiryOf = ({ atMs }: AuditEntry) => ({ dueAtMs: atMs + auditKeepMs })
+    const changes = batch.map(one => homeOf(one).putting(one.id, one, expiryOf(one)))
+    try {
+      await records.write(operatorsOwner, [...changes, this.#head.putting('', batch[0]!.id)])
+    } catch (error) {
+      ignoreUnavailable(error)
+      const diverted = batch.map(one =>
+        this.#diverted.putting(`${homeOf(one).name}/${one.id}`, one, expiryOf(one))
+      )
+      const { sets } = records
+      for (const id of sets?.ids() ?? []) {
+        if (await records.write(sets!.ownerIn(id), diverted).catch(ignoreUnavailable)) return
+      }
+      throw error
+    }
+  }
+}
+
+type Source = (after?: string) => Promise<FoundPage<AuditEntry>>
+
+/** Returns at least `limit` distinct entries, or all if fewer exist. */
+async function pagesOf(source: Source, limit: number): Promise<FoundPage<AuditEntry>[]> {
+  const pages: FoundPage<AuditEntry>[] = []
+  const keys = new Set<string>()
+  do {
+    const page = await source(pages.at(-1)?.next)
+    pages.push(page)
+    for (const { key } of page.items) keys.add(key)
+  } while (pages.at(-1)!.next !== undefined && keys.size < limit)
+  return pages
+}
+
+/** At most 3 bytes for each character in JSON, so that an entry always fits into a record. */
+const shortened = (text: string): string =>
+  text
+    .slice(0, textMax)
+    .toWellFormed()
+    .replaceAll(/\p{Cc}/gu, ' ')
+
+export function failureText(error: unknown): string {
+  const { message, code = 'INTERNAL' } = error as Partial<RingsetError>
+  return `${message} (${code})`
+}

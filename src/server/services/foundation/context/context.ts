@@ -1,0 +1,27 @@
+import type { Instruments } from '@ringset/core/base/ports.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import type { Accounts } from '../accounts/accounts.ts'
+import type { Budgets } from '../budgets/budgets.ts'
+import type { Directory } from '../directory/directory.ts'
+import type { Records } from '../records/records.ts'
+import type { NodeBackend } from './node-backend.ts'
+import type { UserCalls } from './user-calls.ts'
+
+/** All that a feature uses of its node: see docs/internals/extending.md and ADR 209. */
+export interface ServiceContext extends Instruments {
+  /** Changes in place. */
+  readonly config: ClusterConfig
+  readonly records: Records
+  readonly budgets: Budgets
+  readonly directory: Directory
+  readonly accounts: Accounts
+  table(): TableView
+  /** Calls with the rights of a user. Bans, blocks, quotas, tenants and the hook apply. */
+  asUser(uid: string): UserCalls
+  /** Calls with all rights. Use them only for what an operator or the cluster itself does. */
+  asBackend(): NodeBackend
+  /** Without an answer, and without retries. */
+  signal(payload: PayloadOf<'SIGNAL'>): void
+}

@@ -1,0 +1,48 @@
+import type { AnswerKind, PayloadOf, RequestKind } from '@ringset/core/protocol/packets/kinds.ts'
+import { BackendCalls } from '@ringset/sdk/backend/logic-client.ts'
+import type { BackendLink } from '@ringset/sdk/backend/node-links.ts'
+import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
+import type { ReadResults } from '@ringset/sdk/client/conversations/search.ts'
+import { chargedRequest } from '../budgets/call-work.ts'
+
+/** Sends a request to the set of a uid, group, room or slot. */
+export type SendRequest = <K extends RequestKind>(
+  name: string | number,
+  kind: K,
+  payload: PayloadOf<K>
+) => Promise<PayloadOf<AnswerKind<K>>>
+
+/** Time limit of a call of a service, with all its retries. */
+export const callDeadlineMs = 10_000
+
+/** The calls of `LogicClient`, on the links of a node. */
+export class NodeBackend extends BackendCalls {
+  readonly request: SendRequest
+
+  constructor(link: Pick<BackendLink, 'env' | 'route'>, request: SendRequest) {
+    super({
+      ...link,
+      deadlineMs: callDeadlineMs,
+      ready: async () => {},
+      isClosed: () => false,
+      charge: chargedRequest
+    })
+    this.request = request
+  }
+
+  /** The single reads of `history`. */
+  override pageReader(uid: string, session: string): ReadPage {
+    return super.pageReader(uid, session)
+  }
+
+  /** The single reads of `search`. */
+  override resultReader(uid: string, prefix: string | undefined): ReadResults {
+    return super.resultReader(uid, prefix)
+  }
+
+  /** Deactivated and erased users are banned too. */
+  async isBanned(uid: string): Promise<boolean> {
+    const { users } = await this.request(uid, 'LOOKUP', { uids: [uid] })
+    return users[0]!.bannedSinceMs > 0
+  }
+}

@@ -1,0 +1,146 @@
+import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
+import type { Body } from '@ringset/core/protocol/content/content-types.ts'
+import type { GroupRole } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { AnswerKind, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { type MessageHeader, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { groupSession, parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import type { BackendMessage } from '@ringset/core/roles/route/ordered-appends.ts'
+import type {
+  AppendOptions,
+  EditOptions,
+  ReactionOptions,
+  RecallOptions
+} from '@ringset/sdk/backend/append.ts'
+import { changeIds, type GroupOptions } from '@ringset/sdk/backend/logic-client.ts'
+import type { Sent } from '@ringset/sdk/client/api.ts'
+import { type GroupCall, GroupHandle } from '@ringset/sdk/client/groups/group.ts'
+import type { Group } from '@ringset/sdk/client/groups/group-api.ts'
+import type { ShownText, UserGateway, UserRequest } from './user-gateway.ts'
+
+type Own<Options> = Omit<Options, 'uid'>
+/** The fields of a header that services may send, and devices may not. */
+type ServiceFields = Pick<MessageHeader, 'onBehalfOf' | 'previewOf'>
+
+/**
+ * What a service does for one user. The calls are like those of `LogicClient`, but they reject with
+ * the refusals that this user's own client would get. Calls that are not awaited have no order.
+ */
+export class UserCalls {
+  readonly #gateway: UserGateway
+  readonly #uid: string
+
+  constructor(gateway: UserGateway, uid: string) {
+    this.#gateway = gateway
+    this.#uid = uid
+  }
+
+  async append(options: Own<AppendOptions>, fields?: ServiceFields): Promise<Sent> {
+    if (options.notice) throw new RingsetError('FORBIDDEN', 'only a back end can send notices')
+    return await this.#store(this.#gateway.identity.message({ ...options, uid: this.#uid }), fields)
+  }
+
+  edit(options: Own<EditOptions>, fields?: ServiceFields): Promise<void> {
+    return this.#amend('edit', options, fields)
+  }
+
+  recall(options: Own<RecallOptions>): Promise<void> {
+    return this.#amend('recall', options)
+  }
+
+  react(options: Own<ReactionOptions>): Promise<void> {
+    return this.#amend('react', options)
+  }
+
+  unreact(options: Own<ReactionOptions>): Promise<void> {
+    return this.#amend('unreact', options)
+  }
+
+  /** @param options `key` is that of `LogicClient.group`. */
+  group(name: string, { key }: Own<GroupOptions> = {}): Group {
+    const identify = changeIds(key)
+    const call: GroupCall = (kind, request) =>
+      this.request(name, kind, { ...request, ...identify(kind) } as never) as never
+    return new GroupHandle(name, call)
+  }
+
+  /** Undefined unless the user is a present member. It also answers for a banned user. */
+  async roleIn(group: string): Promise<GroupRole | undefined> {
+    const request = { uid: this.#uid, session: groupSession(group), invite: '' }
+    try {
+      const { state, role } = await this.#gateway.ports.backend.request(
+        group,
+        'GROUP_INFO',
+        request
+      )
+      return state === 'member' ? role : undefined
+    } catch (error) {
+      if (isFinalRefusal(error)) return undefined
+      throw error
+    }
+  }
+
+  /** Sends any request of a user to the set of a uid, group or room. */
+  request<K extends UserRequest>(
+    name: string,
+    kind: K,
+    payload: Own<PayloadOf<K>>
+  ): Promise<PayloadOf<AnswerKind<K>>> {
+    const slot = this.#gateway.ports.env.table().slotOf(name)
+    const own = { ...payload, uid: this.#uid } as PayloadOf<K>
+    return this.#gateway.forward(slot, kind, own)
+  }
+
+  /**
+   * For work that others notice before its message is stored, such as a call. Rejects with the
+   * refusal that the routers would give to a message now.
+   * @param body with it, the quotas apply too, and a new conversation counts for the user.
+   */
+  async check(session: string, body?: Body): Promise<void> {
+    const { backend } = this.#gateway.ports
+    const uid = this.#uid
+    const parts = parseSession(session)
+    if (parts.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
+    const message = this.#gateway.identity.message({ uid, session, body: body ?? '' })
+    await Promise.all([
+      this.#gateway.admit(uid, packet('APPEND_CHECK', message)),
+      backend.request(parts.routingKey, 'APPEND_CHECK', message)
+    ])
+    const peer = peerOf(parts, uid)
+    if (body === undefined || peer === undefined) return
+    if ((await backend.latest([session]))[0]!.msgid > 0) return
+    const { unknown } = await backend.request(peer, 'MAY_ADD', { by: uid, uids: [peer] })
+    if (unknown?.length) throw new RingsetError('USER_UNKNOWN')
+    await backend.request(uid, 'QUOTA', { uid, session })
+  }
+
+  /**
+   * Passes a text through the hook that readers see outside a message of this user. Resolves with
+   * the text to store. Rejects with MESSAGE_REFUSED, HOOK_FAILED and RATE_LIMITED.
+   */
+  examine(shown: ShownText): Promise<string> {
+    return this.#gateway.ports.examine(this.#uid, shown)
+  }
+
+  async #amend(
+    kind: 'edit' | 'recall' | 'react' | 'unreact',
+    options: Own<RecallOptions>,
+    fields?: ServiceFields
+  ): Promise<void> {
+    await this.#store(
+      this.#gateway.identity.amendment(kind, { ...options, uid: this.#uid }),
+      fields
+    )
+  }
+
+  async #store(message: BackendMessage, fields: ServiceFields | undefined): Promise<Sent> {
+    const header = fields ? { ...(message.header ?? plainHeader), ...fields } : message.header
+    const { session } = message
+    const { routingKey } = parseSession(session)
+    const { msgid, duplicate, atMs } = await this.request(routingKey, 'APPEND', {
+      ...message,
+      header
+    })
+    return { session, msgid, duplicate, atMs }
+  }
+}

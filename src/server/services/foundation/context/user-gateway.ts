@@ -1,0 +1,76 @@
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import type { FieldText } from '@ringset/core/protocol/hook.ts'
+import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/core/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
+import { carriesMessage } from '@ringset/core/roles/route/message-refusal.ts'
+import type { RequestOptions, RouteEnv } from '@ringset/core/roles/route/route-types.ts'
+import { withinTenant } from '@ringset/core/roles/transfer/requests/tenant-isolation.ts'
+import { AppendIdentity } from '@ringset/sdk/backend/append.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import { chargedRequest } from '../budgets/call-work.ts'
+import { callDeadlineMs, type NodeBackend } from './node-backend.ts'
+
+/** The requests that a user can make. */
+export type UserRequest = RequestWith<'gateways'>
+
+export type ShownText = Omit<FieldText, 'uid'>
+
+export interface UserGatewayPorts {
+  readonly env: RouteEnv
+  readonly config: Pick<ClusterConfig, 'cluster'>
+  readonly backend: NodeBackend
+  /** Sends a request for this slot to a logic. */
+  callLogic<K extends UserRequest>(
+    slot: number,
+    kind: K,
+    payload: PayloadOf<K>,
+    options: RequestOptions<K>
+  ): void
+  /** Asks the hook, if the cluster has one. Resolves with the text to store. */
+  examine(uid: string, shown: ShownText): Promise<string>
+}
+
+/**
+ * Does for services what a gateway does for devices: it refuses banned users and other tenants, and
+ * passes requests to a logic. From there they take the path of a person's requests.
+ */
+export class UserGateway {
+  readonly ports: UserGatewayPorts
+  readonly identity = new AppendIdentity()
+
+  constructor(ports: UserGatewayPorts) {
+    this.ports = ports
+  }
+
+  async forward<K extends UserRequest>(
+    slot: number,
+    kind: K,
+    payload: PayloadOf<K>
+  ): Promise<PayloadOf<AnswerKind<K>>> {
+    const request = packet(kind, payload) as Packet<UserRequest>
+    await this.admit(request.payload.uid, request)
+    const send = (meter: WorkMeter | undefined) =>
+      new Promise<unknown>((resolve, reject) =>
+        this.ports.callLogic(slot, kind, payload, {
+          deadlineMs: callDeadlineMs,
+          meter,
+          onDone: (result: RingsetError | { readonly payload: unknown }) =>
+            result instanceof RingsetError ? reject(result) : resolve(result.payload)
+        })
+      )
+    return (await chargedRequest(carriesMessage(kind), send)) as PayloadOf<AnswerKind<K>>
+  }
+
+  /** Rejects with OUTSIDE_TENANT and BANNED. It knows no bans of a set that is down. */
+  async admit(uid: string, request: Packet): Promise<void> {
+    const { backend, config, env } = this.ports
+    const { table } = env.table()
+    if (table && config.cluster.isolateTenants && !withinTenant(table, uid, request)) {
+      throw new RingsetError('OUTSIDE_TENANT')
+    }
+    if (await backend.isBanned(uid).catch(ignoring('SET_UNAVAILABLE'))) {
+      throw new RingsetError('BANNED')
+    }
+  }
+}

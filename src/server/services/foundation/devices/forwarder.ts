@@ -1,0 +1,155 @@
+import { type Duplex, duplexPair } from 'node:stream'
+import { connect } from 'node:tls'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { isMqtt, schemeOf } from '@ringset/core/base/host-port.ts'
+import type { TransferEntry } from '@ringset/core/protocol/table/table.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { parseAddress } from '@ringset/net/address.ts'
+import type { Current } from '@ringset/net/reloaded.ts'
+import type { Credential } from '@ringset/net/tls/credential.ts'
+import { dialOptions, forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
+import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
+
+/** Limit of simultaneous handshakes: the links between nodes need the same ports. */
+const dialsMax = 8
+const waitingDialsMax = 1_000
+const dialTimeoutMs = 2_000
+const attemptsMax = 3
+/** Detects a machine that has failed without closing its connections. */
+const keepAliveMs = 30_000
+
+/** `client`: the frames of the client protocol. */
+export type ForwardedProtocol = 'mqtt' | 'client'
+
+/** Precedes the id of the gateway. That of MQTT is alone, as in version 1.1.0. */
+const clientPrefix = 'client\t'
+
+export interface ForwarderOptions {
+  readonly nodeId: string
+  readonly credential: Current<Credential>
+  table(): TableView
+  /** Ids of the gateways that get clients only when the others have failed. */
+  readonly standbys: readonly string[]
+  /** Passes a connection to a gateway of this node. False if it has no such gateway. */
+  adopt(gatewayId: string, stream: Duplex, protocol: ForwardedProtocol): boolean
+}
+
+/**
+ * Connects a client that follows no redirects, by MQTT or HTTP, with a gateway of its user's set.
+ * Each client has its own connection to the peer port of that node (ADR 126).
+ */
+export class Forwarder {
+  readonly #options: ForwarderOptions
+  #dials = 0
+  readonly #waiting: (() => void)[] = []
+
+  constructor(options: ForwarderOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Rejects with OVERLOADED and SET_UNAVAILABLE.
+   * @param isWanted false when the client has left.
+   */
+  async open(uid: string, protocol: ForwardedProtocol, isWanted: () => boolean): Promise<Duplex> {
+    const { nodeId, adopt } = this.#options
+    for (const gateway of this.#gatewaysOf(uid, protocol).slice(0, attemptsMax)) {
+      if (gateway.nodeId === nodeId) {
+        const [own, other] = linkedPair()
+        if (adopt(gateway.id, other, protocol)) return own
+        continue
+      }
+      await this.#takeTurn()
+      const socket = isWanted() ? await this.#dial(gateway, protocol) : undefined
+      this.#passTurn()
+      if (socket !== undefined) return socket
+    }
+    throw new RingsetError('SET_UNAVAILABLE', "no gateway of the user's set is reachable")
+  }
+
+  /** A connection from another node. Its first bytes name the gateway. */
+  accept(socket: Duplex): void {
+    const timer = setTimeout(() => socket.destroy(), dialTimeoutMs)
+    socket.once('data', (first: Buffer) => {
+      clearTimeout(timer)
+      const end = first.indexOf('\n')
+      socket.pause().unshift(first.subarray(end + 1))
+      const line = first.toString('utf8', 0, end)
+      const protocol = line.startsWith(clientPrefix) ? 'client' : 'mqtt'
+      const gatewayId = protocol === 'client' ? line.slice(clientPrefix.length) : line
+      if (end < 0 || !this.#options.adopt(gatewayId, socket, protocol)) socket.destroy()
+    })
+  }
+
+  /** Those on this node first, the others in random order. */
+  #gatewaysOf(uid: string, protocol: ForwardedProtocol): TransferEntry[] {
+    const { table, nodeId, standbys } = this.#options
+    const view = table()
+    const gateways = view.set(view.owner(view.slotOf(uid))?.setId ?? '')?.transfers ?? []
+    return gateways
+      .filter(
+        ({ clientAddresses }) =>
+          protocol === 'client' || clientAddresses.some(address => isMqtt(schemeOf(address)))
+      )
+      .map(gateway => {
+        // The table may be old, and a draining gateway accepts clients if it is the last one.
+        const rank =
+          gateway.state !== 'up'
+            ? 3
+            : standbys.includes(gateway.id)
+              ? 2
+              : Number(gateway.nodeId !== nodeId)
+        return { gateway, rank: rank + Math.random() }
+      })
+      .sort((a, b) => a.rank - b.rank)
+      .map(({ gateway }) => gateway)
+  }
+
+  #dial(
+    { id, nodeId, address }: TransferEntry,
+    protocol: ForwardedProtocol
+  ): Promise<Duplex | undefined> {
+    return new Promise(resolve => {
+      const socket = connect({
+        ...parseAddress(address),
+        ...dialOptions(this.#options.credential.value, 'peer', nodeId),
+        ALPNProtocols: [forwardProtocol]
+      })
+      const timer = setTimeout(() => socket.destroy(), dialTimeoutMs)
+      const done = (result?: Duplex): void => {
+        clearTimeout(timer)
+        resolve(result)
+      }
+      socket.on('error', () => socket.destroy()).once('close', () => done())
+      socket.once('secureConnect', () => {
+        const line = protocol === 'client' ? clientPrefix + id : id
+        socket.setNoDelay().setKeepAlive(true, keepAliveMs).write(`${line}\n`)
+        done(socket)
+      })
+    })
+  }
+
+  async #takeTurn(): Promise<void> {
+    if (this.#dials < dialsMax) this.#dials++
+    else if (this.#waiting.length >= waitingDialsMax) throw new RingsetError('OVERLOADED')
+    else await new Promise<void>(resolve => this.#waiting.push(resolve))
+  }
+
+  #passTurn(): void {
+    const next = this.#waiting.shift()
+    if (next === undefined) this.#dials--
+    else next()
+  }
+}
+
+/** Two ends of a connection in memory. As with sockets, an end reads all data before it closes. */
+function linkedPair(): [Duplex, Duplex] {
+  const pair = duplexPair()
+  for (const [i, end] of pair.entries()) {
+    const other = pair[1 - i]!
+    end.on('error', ignoreError)
+    end.once('end', () => end.destroy())
+    end.once('close', () => other.push(null))
+  }
+  return pair
+}

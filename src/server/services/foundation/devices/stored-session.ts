@@ -1,0 +1,287 @@
+import { randomBytes, randomInt } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
+import type { Cursor } from '@ringset/core/protocol/packets/layouts.ts'
+import { type RecordChange, recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
+import type { ValueOfCollection } from '@ringset/core/protocol/records/declaration.ts'
+import {
+  type MqttSubscription,
+  mqttRecords,
+  type SessionValue
+} from '@ringset/core/protocol/records/device-records.ts'
+import type { ConnectedCluster } from '@ringset/sdk/client/core-env.ts'
+import type { Collection, Item } from '../records/collection.ts'
+import type { Records } from '../records/records.ts'
+
+/** Begins the ids of the devices of `Sync`. All others are MQTT clients. */
+export const httpPrefix = 'http:'
+/** A stored session ends after this time without a connection. */
+export const sessionSecondsMax = 30 * 86_400
+/** Limit of the stored sessions of one user, for each protocol. */
+const sessionsMax = 100
+/** Cursors share records of about this size. A change of one writes its record. */
+const chunkBytes = 1024
+/** A connected session renews its expiry after a tenth of its lifetime, but not more often. */
+const renewMs = 600_000
+
+const randomId = (): number => randomInt(1, 2 ** 48)
+
+/** The stored sessions of all users, by uid and device. */
+export class SessionStore {
+  readonly records: Records
+  readonly sessions: Collection<SessionValue>
+  readonly chunks: Collection<ValueOfCollection<typeof mqttRecords.cursors>>
+  readonly wallMs: () => number
+
+  constructor(records: Records, wallMs: () => number) {
+    this.records = records
+    this.wallMs = wallMs
+    this.sessions = records.collection(mqttRecords.session)
+    this.chunks = records.collection(mqttRecords.cursors)
+  }
+
+  /** For entry points: deletes the cursors of expired sessions. */
+  handleExpiry(): void {
+    this.records.onDue(this.sessions, session => this.#deleteCursors(session))
+  }
+
+  /**
+   * Takes over the stored session of a device, or replaces it by a new one. Undefined if none is
+   * resumed and none is wanted. Rejects with TOO_MANY_MQTT_SESSIONS and the errors of records.
+   */
+  async open(
+    uid: string,
+    deviceId: string,
+    { cleanStart, sessionSeconds }: { cleanStart: boolean; sessionSeconds: number }
+  ): Promise<StoredSession | undefined> {
+    const found = await this.sessions.get(uid, deviceId)
+    const place = { uid, deviceId, seconds: sessionSeconds }
+    if (found && !cleanStart && found.value.expiresAtMs > this.wallMs()) {
+      const session = new StoredSession(this, place, found)
+      await session.resume()
+      return session
+    }
+    if (found) await this.#discard(found)
+    if (sessionSeconds === 0) return undefined
+    const prefix = deviceId.startsWith(httpPrefix) ? httpPrefix : 'mqtt'
+    const { items } = await this.sessions.list(uid, { prefix, limit: sessionsMax })
+    if (items.length >= sessionsMax) {
+      if (prefix !== httpPrefix) throw new RingsetError('TOO_MANY_MQTT_SESSIONS')
+      // An HTTP client cannot delete its session, but it learns of the loss.
+      await this.#discard(
+        items.reduce((a, b) => (b.value.expiresAtMs < a.value.expiresAtMs ? b : a))
+      )
+    }
+    return new StoredSession(this, place, undefined)
+  }
+
+  /** The session expires first, so that a crash leaves no cursors and no half of a session. */
+  async #discard(session: Item<SessionValue>): Promise<void> {
+    const { owner, key, value } = session
+    const ended = { ...value, writer: 0, expiresAtMs: 0 }
+    const version = randomId()
+    const change = this.sessions.putting(key, ended, { dueAtMs: this.wallMs() + renewMs })
+    await this.records.write(owner, [change], version)
+    await this.#deleteCursors(session)
+    await this.sessions.delete(owner, key, version)
+  }
+
+  async #deleteCursors({ owner, value }: Item<SessionValue>): Promise<void> {
+    const page = { prefix: `${value.id}/`, limit: recordLimits.changes }
+    for (;;) {
+      const { items } = await this.chunks.list(owner, page)
+      if (items.length === 0) return
+      const deletions = items.map(({ key }) => this.chunks.deleting(key))
+      await this.records.write(owner, deletions)
+    }
+  }
+}
+
+interface Chunk {
+  readonly key: string
+  readonly cursors: Map<string, number>
+  sizeBytes: number
+}
+
+/** The fields of a session that say which history its cursors belong to. */
+type SessionHistory = Pick<SessionValue, 'clusterId' | 'revision' | 'skipToMs'>
+
+/** A persistent session while one connection has it. */
+export class StoredSession {
+  readonly isResumed: boolean
+  /** Lifetime after the connection. */
+  seconds: number
+  readonly #store: SessionStore
+  readonly #uid: string
+  readonly #deviceId: string
+  #value: SessionValue
+  #version: number
+  readonly #chunks: Chunk[] = []
+  readonly #chunkOf = new Map<string, Chunk>()
+  readonly #changed = new Set<Chunk>()
+  #renewAtMs = 0
+  #saving: Promise<unknown> = Promise.resolve()
+
+  constructor(
+    store: SessionStore,
+    { uid, deviceId, seconds }: { uid: string; deviceId: string; seconds: number },
+    found: Item<SessionValue> | undefined
+  ) {
+    this.#store = store
+    this.#uid = uid
+    this.#deviceId = deviceId
+    this.seconds = seconds
+    this.isResumed = found !== undefined
+    const secret = deviceId.startsWith(httpPrefix) ? randomBytes(16).toString('base64') : undefined
+    const blank = { id: randomId(), expiresAtMs: 0, subscriptions: [], secret }
+    this.#value = { ...(found?.value ?? blank), writer: randomId() }
+    this.#version = found?.version ?? 0
+  }
+
+  get subscriptions(): readonly MqttSubscription[] {
+    return this.#value.subscriptions
+  }
+
+  /** Only for the devices of `Sync`. */
+  get secret(): string {
+    return this.#value.secret!
+  }
+
+  get history(): SessionHistory {
+    return this.#value
+  }
+
+  /** The next save stores these fields, no later than any cursor. No save may be in progress. */
+  setHistory(fields: SessionHistory): void {
+    const value = { ...this.#value, ...fields }
+    if (isDeepStrictEqual(value, this.#value)) return
+    this.#value = value
+    this.#renewAtMs = 0
+  }
+
+  /** Whether the session came with a backup. Its client may then be further than its cursors. */
+  isRestored({ clusterId, restoredEra }: ConnectedCluster): boolean {
+    if (!this.isResumed) return false
+    if (this.#value.clusterId !== undefined) return this.#value.clusterId !== clusterId
+    // Versions before 2.1.0 store no id. Only a restored cluster has the msgids of its era.
+    return restoredEra > 0 && this.cursors.every(({ msgid }) => msgid < restoredEra * eraMessages)
+  }
+
+  cursorOf(session: string): number {
+    return this.#chunkOf.get(session)?.cursors.get(session) ?? 0
+  }
+
+  get cursors(): Cursor[] {
+    const all = this.#chunks.flatMap(({ cursors }) => [...cursors])
+    return all.map(([session, msgid]) => ({ session, msgid }))
+  }
+
+  get needsSave(): boolean {
+    return this.#changed.size > 0 || this.#store.wallMs() >= this.#renewAtMs
+  }
+
+  /** Excludes the previous connection, whose last save may come first, and reads the cursors. */
+  async resume(): Promise<void> {
+    const { sessions, chunks } = this.#store
+    while (!(await this.#tryWrite([], this.#expiryWhileConnected()))) {
+      const found = await sessions.get(this.#uid, this.#deviceId)
+      if (found?.value.id !== this.#value.id || found.value.expiresAtMs <= this.#store.wallMs()) {
+        throw new RingsetError('OVERLOADED', 'the session has just ended')
+      }
+      this.#value = { ...found.value, writer: this.#value.writer }
+      this.#version = found.version
+    }
+    for await (const { key, value } of chunks.all(this.#uid, `${this.#value.id}/`)) {
+      const sizeBytes = value.reduce((sum, [session]) => sum + cursorBytes(session), 0)
+      const chunk = { key, cursors: new Map(value), sizeBytes }
+      this.#chunks.push(chunk)
+      for (const [session] of value) this.#chunkOf.set(session, chunk)
+    }
+  }
+
+  /** The next save stores these cursors. */
+  advance(cursors: readonly Cursor[]): void {
+    for (const { session, msgid } of cursors) {
+      if (msgid <= this.cursorOf(session)) continue
+      const chunk = this.#chunkOf.get(session) ?? this.#place(session)
+      chunk.cursors.set(session, msgid)
+      this.#changed.add(chunk)
+    }
+  }
+
+  /**
+   * Saves run one after the other. Rejects with DEVICE_REPLACED if a newer connection has the
+   * session, and with the errors of records; the next save then stores the same changes.
+   * @param isLast the connection has ended, and the lifetime begins.
+   */
+  save(subscriptions: MqttSubscription[], isLast = false): Promise<void> {
+    const saved = this.#saving.then(() => this.#save(subscriptions, isLast))
+    this.#saving = saved.catch(() => undefined)
+    return saved
+  }
+
+  async #save(subscriptions: MqttSubscription[], isLast: boolean): Promise<void> {
+    const { chunks, wallMs } = this.#store
+    const changed = [...this.#changed]
+    this.#changed.clear()
+    try {
+      const left = changed.map(({ key, cursors }) => chunks.putting(key, [...cursors]))
+      while (left.length >= recordLimits.changes) {
+        await this.#write(left.splice(0, recordLimits.changes - 1), this.#value.expiresAtMs)
+      }
+      this.#value = { ...this.#value, subscriptions }
+      const endMs = wallMs() + this.seconds * 1_000
+      await this.#write(left, isLast ? endMs : this.#expiryWhileConnected())
+    } catch (error) {
+      for (const chunk of changed) this.#changed.add(chunk)
+      this.#renewAtMs = 0
+      throw error
+    }
+  }
+
+  /** The session must outlast a crash of the gateway at any time before the next renewal. */
+  #expiryWhileConnected(): number {
+    const lifetimeMs = this.seconds * 1_000
+    this.#renewAtMs = this.#store.wallMs() + Math.max(renewMs, lifetimeMs / 10)
+    return this.#renewAtMs + lifetimeMs
+  }
+
+  async #write(changes: RecordChange[], expiresAtMs: number): Promise<void> {
+    while (!(await this.#tryWrite(changes, expiresAtMs))) {
+      // An earlier write with an unknown outcome may have changed the version.
+      const found = await this.#store.sessions.get(this.#uid, this.#deviceId)
+      if (found?.value.writer !== this.#value.writer) throw new RingsetError('DEVICE_REPLACED')
+      this.#version = found.version
+    }
+  }
+
+  async #tryWrite(changes: RecordChange[], expiresAtMs: number): Promise<boolean> {
+    const { records, sessions, wallMs } = this.#store
+    const value = { ...this.#value, expiresAtMs }
+    const options = { version: this.#version, dueAtMs: expiresAtMs || wallMs() + renewMs }
+    const version = randomId()
+    const all = [sessions.putting(this.#deviceId, value, options), ...changes]
+    if (!(await records.write(this.#uid, all, version))) return false
+    this.#value = value
+    this.#version = version
+    return true
+  }
+
+  #place(session: string): Chunk {
+    let chunk = this.#chunks.at(-1)
+    if (chunk === undefined || chunk.sizeBytes >= chunkBytes) {
+      const number = `${this.#chunks.length}`.padStart(6, '0')
+      chunk = { key: `${this.#value.id}/${number}`, cursors: new Map(), sizeBytes: 0 }
+      this.#chunks.push(chunk)
+    }
+    chunk.sizeBytes += cursorBytes(session)
+    this.#chunkOf.set(session, chunk)
+    return chunk
+  }
+}
+
+/** Upper bound of the size of a cursor as JSON. */
+export function cursorBytes(session: string): number {
+  return Buffer.byteLength(JSON.stringify([session, Number.MAX_SAFE_INTEGER])) + 1
+}

@@ -1,0 +1,23 @@
+import type { Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
+import { pageBytes } from '@ringset/core/roles/transfer/delivery/pushes.ts'
+import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
+
+/** Limit of the pages that wait for a slow client. Further messages are read again later. */
+const waitingBytesMax = 256 * 1024
+
+/** The next message of each conversation that waits for its client. They take turns. */
+export class WaitingMessages extends Map<string, Message> {
+  #waitingBytes = 0
+
+  /** The pages of a PUSH that the inbox may take. It fetches the others when it has room. */
+  admit(pages: Page[], inbox: Inbox): Page[] {
+    if (this.size === 0) this.#waitingBytes = 0
+    if (this.#waitingBytes < waitingBytesMax) {
+      for (const page of pages) this.#waitingBytes += pageBytes(page)
+      return pages
+    }
+    const heads = pages.map(({ session, latest }) => ({ session, msgid: latest }))
+    inbox.confirm([], heads)
+    return []
+  }
+}

@@ -1,0 +1,351 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import {
+  directoryRecords,
+  type StoredProfile
+} from '@ringset/core/protocol/records/directory-records.ts'
+import type { Profile, ProfileChange } from '@ringset/core/protocol/records/profile.ts'
+import { nameWords } from '@ringset/core/protocol/search/words.ts'
+import { checkUid, isUid } from '@ringset/core/protocol/session.ts'
+import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
+import type { Tenant } from '@ringset/core/protocol/table/table.ts'
+import { LRUCache } from 'lru-cache'
+import type { Collection } from '../records/collection.ts'
+import { type Records, taskRetryMs } from '../records/records.ts'
+import { readAvailable } from '../records/sets.ts'
+import {
+  checkedHandle,
+  checkedName,
+  checkedStatus,
+  handlesFor,
+  type NameHints,
+  nameFrom,
+  normalHandle
+} from './names.ts'
+import { listTermOf, matches, spellingsOf } from './people-index.ts'
+import { checkedPicture, type Picture } from './pictures.ts'
+import { isFindable, ProfileStore, storedPicture } from './profile-store.ts'
+
+export const directoryLimits = {
+  /** Users in one request for profiles. */
+  batchUsers: 100,
+  searchResults: 20,
+  listedPerPage: 50,
+  /** Profiles in the memory of a server, and how long it uses them. */
+  cachedProfiles: 10_000,
+  cachedMs: 10_000
+} as const
+
+/** In a handle, it stands for the users without a tenant. */
+const noTenant = 'none'
+
+export interface DirectoryOptions {
+  readonly records: Records
+  /** Changes in place. */
+  readonly cluster: { readonly isolateTenants: boolean }
+  wallMs(): number
+  /** Sorted by prefix. Undefined without a routing table. */
+  tenants(): readonly Tenant[] | undefined
+}
+
+/** A profile as its user and operators see it. */
+export interface FullProfile extends Profile {
+  readonly isListed: boolean
+}
+
+export interface People {
+  readonly profiles: Profile[]
+  /** People of a set that is down may be missing. */
+  readonly isPartial: boolean
+}
+
+/** A user, or undefined for operators and back ends, who see all tenants. */
+type Viewer = string | undefined
+
+/**
+ * Profiles, handles and the search for people: see docs/reference/rules.md. Unless stated
+ * otherwise, methods reject with the errors of the routers.
+ */
+export class Directory {
+  readonly #options: DirectoryOptions
+  readonly #store: ProfileStore
+  readonly #wanted: Collection<{ wanted: string; given: string }>
+  readonly #cache = new LRUCache<
+    string,
+    { atMs: number; read: Promise<StoredProfile | undefined> }
+  >({ max: directoryLimits.cachedProfiles })
+
+  constructor(options: DirectoryOptions) {
+    this.#options = options
+    this.#store = new ProfileStore({ ...options, prefixOf: uid => this.prefixOf(uid) })
+    options.records.onErase(uid => this.remove(uid))
+    this.#wanted = options.records.collection(directoryRecords.wantedHandle)
+    options.records.onDue(this.#wanted, async ({ owner, value }) => {
+      await this.#replaceHandle(owner, value.given, value.wanted)
+    })
+  }
+
+  /** The prefix of the tenant of a user; empty without a tenant. Throws NO_TABLE. */
+  prefixOf(uid: string): string {
+    return tenantOf(uid, this.#tenants())?.prefix ?? ''
+  }
+
+  /** For texts that servers write: the name, or the uid if it is not known. Never rejects. */
+  async displayName(uid: string): Promise<string> {
+    return (await this.profile(uid).catch(() => undefined))?.name ?? uid
+  }
+
+  /** May be `directoryLimits.cachedMs` old. Undefined also if the viewer must not see it. */
+  async profile(uid: string, viewer?: Viewer): Promise<Profile | undefined> {
+    const stored = this.#maySee(viewer, uid) ? await this.#cached(uid) : undefined
+    return stored?.handle ? this.#shown(uid, stored, viewer) : undefined
+  }
+
+  /** The present profile. Throws BAD_UID. */
+  async fullProfile(uid: string): Promise<FullProfile | undefined> {
+    checkUid(uid)
+    const stored = await this.#store.get(uid)
+    return stored?.handle ? fullProfileOf(uid, stored) : undefined
+  }
+
+  async picture(uid: string, viewer?: Viewer): Promise<Picture | undefined> {
+    const stored = this.#maySee(viewer, uid) ? await this.#store.get(uid) : undefined
+    return stored && (await this.#store.picture(uid, stored))
+  }
+
+  /**
+   * The user with a handle: `ann` in the tenant of the viewer, or `ann@TENANT`. Rejects with
+   * USER_UNKNOWN.
+   */
+  async resolve(given: string, viewer?: Viewer): Promise<Profile> {
+    const [, name = '', label] = /^@?([^@]+)(?:@(.+))?$/.exec(given.trim()) ?? []
+    const handle = normalHandle(name)
+    const own = viewer === undefined ? '' : this.prefixOf(viewer)
+    const prefix = label === undefined ? own : this.#prefixNamed(label)
+    const isAllowed = prefix !== undefined && (prefix === own || !this.#isConfined(viewer))
+    const holder = isAllowed && handle ? await this.#store.holderOf(prefix, handle) : undefined
+    if (holder?.value.handle === handle) return this.#shown(holder.owner, holder.value, viewer)
+    throw new RingsetError('USER_UNKNOWN', `no user has the handle @${handle.slice(0, 64)}`)
+  }
+
+  /** The listed users of the tenant with this prefix who match `text`, the best match first. */
+  async search(prefix: string, text: string): Promise<People> {
+    const { searchResults } = directoryLimits
+    const query = nameWords(text)
+    if (query.length === 0) return { profiles: [], isPartial: false }
+    let { uids, isPartial } = await this.#store.index.find(prefix, query, searchResults)
+    const found: Profile[] = []
+    do {
+      const read = await readAvailable(uids.splice(0, searchResults), this.#listed)
+      found.push(...read.found)
+      isPartial ||= read.hasGaps
+    } while (isPartial && uids.length > 0 && found.length < searchResults)
+    const isExact = ({ handle }: Profile): number => Number(handle === normalHandle(text.trim()))
+    const profiles = found
+      .filter(profile => spellingsOf(profile).some(words => matches(query, words)))
+      .sort((a, b) => isExact(b) - isExact(a))
+    return { profiles: profiles.slice(0, searchResults), isPartial }
+  }
+
+  /**
+   * A page of the listed users of the tenant with this prefix, by name.
+   * @param after `next` of the previous page.
+   */
+  async list(prefix: string, after?: string): Promise<People & { next?: string }> {
+    const { listedPerPage } = directoryLimits
+    const { entries, next, isPartial } = await this.#store.index.list(prefix, after, listedPerPage)
+    const { found, hasGaps } = await readAvailable(entries, async ({ uid, term }) => {
+      const profile = await this.#listed(uid)
+      return profile && listTermOf(profile) === term ? profile : undefined
+    })
+    return { profiles: found, isPartial: isPartial || hasGaps, ...(next !== undefined && { next }) }
+  }
+
+  /**
+   * Gives a user a profile with a free handle, unless the user has one. Its name follows `hints`
+   * until the user chooses one. Throws BAD_UID.
+   * @param isInvited for a new profile.
+   */
+  async ensure(hints: NameHints, isInvited?: true): Promise<FullProfile> {
+    const { uid } = hints
+    checkUid(uid)
+    const given = nameFrom(hints.name)
+    const profile = await this.#change(uid, before => {
+      if (before === undefined) return { ...firstProfile(hints), isInvited }
+      if (given === undefined || before.provided.name === undefined) return before
+      return { ...before, name: given, provided: { ...before.provided, name: given } }
+    })
+    if (profile.handle !== '') return fullProfileOf(uid, profile)
+    return fullProfileOf(uid, await this.#giveHandle({ ...hints, name: profile.name }))
+  }
+
+  /** Like `ensure`, for a bot. Rejects with ACCOUNT_EXISTS if a person has the uid. */
+  async ensureBot(hints: NameHints, isListed: boolean): Promise<FullProfile> {
+    checkUid(hints.uid)
+    await this.#change(hints.uid, before => {
+      if (before && !before.isBot) throw new RingsetError('ACCOUNT_EXISTS', 'a person has this uid')
+      return { ...(before ?? firstProfile(hints)), isBot: true, isListed }
+    })
+    return await this.ensure(hints)
+  }
+
+  /** A handle whose claim is in a set that is down is skipped, and a task tries it again. */
+  async #giveHandle(hints: NameHints): Promise<StoredProfile> {
+    const { wallMs } = this.#options
+    let wanted: string | undefined
+    for (const given of handlesFor(hints)) {
+      const profile = await this.#replaceHandle(hints.uid, '', given).catch(error => {
+        if (error?.code !== 'SET_UNAVAILABLE') throw error
+        wanted ??= given
+      })
+      if (!profile) continue
+      if (wanted !== undefined && profile.handle === given) {
+        await this.#wanted.put(
+          hints.uid,
+          '',
+          { wanted, given },
+          { dueAtMs: wallMs() + taskRetryMs }
+        )
+      }
+      return profile
+    }
+    throw new RingsetError(wanted === undefined ? 'HANDLE_TAKEN' : 'SET_UNAVAILABLE')
+  }
+
+  /** Has no effect unless the handle is `old`. Undefined if the new one is taken. */
+  #replaceHandle(uid: string, old: string, handle: string): Promise<StoredProfile | undefined> {
+    return this.#change(uid, before => {
+      const present = existing(before)
+      return present.handle === old ? { ...present, handle } : present
+    }).catch(error => {
+      if (error?.code === 'HANDLE_TAKEN') return undefined
+      throw error
+    })
+  }
+
+  /** Creates the profile if it is missing. Rejects with BAD_PROFILE and HANDLE_TAKEN. */
+  async update(uid: string, change: ProfileChange): Promise<FullProfile> {
+    const name = change.name === undefined ? undefined : checkedName(change.name)
+    const handle = change.handle === undefined ? undefined : checkedHandle(change.handle)
+    const status = change.status === undefined ? undefined : checkedStatus(change.status)
+    const picture = change.picture?.length ? checkedPicture(change.picture) : undefined
+    await this.ensure({ uid, userName: handle })
+    const edit = (stored: StoredProfile | undefined): StoredProfile => {
+      const before = existing(stored)
+      const provided = { ...before.provided }
+      if (name !== undefined && name !== before.name) delete provided.name
+      if (change.picture !== undefined) delete provided.picture
+      return {
+        ...before,
+        name: name ?? before.name,
+        handle: handle ?? before.handle,
+        status: status ?? before.status,
+        isListed: change.isListed ?? before.isListed,
+        ...(change.picture && { picture: picture && storedPicture(picture) }),
+        provided
+      }
+    }
+    return fullProfileOf(uid, await this.#change(uid, edit, picture))
+  }
+
+  /**
+   * Stores the picture of an identity provider, unless the user has chosen or removed one.
+   * @param source differs for each picture. `fetch` is not called for the same one again.
+   */
+  async providePicture(uid: string, source: string, fetch: () => Promise<Picture>): Promise<void> {
+    const isWanted = (profile: StoredProfile | undefined): profile is StoredProfile =>
+      profile?.provided.picture !== undefined && profile.provided.picture !== source
+    if (!isWanted(await this.#store.get(uid))) return
+    const picture = await fetch()
+    const edit = (before: StoredProfile | undefined): StoredProfile | undefined => {
+      if (!isWanted(before)) return before
+      const provided = { ...before.provided, picture: source }
+      return { ...before, picture: storedPicture(picture), provided }
+    }
+    await this.#change(uid, edit, picture)
+  }
+
+  /** Changes what `Profile.state` says. Has no effect without a profile. */
+  async label(uid: string, label: 'isInvited' | 'isDeactivated', isSet: boolean): Promise<void> {
+    await this.#change(uid, before => before && { ...before, [label]: isSet || undefined })
+  }
+
+  /** Deletes a profile, and frees its handle. */
+  async remove(uid: string): Promise<void> {
+    await this.#change(uid, () => undefined)
+  }
+
+  readonly #change: ProfileStore['change'] = (uid, edit, picture) =>
+    this.#store.change(uid, edit, picture).finally(() => this.#cache.delete(uid))
+
+  readonly #listed = async (uid: string): Promise<Profile | undefined> => {
+    const stored = await this.#store.get(uid)
+    return isFindable(stored) && stored.handle !== '' ? profileOf(uid, stored) : undefined
+  }
+
+  #cached(uid: string): Promise<StoredProfile | undefined> {
+    const atMs = this.#options.wallMs()
+    const known = this.#cache.get(uid)
+    if (known && Math.abs(atMs - known.atMs) < directoryLimits.cachedMs) return known.read
+    const read = this.#store.get(uid)
+    read.catch(() => this.#cache.delete(uid))
+    this.#cache.set(uid, { atMs, read })
+    return read
+  }
+
+  #isConfined(viewer: Viewer): boolean {
+    return viewer !== undefined && this.#options.cluster.isolateTenants
+  }
+
+  #maySee(viewer: Viewer, uid: string): boolean {
+    if (!isUid(uid)) return false
+    return !this.#isConfined(viewer) || this.prefixOf(uid) === this.prefixOf(viewer!)
+  }
+
+  /** A handle is unique only in its tenant, so users of other tenants see that too. */
+  #shown(uid: string, stored: StoredProfile, viewer: Viewer): Profile {
+    const profile = profileOf(uid, stored)
+    if (viewer === undefined || this.prefixOf(viewer) === this.prefixOf(uid)) return profile
+    const label = tenantOf(uid, this.#tenants())?.id ?? noTenant
+    return { ...profile, handle: `${stored.handle}@${label}` }
+  }
+
+  #prefixNamed(label: string): string | undefined {
+    const tenant = this.#tenants().find(({ id }) => id === label)
+    return tenant?.prefix ?? (label === noTenant ? '' : undefined)
+  }
+
+  #tenants(): readonly Tenant[] {
+    const tenants = this.#options.tenants()
+    if (tenants === undefined) throw new RingsetError('NO_TABLE')
+    return tenants
+  }
+}
+
+function firstProfile({ uid, name: given, userName }: NameHints): StoredProfile {
+  const name = nameFrom(given) ?? nameFrom(userName) ?? nameFrom(uid) ?? 'User'
+  return { name, handle: '', status: '', isListed: true, provided: { name, picture: '' } }
+}
+
+/** The user may have been erased in the meantime. */
+function existing(profile: StoredProfile | undefined): StoredProfile {
+  if (profile === undefined) throw new RingsetError('USER_UNKNOWN')
+  return profile
+}
+
+function profileOf(uid: string, stored: StoredProfile): Profile {
+  const { name, handle, status, picture, isDeactivated, isInvited, isBot } = stored
+  const state = isDeactivated ? 'deactivated' : isInvited && 'invited'
+  return {
+    uid,
+    name,
+    handle,
+    status,
+    pictureId: picture?.id ?? '',
+    ...(state && { state }),
+    ...(isBot && { isBot })
+  }
+}
+
+function fullProfileOf(uid: string, stored: StoredProfile): FullProfile {
+  return { ...profileOf(uid, stored), isListed: stored.isListed }
+}

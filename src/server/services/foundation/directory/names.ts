@@ -1,0 +1,133 @@
+import { randomInt } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { normalized } from '@ringset/core/protocol/search/normal-form.ts'
+import unhomoglyph from 'unhomoglyph'
+
+/** In characters. */
+export const nameLimits = { name: 64, handle: 32, status: 140 } as const
+
+/** Characters that are not drawn, or change the order of text. Emoji and joiners keep theirs. */
+const unseen =
+  /(?!\u200c|\u200d|\ufe0f)[\p{Cc}\p{Cs}\p{Cf}\p{Co}\p{Default_Ignorable_Code_Point}\u2800]/gu
+const stackedMarks = /(\p{M}{4})\p{M}+/gu
+const word = '(?:[\\p{L}\\p{Nd}]\\p{M}{0,3})+'
+const handlePattern = new RegExp(`^${word}(?:[._-]${word})*$`, 'u')
+/** Many letters of these scripts look alike, more than the skeletons cover. */
+const similarScripts = ['Latin', 'Cyrillic', 'Greek', 'Armenian', 'Cherokee', 'Coptic'].map(
+  script => new RegExp(`\\p{sc=${script}}`, 'u')
+)
+/** The recommended scripts of UAX 31. Others have blank letters and marks, or lack fonts. */
+const commonScripts = `Arab Armn Beng Bopo Cyrl Deva Ethi Geor Grek Gujr Guru Hang Hani Hebr Hira
+  Kana Khmr Knda Laoo Latn Mlym Mymr Orya Sinh Taml Telu Thaa Thai Tibt`
+  .split(/\s+/)
+  .map(script => `\\p{sc=${script}}`)
+  .join('')
+const ofCommonScript = new RegExp(`[${commonScripts}]`, 'u')
+const ofRareScript = new RegExp(`[^${commonScripts}\\p{sc=Common}\\p{sc=Inherited}]`, 'u')
+
+/** Identity providers and back ends can send texts of any length. */
+const headOf = (text: string): string => text.slice(0, 1_024)
+
+/** One line in NFC, without invisible characters. */
+function plainLine(text: string): string {
+  const visible = normalized(headOf(text).replace(/\s/gu, ' ').replace(unseen, ''), 'NFC')
+  return visible.replace(stackedMarks, '$1').replace(/ +/g, ' ').trim()
+}
+
+const lengthOf = (text: string): number => [...text].length
+const cut = (text: string, length: number): string => [...text].slice(0, length).join('')
+const refused = (text: string): RingsetError => new RingsetError('BAD_PROFILE', text)
+
+/** The name as it is stored. Throws BAD_PROFILE. */
+export function checkedName(given: string): string {
+  const name = plainLine(given)
+  if (!/[\p{L}\p{N}\p{S}]/u.test(name) || lengthOf(name) > nameLimits.name) {
+    throw refused(`a name has 1 to ${nameLimits.name} characters`)
+  }
+  // `Ann @ann` would look like a name with its handle.
+  if (name.normalize('NFKC').includes('@')) throw refused('a name has no @')
+  return name
+}
+
+/** The status as it is stored. Throws BAD_PROFILE. */
+export function checkedStatus(given: string): string {
+  const status = plainLine(given)
+  if (lengthOf(status) <= nameLimits.status) return status
+  throw refused(`a status has at most ${nameLimits.status} characters`)
+}
+
+/** The form in which handles are stored and compared. */
+export function normalHandle(given: string): string {
+  // The way through upper case joins what has two forms in lower case, such as σ and ς.
+  return normalized(headOf(given), 'NFKC')
+    .toUpperCase()
+    .toLowerCase()
+    .normalize('NFKC')
+    .replace(/^@/, '')
+}
+
+/** The handle as it is stored. Throws BAD_PROFILE. */
+export function checkedHandle(given: string): string {
+  const handle = normalHandle(given.trim())
+  const fault = handleFault(handle)
+  if (fault === undefined) return handle
+  throw refused(`a handle ${fault}`)
+}
+
+function handleFault(handle: string): string | undefined {
+  if (handle === '' || lengthOf(handle) > nameLimits.handle) {
+    return `has 1 to ${nameLimits.handle} characters`
+  }
+  if (!handlePattern.test(handle) || /\p{Default_Ignorable_Code_Point}/u.test(handle)) {
+    return 'has letters and digits, with single dots, underscores or hyphens between them'
+  }
+  const scripts = similarScripts.filter(script => script.test(handle))
+  const isMixed = scripts.length > 1 || (ofCommonScript.test(handle) && ofRareScript.test(handle))
+  return isMixed ? 'does not mix scripts such as Latin and Cyrillic' : undefined
+}
+
+/**
+ * Equal for handles that look alike: the skeleton of Unicode's UTS 39, section 4, without case.
+ * Claims are stored under it, so a new version of the data needs a migration.
+ */
+export function skeletonOf(handle: string): string {
+  const skeleton = (text: string): string => unhomoglyph(text.normalize('NFD')).normalize('NFD')
+  // Fonts draw a repeated mark over the first one, and a dot above in place of that of i and j.
+  return skeleton(skeleton(handle).toLowerCase())
+    .replace(/(\p{Mn})\1+/gu, '$1')
+    .replaceAll('\u0237', 'j')
+    .replace(/(?<=[ij])\u0307/g, '')
+}
+
+/** What a sign-in knows about a user. */
+export interface NameHints {
+  readonly uid: string
+  readonly name?: string | undefined
+  readonly userName?: string | undefined
+}
+
+const localPart = (text: string): string => text.replace(/^@/, '').split('@')[0]!
+
+/** Any text as a valid name; undefined if nothing of it remains. */
+export function nameFrom(text: string | undefined): string | undefined {
+  const name = cut(
+    plainLine(localPart(normalized(headOf(text ?? ''), 'NFKC'))),
+    nameLimits.name
+  ).trim()
+  return /[\p{L}\p{N}\p{S}]/u.test(name) ? name : undefined
+}
+
+/** Valid handles for a new user, in the order in which they are tried. */
+export function handlesFor({ uid, name, userName }: NameHints): string[] {
+  const suffixLength = 7
+  const stem =
+    [userName, name, uid]
+      .map(text => normalHandle(localPart(text ?? '')).replace(/[^\p{L}\p{Nd}\p{M}._-]+/gu, '.'))
+      .map(text => cut(text.replace(/([._-])[._-]+/g, '$1'), nameLimits.handle - suffixLength))
+      .map(text => text.replace(/^[._-]|[._-]$/g, ''))
+      .find(text => handleFault(text) === undefined) ?? 'user'
+  // Extra candidates are needed, because most may belong to unavailable sets.
+  const digits = [2, 3, 4, ...Array<number>(32).fill(suffixLength)]
+  const numbers = [2, 3, ...digits.map(n => randomInt(10 ** (n - 1), 10 ** n))]
+  return [stem, ...numbers.map(number => `${stem}${number}`)]
+}

@@ -1,0 +1,141 @@
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import {
+  directoryRecords,
+  splitPersonKey,
+  termSeparator
+} from '@ringset/core/protocol/records/directory-records.ts'
+import { nameWords } from '@ringset/core/protocol/search/words.ts'
+import anyAscii from 'any-ascii'
+import type { Records } from '../records/records.ts'
+import { SharedIndex } from '../records/shared-index.ts'
+
+/** The words of a name or handle that are indexed, and the characters of a term. */
+const wordsMax = 8
+const termLength = 64
+/** Entries that one look-up reads. */
+export const entriesRead = 200
+/** Begins the term under which a profile is in the list of all people. No word contains it. */
+const listMark = '*'
+
+/**
+ * The terms under which a profile is found: each rotation of the words of its name, and of its
+ * handle. `ann lee` and `lee ann` let a query with two words be one range of keys.
+ */
+export function termsOf({ name, handle }: { name: string; handle: string }): string[] {
+  if (handle === '') return []
+  const terms = spellingsOf({ name, handle }).flatMap(all => {
+    const words = all.slice(0, wordsMax)
+    return words.map((_, i) => termOf([...words.slice(i), ...words.slice(0, i)]))
+  })
+  return [...[...new Set(terms)].slice(0, 2 * wordsMax), listTermOf({ name, handle })]
+}
+
+/** Chinese family names that differ from the usual reading of their character. */
+const familyNames = new Map(
+  '曾zeng 单shan 單shan 解xie 仇qiu 区ou 區ou 朴piao 查zha 乐yue 樂yue 沈shen 翟zhai 覃qin 缪miao'
+    .split(' ')
+    .map(entry => [entry[0]!, entry.slice(1)])
+)
+
+/** The words of the name, of the handle, and of the name in Latin letters. */
+export function spellingsOf({ name, handle }: { name: string; handle: string }): string[][] {
+  const words = nameWords(name)
+  const latin = words
+    .map((word, i) => (i === 0 && familyNames.get(word)) || nameWords(anyAscii(word)).join(''))
+    .filter(word => word !== '')
+  const spellings = [words, nameWords(handle), latin]
+  if (latin.length < 2 || !/^[\p{sc=Han}\p{sc=Hangul}]/u.test(name)) return spellings
+  // Each syllable is a word, but people type `chen meiling` and `chenmeiling`.
+  return [...spellings, [latin[0]!, latin.slice(1).join('')], [latin.join('')]]
+}
+
+/** The list of all people is sorted by this term. */
+export function listTermOf({ name, handle }: { name: string; handle: string }): string {
+  return termOf([listMark, ...nameWords(`${name} ${handle}`)])
+}
+
+function termOf(words: readonly string[]): string {
+  return [...words.join(' ')].slice(0, termLength).join('').trimEnd()
+}
+
+/** Whether each word of the query begins one of `words`. */
+export function matches(query: readonly string[], words: readonly string[]): boolean {
+  return query.every(wanted => words.some(word => word.startsWith(wanted)))
+}
+
+/**
+ * Finds users by the beginning of a term. The key of an entry is the term and the uid. Its owner
+ * depends on the tenant and the first character, so a look-up is one request, whatever the number
+ * of users and sets.
+ */
+export class PeopleIndex {
+  readonly #records: Records
+  readonly #index: SharedIndex<0>
+
+  constructor(records: Records) {
+    this.#records = records
+    this.#index = new SharedIndex(records, directoryRecords.person)
+  }
+
+  /** Writes the entries of those `terms` that are `wanted`, and deletes the others. */
+  async write(
+    prefix: string,
+    uid: string,
+    terms: Iterable<string>,
+    wanted: readonly string[]
+  ): Promise<void> {
+    const byOwner = new Map<string, RecordChange[]>()
+    for (const term of terms) {
+      const owner = ownerOf(prefix, term)
+      const key = term + termSeparator + uid
+      const change = wanted.includes(term)
+        ? this.#index.entries.putting(key, 0)
+        : this.#index.entries.deleting(key)
+      byOwner.set(owner, [...(byOwner.get(owner) ?? []), change])
+    }
+    const writes = [...byOwner].map(([owner, changes]) => this.#records.write(owner, changes))
+    // The sets that are up have their entries also after a failure.
+    await Promise.allSettled(writes)
+    await Promise.all(writes)
+  }
+
+  /** The changes of the user's copies of the entries. */
+  copying(prefix: string, uid: string, before: string[], wanted: string[]): RecordChange[] {
+    return [...new Set([...before, ...wanted])].map(term =>
+      this.#index.copying({
+        owner: ownerOf(prefix, term),
+        key: term + termSeparator + uid,
+        value: wanted.includes(term) ? 0 : undefined
+      })
+    )
+  }
+
+  /** At least `count` users that may match, if it finds that many. Their profiles may differ. */
+  async find(prefix: string, query: readonly string[], count: number) {
+    let isPartial = false
+    const uids = new Set<string>()
+    // Words that are shortened or in another order are compared with the entries of one of them.
+    const longest = query.reduce((best, word) => (word.length > best.length ? word : best))
+    for (const start of new Set([termOf(query), termOf([longest])])) {
+      const range = { prefix: start, limit: entriesRead, tenant: prefix }
+      const page = await this.#index.list(ownerOf(prefix, start), range)
+      isPartial ||= page.isPartial
+      for (const { term, uid } of page.items.map(({ key }) => splitPersonKey(key))) {
+        if (matches(query, term.split(' '))) uids.add(uid)
+      }
+      if (uids.size >= count) break
+    }
+    return { uids: [...uids], isPartial }
+  }
+
+  /** A page of the list of all people. An entry counts only if its profile still has its `term`. */
+  async list(prefix: string, after: string | undefined, limit: number) {
+    const range = { after, limit, tenant: prefix }
+    const { items, ...rest } = await this.#index.list(ownerOf(prefix, listMark), range)
+    return { entries: items.map(({ key }) => splitPersonKey(key)), ...rest }
+  }
+}
+
+function ownerOf(prefix: string, term: string): string {
+  return `${prefix}#people/${term.codePointAt(0)!.toString(16)}`
+}

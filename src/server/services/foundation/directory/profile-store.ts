@@ -1,0 +1,241 @@
+import { createHash, randomUUID } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import {
+  directoryRecords,
+  type Names,
+  type StoredProfile
+} from '@ringset/core/protocol/records/directory-records.ts'
+import type { Collection, Item } from '../records/collection.ts'
+import { compareAndSet, conflict } from '../records/compare-and-set.ts'
+import { type Records, taskRetryMs } from '../records/records.ts'
+import { SharedIndex } from '../records/shared-index.ts'
+import { skeletonOf } from './names.ts'
+import { PeopleIndex, termsOf } from './people-index.ts'
+import { type Picture, pictureIdOf } from './pictures.ts'
+
+/** Characters of Base64 in one record. */
+const partLength = 4_000
+
+export interface ProfileStoreOptions {
+  readonly records: Records
+  wallMs(): number
+  /** The prefix of the tenant of a user; empty without a tenant. */
+  prefixOf(uid: string): string
+}
+
+/**
+ * Profiles, and what is derived from them: the claims of handles and the index for the search. The
+ * three have different owners, so they cannot be written at once. Only the profile counts: a claim
+ * or an entry that it does not confirm has no effect (ADR 117).
+ */
+export class ProfileStore {
+  readonly index: PeopleIndex
+  readonly #options: ProfileStoreOptions
+  readonly #profiles: Collection<StoredProfile>
+  readonly #pictures: Collection<string>
+  /** The uid that has claimed a skeleton. */
+  readonly #claims: Collection<string>
+  /** Its copies only find a holder. They never decide that a handle is free. */
+  readonly #handles: SharedIndex<string>
+  readonly #tasks: Collection<Names>
+
+  constructor(options: ProfileStoreOptions) {
+    const { records } = options
+    this.#options = options
+    this.index = new PeopleIndex(records)
+    this.#profiles = records.collection(directoryRecords.profile)
+    this.#pictures = records.collection(directoryRecords.picture)
+    this.#handles = new SharedIndex(records, directoryRecords.handle)
+    this.#claims = this.#handles.entries
+    this.#tasks = records.collection(directoryRecords.change)
+    records.onDue(this.#tasks, ({ owner, value }) => this.#reconcile(owner, value))
+  }
+
+  async get(uid: string): Promise<StoredProfile | undefined> {
+    return (await this.#profiles.get(uid))?.value
+  }
+
+  /** The user whose handle is this one or looks like it. */
+  async holderOf(prefix: string, handle: string): Promise<Item<StoredProfile> | undefined> {
+    const { items, isPartial } = await this.#handles.list(claimOwner(prefix, handle), {
+      tenant: prefix
+    })
+    for (const claim of items) {
+      const profile = await this.#profiles.get(claim.value)
+      if (holds(profile?.value, handle)) return profile
+    }
+    if (isPartial) throw new RingsetError('SET_UNAVAILABLE')
+    return undefined
+  }
+
+  /** Undefined also if the picture has changed since the profile was read. */
+  async picture(uid: string, { picture }: StoredProfile): Promise<Picture | undefined> {
+    if (picture === undefined) return undefined
+    const parts = await Promise.all(
+      partKeys(picture.parts).map(key => this.#pictures.get(uid, key))
+    )
+    const bytes = Buffer.from(parts.map(part => part?.value).join(''), 'base64')
+    return pictureIdOf(bytes) === picture.id ? { ...picture, bytes } : undefined
+  }
+
+  /**
+   * Replaces a profile by the result of `edit`, which is repeated after a concurrent change.
+   * Undefined deletes it. A new profile has no handle. Rejects with HANDLE_TAKEN.
+   * @param picture the bytes, if the result may have a new picture.
+   */
+  async change<R extends StoredProfile | undefined>(
+    uid: string,
+    edit: (profile: StoredProfile | undefined) => R,
+    picture?: Picture
+  ): Promise<R> {
+    return compareAndSet<R>(async () => {
+      const stored = await this.#profiles.get(uid)
+      const profile = edit(stored?.value)
+      if (JSON.stringify(profile) === JSON.stringify(stored?.value)) return profile
+      const needsClaim = profile?.handle && !holds(stored?.value, profile.handle)
+      const mayWrite = !needsClaim || (await this.#claim(uid, profile.handle))
+      if (mayWrite && (await this.#write(uid, stored, profile, picture))) return profile
+      return conflict
+    })
+  }
+
+  /** False after a concurrent change. */
+  async #write(
+    uid: string,
+    stored: Item<StoredProfile> | undefined,
+    profile: StoredProfile | undefined,
+    picture: Picture | undefined
+  ): Promise<boolean> {
+    const { records, wallMs } = this.#options
+    const before = stored?.value
+    const version = stored?.version ?? 0
+    const changes = [
+      profile
+        ? this.#profiles.putting('', profile, { version })
+        : this.#profiles.deleting('', version),
+      ...this.#pictureChanges(before, profile, picture)
+    ]
+    if (derivedFrom(before) === derivedFrom(profile)) return await records.write(uid, changes)
+    const names = [before, profile].flatMap(profile =>
+      profile ? { name: profile.name, handle: profile.handle } : []
+    )
+    const key = randomUUID()
+    changes.push(...this.#copyChanges(uid, before, profile))
+    changes.push(this.#tasks.putting(key, names, { dueAtMs: wallMs() + taskRetryMs }))
+    if (!(await records.write(uid, changes))) return false
+    // After a failure, an entry point runs the task.
+    await this.#reconcile(uid, names)
+      .then(() => this.#tasks.delete(uid, key))
+      .catch(() => undefined)
+    return true
+  }
+
+  #copyChanges(uid: string, before?: StoredProfile, profile?: StoredProfile): RecordChange[] {
+    const prefix = this.#options.prefixOf(uid)
+    const copying = (handle: string, value?: string) =>
+      this.#handles.copying({ owner: claimOwner(prefix, handle), value })
+    return [
+      ...this.index.copying(prefix, uid, listedTerms(before), listedTerms(profile)),
+      ...(before?.handle && !holds(profile, before.handle) ? [copying(before.handle)] : []),
+      ...(profile?.handle ? [copying(profile.handle, uid)] : [])
+    ]
+  }
+
+  #pictureChanges(
+    before: StoredProfile | undefined,
+    profile: StoredProfile | undefined,
+    picture: Picture | undefined
+  ): RecordChange[] {
+    if (before?.picture?.id === profile?.picture?.id) return []
+    const data = (profile?.picture && picture?.bytes.toString('base64')) ?? ''
+    const count = Math.max(before?.picture?.parts ?? 0, profile?.picture?.parts ?? 0)
+    return partKeys(count).map((key, i) => {
+      const part = data.slice(i * partLength, (i + 1) * partLength)
+      return part === '' ? this.#pictures.deleting(key) : this.#pictures.putting(key, part)
+    })
+  }
+
+  /**
+   * The caller has read its profile before, and writes it afterwards only if it is unchanged. False
+   * after a concurrent change. Rejects with HANDLE_TAKEN.
+   */
+  async #claim(uid: string, handle: string): Promise<boolean> {
+    const owner = claimOwner(this.#options.prefixOf(uid), handle)
+    const claim = await this.#claims.get(owner)
+    if (claim !== undefined && claim.value !== uid) {
+      const holder = await this.#profiles.get(claim.value)
+      if (holds(holder?.value, handle)) throw new RingsetError('HANDLE_TAKEN')
+      if (!(await this.#fence(holder))) return false
+    }
+    // Also an own claim is written: a concurrent removal of it must fail.
+    return await this.#claims.put(owner, '', uid, { version: claim?.version ?? 0 })
+  }
+
+  /**
+   * Deletes the user's claim unless the profile has this handle. False after a concurrent change.
+   */
+  async #release(uid: string, handle: string): Promise<boolean> {
+    const owner = claimOwner(this.#options.prefixOf(uid), handle)
+    const claim = await this.#claims.get(owner)
+    if (claim?.value !== uid) return true
+    const holder = await this.#profiles.get(uid)
+    if (holds(holder?.value, handle)) return true
+    return (await this.#fence(holder)) && (await this.#claims.delete(owner, '', claim.version))
+  }
+
+  /**
+   * Gives a profile a new version. A write that relies on an earlier claim then fails, however late
+   * it arrives.
+   */
+  async #fence(profile: Item<StoredProfile> | undefined): Promise<boolean> {
+    if (profile === undefined) return true
+    return await this.#profiles.put(profile.owner, '', profile.value, { version: profile.version })
+  }
+
+  /** Makes the index and the claims agree with the present profile. */
+  async #reconcile(uid: string, names: Names): Promise<void> {
+    const prefix = this.#options.prefixOf(uid)
+    const touched = new Set(names.flatMap(termsOf))
+    let profile = await this.get(uid)
+    return compareAndSet<void>(async () => {
+      const wanted = listedTerms(profile)
+      for (const term of wanted) touched.add(term)
+      await this.index.write(prefix, uid, touched, wanted)
+      const unused = names.filter(({ handle }) => handle !== '' && !holds(profile, handle))
+      const released = await Promise.all(unused.map(({ handle }) => this.#release(uid, handle)))
+      // These writes may have undone those of a later change.
+      const present = await this.get(uid)
+      if (derivedFrom(present) === derivedFrom(profile) && !released.includes(false)) return
+      profile = present
+      return conflict
+    })
+  }
+}
+
+/** How a profile refers to a picture. */
+export function storedPicture({ id, type, bytes }: Picture): StoredProfile['picture'] {
+  return { id, type, parts: Math.ceil(bytes.length / (0.75 * partLength)) }
+}
+
+export const isFindable = (profile?: StoredProfile): profile is StoredProfile =>
+  profile?.isListed === true && !profile.isDeactivated
+
+const listedTerms = (profile?: StoredProfile): string[] =>
+  isFindable(profile) ? termsOf(profile) : []
+
+const partKeys = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`)
+
+/** Differs if the index or the claims must change. */
+function derivedFrom(profile: StoredProfile | undefined): string {
+  return profile?.handle ? JSON.stringify([profile.name, profile.handle, isFindable(profile)]) : ''
+}
+
+function holds(profile: StoredProfile | undefined, handle: string): boolean {
+  return profile !== undefined && skeletonOf(profile.handle) === skeletonOf(handle)
+}
+
+/** With the prefix, the record is in the slots of its tenant. A skeleton can be long. */
+function claimOwner(prefix: string, handle: string): string {
+  return `${prefix}#handle/${createHash('sha256').update(skeletonOf(handle)).digest('base64url')}`
+}

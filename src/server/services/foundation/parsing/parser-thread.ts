@@ -1,0 +1,208 @@
+import { join } from 'node:path'
+import { setFlagsFromString } from 'node:v8'
+import { Worker } from 'node:worker_threads'
+import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { pause } from '@ringset/core/base/wait.ts'
+import type { parsers } from './parsers.ts'
+import type { ParseAnswer, ParserTable } from './serve-parsers.ts'
+
+/** The build defines it. */
+declare const PARSER_WORKER_FILE: string | undefined
+
+/** See docs/reference/limits.md. */
+export const parsingLimits = {
+  timeoutMs: 2_000,
+  heapMiB: 64,
+  queueBytes: 16 * 1024 * 1024,
+  /** The share of one core that the thread may use. */
+  busyPercent: 10,
+  /** The rest of a longer pause is the debt of the job's user, and delays no others. */
+  pauseMs: 500,
+  /** Jobs of a user with more debt are refused. The debt decreases with the time. */
+  debtMs: 10_000,
+  idleMs: 60_000
+}
+/** What a job costs in the queue besides its input. */
+const jobBytes = 4_096
+
+interface Job {
+  readonly uid: string
+  readonly name: PropertyKey
+  readonly input: Uint8Array
+  readonly args: readonly unknown[]
+  resolve(value: unknown): void
+  reject(error: RingsetError): void
+}
+
+type ArgumentsOf<F> = F extends (input: Buffer, ...args: infer A) => unknown ? A : never
+
+/**
+ * Runs the parsers of foreign content in one worker thread, one job at a time (ADR 203). The thread
+ * starts with the first job, and ends when it is idle or has exceeded a limit.
+ */
+export class ParserThread<P extends ParserTable = typeof parsers> {
+  readonly #limits: typeof parsingLimits
+  readonly #file: string
+  readonly #queue = new FairQueue<Job>(16 * jobBytes)
+  readonly #closing = new AbortController()
+  /** When the debt of a user ends. A new entry takes a whole pause, which bounds their number. */
+  readonly #paidAtMs = new Map<string, number>()
+  #worker: Worker | undefined
+  #idleTimer: NodeJS.Timeout | undefined
+  #isDraining = false
+
+  /** @param file a module that calls `serveParsers`. */
+  constructor(limits = parsingLimits, file = defaultFile()) {
+    this.#limits = limits
+    this.#file = file
+  }
+
+  /**
+   * Resolves with a copy of the result. Rejects with the error of the parser, with BAD_REQUEST if
+   * it exceeds a limit, and with RATE_LIMITED if too much of this user's input is waiting, or has
+   * taken too long.
+   */
+  async parse<N extends keyof P>(
+    uid: string,
+    name: N,
+    input: Uint8Array,
+    ...args: ArgumentsOf<P[N]>
+  ): Promise<Awaited<ReturnType<P[N]>>> {
+    const queue = this.#queue
+    const costBytes = input.length + jobBytes
+    // A dynamic threshold (Choudhury, Hahne 1998): large inputs leave room for small ones.
+    if (queue.costOf(uid) + costBytes > (this.#limits.queueBytes - queue.cost) / 4)
+      throw new RingsetError('RATE_LIMITED', 'too much content is waiting to be parsed')
+    const result = await new Promise((resolve, reject) => {
+      queue.add(uid, { uid, name, input, args, resolve, reject }, costBytes)
+      void this.#drain()
+    })
+    return result as Awaited<ReturnType<P[N]>>
+  }
+
+  /** Jobs that have not ended, and later ones, reject with OVERLOADED. */
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await this.#stop()
+  }
+
+  async #drain(): Promise<void> {
+    if (this.#isDraining) return
+    this.#isDraining = true
+    clearTimeout(this.#idleTimer)
+    for (let job = this.#queue.take(); job !== undefined; job = this.#queue.take()) {
+      const retryAfterMs = Math.ceil(this.#debtMs(job.uid) - this.#limits.debtMs)
+      if (retryAfterMs > 0) {
+        job.reject(
+          new RingsetError('RATE_LIMITED', 'earlier content took too long to parse', {
+            retryAfterMs
+          })
+        )
+        continue
+      }
+      const worker = await this.#start().catch(cause => {
+        job.reject(new RingsetError('OVERLOADED', 'the parser is not available', {}, cause))
+      })
+      if (worker === undefined) continue
+      const busyMs = await this.#run(worker, job)
+      const restMs = busyMs * (100 / this.#limits.busyPercent - 1)
+      if (restMs > this.#limits.pauseMs) this.#charge(job.uid, restMs)
+      await pause(Math.min(restMs, this.#limits.pauseMs), this.#closing.signal)
+    }
+    this.#isDraining = false
+    this.#idleTimer = setTimeout(() => void this.#stop(), this.#limits.idleMs).unref()
+  }
+
+  #debtMs(uid: string): number {
+    return Math.max(0, (this.#paidAtMs.get(uid) ?? 0) - performance.now())
+  }
+
+  #charge(uid: string, durationMs: number): void {
+    for (const user of this.#paidAtMs.keys())
+      if (this.#debtMs(user) === 0) this.#paidAtMs.delete(user)
+    this.#paidAtMs.set(uid, performance.now() + this.#debtMs(uid) + durationMs)
+  }
+
+  async #start(): Promise<Worker> {
+    this.#closing.signal.throwIfAborted()
+    if (this.#worker !== undefined) return this.#worker
+    // This flag would override the limit of each new thread. The main thread keeps its own limit.
+    if (/max.old.space.size/.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`))
+      setFlagsFromString('--max-old-space-size=0')
+    const resourceLimits = {
+      maxOldGenerationSizeMb: this.#limits.heapMiB,
+      maxYoungGenerationSizeMb: 8
+    }
+    const isSource = this.#file.endsWith('.ts')
+    const worker = new Worker(isSource ? sourceLoader(this.#file) : this.#file, {
+      eval: isSource,
+      execArgv: [],
+      resourceLimits
+    })
+    this.#worker = worker
+    const forget = (): void => {
+      if (this.#worker === worker) this.#worker = undefined
+    }
+    worker.on('error', forget).on('exit', forget)
+    await nextMessage(worker)
+    worker.unref()
+    return worker
+  }
+
+  /** Completes the job, and returns the time that it has taken in the thread. */
+  async #run(worker: Worker, { name, input, args, resolve, reject }: Job): Promise<number> {
+    const startMs = performance.now()
+    const deadline = setTimeout(() => void this.#stop(), this.#limits.timeoutMs)
+    try {
+      // A buffer may be a view of a much larger one, all of which would be copied.
+      const copy = new Uint8Array(input)
+      worker.postMessage({ name, input: copy, args }, [copy.buffer])
+      const { value, error, busyMs } = (await nextMessage(worker)) as ParseAnswer
+      if (error === undefined) resolve(value)
+      else reject(new RingsetError(error.code, error.text))
+      return busyMs
+    } catch {
+      reject(
+        this.#closing.signal.aborted
+          ? new RingsetError('OVERLOADED', 'the parser is not available')
+          : new RingsetError('BAD_REQUEST', 'the content needs too much time or memory to parse')
+      )
+      return performance.now() - startMs
+    } finally {
+      clearTimeout(deadline)
+    }
+  }
+
+  async #stop(): Promise<void> {
+    const worker = this.#worker
+    this.#worker = undefined
+    await worker?.terminate()
+  }
+}
+
+function defaultFile(): string {
+  const name = typeof PARSER_WORKER_FILE === 'string' ? PARSER_WORKER_FILE : 'parsers.ts'
+  return join(import.meta.dirname, name)
+}
+
+/** A thread does not inherit the loader of TypeScript from tsx or vitest. */
+function sourceLoader(file: string): string {
+  const path = JSON.stringify(file)
+  return `const load = require('node:module').createRequire(${path})
+    load('tsx/cjs')
+    load(${path})`
+}
+
+/** Rejects if the thread ends first. */
+function nextMessage(worker: Worker): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const endWith = (settle: (value: unknown) => void) => (value: unknown) => {
+      worker.off('message', succeed).off('error', fail).off('exit', fail)
+      settle(value)
+    }
+    const succeed = endWith(resolve)
+    const fail = endWith(reject)
+    worker.on('message', succeed).on('error', fail).on('exit', fail)
+  })
+}

@@ -1,0 +1,232 @@
+import { randomInt } from 'node:crypto'
+import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import {
+  erasureTask,
+  parseRecordKey,
+  type RecordChange,
+  recordLimits,
+  type StoredRecord,
+  scopePrefix
+} from '@ringset/core/protocol/packets/record-kinds.ts'
+import type { CollectionFormat } from '@ringset/core/protocol/records/declaration.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import { Collection, type Item, type RecordPort, writeRecords } from './collection.ts'
+import type { Sets } from './sets.ts'
+import { TaskLanes } from './task-lanes.ts'
+
+/** Where the due records are found. */
+export interface DueSource {
+  readonly log: Log
+  /** If set, this process runs only the tasks of these collections. */
+  readonly tasks?: readonly string[] | undefined
+  setIds(): readonly string[]
+  findDue(setId: string, after: string): Promise<PayloadOf<'RECORDS_DUE_OK'>>
+}
+
+/** A task that has not succeeded runs again after this time. */
+export const taskRetryMs = 30_000
+/** A run is aborted after this time, so that it has ended before the next one begins. */
+export const taskTimeoutMs = 25_000
+/** An entry point asks each set for due records at this interval. */
+export const duePollMs = 2_000
+/** On average a poll reads at most this many records: a larger backlog is read less often. */
+const duePerPoll = 10_000
+
+/** `signal` aborts after `taskTimeoutMs`. A handler with many steps checks it between them. */
+type Handler<Task> = (task: Task, signal: AbortSignal) => Promise<void>
+type FindDue = (after: string) => Promise<PayloadOf<'RECORDS_DUE_OK'>>
+
+/** Version 1.1.0 creates these tasks in each cluster. They have no work in one that it created. */
+const retiredTasks = ['index-backfill', 'group-backfill']
+
+/** The durable store of the services: see docs/internals/records.md. */
+export class Records {
+  readonly #port: RecordPort
+  readonly #handlers = new Map<string, Handler<StoredRecord>>()
+  readonly #erasers: ((uid: string) => Promise<void>)[] = []
+  /** With the layout for which each one has run, or is running. */
+  readonly #layoutHandlers = new Map<(sets: Sets) => Promise<unknown>, number | undefined>()
+
+  constructor(port: RecordPort) {
+    this.#port = port
+    this.#handlers.set(erasureTask, ({ owner }, signal) => this.#erase(owner, signal))
+    for (const name of retiredTasks) this.#handlers.set(name, async () => {})
+  }
+
+  /** Undefined while the node has no routing table. */
+  get sets(): Sets | undefined {
+    return this.#port.sets?.()
+  }
+
+  /** Throws NO_TABLE. */
+  requireSets(): Sets {
+    const { sets } = this
+    if (sets === undefined) throw new RingsetError('NO_TABLE')
+    return sets
+  }
+
+  wallMs(): number {
+    return this.#port.wallMs()
+  }
+
+  /** @param format a declaration in `protocol/records`. */
+  collection<T>(format: CollectionFormat<T>): Collection<T> {
+    return new Collection(this.#port, format)
+  }
+
+  /**
+   * Changes several records of one owner at once, also of different collections. False if a version
+   * differs; nothing has changed then. A record that has expired keeps its version for some
+   * seconds.
+   * @param version that the records get: a new random number of 48 bits, above 0.
+   */
+  write(owner: string, changes: readonly RecordChange[], version?: number): Promise<boolean> {
+    return writeRecords(this.#port, owner, changes, version)
+  }
+
+  /**
+   * Sets the handler of a collection with tasks. It runs at least once for each due record, on any
+   * entry point. If it resolves, the record is deleted, unless it was written in the meantime. If
+   * it rejects or takes longer than `taskTimeoutMs`, it runs again.
+   */
+  onDue<T>(collection: Collection<T>, handler: Handler<Item<T>>): void {
+    this.#handlers.set(collection.name, (task, signal) => handler(collection.decode(task), signal))
+  }
+
+  /**
+   * `handler` runs at least once after the erasure of a user, before the user's records of the
+   * scope `user` are deleted. It removes what refers to the user elsewhere.
+   */
+  onErase(handler: (uid: string) => Promise<void>): void {
+    this.#erasers.push(handler)
+  }
+
+  /** `handler` runs after `start` and after slot moves, until it succeeds. */
+  onLayout(handler: (sets: Sets) => Promise<unknown>): void {
+    this.#layoutHandlers.set(handler, undefined)
+  }
+
+  #runLayoutHandlers(): void {
+    const { sets } = this
+    for (const [handler, layout] of this.#layoutHandlers) {
+      if (sets === undefined || sets.layout === layout) continue
+      this.#layoutHandlers.set(handler, sets.layout)
+      handler(sets).catch(() => this.#layoutHandlers.set(handler, undefined))
+    }
+  }
+
+  /** Handles the due records of all sets, until the returned function is called. */
+  start(source: DueSource): () => void {
+    const failures = new FailureLog(source.log, 'task_failed')
+    const lanes = new TaskLanes()
+    /** For each set, the number of polls to skip. */
+    const pauses = new Map<string, number>()
+    let isStopped = false
+    const handle = async (collection: string, record: StoredRecord): Promise<void> => {
+      if (isStopped || (record.isTask && source.tasks?.includes(collection) === false)) return
+      await this.#handle(collection, record).catch(error =>
+        failures.warn(collection, { collection, reason: reasonOf(error) })
+      )
+    }
+    const poll = async (setId: string): Promise<void> => {
+      pauses.set(setId, Number.POSITIVE_INFINITY)
+      const find = async (after: string) =>
+        isStopped ? { records: [], next: '' } : source.findDue(setId, after)
+      // The health checks report a set that does not answer.
+      const found = await this.#queueDue(find, lanes, setId, handle).catch(() => 0)
+      pauses.set(setId, Math.floor(found / duePerPoll))
+    }
+    const timer = setInterval(() => {
+      if (source.tasks === undefined) this.#runLayoutHandlers()
+      for (const setId of source.setIds()) {
+        const pause = pauses.get(setId) ?? 0
+        if (pause === 0) void poll(setId)
+        else pauses.set(setId, pause - 1)
+      }
+    }, duePollMs).unref()
+    return () => {
+      isStopped = true
+      clearInterval(timer)
+    }
+  }
+
+  /** Handles the records of one set that are due now. Rejects if `find` does. */
+  async runDue(
+    find: FindDue,
+    onFailure: (collection: string, error: unknown) => void
+  ): Promise<void> {
+    const lanes = new TaskLanes()
+    const failures: [string, unknown][] = []
+    await this.#queueDue(find, lanes, '', (collection, record) =>
+      this.#handle(collection, record).catch(error => void failures.push([collection, error]))
+    ).finally(() => lanes.ended())
+    for (const failure of failures) onFailure(...failure)
+  }
+
+  /** Each handler has a lane for each set. Returns the number of due records. */
+  async #queueDue(
+    find: FindDue,
+    lanes: TaskLanes,
+    setId: string,
+    handle: (collection: string, record: StoredRecord) => Promise<void>
+  ): Promise<number> {
+    let found = 0
+    let after = ''
+    do {
+      const { records, next } = await find(after)
+      for (const record of records) {
+        const { owner, key, version } = record
+        const { collection } = parseRecordKey(key)
+        const lane = `${setId}/${this.#handlers.has(collection) ? collection : ''}`
+        lanes.add(lane, JSON.stringify([owner, key, version]), () => handle(collection, record))
+      }
+      found += records.length
+      after = next
+    } while (after !== '')
+    return found
+  }
+
+  /** Rejects with TIMEOUT, also if the handler ignores its signal: its lane must continue. */
+  #handle(collection: string, record: StoredRecord): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const deadline = new AbortController()
+      const timer = setTimeout(() => {
+        deadline.abort(new RingsetError('TIMEOUT', `the task took more than ${taskTimeoutMs} ms`))
+        reject(deadline.signal.reason)
+      }, taskTimeoutMs).unref()
+      void this.#run(collection, record, deadline.signal)
+        .then(resolve, reject)
+        .finally(() => clearTimeout(timer))
+    })
+  }
+
+  async #run(collection: string, record: StoredRecord, signal: AbortSignal): Promise<void> {
+    const { owner, key, value, isTask } = record
+    let { version } = record
+    if (isTask) {
+      // Postponing the task keeps other entry points from running it, and repeats it after a crash.
+      const content = { value, isTask, dueAtMs: this.#port.wallMs() + taskRetryMs }
+      const claim = { owner, id: randomInt(1, 2 ** 48), changes: [{ key, version, content }] }
+      if (!(await this.#port.call(owner, 'RECORDS_WRITE', claim)).isApplied) return
+      version = claim.id
+      const handler = this.#handlers.get(collection)
+      if (handler === undefined) throw new Error('this entry point has no handler for the task')
+      await handler({ ...record, ...content, version }, signal)
+    }
+    await this.write(owner, [{ key, version, content: undefined }])
+  }
+
+  async #erase(uid: string, signal: AbortSignal): Promise<void> {
+    for (const erase of this.#erasers) await erase(uid)
+    const request = { owner: uid, key: scopePrefix('user'), after: '', limit: recordLimits.changes }
+    for (;;) {
+      signal.throwIfAborted()
+      const { records } = await this.#port.call(uid, 'RECORDS_READ', request)
+      if (records.length === 0) return
+      const changes = records.map(({ key }) => ({ key, version: undefined, content: undefined }))
+      await this.write(uid, changes)
+    }
+  }
+}

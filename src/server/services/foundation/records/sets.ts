@@ -1,0 +1,59 @@
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { StoredRecord } from '@ringset/core/protocol/packets/record-kinds.ts'
+
+/** The sets of one routing table. */
+export interface Sets {
+  /** Changes whenever a slot has moved. */
+  readonly layout: number
+  /** @param tenant its prefix; empty for the users without one. By default, all sets with slots. */
+  ids(tenant?: string): string[]
+  /** An owner whose records are in this set. */
+  ownerIn(setId: string): string
+  call(
+    setId: string,
+    kind: 'RECORDS_FIND',
+    payload: PayloadOf<'RECORDS_FIND'>
+  ): Promise<PayloadOf<'RECORDS_FIND_OK'>>
+}
+
+/** For `catch`: throws the error again, unless it only says that a set cannot answer now. */
+export function ignoreUnavailable(error: unknown): undefined {
+  if (!(error instanceof RingsetError && errorCodes[error.code].retry)) throw error
+}
+
+/** The defined results of `read`, in order. `hasGaps`: the set of an input has not answered. */
+export async function readAvailable<I, T>(
+  inputs: readonly I[],
+  read: (input: I) => Promise<T | undefined>
+): Promise<{ found: T[]; hasGaps: boolean }> {
+  let hasGaps = false
+  const skip = (error: unknown): undefined => {
+    ignoreUnavailable(error)
+    hasGaps = true
+  }
+  const results = await Promise.all(inputs.map(input => read(input).catch(skip)))
+  return { found: results.filter(result => result !== undefined), hasGaps }
+}
+
+/** Merges the pages of those sets that answer. Rejects if none does. */
+export async function findInSets(
+  sets: Sets,
+  tenant: string | undefined,
+  request: PayloadOf<'RECORDS_FIND'>
+): Promise<{ records: StoredRecord[]; next: string | undefined; isPartial: boolean }> {
+  const calls = sets.ids(tenant).map(id => sets.call(id, 'RECORDS_FIND', request))
+  const answers = await Promise.all(calls.map(call => call.catch(ignoreUnavailable)))
+  const pages = answers.filter(page => page !== undefined)
+  if (pages.length === 0) await calls[0]
+  const found = pages.flatMap(page => page.records)
+  const all = [...new Map(found.map(record => [`${record.key}\n${record.owner}`, record])).values()]
+  all.sort((a, b) => (a.key < b.key ? -1 : 1))
+  // Beyond the end of any page, records of that set would be missing.
+  const ends = pages.flatMap(page => page.next || [])
+  if (all.length > request.limit) ends.push(all[request.limit - 1]!.key)
+  const [next] = ends.sort()
+  const records = all.filter(({ key }) => next === undefined || key <= next)
+  return { records, next, isPartial: pages.length < calls.length }
+}

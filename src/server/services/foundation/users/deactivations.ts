@@ -1,0 +1,204 @@
+import { randomInt } from 'node:crypto'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type GroupMember, groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
+import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
+import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { checkUid, isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
+import type { ServiceContext } from '../context/context.ts'
+import { compareAndSet, conflict } from '../records/compare-and-set.ts'
+import { taskRetryMs } from '../records/records.ts'
+import { ignoreUnavailable, readAvailable, type Sets } from '../records/sets.ts'
+import { conversationsOf } from './known-users.ts'
+
+const informedOwner = '#deactivations'
+/** Members whose state is read at once. */
+const candidatesAtOnce = 16
+
+type Group = ReturnType<ReturnType<ServiceContext['asBackend']>['group']>
+
+interface Outcome {
+  /** The groups that the user owned. `owner` is still the user if no other member is active. */
+  readonly groups: { group: string; owner: string }[]
+  /** False while a set is down. A task does the rest. */
+  readonly isComplete: boolean
+}
+
+/**
+ * One record says whether a user is deactivated. The ban, the label of the profile, the lists of
+ * the sets and the owners of groups follow from it (ADR 189).
+ */
+export class Deactivations {
+  readonly #context: ServiceContext
+  readonly #states
+  readonly #tasks
+
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#states = context.records.collection(teamRecords.deactivation)
+    this.#tasks = context.records.collection(teamRecords.deactivationChange)
+  }
+
+  /** For entry points. */
+  handleTasks(): void {
+    const { records } = this.#context
+    records.onDue(this.#tasks, async ({ owner }) => {
+      if (!(await this.#reconcile(owner)).isComplete) throw new RingsetError('SET_UNAVAILABLE')
+    })
+    records.onErase(async uid => {
+      if (await this.has(uid)) await this.#change(uid, [this.#states.deleting(uid)])
+    })
+    records.onLayout(sets => this.#informNewSets(sets))
+  }
+
+  async has(uid: string): Promise<boolean> {
+    checkUid(uid)
+    return (await this.#states.get(uid, uid)) !== undefined
+  }
+
+  /** A repetition also passes on the groups that have got an active member since. */
+  async deactivate(uid: string): Promise<Outcome & { changed: boolean }> {
+    return await compareAndSet(async () => {
+      const changed = !(await this.has(uid))
+      const staysBanned = await this.#context.asBackend().isBanned(uid)
+      const state = { sinceMs: this.#context.records.wallMs(), staysBanned }
+      const outcome = await this.#change(
+        uid,
+        changed ? [this.#states.putting(uid, state, { version: 0 })] : []
+      )
+      return outcome ? { ...outcome, changed } : conflict
+    })
+  }
+
+  /** Only this call ends the ban. A late task could end a later ban. */
+  async reactivate(uid: string): Promise<Outcome & { changed: boolean }> {
+    const { asBackend } = this.#context
+    checkUid(uid)
+    return await compareAndSet(async () => {
+      const stored = await this.#states.get(uid, uid)
+      if (stored === undefined) return { changed: false, groups: [], isComplete: true }
+      const { state, finishedAtMs = 0 } = await asBackend().erasure(uid)
+      const isErased = state === 'running' || finishedAtMs > stored.value.sinceMs
+      if (!stored.value.staysBanned && !isErased) await asBackend().unban(uid)
+      const outcome = await this.#change(uid, [this.#states.deleting(uid, stored.version)])
+      return outcome ? { ...outcome, changed: true } : conflict
+    })
+  }
+
+  /** A ban of a deactivated user must outlast the reactivation. */
+  async keepBanned(uid: string): Promise<void> {
+    await this.#states.update(uid, uid, state => state && { ...state, staysBanned: true })
+  }
+
+  /** Undefined after a concurrent change. */
+  async #change(uid: string, changes: RecordChange[]): Promise<Outcome | undefined> {
+    const { records } = this.#context
+    const version = randomInt(1, 2 ** 48)
+    const task = this.#tasks.putting('', {}, { dueAtMs: records.wallMs() + taskRetryMs })
+    if (!(await records.write(uid, [...changes, task], version))) return undefined
+    const outcome = await this.#reconcile(uid)
+    if (outcome.isComplete) await this.#tasks.delete(uid, '', version)
+    return outcome
+  }
+
+  #reconcile(uid: string): Promise<Outcome> {
+    const { asBackend, directory, records } = this.#context
+    const notices = records.collection(teamRecords.deactivationNotice)
+    return compareAndSet(async () => {
+      const sets = this.#context.records.requireSets()
+      const isDeactivated = await this.has(uid)
+      if (isDeactivated && !(await this.#context.asBackend().isBanned(uid)))
+        await asBackend().ban(uid)
+      await directory.label(uid, 'isDeactivated', isDeactivated)
+      const { hasGaps } = await readAvailable(sets.ids(), setId =>
+        notices.put(sets.ownerIn(setId), uid, { isDeactivated }, { dueAtMs: records.wallMs() })
+      )
+      // After a slot move, a notice may have reached another set.
+      const isInformed = !hasGaps && sets.layout === records.sets?.layout
+      const outcome = isDeactivated
+        ? await this.#passGroupsOn(uid)
+        : { groups: [], isComplete: true }
+      // These writes may have undone those of a later change.
+      if (isDeactivated !== (await this.has(uid))) return conflict
+      return { ...outcome, isComplete: isInformed && outcome.isComplete }
+    })
+  }
+
+  async #passGroupsOn(uid: string): Promise<Outcome> {
+    const groups: Outcome['groups'] = []
+    let isComplete = true
+    for await (const { session, role } of conversationsOf(this.#context, uid, true)) {
+      if (role !== 'owner') continue
+      const group = parseSession(session).routingKey
+      const owner = await this.#passOn(group, uid).catch(ignoreUnavailable)
+      if (owner === undefined) isComplete = false
+      else groups.push({ group, owner })
+    }
+    return { groups, isComplete }
+  }
+
+  /** Resolves with the owner; with undefined if only members of a set that is down remain. */
+  async #passOn(name: string, former: string): Promise<string | undefined> {
+    const { asBackend, directory } = this.#context
+    const group = asBackend().group(name)
+    const admins = await group.members({ only: 'admins' })
+    if (admins[0]?.uid !== former) return admins[0]?.uid
+    const inTurn = (members: readonly GroupMember[]): string[] =>
+      members.toSorted((a, b) => a.sinceMs - b.sinceMs).map(({ uid }) => uid)
+    let isCertain = true
+    for await (const members of candidatesOf(group, admins.slice(1))) {
+      const candidates = inTurn(members)
+      while (candidates.length > 0) {
+        const { found, hasGaps } = await readAvailable(
+          candidates.splice(0, candidatesAtOnce),
+          async uid =>
+            isBotUid(uid) ||
+            (await asBackend().isBanned(uid)) ||
+            (await directory.fullProfile(uid))?.state
+              ? undefined
+              : uid
+        )
+        if (found[0] !== undefined) return await group.setOwner(found[0]).then(() => found[0])
+        isCertain &&= !hasGaps
+      }
+    }
+    return isCertain ? former : undefined
+  }
+
+  /** A set gets notices only while it has slots, so it may have missed some. */
+  async #informNewSets(sets: Sets): Promise<void> {
+    const { records } = this.#context
+    const informed = records.collection(teamRecords.informedSet)
+    const added = new Set(sets.ids())
+    for await (const { key } of informed.all(informedOwner)) {
+      if (!added.delete(key)) await informed.delete(informedOwner, key)
+    }
+    if (added.size === 0) return
+    let after: string | undefined
+    do {
+      const { items, next, isPartial } = await this.#states.find({ after })
+      if (isPartial) throw new RingsetError('SET_UNAVAILABLE')
+      await Promise.all(
+        items.map(({ owner }) => this.#tasks.put(owner, '', {}, { dueAtMs: records.wallMs() }))
+      )
+      after = next
+    } while (after !== undefined)
+    for (const setId of added) await informed.put(informedOwner, setId, {})
+  }
+}
+
+/** The admins, and then the other members. Those of a large group come in several lists. */
+async function* candidatesOf(
+  group: Group,
+  admins: readonly GroupMember[]
+): AsyncGenerator<readonly GroupMember[]> {
+  yield admins
+  for (let after: number | undefined = 0; after !== undefined; ) {
+    const members: GroupMember[] = []
+    while (after !== undefined && members.length <= groupLimits.listedMembers) {
+      const page: Awaited<ReturnType<Group['memberPage']>> = await group.memberPage({ after })
+      members.push(...page.members)
+      after = page.next
+    }
+    yield members.filter(({ role }) => role === 'member')
+  }
+}

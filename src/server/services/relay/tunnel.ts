@@ -1,0 +1,92 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { FrameReader } from '@ringset/core/protocol/packets/frame.ts'
+import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
+
+/** Time for a client to read its last data. */
+const closingMs = 1_000
+/** Of the kind, in the header of a frame. */
+const kindOffset = 5
+
+export interface TunnelEvents {
+  /** The gateway has accepted the token of the client. */
+  onConnected?(): void
+  /** The connection of the client is closed. */
+  onClosed?(): void
+}
+
+/** Closes a connection after its last data, or after a second. */
+export function closeSoon(transport: Transport): NodeJS.Timeout {
+  transport.reading = true
+  transport.end()
+  return setTimeout(() => transport.destroy(), closingMs)
+}
+
+/**
+ * Joins the connection of a client to its stream towards a gateway. It has no queue: while one side
+ * is full, the other is not read. The gateway therefore sees a slow client as it would without a
+ * relay.
+ */
+export function joinTunnel(client: Transport, gateway: Transport, events: TunnelEvents = {}): void {
+  const reader = new FrameReader(hardLimits.frameBytes)
+  let isClientClosed = false
+  let closing: NodeJS.Timeout | undefined
+
+  client.owner = {
+    transport: client,
+    received: chunk => {
+      if (chunk.length === 0 || !gateway.writable) return
+      gateway.write(chunk)
+      if (gateway.full) client.reading = false
+    },
+    drained: () => {
+      gateway.reading = true
+    },
+    failed: () => client.destroy(),
+    closed: () => {
+      isClientClosed = true
+      clearTimeout(closing)
+      gateway.reading = true
+      gateway.end()
+      events.onClosed?.()
+    }
+  }
+
+  /** A WebSocket message must consist of whole frames. */
+  const wholeFrames = (chunk: Buffer): Buffer => {
+    const frames: Buffer[] = []
+    reader.push(chunk)
+    while (reader.next()) {
+      const frame = reader.buffer.subarray(reader.start, reader.end)
+      frames.push(frame)
+      if (frame[kindOffset] !== kinds.CONNECTED.number) continue
+      client.authenticated?.()
+      events.onConnected?.()
+    }
+    // A copy: the chunk is part of a buffer of the link, which a slow client would keep alive.
+    return Buffer.concat(frames)
+  }
+
+  gateway.owner = {
+    transport: gateway,
+    received: chunk => {
+      if (isClientClosed || !client.writable) return
+      try {
+        const frames = wholeFrames(chunk)
+        if (frames.length > 0) client.write(frames)
+        if (client.full) gateway.reading = false
+      } catch (error) {
+        if (!(error instanceof RingsetError)) throw error
+        client.destroy()
+      }
+    },
+    drained: () => {
+      client.reading = true
+    },
+    failed: () => client.destroy(),
+    closed: () => {
+      if (!isClientClosed) closing = closeSoon(client)
+    }
+  } satisfies TransportOwner
+}

@@ -1,0 +1,277 @@
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import type { DiskFaults } from './disk-faults.ts'
+import { superKey } from './keys.ts'
+import type { Level } from './level.ts'
+import type { MetaFile } from './meta-file.ts'
+import type { PointReads } from './reads/point-reads.ts'
+import type { Sweeper } from './rows/sweeper.ts'
+import { storageError } from './storage-errors.ts'
+import { putSuper } from './super-codec.ts'
+import { WriteBatch } from './write-batch.ts'
+
+/** A source of writes: one group, or the database itself. */
+export interface BatchSource {
+  /** A batch that already has some of the queued writes. It becomes the next one. */
+  takeBatch?(): WriteBatch | undefined
+  /** Adds everything queued so far. */
+  stage(batch: WriteBatch): void
+  /** The data of the last `stage` is in the database. */
+  wrote(): void
+  /** CRC-32 of the staged state. The database's digest is the XOR over all sources. */
+  digest(): number
+}
+
+export interface DiskWriterParts {
+  readonly level: Level
+  readonly reads: Pick<PointReads, 'willWrite'>
+  readonly meta: MetaFile
+  readonly sweeper: Sweeper
+  readonly log: Log
+  readonly metrics: Metrics
+  /**
+   * Super records are kept for this many bytes of batches. It must exceed the capacity of the
+   * write-ahead log.
+   */
+  readonly superWindowBytes: number
+  /** Only in processes that allow fault injection. */
+  readonly faults?: DiskFaults | undefined
+  fail(error: RingsetError): void
+}
+
+/** How long the writes of a database take. */
+export interface WriteTimes {
+  /** Since the start of the write in progress; 0 without one. */
+  readonly pendingMs: number
+  /** The median of the last synced writes; 0 if there has been none for a minute. */
+  readonly recentMs: number
+}
+
+const recentSyncs = 5
+const recentForMs = 60_000
+const floorSteps = 8
+/** The memory of a larger batch is not kept for the next one. */
+const keptBatchBytes = 1024 * 1024
+/** Its `then` costs a fraction of `queueMicrotask`. */
+const resolved = Promise.resolve()
+
+interface SourceState {
+  readonly source: BatchSource
+  digest: number
+  isQueued: boolean
+  /** It is part of the batch that is being written. */
+  isWritten: boolean
+}
+
+/**
+ * The only writer of a process. At most one batch is being written; all groups add their next
+ * writes to the following one (double buffering, Ongaro's dissertation §10.2). Each batch carries a
+ * super record, so that the next start detects a batch that is missing from the middle or the end
+ * of the write-ahead log.
+ */
+export class DiskWriter {
+  readonly #parts: DiskWriterParts
+  #sequence: number
+  #floor: number
+  #sweptTo: number
+  #chain = 0
+  #digest = 0
+  /** A process has few groups. */
+  readonly #sources: SourceState[] = []
+  #hasQueued = false
+  #callbacks: (() => void)[] | undefined
+  #sync = false
+  /** The batch that is being written, or the last one, and the fields that belong to it. */
+  #batch: WriteBatch
+  #served: (() => void)[] | undefined
+  #isSynced = false
+  #startMs = 0
+  /** A ring of the durations of the last synced writes. */
+  readonly #syncsMs = new Float64Array(recentSyncs)
+  #syncs = 0
+  #syncedAtMs = 0
+  #busy = false
+  #scheduled = false
+  #failed = false
+  #idle: (() => void)[] = []
+  #floorMarks: number[] = []
+  #bytesSinceMark = 0
+  #durableSequence = 0
+
+  /** @param sequence the next batches follow this one; super records up to it are obsolete. */
+  constructor(parts: DiskWriterParts, sequence: number) {
+    this.#parts = parts
+    this.#batch = new WriteBatch(parts.level)
+    this.#sequence = sequence
+    this.#floor = sequence + 1
+    this.#sweptTo = sequence + 1
+  }
+
+  /** All batches up to this one are on disk. */
+  get durableSequence(): number {
+    return this.#durableSequence
+  }
+
+  times(): WriteTimes {
+    const nowMs = performance.now()
+    const isRecent = nowMs - this.#syncedAtMs < recentForMs
+    return {
+      pendingMs: this.#busy ? nowMs - this.#startMs : 0,
+      recentMs: isRecent ? this.#syncsMs.toSorted()[recentSyncs >> 1]! : 0
+    }
+  }
+
+  /** Includes a source in the digest that has nothing to write. */
+  adopt(source: BatchSource): void {
+    this.#updateDigest(this.#stateOf(source))
+  }
+
+  /**
+   * Queues the writes of `source`. `done` runs in a later turn, in the order of the calls; never
+   * after a failure.
+   */
+  enqueue(source: BatchSource, sync: boolean, done: () => void): void {
+    if (this.#callbacks === undefined) this.#callbacks = [done]
+    else this.#callbacks.push(done)
+    if (sync) this.#sync = true
+    this.touch(source)
+  }
+
+  /** Queues the writes of `source` for the next batch, without a callback. */
+  touch(source: BatchSource): void {
+    this.#stateOf(source).isQueued = true
+    this.#hasQueued = true
+    this.#schedule()
+  }
+
+  /** Resolves when nothing is queued or being written. */
+  settled(): Promise<void> {
+    if (this.#failed || (!this.#busy && !this.#hasQueued)) return Promise.resolve()
+    return new Promise(resolve => this.#idle.push(resolve))
+  }
+
+  /** Stops permanently: nothing more is written and no callback runs. */
+  halt(): void {
+    this.#failed = true
+    for (const resolve of this.#idle.splice(0)) resolve()
+  }
+
+  #stateOf(source: BatchSource): SourceState {
+    const sources = this.#sources
+    for (let i = 0; i < sources.length; i++) if (sources[i]!.source === source) return sources[i]!
+    const state = { source, digest: 0, isQueued: false, isWritten: false }
+    sources.push(state)
+    return state
+  }
+
+  #updateDigest(state: SourceState): void {
+    const digest = state.source.digest() | 0
+    this.#digest ^= state.digest ^ digest
+    state.digest = digest
+  }
+
+  /** The batch starts after the current code has queued all its writes. */
+  #schedule(): void {
+    if (this.#busy || this.#scheduled || this.#failed) return
+    this.#scheduled = true
+    void resolved.then(this.#submit)
+  }
+
+  #submit = (): void => {
+    this.#scheduled = false
+    if (this.#failed) return
+    this.#busy = true
+    this.#hasQueued = false
+    this.#served = this.#callbacks
+    this.#callbacks = undefined
+    this.#isSynced = this.#sync
+    this.#sync = false
+    const batch = this.#nextBatch()
+    this.#batch = batch
+    for (let i = 0; i < this.#sources.length; i++) {
+      const state = this.#sources[i]!
+      state.isWritten = state.isQueued
+      if (!state.isQueued) continue
+      state.isQueued = false
+      state.source.stage(batch)
+      this.#updateDigest(state)
+    }
+    this.#stageSuper(batch)
+    this.#parts.reads.willWrite(this.#sequence, batch.rowHashes, batch.sizeBytes)
+    this.#startMs = performance.now()
+    if (batch.metaFirst) this.#parts.meta.write(this.#write)
+    else this.#write()
+  }
+
+  #nextBatch(): WriteBatch {
+    for (let i = 0; i < this.#sources.length; i++) {
+      const { source, isQueued } = this.#sources[i]!
+      const prepared = isQueued ? source.takeBatch?.() : undefined
+      if (prepared !== undefined) return prepared
+    }
+    if (this.#batch.sizeBytes > keptBatchBytes) return new WriteBatch(this.#parts.level)
+    this.#batch.clear()
+    return this.#batch
+  }
+
+  #stageSuper(batch: WriteBatch): void {
+    this.#sequence++
+    this.#bytesSinceMark += batch.sizeBytes
+    if (this.#bytesSinceMark * floorSteps > this.#parts.superWindowBytes) {
+      this.#bytesSinceMark = 0
+      this.#floorMarks.push(this.#sequence)
+      if (this.#floorMarks.length > floorSteps + 1) this.#raiseFloor(this.#floorMarks.shift()!)
+    }
+    const sequence = this.#sequence
+    const record = { sequence, floor: this.#floor, digest: this.#digest, chainBefore: this.#chain }
+    this.#chain = putSuper(batch, record)
+  }
+
+  /**
+   * Deletes super records only up to the previous floor: the batch with the new one is not written
+   * yet.
+   */
+  #raiseFloor(floor: number): void {
+    this.#parts.sweeper.add({ gte: superKey(this.#sweptTo), lt: superKey(this.#floor) })
+    this.#sweptTo = this.#floor
+    this.#floor = floor
+  }
+
+  readonly #write = (): void => {
+    if (this.#failed) return
+    const written =
+      this.#parts.faults?.write(this.#batch, this.#isSynced) ?? this.#batch.write(this.#isSynced)
+    written.then(this.#wrote, this.#fail)
+  }
+
+  readonly #wrote = (): void => {
+    if (this.#failed) return
+    const { metrics } = this.#parts
+    const sync = this.#isSynced
+    metrics.count(sync ? 'storage_synced_batches_total' : 'storage_unsynced_batches_total')
+    metrics.count('storage_written_bytes_total', this.#batch.sizeBytes)
+    metrics.observe('storage_batch_operations', this.#batch.operations)
+    const nowMs = performance.now()
+    metrics.observe('storage_batch_ms', nowMs - this.#startMs)
+    if (sync) {
+      this.#durableSequence = this.#sequence
+      this.#syncsMs[this.#syncs++ % recentSyncs] = nowMs - this.#startMs
+      this.#syncedAtMs = nowMs
+    }
+    for (let i = 0; i < this.#sources.length; i++) {
+      const { source, isWritten } = this.#sources[i]!
+      if (isWritten) source.wrote()
+    }
+    this.#busy = false
+    const served = this.#served ?? []
+    for (let i = 0; i < served.length && !this.#failed; i++) served[i]!()
+    if (this.#hasQueued) this.#schedule()
+    else if (this.#idle.length > 0) for (const resolve of this.#idle.splice(0)) resolve()
+  }
+
+  readonly #fail = (error: Error): void => {
+    if (this.#failed) return
+    this.halt()
+    this.#parts.fail(storageError(error))
+  }
+}

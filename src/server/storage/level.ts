@@ -1,0 +1,66 @@
+import { createRequire } from 'node:module'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type DatabaseOptions, type Iterator, Level as LevelBinding } from 'level'
+
+/**
+ * The version of `classic-level` in package.json. `level` accepts any 3.x, but the storage calls
+ * private methods of the binding, and reads the files of its LevelDB (ADR 262).
+ */
+export const bindingVersion = '3.0.0'
+
+/** Throws WRONG_BINDING. @param found the version that `level` has loaded. */
+export function checkBinding(found = loadedVersion()): void {
+  if (found === bindingVersion) return
+  const text = `ringset needs classic-level ${bindingVersion}, but ${found} is installed`
+  throw new RingsetError('WRONG_BINDING', text, { needed: bindingVersion, found })
+}
+
+function loadedVersion(): string {
+  const requireAsLevel = createRequire(createRequire(import.meta.url).resolve('level'))
+  return requireAsLevel('classic-level/package.json').version
+}
+
+/**
+ * On Node, `level` is a binding of LevelDB (`classic-level`). Its types contain only what browsers
+ * also have; this interface adds what the storage needs of LevelDB itself.
+ */
+export interface Level extends LevelBinding<Buffer, Buffer> {
+  /** The bytes of the files that hold the range, including deleted rows. */
+  approximateSize(start: Buffer, end: Buffer): Promise<number>
+  compactRange(start: Buffer, end: Buffer): Promise<void>
+}
+
+export type LevelIterator = Iterator<Level, Buffer, Buffer>
+
+/**
+ * A batch with the methods that `abstract-level` requires of an implementation. Its public ones
+ * cost three times as much, for encodings, hooks and events that the storage does not use.
+ * `checkBinding` ensures that they exist, and that a written batch can be used again.
+ */
+export interface LevelBatch {
+  _put(key: Buffer, value: Buffer): void
+  _del(key: Buffer): void
+  _clear(): void
+  /** Closing the database waits for it. */
+  _write(options: { readonly sync: boolean }): Promise<void>
+}
+
+/** It needs no closing: the garbage collector frees it. */
+export function createBatch(level: Level): LevelBatch {
+  const batch = level.batch()
+  level.detachResource(batch)
+  return batch as unknown as LevelBatch
+}
+
+/** Opens with the first operation, or with `open`. Blocks are not compressed. */
+export function createLevel(
+  directory: string,
+  options: Pick<DatabaseOptions<Buffer, Buffer>, 'writeBufferSize' | 'cacheSize'> = {}
+): Level {
+  return new LevelBinding<Buffer, Buffer>(directory, {
+    keyEncoding: 'buffer',
+    valueEncoding: 'buffer',
+    compression: false,
+    ...options
+  }) as Level
+}

@@ -1,0 +1,222 @@
+import {
+  closeSync,
+  constants,
+  fdatasync,
+  fdatasyncSync,
+  fsyncSync,
+  openSync,
+  readSync,
+  write,
+  writeSync
+} from 'node:fs'
+import { dirname } from 'node:path'
+import { crc32 } from 'node:zlib'
+import { assert, RingsetError } from '@ringset/core/base/errors.ts'
+import { pack, unpack } from 'msgpackr'
+import type { Identity } from './rows/state-rows.ts'
+
+/**
+ * A small file beside the database. It records what the node must know even when the database is
+ * damaged or missing: its identity, the terms and votes of its groups, and how far the database was
+ * durable. Two slots are written in turn, so after a torn write the other one is intact.
+ */
+export interface MetaState {
+  readonly identity: Identity
+  /** Sequence of a batch known to be durable: a database that ends before it has lost data. */
+  watermark: number
+  /** LevelDB's files were found damaged while running: they must not be opened again. */
+  databaseDamaged: boolean
+  readonly groups: Map<string, MetaGroup>
+}
+
+export interface MetaGroup {
+  readonly term: number
+  readonly vote: number
+  /** A row was found damaged while running: the group's rows must not be used again. */
+  readonly rowsDamaged: boolean
+  /** A leader has not healed the group yet. */
+  readonly quarantined: boolean
+}
+
+const sound: MetaGroup = { term: 0, vote: 0, rowsDamaged: false, quarantined: false }
+
+const slotBytes = 64 * 1024
+/** Magic u32, version u48, size u32, CRC-32 of the slot with 0 in this place. */
+const headerBytes = 18
+const checksumAt = 14
+const magic = 0x52534d31
+
+export type MetaFound = { state: MetaState; version: number } | 'absent' | 'damaged'
+
+/** Reads the newest valid slot. Throws FORMAT_TOO_OLD if it has an earlier encoding. */
+export function readMetaFile(path: string): MetaFound {
+  let file: number
+  try {
+    file = openSync(path, 'r')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 'absent'
+    throw error
+  }
+  try {
+    const bytes = Buffer.alloc(2 * slotBytes)
+    readSync(file, bytes, 0, bytes.length, 0)
+    const slots = [decodeSlot(bytes, 0), decodeSlot(bytes, slotBytes)]
+    const best = slots
+      .filter(slot => slot !== undefined)
+      .sort((a, b) => b.version - a.version)
+      .at(0)
+    return best ?? 'damaged'
+  } finally {
+    closeSync(file)
+  }
+}
+
+export class MetaFile {
+  readonly state: MetaState
+  readonly #file: number
+  readonly #fail: (error: Error) => void
+  #version: number
+  #writing = false
+  #waiting: (() => void)[] = []
+  #idle: (() => void)[] = []
+
+  /**
+   * Writes both slots durably before it returns, and creates the file if necessary.
+   * @param fail a write failed: stop the process.
+   */
+  constructor(path: string, state: MetaState, version: number, fail: (error: Error) => void) {
+    this.state = state
+    this.#version = version
+    this.#fail = fail
+    this.#file = openSync(path, openFlags, 0o600)
+    this.writeNow()
+    this.writeNow()
+    const directory = openSync(dirname(path), 'r')
+    fsyncSync(directory)
+    closeSync(directory)
+  }
+
+  /**
+   * Stores term and vote. True when they have changed; `write` must then complete before they may
+   * be used.
+   */
+  setVote(group: string, term: number, vote: number): boolean {
+    const known = this.state.groups.get(group)
+    if (known?.term === term && known.vote === vote) return false
+    this.state.groups.set(group, { ...sound, ...known, term, vote })
+    return true
+  }
+
+  /** Durable with the next write. */
+  setQuarantined(group: string, quarantined: boolean): void {
+    const known = this.state.groups.get(group)
+    this.state.groups.set(group, { ...sound, ...known, quarantined })
+  }
+
+  /** Durable when it returns: the process stops afterwards. */
+  markRowsDamaged(group: string): void {
+    const known = this.state.groups.get(group)
+    this.state.groups.set(group, { ...sound, ...known, rowsDamaged: true })
+    this.writeNow()
+  }
+
+  /** Durable when it returns, as `markRowsDamaged`. */
+  markDatabaseDamaged(): void {
+    this.state.databaseDamaged = true
+    this.writeNow()
+  }
+
+  /** The damaged data has been discarded. Durable with the next write. */
+  clearDamaged(): void {
+    this.state.databaseDamaged = false
+    for (const [name, group] of this.state.groups) {
+      if (group.rowsDamaged) this.state.groups.set(name, { ...group, rowsDamaged: false })
+    }
+  }
+
+  /** Calls `done` once everything set before the call is durable. */
+  write(done: () => void): void {
+    this.#waiting.push(done)
+    if (!this.#writing) this.#writeNext()
+  }
+
+  /** Like `write`, but synchronous; for the shutdown. */
+  writeNow(): void {
+    const slot = this.#encode()
+    writeSync(this.#file, slot, 0, slot.length, this.#offset())
+    fdatasyncSync(this.#file)
+  }
+
+  /** Waits for the current write, because its descriptor might be re-used for another file. */
+  async close(): Promise<void> {
+    this.#waiting = []
+    if (this.#writing) await new Promise<void>(resolve => this.#idle.push(resolve))
+    closeSync(this.#file)
+  }
+
+  #writeNext(): void {
+    const served = this.#waiting
+    this.#waiting = []
+    this.#writing = true
+    const slot = this.#encode()
+    write(this.#file, slot, 0, slot.length, this.#offset(), (writeError, written) => {
+      if (writeError || written !== slot.length) {
+        return this.#failed(writeError ?? new Error('short write to the meta file'))
+      }
+      fdatasync(this.#file, syncError => {
+        if (syncError) return this.#failed(syncError)
+        for (const done of served) done()
+        this.#writing = false
+        if (this.#waiting.length > 0) this.#writeNext()
+        else for (const resolve of this.#idle.splice(0)) resolve()
+      })
+    })
+  }
+
+  #failed(error: Error): void {
+    this.#writing = false
+    for (const resolve of this.#idle.splice(0)) resolve()
+    this.#fail(error)
+  }
+
+  #offset(): number {
+    return (this.#version % 2) * slotBytes
+  }
+
+  #encode(): Buffer {
+    this.#version++
+    const body = pack({ ...this.state, groups: [...this.state.groups] })
+    const slot = Buffer.alloc(headerBytes + body.length)
+    assert(slot.length <= slotBytes, 'the meta file has room for all groups', { size: slot.length })
+    slot.writeUInt32BE(magic, 0)
+    slot.writeUIntBE(this.#version, 4, 6)
+    slot.writeUInt32BE(slot.length, 10)
+    slot.set(body, headerBytes)
+    slot.writeUInt32BE(crc32(slot), checksumAt)
+    return slot
+  }
+}
+
+const openFlags = constants.O_RDWR | constants.O_CREAT
+
+function decodeSlot(
+  bytes: Buffer,
+  offset: number
+): { state: MetaState; version: number } | undefined {
+  if (bytes.readUInt32BE(offset) !== magic) return undefined
+  const version = bytes.readUIntBE(offset + 4, 6)
+  const sizeBytes = bytes.readUInt32BE(offset + 10)
+  if (sizeBytes < headerBytes || sizeBytes > slotBytes) return undefined
+  const slot = Buffer.from(bytes.subarray(offset, offset + sizeBytes))
+  const checksum = slot.readUInt32BE(checksumAt)
+  slot.writeUInt32BE(0, checksumAt)
+  if (crc32(slot) !== checksum) return undefined
+  try {
+    const state = unpack(slot.subarray(headerBytes))
+    return { state: { ...state, groups: new Map(state.groups) }, version }
+  } catch (error) {
+    // The checksum is right, so this is not damage: nothing may be repaired or replaced.
+    const text = 'the meta file does not have the format that the file `format` states'
+    throw new RingsetError('FORMAT_TOO_OLD', text, {}, error)
+  }
+}

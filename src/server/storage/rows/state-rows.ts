@@ -1,0 +1,42 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { SnapshotMeta } from '@ringset/core/raft/types.ts'
+
+/** The records that exist once per group or database, stored as MessagePack. */
+
+export interface Progress {
+  readonly applied: number
+  /** Generation of the live rows. */
+  readonly generation: number
+}
+
+/** The position before the first entry of the log. */
+export interface LogStart {
+  readonly index: number
+  readonly term: number
+  readonly chain: number
+}
+
+export interface Install {
+  readonly snapshotId: number
+  readonly meta: SnapshotMeta
+  readonly generation: number
+  readonly chunks: number
+}
+
+export interface Quarantine {
+  readonly reason: string
+  /** Log and rows are only the remains after damage. */
+  readonly remains: boolean
+}
+
+export interface Identity {
+  readonly node: string
+  /**
+   * Random; changes when the data is lost. After a change a peer may not rely on earlier messages.
+   */
+  readonly incarnation: number
+}
+
+export function sameMeta(a: SnapshotMeta, b: SnapshotMeta): boolean {
+  return isDeepStrictEqual(a, b)
+}

@@ -1,0 +1,124 @@
+import { readFileSync } from 'node:fs'
+import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+
+interface Reason {
+  readonly code: ErrorCode
+  readonly text: string
+  /**
+   * What the error or one of its causes says: a code of Node or of the binding, or the text of the
+   * system.
+   */
+  readonly pattern: RegExp
+}
+
+/**
+ * What LevelDB and the file system can report, most specific first. LevelDB has only two kinds of
+ * its own, corruption and I/O error; the reason of an I/O error is in the text, as `strerror` of
+ * glibc, musl or macOS gives it.
+ */
+const reasons: readonly Reason[] = [
+  {
+    code: 'DISK_FAILED',
+    text: 'the disk of the data folder is full',
+    pattern: /ENOSPC|EDQUOT|no space left|quota exceeded/i
+  },
+  {
+    code: 'NO_DESCRIPTORS',
+    text: 'the database cannot open a file: no file descriptor is left',
+    pattern: /EMFILE|ENFILE|too many open files|no file descriptors/i
+  },
+  {
+    code: 'DATA_INACCESSIBLE',
+    text: 'the system denies access to the data folder',
+    pattern: /EACCES|EPERM|EROFS|permission denied|not permitted|read-only file system/i
+  },
+  {
+    code: 'DATA_LOCKED',
+    text: 'another process has the database open',
+    pattern: /LEVEL_LOCKED.*(already held|temporarily unavailable)/i
+  },
+  {
+    code: 'DATA_DAMAGED',
+    text: 'the database is damaged',
+    pattern: /LEVEL_CORRUPTION/
+  },
+  {
+    code: 'DATA_DAMAGED',
+    text: 'a file of the database is missing',
+    pattern: /ENOENT|ENOTDIR|EISDIR|no such file|not a directory|is a directory/i
+  },
+  {
+    // LevelDB maps tables into memory, and so reports a read behind the end of a shortened one.
+    code: 'DATA_DAMAGED',
+    text: 'a file of the database is too short',
+    pattern: /\.(ldb|sst): invalid argument/i
+  },
+  {
+    code: 'DATA_DAMAGED',
+    text: 'a file of the database cannot be read from the disk',
+    pattern: /EIO: i\/o error, read/
+  }
+]
+
+/** Any other error is a fault of this program. */
+const systemError = /IO error: |\bLEVEL_|\bE[A-Z]+\b/
+
+/** What an error of LevelDB or of the file system means, with a code whose remedy fits. */
+export function storageError(error: unknown): RingsetError {
+  if (error instanceof RingsetError) return error
+  const detail = textOf(error)
+  const reason = reasons.find(({ pattern }) => pattern.test(detail))
+  if (reason !== undefined) {
+    const full = reason.code === 'DISK_FAILED' ? { full: true } : {}
+    return new RingsetError(reason.code, reason.text, { ...full, detail }, error)
+  }
+  if (namesUnreadableFile(detail)) {
+    const text = 'a file of the database cannot be read from the disk'
+    return new RingsetError('DATA_DAMAGED', text, { detail }, error)
+  }
+  if (!systemError.test(detail)) return new RingsetError('INTERNAL', detail, {}, error)
+  const text = 'reading or writing the data folder failed'
+  return new RingsetError('DISK_FAILED', text, { full: false, detail }, error)
+}
+
+/** Whether what was to be read is damaged, rather than out of reach for the moment. */
+export function isDamage(error: unknown): boolean {
+  return storageError(error).code === 'DATA_DAMAGED'
+}
+
+/** Throws every error that is not damage: another attempt may well read what is there. */
+export function mustBeDamage(error: unknown): RingsetError {
+  const meant = storageError(error)
+  if (meant.code !== 'DATA_DAMAGED') throw meant
+  return meant
+}
+
+/**
+ * The texts of an error and of its causes, each with its code in front unless it begins with it.
+ */
+function textOf(error: unknown): string {
+  const texts: string[] = []
+  for (let at = error; at instanceof Error; at = at.cause) {
+    const { code } = at as NodeJS.ErrnoException
+    const named = code === undefined || at.message.startsWith(code)
+    texts.push(named ? at.message : `${code} ${at.message}`)
+  }
+  return texts.join(': ')
+}
+
+/**
+ * An I/O error while reading a file and one while writing it have the same text. A file that cannot
+ * be read is as good as damaged: the other replicas can replace what it held, and the disk may have
+ * sound sectors left.
+ */
+function namesUnreadableFile(detail: string): boolean {
+  const path = /IO error: (\S.*): (?:input\/output error|i\/o error)/i.exec(detail)?.[1]
+  if (path === undefined) return false
+  try {
+    readFileSync(path)
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EIO'
+  }
+}

@@ -1,0 +1,51 @@
+import { crc32 } from 'node:zlib'
+import { putU32, putU48 } from '@ringset/core/base/bytes.ts'
+import { superKey } from './keys.ts'
+import type { WriteBatch } from './write-batch.ts'
+
+/**
+ * One per batch. `floor` is the oldest sequence that is kept: none may be missing between it and
+ * the newest.
+ */
+export interface SuperRecord {
+  readonly sequence: number
+  readonly floor: number
+  readonly digest: number
+  readonly chainBefore: number
+  readonly chain: number
+}
+
+const bodyBytes = 14
+
+const keyBytes = superKey(0).length
+/** The key, followed by the sealed value. */
+const record = Buffer.concat([superKey(0), Buffer.alloc(bodyBytes + 4)])
+const recordKey = record.subarray(0, keyBytes)
+const recordValue = record.subarray(keyBytes)
+const checked = record.subarray(0, keyBytes + bodyBytes)
+
+/** Adds a super record. Returns its checksum, the `chainBefore` of the next one. */
+export function putSuper(
+  batch: Pick<WriteBatch, 'put'>,
+  { sequence, floor, digest, chainBefore }: Omit<SuperRecord, 'chain'>
+): number {
+  putU48(recordKey, 1, sequence)
+  putU48(recordValue, 0, floor)
+  putU32(recordValue, 6, digest)
+  putU32(recordValue, 10, chainBefore)
+  const chain = crc32(checked)
+  putU32(recordValue, bodyBytes, chain)
+  batch.put(recordKey, recordValue)
+  return chain
+}
+
+/** @param value the complete sealed value: its checksum is the chain for the next one. */
+export function decodeSuper(sequence: number, value: Buffer): SuperRecord {
+  return {
+    sequence,
+    floor: value.readUIntBE(0, 6),
+    digest: value.readUInt32BE(6),
+    chainBefore: value.readUInt32BE(10),
+    chain: value.readUInt32BE(bodyBytes)
+  }
+}

@@ -1,7 +1,0 @@
-import type { FieldText } from '../../../protocol/hook.ts'
-
-/**
- * Asks the hook. Resolves with the text to store.
- * Rejects with MESSAGE_REFUSED, HOOK_FAILED and RATE_LIMITED.
- */
-export type ExamineField = (given: FieldText) => Promise<string>

@@ -1,0 +1,42 @@
+import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
+import { expect, it } from 'vitest'
+import { type Injected, LabFaults } from './lab-faults.ts'
+
+/** Kills `n1` in term 2, which replica `leader` leads. Then `n2` wins term 3. */
+async function electionsAfterKill(leader: number, known: object, role = 'follower') {
+  const reports: ((term: number, leader: number) => void)[] = []
+  const node = (id: string) => ({
+    watch(_: number, signal: AbortSignal, onSight: (sight: object) => void) {
+      const report = (term: number, leader: number) =>
+        onSight({ replicas: [{ set: 's1', replica: Number(id[1]), term, leader }] })
+      reports.push(report)
+      report(2, leader)
+      return new Promise(resolve => signal.addEventListener('abort', resolve))
+    }
+  })
+  const faults = new LabFaults({ node, killNode() {} } as unknown as RunningCluster)
+  const replicas = [1, 2, 3].map(id => ({ id, node: `n${id}`, role }))
+  const status = { arbiter: { replicas: [] }, sets: [{ id: 's1', router: { ...known, replicas } }] }
+  const started: Injected[] = []
+  await faults.inject('kill', 'n1', status as unknown as ClusterStatus, injected =>
+    started.push(injected)
+  )
+  for (const report of reports) report(3, 2)
+  return started[0]!.elections
+}
+
+it.each([
+  ['is current', { leader: 'n1', term: 2 }, 'follower'],
+  ['has the previous leader', { leader: 'n3', term: 1 }, 'follower'],
+  ['has no leader', { leader: null, term: 2 }, 'follower'],
+  ['lacks the followers', { leader: 'n1', term: 2 }, 'unreachable']
+])('an election is measured if the status %s', async (_, known, role) => {
+  expect(await electionsAfterKill(1, known, role)).toEqual([
+    { set: 's1', leader: 'n2', afterMs: expect.any(Number) }
+  ])
+})
+
+it('no election is measured for a node that no longer leads', async () => {
+  expect(await electionsAfterKill(3, { leader: 'n1', term: 1 })).toEqual([])
+})

@@ -1,0 +1,153 @@
+import { pause } from '@ringset/core/base/wait.ts'
+import type { Incident, LabState } from '@ringset/operations/console/api/console-api.ts'
+import type { LabOrder } from '@ringset/operations/console/api/orders.ts'
+import { LabFiles } from '@ringset/operations/console/lab/lab-files.ts'
+import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
+import { placesOf, type RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
+import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { readSecrets } from '@ringset/server/config/secrets.ts'
+import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import {
+  type ClusterStatus,
+  clusterStatus
+} from '@ringset/server/services/control/cluster-status.ts'
+import { type Injected, LabFaults } from './lab-faults.ts'
+import { LabTraffic } from './lab-traffic.ts'
+
+const orderPollMs = 50
+const publishMs = 200
+const lookMs = 1_000
+/** Traffic, pauses and cuts end this long after the last order. */
+const labMs = 10 * 60_000
+/** Time for the checker after that. */
+const checkMs = 60_000
+/** Without traffic or a fault, the process waits this long for the next order. */
+const lingerMs = 30_000
+const incidentsMax = 20
+
+/**
+ * Carries out the orders of the console for the local cluster of a folder, until there is nothing
+ * to do or the cluster has stopped. Returns at once if another process does that. Throws
+ * NOT_RUNNING, SUPERVISED.
+ */
+export async function runLab(dataDirectory: string, stop: AbortSignal): Promise<void> {
+  const cluster = openCluster(dataDirectory)
+  const files = new LabFiles(dataFolder(dataDirectory))
+  try {
+    while (files.lock()) {
+      await new Lab(cluster, files).run(stop)
+      if (!isLaunched(dataDirectory)) return files.remove()
+      if (!files.unlock() || stop.aborted) return
+    }
+  } finally {
+    cluster.close()
+  }
+}
+
+class Lab {
+  readonly #cluster: RunningCluster
+  readonly #files: LabFiles
+  readonly #faults: LabFaults
+  readonly #traffic: LabTraffic
+  /** Does not wait for a paused node. */
+  readonly #observed: ClusterControl
+  /** Has only the nodes without a fault. */
+  readonly #sound: ClusterControl
+  #incidents: { readonly injected: Injected; effect?: ReturnType<LabTraffic['effectAt']> }[] = []
+  #orderedAtMs = performance.now()
+  #downAtMs = Number.NEGATIVE_INFINITY
+  /** Node → the end of its last order. */
+  readonly #queues = new Map<string, Promise<void>>()
+
+  constructor(cluster: RunningCluster, files: LabFiles) {
+    const { credential } = readSecrets(cluster.dataDirectory)
+    const options = { nodes: placesOf(cluster.config), credential, timeoutMs: 2_000 }
+    this.#cluster = cluster
+    this.#files = files
+    this.#observed = new ClusterControl({ ...options, staleAfterMs: 200 })
+    this.#sound = new ClusterControl(options)
+    this.#faults = new LabFaults(cluster)
+    this.#traffic = new LabTraffic({
+      cluster: () => {
+        const places = placesOf(cluster.config)
+        this.#sound.setNodes(places.filter(({ id }) => !this.#faults.active.has(id)))
+        return { control: this.#sound, config: cluster.config, hasSettings: false }
+      },
+      wasDown: sinceMs => this.#downAtMs >= sinceMs
+    })
+  }
+
+  async run(stop: AbortSignal): Promise<void> {
+    const looking = setInterval(() => void this.#look(), lookMs)
+    try {
+      for (let turn = 0; !stop.aborted; turn++) {
+        if (turn % (publishMs / orderPollMs) === 0) {
+          if (!isLaunched(this.#cluster.dataDirectory)) return
+          if (this.#isOver()) break
+          this.#traffic.tick()
+          this.#files.publish(this.#state())
+        }
+        for (const order of this.#files.takeOrders()) this.#carryOut(order)
+        await pause(orderPollMs)
+      }
+      await this.#faults.end()
+      this.#files.publish({ ...this.#state(), traffic: 'off' })
+    } finally {
+      clearInterval(looking)
+      this.#observed.close()
+      this.#sound.close()
+    }
+  }
+
+  #isOver(): boolean {
+    const quietMs = performance.now() - this.#orderedAtMs
+    if (quietMs > labMs) this.#traffic.set(false)
+    const hasTraffic = this.#traffic.phase !== 'off'
+    if (hasTraffic) return quietMs > labMs + checkMs
+    return quietMs > (this.#faults.isHolding ? labMs : lingerMs)
+  }
+
+  #carryOut(order: LabOrder): void {
+    this.#orderedAtMs = performance.now()
+    this.#cluster.refresh()
+    if (order.do === 'traffic') {
+      this.#traffic.set(order.on)
+      return
+    }
+    const { do: fault, node } = order
+    const before = this.#queues.get(node) ?? Promise.resolve()
+    const done = before.then(async () =>
+      this.#faults.inject(fault, node, await this.#look(), injected => {
+        this.#incidents = [{ injected }, ...this.#incidents].slice(0, incidentsMax)
+        this.#traffic.onFault(injected.startMs)
+      })
+    )
+    this.#queues.set(node, done)
+  }
+
+  async #look(): Promise<ClusterStatus> {
+    this.#cluster.refresh()
+    this.#observed.setNodes(placesOf(this.#cluster.config))
+    this.#faults.refresh()
+    const status = clusterStatus(await this.#observed.sample())
+    const isUp = ({ node, state }: { node: string; state: string }): boolean =>
+      state === 'up' && !this.#faults.active.has(node)
+    const isDown = status.sets.some(
+      ({ slots, router, transfers, logics }) =>
+        slots > 0 && (router.leader === null || !transfers.some(isUp) || !logics.some(isUp))
+    )
+    if (isDown) this.#downAtMs = performance.now()
+    return status
+  }
+
+  #state(): LabState {
+    const incidents = this.#incidents.map((incident): Incident => {
+      const { fault, node, error, elections, startMs } = incident.injected
+      if (!incident.effect?.checked) incident.effect = this.#traffic.effectAt(startMs)
+      const { longestWaitMs = null, checked = null } = incident.effect ?? {}
+      const atMs = Math.round(performance.timeOrigin + startMs)
+      return { atMs, fault, node, error, elections, longestWaitMs, checked }
+    })
+    return { ...this.#traffic.state(), incidents, faults: Object.fromEntries(this.#faults.active) }
+  }
+}
