@@ -4,8 +4,8 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Files } from '@ringset/sdk/client/files/files.ts'
 import type { Browser } from 'playwright-core'
-import { Files } from '../../src/sdk/client/files/files.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { colleagues, fillTeam, teamDirectory } from '../support/lived-in-team.ts'
 import { type Person, visit } from '../support/page-person.ts'

@@ -1,5 +1,5 @@
+import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import pMap from 'p-map'
-import type { ApiCalls } from '../../src/net/rpc/api-calls.ts'
 import type { TestCluster } from './test-cluster.ts'
 
 /** Pass it as the section `directory` of the configuration. */

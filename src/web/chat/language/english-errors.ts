@@ -1,4 +1,4 @@
-import type { ErrorCode } from 'ringset/client'
+import type { ErrorCode } from '@ringset/sdk/client'
 
 /** The sentences for errors, in alphabetical order, for people who do not know the server. */
 export const englishErrors = {

@@ -1,4 +1,4 @@
-import type { Conversation } from 'ringset/client'
+import type { Conversation } from '@ringset/sdk/client'
 import { titleOf } from './destination.ts'
 
 export const sectionNames = ['starred', 'groups', 'people'] as const

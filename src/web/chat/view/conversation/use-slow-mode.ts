@@ -1,5 +1,5 @@
+import { slowModeSeconds } from '@ringset/sdk/client'
 import { useEffect, useState } from 'preact/hooks'
-import { slowModeSeconds } from 'ringset/client'
 import type { ConversationProps } from './conversation-props.ts'
 
 /**

@@ -1,6 +1,11 @@
 import { useSignal } from '@preact/signals'
+import {
+  type BegunSignIn,
+  type FactorState,
+  type RingsetError,
+  SecondFactor
+} from '@ringset/sdk/client'
 import { useEffect, useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
-import { type BegunSignIn, type FactorState, type RingsetError, SecondFactor } from 'ringset/client'
 import { encode } from 'uqr'
 import type { FactorTexts } from '../../language/factor-texts.ts'
 import './factors.css'

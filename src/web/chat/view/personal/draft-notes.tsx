@@ -1,4 +1,4 @@
-import { Files, type MessageItem } from 'ringset/client'
+import { Files, type MessageItem } from '@ringset/sdk/client'
 import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
 import type { Chat } from '../../model/chat.ts'

@@ -1,5 +1,5 @@
+import { Onboarding, RingsetError } from '@ringset/sdk/client'
 import { useId } from 'preact/hooks'
-import { Onboarding, RingsetError } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { PageError } from '../../model/explanation.ts'
 import { endArrival } from './arrival.ts'

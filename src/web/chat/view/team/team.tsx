@@ -1,6 +1,12 @@
 import { signal, useSignal } from '@preact/signals'
+import {
+  Onboarding,
+  type OpenGroup,
+  type RingsetError,
+  randomSecret,
+  Team
+} from '@ringset/sdk/client'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
-import { Onboarding, type OpenGroup, type RingsetError, randomSecret, Team } from 'ringset/client'
 import { locale, t } from '../../language/language.ts'
 import { isGivenName, teamTexts } from '../../language/team-texts.ts'
 import type { Chat } from '../../model/chat.ts'
