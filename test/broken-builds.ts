@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,6 +6,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { findScenario } from '@ringset/verify/chaos/scenario-files.ts'
+import { compileModules } from '../cmd/packaging/compile-modules.ts'
 import { type BrokenBuild, brokenBuilds } from './broken-build/builds.ts'
 
 /**
@@ -226,11 +227,7 @@ const chosen = brokenBuilds.filter(
 )
 
 try {
-  execFileSync(process.execPath, [
-    join(root, 'node_modules/typescript-7/bin/tsc'),
-    '-p',
-    join(folder, 'tsconfig.json')
-  ])
+  await compileModules('test/broken-build/tsconfig.json', built)
   row(['broken rule', 'drill', 'seed', 'seconds', 'checks that failed'])
   const scenarios = [...new Set(chosen.map(build => build.scenario))]
   const bad = healthyRuns > 0 ? await runHealthy(scenarios) : await runBroken(scenarios, chosen)

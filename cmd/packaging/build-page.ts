@@ -13,20 +13,18 @@ export const fontFile = join(
   'node_modules/@fontsource-variable/hanken-grotesk/files/hanken-grotesk-latin-wght-normal.woff2'
 )
 
-/** `ringset/client` in the page: the sources of the SDK, so that it need not be built first. */
-export const sdk = join(root, 'src/sdk/client/browser/browser.ts')
-
 /**
  * Builds the page into `outDir`, which is emptied first.
  *
  * @param client module that replaces the SDK in tests
  */
-export async function buildPage(outDir: string, client = sdk): Promise<void> {
+export async function buildPage(outDir: string, client?: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'ringset-font-'))
   try {
     const font = join(folder, 'font-subset.woff2')
     writeFileSync(font, await fontSubset())
-    await bundle(page, outDir, { 'ringset/client': client, 'font-subset.woff2': font })
+    const alias = { 'font-subset.woff2': font, ...(client && { '@ringset/sdk/client': client }) }
+    await bundle(page, outDir, alias)
   } finally {
     rmSync(folder, { recursive: true })
   }
@@ -36,7 +34,7 @@ export async function buildPage(outDir: string, client = sdk): Promise<void> {
 
 /** Builds the web console into `outDir`. It shares no file with the chat page. */
 export async function buildConsole(outDir: string): Promise<void> {
-  await bundle(join(root, 'src/web/console'), outDir, { 'ringset/client': sdk })
+  await bundle(join(root, 'src/web/console'), outDir, {})
   compressAssets(join(outDir, 'assets'))
 }
 
@@ -56,7 +54,6 @@ async function bundleWorker(outDir: string): Promise<void> {
     root: page,
     publicDir: false,
     logLevel: 'warn',
-    resolve: { alias: { 'ringset/client': sdk } },
     define: { RELEASE: JSON.stringify({ id: hash.digest('hex').slice(0, 16), script, files }) },
     build: {
       outDir,
@@ -79,7 +76,7 @@ export function viteOptions(source: string, alias: Record<string, string>): Inli
     configFile: false,
     root: source,
     logLevel: 'warn',
-    resolve: { alias: { ...alias, 'ringset/calls': join(root, 'src/sdk/calls/calls.ts') } },
+    resolve: { alias },
     oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } }
   }
 }

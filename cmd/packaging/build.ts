@@ -1,24 +1,15 @@
 /** `npm run build`: builds the program, the SDK and the web pages into `dist/` (ADR 63). */
 
-import { execFile, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { buildConsole, buildPage } from './build-page.ts'
 import { buildProgram } from './build-program.ts'
 import { reactNativeBundle } from './build-react-native.ts'
+import { compileModules } from './compile-modules.ts'
 import { updateDist } from './update-dist.ts'
 
 const root = join(import.meta.dirname, '../..')
-
-/** Writes the modules and declarations of the package's exports. `npm run types` checks them. */
-async function buildSdk(outDir: string): Promise<void> {
-  const compiler = join(root, 'node_modules/typescript-7/bin/tsc')
-  const words = [compiler, '-p', join(root, 'tsconfig.build.json'), '--outDir', outDir]
-  await promisify(execFile)(process.execPath, words).catch((error: { stdout?: string }) => {
-    throw error.stdout ? new Error(error.stdout) : error
-  })
-}
 
 /** Also true if the list of processes is not available. */
 function mayBeRunning(): boolean {
@@ -39,7 +30,7 @@ await updateDist({
   mayBeRunning,
   build: async folder => {
     const parts = [
-      buildSdk(folder).then(async () =>
+      compileModules('tsconfig.build.json', folder).then(async () =>
         writeFile(join(folder, 'src/sdk/react-native.cjs'), await reactNativeBundle())
       ),
       buildProgram(join(folder, 'bin')),

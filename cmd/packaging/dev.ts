@@ -12,7 +12,7 @@ import { loadConfig } from '@ringset/server/config/config.ts'
 import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
 import { createServer, type ViteDevServer } from 'vite'
-import { fontFile, sdk, viteOptions } from './build-page.ts'
+import { fontFile, viteOptions } from './build-page.ts'
 
 const root = join(import.meta.dirname, '../..')
 const data = join(root, '.ringset-dev')
@@ -26,7 +26,7 @@ const server = createHttpServer((request, response) => {
 })
 
 function serve(name: string, base: string, proxied: string): Promise<ViteDevServer> {
-  const alias = { 'ringset/client': sdk, 'font-subset.woff2': fontFile }
+  const alias = { 'font-subset.woff2': fontFile }
   return createServer({
     ...viteOptions(join(root, 'src/web', name), alias),
     base,

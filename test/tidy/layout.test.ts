@@ -6,8 +6,8 @@ import { readText, root, writtenFiles } from './files.ts'
 const sources = writtenFiles().filter(path => /^(src|cmd)[/\\].*(?<!\.test)\.tsx?$/.test(path))
 
 describe('the layout', () => {
-  it('has at most 14 entries in src', () => {
-    expect(readdirSync(join(root, 'src')).length).toBeLessThanOrEqual(14)
+  it('has at most 8 packages in src', () => {
+    expect(readdirSync(join(root, 'src')).length).toBeLessThanOrEqual(8)
   })
 
   it('has at most 20 source files in a folder', () => {

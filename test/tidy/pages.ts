@@ -120,7 +120,7 @@ interface LayerRule {
   readonly comment?: string
 }
 
-/** Top-level folder of `src/` → the others that it may import, by .dependency-cruiser.cjs. */
+/** Package in `src/` → the others that it may import, by .dependency-cruiser.cjs. */
 function layers(): Map<string, Set<string>> {
   const load = createRequire(import.meta.url)
   const { forbidden } = load('../../.dependency-cruiser.cjs') as { forbidden: LayerRule[] }
@@ -137,7 +137,7 @@ function layers(): Map<string, Set<string>> {
 
 /**
  * docs/architecture.md with the diagram of the enforced layers. Throws unless its table has a row
- * for each top-level folder, below the rows of all folders that it may import.
+ * for each package, below the rows of all packages that it may import.
  */
 export function withLayers(architecturePage: string): string {
   const rules = layers()

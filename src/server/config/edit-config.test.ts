@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { checkConfigText } from './config.ts'
 import { withoutNode, withoutSet, withSet, withWebNodes } from './edit-config.ts'
 
-const local = readFileSync(new URL('../../cluster-configs/local.yaml', import.meta.url), 'utf8')
+const local = readFileSync(new URL('../../../cluster-configs/local.yaml', import.meta.url), 'utf8')
 
 const node = {
   id: 's3-a',

@@ -11,7 +11,7 @@ describe('the thread', () => {
   function threadWith(limits: Partial<typeof parsingLimits>) {
     const thread = new ParserThread<typeof faultyParsers>(
       { ...parsingLimits, timeoutMs: 600_000, busyPercent: 100, ...limits },
-      join(import.meta.dirname, '../../../../test/support/faulty-parsers.ts')
+      join(import.meta.dirname, '../../../../../test/support/faulty-parsers.ts')
     )
     onTestFinished(() => thread.close())
     return thread
