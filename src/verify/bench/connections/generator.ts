@@ -103,13 +103,18 @@ export async function serveIfGenerator(): Promise<void> {
   const users = new UserProcess()
   process.on('message', async ({ id, method, argument }: Request) => {
     try {
-      process.send!({ id, result: await users[method](argument as never) } satisfies Reply)
+      reply({ id, result: await users[method](argument as never) })
     } catch (error) {
-      process.send!({ id, error: `${error}` } satisfies Reply)
+      reply({ id, error: `${error}` })
     }
   })
   await once(process, 'disconnect')
   process.exit()
+}
+
+/** The reply is dropped if the benchmark has ended. This process then ends too. */
+function reply(answer: Reply): void {
+  process.send!(answer, undefined, {}, () => {})
 }
 
 /** A process with some of the users. One process has too few file descriptors for all. */
