@@ -65,8 +65,8 @@ export class Account {
 
   /**
    * For built-in accounts. Also signs the other devices out, and resolves with their number.
-   * Rejects with SIGN_IN_REFUSED if `current` is wrong, and with PASSWORD_WEAK. After TIMEOUT, repeat
-   * the call on the same object.
+   * Rejects with SIGN_IN_REFUSED if `current` is wrong, and with PASSWORD_WEAK. After TIMEOUT,
+   * repeat the call on the same object.
    */
   async changePassword(current: string, password: string, options?: CallOptions): Promise<number> {
     const change = (current: string) => {

@@ -51,7 +51,7 @@ interface StepsProps extends Props {
   readonly steps: readonly { readonly label: string; run(): unknown }[]
 }
 
-/** The first steps of an administrator. Their ticks follow the cluster, and so hold on all devices. */
+/** The first steps of an administrator. Their ticks follow from the state of the cluster. */
 export function AdministratorSteps({ chat, steps }: StepsProps) {
   const hasInvited = useSignal<boolean | undefined>(undefined)
   const isConnected = chat.connection.status.value.state === 'connected'

@@ -65,7 +65,7 @@ export function afterCode(
   return recovery.length < secrets.recovery.length ? { ...accepted, recovery } : undefined
 }
 
-/** @param skewed the step of a code that is refused for its time. A guesser must not use it later. */
+/** @param skewed the step of a code that is refused for its time. That code becomes void. */
 export function afterWrongCode(
   secrets: FactorSecrets,
   wallMs: number,
