@@ -39,6 +39,7 @@ const slowIntegration = [
   'chat-page-app',
   'chat-page-environments',
   'chat-page-installed',
+  'chat-page-lived-in',
   'cluster/copied-folders',
   'cluster/examples',
   'cluster/key-rotation',

@@ -3,7 +3,6 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { launchBrowser } from '../support/browser.ts'
 import { fillTeam, teamDirectory } from '../support/lived-in-team.ts'
 import { type Person, visit } from '../support/page-person.ts'
-import { isLongRun } from '../support/sample.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 let cluster: TestCluster
@@ -16,10 +15,8 @@ const problems: string[] = []
 const api = () => cluster.cluster.control.api
 const lines = () => ann.page.locator('.one-line .name').allTextContents()
 
-/** axe takes seconds for each view, so other runs check only the layout. */
 async function inspect(person: Person, name: string): Promise<void> {
-  const isThorough = isLongRun || process.env.RINGSET_PICTURES !== undefined
-  const faults = await (isThorough ? person.violations() : person.layoutFaults())
+  const faults = await person.violations()
   problems.push(...faults.map(text => `${name} ${person.page.viewportSize()!.width}: ${text}`))
   await person.picture(`lived-${name}`)
 }
