@@ -59,7 +59,7 @@ it('the console changes keys, settings, roles and groups, and records no secret'
   await page.getByLabel('Role of Dora Dahl').selectOption('viewer')
   await admin.choose('Confirm')
   await follow(admin, 'Groups')
-  await row(/Design cid/).waitFor()
+  await row(/Design cid/i).waitFor()
   await inspect(admin, 'group-list')
   await follow(admin, 'Design')
   await admin.choose('Archive', 'Confirm')
