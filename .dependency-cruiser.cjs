@@ -4,16 +4,15 @@ const foldersIn = parent =>
   readdirSync(`${__dirname}/src/${parent}`).map(name => `${parent}/${name}`)
 const foundation = foldersIn('services/foundation')
 const features = foldersIn('services/features')
-/** A feature does not import another one. */
-const forFeatures = [
-  'base',
-  'protocol/table',
-  'protocol',
-  'net',
-  'config',
-  'services/entry',
-  'services/adapters/events',
-  ...foundation
+/** Of the services, a feature imports only the foundation. */
+const forFeatures = ['base', 'protocol/table', 'protocol', 'net', 'config', ...foundation]
+
+/** What a part of the foundation needs in order to have routes at the entry point. */
+const forRoutes = [
+  'services/foundation/callers',
+  'services/foundation/records',
+  'services/foundation/routes',
+  'services/foundation/sign-in'
 ]
 
 /**
@@ -72,35 +71,44 @@ const layers = {
     'services/foundation/budgets',
     'services/foundation/records'
   ],
-  'services/entry': [
+  'services/foundation/callers': [
+    'base',
+    'protocol',
+    'net',
+    'config',
+    'services/foundation/budgets'
+  ],
+  'services/foundation/sign-in': [
     'base',
     'protocol/table',
     'protocol',
     'net',
     'config',
-    'services/foundation/budgets',
+    'services/foundation/callers',
     'services/foundation/records'
   ],
+  'services/foundation/routes': [
+    'base',
+    'protocol',
+    'net',
+    'services/foundation/budgets',
+    'services/foundation/callers',
+    'services/foundation/records',
+    'services/foundation/sign-in'
+  ],
+  'services/foundation/events': ['base', 'protocol', 'config'],
+  'services/entry': ['base', 'protocol/table', 'protocol', 'net', 'config', ...forRoutes],
   'services/foundation/directory': [
     'base',
     'protocol/table',
     'protocol',
     'net',
     'config',
-    'services/foundation/records',
-    'services/entry'
+    ...forRoutes
   ],
-  'services/foundation/accounts': [
-    'base',
-    'protocol',
-    'net',
-    'config',
-    'services/foundation/records',
-    'services/entry'
-  ],
+  'services/foundation/accounts': ['base', 'protocol', 'net', 'config', ...forRoutes],
   'services/adapters/sms': ['base', 'protocol', 'net', 'config', 'services/foundation/records'],
   'services/api': [
-    'services/entry',
     'services/adapters/sms',
     'base',
     'protocol/table',
@@ -113,7 +121,7 @@ const layers = {
     ...features
   ],
   'services/adapters/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],
-  'services/foundation/parsing': ['base', 'net', 'services/adapters/slack'],
+  'services/foundation/parsing': ['base', 'net', 'services/foundation/slack'],
   'services/adapters/events': [
     'roles/router',
     'base',
@@ -122,10 +130,10 @@ const layers = {
     'net',
     'config',
     'services/adapters/archive',
-    'services/features/push'
+    'services/foundation/events'
   ],
-  'services/adapters/slack': ['base'],
-  'operations/import': ['base', 'protocol', 'net', 'services/adapters/slack'],
+  'services/foundation/slack': ['base'],
+  'operations/import': ['base', 'protocol', 'net', 'services/foundation/slack'],
   'services/adapters/hooks': ['base', 'protocol', 'net', 'config'],
   'services/adapters/mqtt': [
     'base',
@@ -215,7 +223,7 @@ const layers = {
     'protocol',
     'config',
     'net',
-    'services/entry',
+    'services/foundation/sign-in',
     'services/control',
     'services/pki',
     'operations/deploy',
@@ -249,6 +257,8 @@ const layers = {
     'services/foundation/records',
     'services/foundation/audit',
     'services/foundation/directory',
+    'services/foundation/callers',
+    'services/foundation/routes',
     'services/entry',
     'node',
     'services/control',
@@ -351,11 +361,13 @@ const homes = {
     'services/foundation/directory',
     'services/adapters/mqtt',
     'services/entry',
+    'services/foundation/routes',
+    'services/foundation/sign-in',
     'verify/check',
     'verify/chaos',
     ...features
   ],
-  fastify: ['console', 'services/features/files', 'services/entry'],
+  fastify: ['console', 'services/features/files', 'services/entry', 'services/foundation/routes'],
   '@fastify': ['console', 'services/features/files', 'services/entry'],
   aws4fetch: ['services/features/files', 'operations/backup'],
   nodemailer: ['services/foundation/accounts'],
@@ -367,7 +379,7 @@ const homes = {
   pino: ['node/observe'],
   hashring: ['protocol/table'],
   'linkify-it': ['web/chat'],
-  'emoji-picker-element-data': ['web/chat', 'services/adapters/slack'],
+  'emoji-picker-element-data': ['web/chat', 'services/foundation/slack'],
   uplot: ['web/console'],
   preact: ['web/chat', 'web/console'],
   '@preact/signals': ['web/chat', 'web/console'],
@@ -415,6 +427,19 @@ module.exports = {
       from: { path: filesOf([folder]), pathNot: tests },
       to: { path: '^(src|cmd|test)/', pathNot: filesOf([folder, ...allowed]) }
     })),
+    // These two rules hold whatever the table of layers allows.
+    {
+      name: 'features-import-only-the-foundation',
+      severity: 'error',
+      from: { path: '^src/services/features/([^/]+)/', pathNot: tests },
+      to: { path: '^src/services/(?!foundation/)', pathNot: '^src/services/features/$1/' }
+    },
+    {
+      name: 'the-foundation-imports-no-other-service',
+      severity: 'error',
+      from: { path: '^src/services/foundation/', pathNot: tests },
+      to: { path: '^src/services/(?!foundation/)' }
+    },
     ...Object.entries(homes).map(([name, folders]) => ({
       name: `home-of-${name}`,
       severity: 'error',

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { groupSession, p2pSession } from '../../src/protocol/session.ts'
-import type { PublicEvent } from '../../src/services/adapters/events/event-format.ts'
+import type { PublicEvent } from '../../src/services/foundation/events/event-format.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
 import { startReceivers, withoutRepeats } from '../support/receivers.ts'

@@ -12,11 +12,11 @@ import type { Notification } from '../../src/protocol/push/notification-kinds.ts
 import { indexKeys, nameWords, SearchQuery, searchedText } from '../../src/protocol/search/words.ts'
 import { encodedOf } from '../../src/services/adapters/mqtt/payloads.ts'
 import { TopicFilter, targetOf } from '../../src/services/adapters/mqtt/topics.ts'
-import { checkVisibleUid } from '../../src/services/entry/visible-uid.ts'
 import { presentationOf, safeName } from '../../src/services/features/files/file-types.ts'
-import { payloadOf } from '../../src/services/features/push/payload.ts'
 import { checkPassword } from '../../src/services/foundation/accounts/passwords.ts'
 import * as names from '../../src/services/foundation/directory/names.ts'
+import { payloadOf } from '../../src/services/foundation/events/push-payload.ts'
+import { checkVisibleUid } from '../../src/services/foundation/sign-in/visible-uid.ts'
 
 const limitMs = 20
 const rounds = 3

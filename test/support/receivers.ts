@@ -11,7 +11,7 @@ import { connect } from '@nats-io/transport-node'
 import pg from 'pg'
 import { Webhook } from 'standardwebhooks'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
-import type { PublicEvent } from '../../src/services/adapters/events/event-format.ts'
+import type { PublicEvent } from '../../src/services/foundation/events/event-format.ts'
 import { eventually } from './eventually.ts'
 import { programPath } from './programs.ts'
 

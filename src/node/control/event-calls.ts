@@ -4,13 +4,13 @@ import {
   type SetAsideEvent,
   type SlotPosition
 } from '../../protocol/packets/event-kinds.ts'
+import { JournalReader } from '../../services/adapters/events/journal-reader.ts'
+import type { ControlCalls } from '../../services/control/control-source.ts'
 import {
   eventId as idOf,
   parseEventId,
   publicEvent
-} from '../../services/adapters/events/event-format.ts'
-import { JournalReader } from '../../services/adapters/events/journal-reader.ts'
-import type { ControlCalls } from '../../services/control/control-source.ts'
+} from '../../services/foundation/events/event-format.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { EventExports } from '../services/event-exports.ts'
 import type { RouteHandler } from './route-handler.ts'

@@ -3,7 +3,7 @@ import { RingsetError } from '../../base/errors.ts'
 import { messageTypes } from '../../protocol/content/message-check.ts'
 import { blankChange, type GroupChange } from '../../protocol/packets/group-layouts.ts'
 import { groupSession } from '../../protocol/session.ts'
-import { demoGroup } from '../../services/entry/user-verifier.ts'
+import { demoGroup } from '../../services/foundation/sign-in/user-verifier.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 
 const { name, owner } = demoGroup

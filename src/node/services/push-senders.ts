@@ -1,8 +1,8 @@
 import { type EndpointId, isFrom, pushEndpoint } from '../../protocol/endpoint.ts'
 import { answer, type Packet } from '../../protocol/packets/packet.ts'
 import { isProduction } from '../../protocol/table/lineage.ts'
-import type { EntryService } from '../../services/entry/service/service.ts'
 import { PushService } from '../../services/features/push/push.ts'
+import type { EntryService } from '../../services/foundation/routes/service.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 

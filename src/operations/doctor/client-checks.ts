@@ -5,7 +5,7 @@ import type { ClusterConfig, RoleConfig } from '../../config/schema/schema.ts'
 import { Certificate } from '../../net/certificate.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import { relayViews } from '../../services/control/cluster-status.ts'
-import { userVerifier } from '../../services/entry/sign-in.ts'
+import { userVerifier } from '../../services/foundation/sign-in/sign-in.ts'
 import { type Finding, fail, ok, orOk, warn } from './finding.ts'
 import { isHere } from './port-checks.ts'
 

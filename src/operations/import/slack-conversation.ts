@@ -3,7 +3,7 @@ import type { ApiRequest, ApiResponse } from '../../net/rpc/api-calls.ts'
 import type { Attachment } from '../../protocol/content/content-types.ts'
 import { fileLimits } from '../../protocol/files.ts'
 import { headerLimits } from '../../protocol/packets/message-header.ts'
-import type { EmojiOf } from '../../services/adapters/slack/emoji.ts'
+import type { EmojiOf } from '../../services/foundation/slack/emoji.ts'
 import {
   asFields,
   asList,
@@ -11,7 +11,7 @@ import {
   cutToBytes,
   type JsonFields,
   slackMessageText
-} from '../../services/adapters/slack/slack-text.ts'
+} from '../../services/foundation/slack/slack-text.ts'
 import {
   type OnLoss,
   positionOfTs,

@@ -4,7 +4,7 @@ import {
   asList,
   asText,
   type JsonFields
-} from '../../services/adapters/slack/slack-text.ts'
+} from '../../services/foundation/slack/slack-text.ts'
 import { invalidExport, type ZipArchive } from './zip-archive.ts'
 
 export interface SlackUser {

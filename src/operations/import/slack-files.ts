@@ -3,7 +3,7 @@ import { HttpClient } from '../../net/http-client.ts'
 import type { ApiCalls, ApiRequest, ApiResponse } from '../../net/rpc/api-calls.ts'
 import type { Attachment } from '../../protocol/content/content-types.ts'
 import { fileLimits } from '../../protocol/files.ts'
-import { asText, cutToBytes, type JsonFields } from '../../services/adapters/slack/slack-text.ts'
+import { asText, cutToBytes, type JsonFields } from '../../services/foundation/slack/slack-text.ts'
 import { retried } from './retried.ts'
 import type { SlackExport } from './slack-export.ts'
 

@@ -3,8 +3,8 @@ import { RingsetError } from '../../base/errors.ts'
 import type { ApiResponse } from '../../net/rpc/api-calls.ts'
 import { groupLimits } from '../../protocol/packets/group-layouts.ts'
 import { parseSession } from '../../protocol/session.ts'
-import { slackEmoji } from '../../services/adapters/slack/emoji.ts'
-import { cutToBytes, slackMessageText } from '../../services/adapters/slack/slack-text.ts'
+import { slackEmoji } from '../../services/foundation/slack/emoji.ts'
+import { cutToBytes, slackMessageText } from '../../services/foundation/slack/slack-text.ts'
 import { retried } from './retried.ts'
 import {
   ConversationImport,

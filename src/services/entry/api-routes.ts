@@ -3,6 +3,11 @@ import { RingsetError } from '../../base/errors.ts'
 import { preferringTcp } from '../../base/host-port.ts'
 import { createToken, verifyToken } from '../../net/clients/token.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
+import { bearerOf } from '../foundation/callers/callers.ts'
+import type { EntryContext } from '../foundation/routes/service.ts'
+import type { DeviceOptions, SignInClaim } from '../foundation/sign-in/devices.ts'
+import type { SignInOptions } from '../foundation/sign-in/sign-in.ts'
+import { demoGroup } from '../foundation/sign-in/user-verifier.ts'
 import {
   type ClientFacts,
   type LoginBody,
@@ -13,13 +18,8 @@ import {
   schemesOf
 } from './api-schemas.ts'
 import type { ChoiceRules } from './choice-rules.ts'
-import type { DeviceOptions, SignInClaim } from './devices/devices.ts'
 import { chooseGateways, type RankedGateway } from './gateway-choice.ts'
 import type { GatewayLoads } from './gateway-loads.ts'
-import { bearerOf } from './service/callers.ts'
-import type { EntryContext } from './service/service.ts'
-import type { SignInOptions } from './sign-in.ts'
-import { demoGroup } from './user-verifier.ts'
 
 export interface ApiOptions extends SignInOptions, DeviceOptions {
   /** Name of the cluster. */

@@ -1,7 +1,7 @@
 import type { FastifySchema } from 'fastify'
 import { z } from 'zod'
 import { type ClientScheme, clientSchemes } from '../../base/host-port.ts'
-import { httpCodes } from './http-errors.ts'
+import { answers, deviceKey, jsonSchema } from '../foundation/routes/route-schemas.ts'
 
 const schemeWord = clientSchemes.join('|')
 
@@ -24,13 +24,6 @@ const client = {
     .optional()
     .describe('A room that the client will listen to. Its listeners are placed on few gateways.')
 }
-
-export const deviceKey = z
-  .string()
-  .min(16)
-  .max(128)
-  .optional()
-  .describe('A random secret that the device keeps. Guesses of others do not delay a known device.')
 
 const login = z.object({
   user: z.string().max(256).optional().describe('Name of the user.'),
@@ -78,14 +71,6 @@ const signedIn = z.object({
   renewal: z.string().describe('Secret that gets further tokens from `POST /v1/token`.'),
   renewableForMs: z.int().describe('Remaining lifetime of `renewal`.'),
   ...choice
-})
-
-const failure = z.object({
-  code: z.enum(httpCodes).describe('Stable name of the error; see docs/reference/errors.md.'),
-  message: z.string(),
-  remedy: z.string(),
-  ticket: z.string().optional().describe('With SECOND_FACTOR_REQUIRED: continues the sign-in.'),
-  retryAfterMs: z.int().optional().describe('The same request may succeed after this time.')
 })
 
 const signInMethod = z.object({
@@ -150,30 +135,3 @@ export const routeSchemas = {
     response: answers(z.object(choice))
   }
 } satisfies Record<string, FastifySchema & { readonly security?: unknown }>
-
-/** The answers of a route. */
-export function answers(
-  success: z.ZodType | undefined,
-  statuses: Readonly<Record<number, string>> = success ? { 200: 'Success.' } : {}
-): Record<string, unknown> {
-  const body = success ? jsonSchema(success) : { type: 'null' }
-  const successes = Object.entries(statuses).map(([status, description]) => [
-    status,
-    { description, ...body }
-  ])
-  const refused = { description: 'The request has failed.', ...jsonSchema(failure) }
-  return {
-    ...Object.fromEntries(successes),
-    '4xx': refused,
-    '5xx': refused
-  }
-}
-
-export function jsonSchema(schema: z.ZodType): Record<string, unknown> {
-  const { $schema: _, ...plain } = z.toJSONSchema(schema, {
-    target: 'draft-7',
-    io: 'input',
-    unrepresentable: 'any'
-  })
-  return plain
-}

@@ -3,7 +3,7 @@ import type { SinkConfig } from '../../../config/schema/events-schema.ts'
 import { addressOf } from '../../../config/secrets.ts'
 import { HttpClient } from '../../../net/http-client.ts'
 import type { JournalEvent } from '../../../protocol/packets/event-kinds.ts'
-import type { PublicEvent } from './event-format.ts'
+import type { PublicEvent } from '../../foundation/events/event-format.ts'
 import { type Delivery, deliveryOf, type Sink, selected } from './sink.ts'
 
 /** A repeated event has the same key, so the engine keeps one row of it. */

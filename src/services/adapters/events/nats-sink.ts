@@ -11,7 +11,7 @@ import { RingsetError } from '../../../base/errors.ts'
 import { eventTypes, type SinkConfig } from '../../../config/schema/events-schema.ts'
 import { addressOf, readKeyFile } from '../../../config/secrets.ts'
 import type { JournalEvent } from '../../../protocol/packets/event-kinds.ts'
-import { encodeEvent, type PublicEvent, passesType } from './event-format.ts'
+import { encodeEvent, type PublicEvent, passesType } from '../../foundation/events/event-format.ts'
 import { streamFault, streamProblem } from './nats-stream.ts'
 import { type Delivery, deliveryOf, type Sink, selected, testEvent } from './sink.ts'
 

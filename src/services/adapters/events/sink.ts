@@ -5,7 +5,12 @@ import type {
   JournalEvent,
   SinkProgress
 } from '../../../protocol/packets/event-kinds.ts'
-import { type PublicEvent, parseEventId, passes, publicEvent } from './event-format.ts'
+import {
+  type PublicEvent,
+  parseEventId,
+  passes,
+  publicEvent
+} from '../../foundation/events/event-format.ts'
 
 /** The result of a batch for a receiver that may refuse or miss single events. */
 export interface Delivery {

@@ -9,7 +9,7 @@ import {
 } from '../../../config/secrets.ts'
 import { type HttpAnswer, HttpClient, retryAfterMsOf } from '../../../net/http-client.ts'
 import type { JournalEvent } from '../../../protocol/packets/event-kinds.ts'
-import { encodeEvent, type PublicEvent } from './event-format.ts'
+import { encodeEvent, type PublicEvent } from '../../foundation/events/event-format.ts'
 import { type Delivery, deliveryOf, type Sink, selected, testEvent } from './sink.ts'
 
 /** The pause after status 410, by which a receiver says that it wants no more requests. */

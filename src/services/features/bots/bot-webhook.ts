@@ -14,8 +14,12 @@ import {
 } from '../../../protocol/records/bot-records.ts'
 import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import { isProduction } from '../../../protocol/table/lineage.ts'
-import { encodeEvent, messageEvent, type PublicEvent } from '../../adapters/events/event-format.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
+import {
+  encodeEvent,
+  messageEvent,
+  type PublicEvent
+} from '../../foundation/events/event-format.ts'
 import type { Collection, Item } from '../../foundation/records/collection.ts'
 import { conversationsOf } from '../../foundation/users/known-users.ts'
 import { Bots } from './bots.ts'

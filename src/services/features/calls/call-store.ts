@@ -7,7 +7,7 @@ import {
   type StoredMember
 } from '../../../protocol/records/call-records.ts'
 import { hasLevel } from '../../../protocol/table/feature-level.ts'
-import type { Caller } from '../../entry/service/callers.ts'
+import type { Caller } from '../../foundation/callers/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'

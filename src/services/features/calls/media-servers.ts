@@ -5,7 +5,7 @@ import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { readKeyFile } from '../../../config/secrets.ts'
 import { FailureLog } from '../../../net/failure-log.ts'
 import { HttpClient } from '../../../net/http-client.ts'
-import { RecentAnswers } from '../../entry/service/recent-answers.ts'
+import { RecentAnswers } from '../../foundation/callers/recent-answers.ts'
 import { Janus } from './janus.ts'
 import type { MediaServer } from './media-server.ts'
 

@@ -8,7 +8,7 @@ import type { Current } from '../../../net/reloaded.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { FileRecord } from '../../../protocol/records/file-records.ts'
 import { parseSession } from '../../../protocol/session.ts'
-import type { ExamineField } from '../../entry/service/examine-field.ts'
+import type { ExamineField } from '../../foundation/routes/examine-field.ts'
 import { FileCatalog, type FileRef } from './file-catalog.ts'
 import {
   checkType,

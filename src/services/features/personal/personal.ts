@@ -7,7 +7,7 @@ import {
   savedMessagesMax
 } from '../../../protocol/records/personal-records.ts'
 import { readSession } from '../../../protocol/session.ts'
-import type { EntryContext, EntryService } from '../../entry/service/service.ts'
+import type { EntryContext, EntryService } from '../../foundation/routes/service.ts'
 import type { LinkPreviews } from './link-previews.ts'
 
 /** Saved messages, quiet hours and link previews: see docs/reference/rules.md. */

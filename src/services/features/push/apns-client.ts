@@ -11,7 +11,7 @@ import type { HttpAnswer } from '../../../net/http-client.ts'
 import { proxyFor, TunnelAgent } from '../../../net/http-proxy.ts'
 import type { PushPayload } from '../../../protocol/push/payload.ts'
 import type { Subscription } from '../../../protocol/records/device-records.ts'
-import { collapseKeyOf, fittedAlert, lifetimeMsOf } from './payload.ts'
+import { collapseKeyOf, fittedAlert, lifetimeMsOf } from '../../foundation/events/push-payload.ts'
 import {
   BearerToken,
   type Delivery,

@@ -8,7 +8,7 @@ import { readKeyFile } from '../../../config/secrets.ts'
 import { type HttpAnswer, HttpClient } from '../../../net/http-client.ts'
 import type { PushPayload } from '../../../protocol/push/payload.ts'
 import type { Subscription } from '../../../protocol/records/device-records.ts'
-import { collapseKeyOf, fittedAlert, lifetimeMsOf } from './payload.ts'
+import { collapseKeyOf, fittedAlert, lifetimeMsOf } from '../../foundation/events/push-payload.ts'
 import {
   BearerToken,
   type Delivery,

@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto'
 import { ignoring, RingsetError } from '../../../base/errors.ts'
 import { type StoredTeamLink, teamRecords } from '../../../protocol/records/team-records.ts'
 import { hasLevel } from '../../../protocol/table/feature-level.ts'
-import { hashOf } from '../../entry/guesses/known-sources.ts'
 import { accountUid } from '../../foundation/accounts/accounts.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import { placedId } from '../../foundation/records/placed-id.ts'
+import { hashOf } from '../../foundation/sign-in/guesses/known-sources.ts'
 import { isTaken } from '../../foundation/users/known-users.ts'
 
 /** The page uses the personal link of a new account at once. */

@@ -1,4 +1,4 @@
-import type { EntryService } from '../../entry/service/service.ts'
+import type { EntryService } from '../routes/service.ts'
 import { Accounts, type BuiltInOptions } from './accounts.ts'
 import { addBuiltInAccounts } from './built-in.ts'
 import type { OidcOptions } from './oidc-routes.ts'

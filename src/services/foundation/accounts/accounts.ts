@@ -10,11 +10,11 @@ import {
   type UserRole
 } from '../../../protocol/records/account-records.ts'
 import { readUid } from '../../../protocol/token-claim.ts'
-import { hashOf } from '../../entry/guesses/known-sources.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 import { readAvailable } from '../records/sets.ts'
 import { SharedIndex } from '../records/shared-index.ts'
+import { hashOf } from '../sign-in/guesses/known-sources.ts'
 
 export interface BuiltInOptions {
   readonly settings: ClusterConfig['entry']

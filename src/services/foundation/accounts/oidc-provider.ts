@@ -6,7 +6,7 @@ import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { readKeyFile } from '../../../config/secrets.ts'
 import { outboundFetch } from '../../../net/http-client.ts'
 import type { UserRole } from '../../../protocol/records/account-records.ts'
-import { userClaims, type VerifiedUser } from '../../entry/user-verifier.ts'
+import { userClaims, type VerifiedUser } from '../sign-in/user-verifier.ts'
 
 type Settings = ClusterConfig['entry']['oidc']
 type Claims = Readonly<Record<string, unknown>>

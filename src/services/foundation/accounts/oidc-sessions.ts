@@ -6,9 +6,9 @@ import type { Log } from '../../../base/ports.ts'
 import { FailureLog } from '../../../net/failure-log.ts'
 import type { Current } from '../../../net/reloaded.ts'
 import { accountRecords } from '../../../protocol/records/account-records.ts'
-import type { DeviceRequest, SignInClaim } from '../../entry/devices/devices.ts'
-import type { EntryContext } from '../../entry/service/service.ts'
 import { firstValue, SharedIndex } from '../records/shared-index.ts'
+import type { EntryContext } from '../routes/service.ts'
+import type { DeviceRequest, SignInClaim } from '../sign-in/devices.ts'
 import type { OidcProvider, ProviderUser } from './oidc-provider.ts'
 
 /** A longer token does not fit into the record of its sign-in. */

@@ -1,6 +1,6 @@
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto'
 import { RingsetError } from '../../../base/errors.ts'
-import { PrefixScheduler, type QueuePath } from '../../entry/guesses/prefix-queue.ts'
+import { PrefixScheduler, type QueuePath } from '../sign-in/guesses/prefix-queue.ts'
 
 /** One of the settings that OWASP recommends for scrypt. It needs 32 MiB. */
 const cost = { logN: 15, r: 8, p: 3 }

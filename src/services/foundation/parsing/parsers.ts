@@ -1,4 +1,4 @@
-import { slackEmoji } from '../../adapters/slack/emoji.ts'
+import { slackEmoji } from '../slack/emoji.ts'
 import { pageSummary } from './page-summary.ts'
 import { serveParsers } from './serve-parsers.ts'
 import { slackPostText } from './slack-post.ts'

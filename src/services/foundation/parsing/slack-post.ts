@@ -1,9 +1,9 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { hasLoneSurrogate } from '../../../base/parse-json.ts'
 import { textOfBody } from '../../../net/body-text.ts'
-import { slackEmoji } from '../../adapters/slack/emoji.ts'
-import { parseSlackJson } from '../../adapters/slack/slack-json.ts'
-import { asFields, cutToBytes, slackMessageText } from '../../adapters/slack/slack-text.ts'
+import { slackEmoji } from '../slack/emoji.ts'
+import { parseSlackJson } from '../slack/slack-json.ts'
+import { asFields, cutToBytes, slackMessageText } from '../slack/slack-text.ts'
 
 /** For each of `text`, `blocks` and `attachments`. Slack cuts a text at the same length. */
 export const postLimits = { characters: 40_000, values: 5_000, depth: 32, mentions: 20 } as const

@@ -3,7 +3,7 @@ import { far, GroupWorld, near } from '../../../../../test/support/group-world.t
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
-import { publicEvent } from '../../../../services/adapters/events/event-format.ts'
+import { publicEvent } from '../../../../services/foundation/events/event-format.ts'
 
 const [ann, cid] = near
 const [bob, dan] = far

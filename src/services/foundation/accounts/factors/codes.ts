@@ -1,7 +1,7 @@
 import { Secret, TOTP } from 'otpauth'
 import { backoffMs } from '../../../../base/retry/backoff.ts'
 import type { FactorSecrets } from '../../../../protocol/records/account-records.ts'
-import { hashOf } from '../../../entry/guesses/known-sources.ts'
+import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 
 const stepMs = 30_000
 /** Wrong codes in a row before the first pause. Each further one doubles the pause. */

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { factor } from '../../../../protocol/records/account-records.ts'
-import type { ServiceRoutes } from '../../../entry/service/service-routes.ts'
+import type { ServiceRoutes } from '../../routes/service-routes.ts'
 import { plainCode } from './codes.ts'
 import type { Factors, Step } from './factors.ts'
 

@@ -5,12 +5,12 @@ import type {
   FactorSecrets
 } from '../../../../protocol/records/account-records.ts'
 import { accountRecords, type TicketFacts } from '../../../../protocol/records/account-records.ts'
-import { deviceNameOf } from '../../../entry/devices/device-name.ts'
-import type { DeviceRequest } from '../../../entry/devices/devices.ts'
-import { hashOf } from '../../../entry/guesses/known-sources.ts'
-import type { Caller } from '../../../entry/service/callers.ts'
-import type { EntryContext } from '../../../entry/service/service.ts'
+import type { Caller } from '../../callers/callers.ts'
 import type { Collection } from '../../records/collection.ts'
+import type { EntryContext } from '../../routes/service.ts'
+import { deviceNameOf } from '../../sign-in/device-name.ts'
+import type { DeviceRequest } from '../../sign-in/devices.ts'
+import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 import type { Accounts, BuiltInOptions } from '../accounts.ts'
 import {
   afterCode,

@@ -6,9 +6,9 @@ import {
   type TicketFacts
 } from '../../../../protocol/records/account-records.ts'
 import { readUid } from '../../../../protocol/token-claim.ts'
-import { hashOf } from '../../../entry/guesses/known-sources.ts'
 import type { Collection, Item } from '../../records/collection.ts'
 import type { Records } from '../../records/records.ts'
+import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 import { newTotpSecret } from './codes.ts'
 
 const ticketMs = 900_000

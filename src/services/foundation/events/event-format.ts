@@ -23,7 +23,7 @@ import {
 import type { Notification } from '../../../protocol/push/notification-kinds.ts'
 import type { Subscription } from '../../../protocol/records/device-records.ts'
 import { parseSession } from '../../../protocol/session.ts'
-import { payloadOf } from '../../features/push/payload.ts'
+import { payloadOf } from './push-payload.ts'
 
 /** An event as receivers get it: see docs/build/events.md. */
 export interface PublicEvent {

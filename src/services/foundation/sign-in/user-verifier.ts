@@ -1,6 +1,6 @@
-import type { UserRole } from '../../protocol/records/account-records.ts'
+import type { UserRole } from '../../../protocol/records/account-records.ts'
 import type { QueuePath } from './guesses/prefix-queue.ts'
-import type { UserClaims } from './service/sign-in-hooks.ts'
+import type { UserClaims } from './sign-in-hooks.ts'
 
 export interface Credentials {
   readonly user?: string | undefined

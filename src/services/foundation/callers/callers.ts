@@ -5,7 +5,7 @@ import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { operatorOrigin, verifyToken } from '../../../net/clients/token.ts'
 import type { Current } from '../../../net/reloaded.ts'
 import { type UserRole, userRoles } from '../../../protocol/records/account-records.ts'
-import type { Budgets, UserAccount } from '../../foundation/budgets/budgets.ts'
+import type { Budgets, UserAccount } from '../budgets/budgets.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** The owner of a connect token. */

@@ -2,10 +2,10 @@ import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptio
 import type { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
 import { prices, workOfValue } from '../../../protocol/work/work.ts'
-import type { CallWork } from '../../foundation/budgets/call-work.ts'
-import { answers, jsonSchema } from '../api-schemas.ts'
-import type { Caller, Callers } from './callers.ts'
+import type { CallWork } from '../budgets/call-work.ts'
+import type { Caller, Callers } from '../callers/callers.ts'
 import { jsonSizeOf } from './json-bodies.ts'
+import { answers, jsonSchema } from './route-schemas.ts'
 
 /**
  * Who may call a route. `user`, `viewer`, `administrator`: the owner of a connect token with at

@@ -1,10 +1,10 @@
 import type { FastifyRequest } from 'fastify'
-import type { Records } from '../../foundation/records/records.ts'
-import type { Devices } from '../devices/devices.ts'
-import type { SignIn } from '../sign-in.ts'
-import type { Callers } from './callers.ts'
+import type { Callers } from '../callers/callers.ts'
+import type { Records } from '../records/records.ts'
+import type { Devices } from '../sign-in/devices.ts'
+import type { SignIn } from '../sign-in/sign-in.ts'
+import type { SignInHooks } from '../sign-in/sign-in-hooks.ts'
 import type { ServiceRoutes } from './service-routes.ts'
-import type { SignInHooks } from './sign-in-hooks.ts'
 
 /** What an entry point gives to each of its services. */
 export interface EntryContext {

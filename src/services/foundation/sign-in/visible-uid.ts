@@ -1,5 +1,5 @@
-import { RingsetError } from '../../base/errors.ts'
-import { hardLimits } from '../../protocol/packets/layouts.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import { hardLimits } from '../../../protocol/packets/layouts.ts'
 
 /**
  * Control and invisible characters, those that reorder text or have no fixed shape, and other

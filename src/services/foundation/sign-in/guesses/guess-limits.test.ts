@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { entry } from '../../../config/schema/entry-schema.ts'
+import { entry } from '../../../../config/schema/entry-schema.ts'
 import { type Attempt, GuessLimits } from './guess-limits.ts'
 import { PrefixScheduler } from './prefix-queue.ts'
 

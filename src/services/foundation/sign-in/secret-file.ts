@@ -1,5 +1,5 @@
-import { RingsetError } from '../../base/errors.ts'
-import { readKeyFile } from '../../config/secrets.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import { readKeyFile } from '../../../config/secrets.ts'
 
 const minBytes = 32
 

@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { EntryHarness, post } from '../../../test/support/entry-harness.ts'
-import { RateLimit } from '../../base/rate-limit.ts'
+import { EntryHarness, post } from '../../../../test/support/entry-harness.ts'
+import { RateLimit } from '../../../base/rate-limit.ts'
 
 const test = new EntryHarness()
 const folder = mkdtempSync(join(tmpdir(), 'ringset-sign-in-'))

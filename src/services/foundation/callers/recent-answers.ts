@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache'
-import { uncharged } from '../../foundation/budgets/call-work.ts'
+import { uncharged } from '../budgets/call-work.ts'
 
 /** An answer is used for this time without a new request. A ban counts within a second. */
 const freshMs = 800

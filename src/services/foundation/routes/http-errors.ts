@@ -1,7 +1,7 @@
 import type { FastifyError } from 'fastify'
-import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
-import { isFinalRefusal, RingsetError } from '../../base/errors.ts'
-import { clientErrorCodes } from '../../protocol/packets/client-errors.ts'
+import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
+import { isFinalRefusal, RingsetError } from '../../../base/errors.ts'
+import { clientErrorCodes } from '../../../protocol/packets/client-errors.ts'
 
 /** The codes of the answers, and their HTTP status. */
 const statuses = {

@@ -1,6 +1,6 @@
 import { LRUCache } from 'lru-cache'
-import { RingsetError } from '../../../base/errors.ts'
-import { networkOf } from '../../../base/rate-limit.ts'
+import { RingsetError } from '../../../../base/errors.ts'
+import { networkOf } from '../../../../base/rate-limit.ts'
 
 /** The groups to which a request belongs, the widest first. */
 export type QueuePath = readonly string[]

@@ -1,6 +1,6 @@
-import { RingsetError } from '../../../base/errors.ts'
-import { networkOf, RateLimit } from '../../../base/rate-limit.ts'
-import type { ClusterConfig } from '../../../config/schema/schema.ts'
+import { RingsetError } from '../../../../base/errors.ts'
+import { networkOf, RateLimit } from '../../../../base/rate-limit.ts'
+import type { ClusterConfig } from '../../../../config/schema/schema.ts'
 import { PrefixQueue, prefixesOf, type QueuePath, waitMaxMs } from './prefix-queue.ts'
 
 const pollMs = 100

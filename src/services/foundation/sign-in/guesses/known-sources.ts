@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
-import { networkOf } from '../../../base/rate-limit.ts'
-import { accountRecords } from '../../../protocol/records/account-records.ts'
-import type { ValueOfCollection } from '../../../protocol/records/declaration.ts'
-import type { Collection } from '../../foundation/records/collection.ts'
-import type { Records } from '../../foundation/records/records.ts'
-import { SharedIndex } from '../../foundation/records/shared-index.ts'
+import { networkOf } from '../../../../base/rate-limit.ts'
+import { accountRecords } from '../../../../protocol/records/account-records.ts'
+import type { ValueOfCollection } from '../../../../protocol/records/declaration.ts'
+import type { Collection } from '../../records/collection.ts'
+import type { Records } from '../../records/records.ts'
+import { SharedIndex } from '../../records/shared-index.ts'
 
 /** Limit of the devices, of the networks and of the names of one user; the oldest is forgotten. */
 const knownMax = 10

@@ -10,11 +10,9 @@ import {
   type StoredSignIn,
   type UserRole
 } from '../../../protocol/records/account-records.ts'
-import type { Collection } from '../../foundation/records/collection.ts'
-import type { Records } from '../../foundation/records/records.ts'
-import { type Caller, type CallerOptions, refusalOf, type UserAccess } from '../service/callers.ts'
-import type { SignInHooks } from '../service/sign-in-hooks.ts'
-import type { VerifiedUser } from '../user-verifier.ts'
+import { type Caller, type CallerOptions, refusalOf, type UserAccess } from '../callers/callers.ts'
+import type { Collection } from '../records/collection.ts'
+import type { Records } from '../records/records.ts'
 import { deviceNameOf } from './device-name.ts'
 import {
   generationText,
@@ -23,6 +21,8 @@ import {
   newGeneration,
   parseGeneration
 } from './rotation.ts'
+import type { SignInHooks } from './sign-in-hooks.ts'
+import type { VerifiedUser } from './user-verifier.ts'
 
 /** Limit of the sign-ins of one user; the one that was used longest ago is ended. */
 const signInsMax = 100

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { userRoles } from '../../../protocol/records/account-records.ts'
-import { refusalOf, type UserAccess } from '../service/callers.ts'
-import type { EntryContext } from '../service/service.ts'
-import { deviceSchema } from './devices.ts'
+import { userRoles } from '../../protocol/records/account-records.ts'
+import { refusalOf, type UserAccess } from '../foundation/callers/callers.ts'
+import type { EntryContext } from '../foundation/routes/service.ts'
+import { deviceSchema } from '../foundation/sign-in/devices.ts'
 
 const signedOut = z.object({ devices: z.int().describe('Number of devices that were signed out.') })
 

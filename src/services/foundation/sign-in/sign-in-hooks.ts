@@ -1,4 +1,4 @@
-import type { Caller } from './callers.ts'
+import type { Caller } from '../callers/callers.ts'
 
 /** What a sign-in method knows about a user. The texts are not checked and not unique. */
 export interface UserClaims {

@@ -1,0 +1,45 @@
+import { z } from 'zod'
+import { httpCodes } from './http-errors.ts'
+
+/** A field of each request that signs a user in. */
+export const deviceKey = z
+  .string()
+  .min(16)
+  .max(128)
+  .optional()
+  .describe('A random secret that the device keeps. Guesses of others do not delay a known device.')
+
+const failure = z.object({
+  code: z.enum(httpCodes).describe('Stable name of the error; see docs/reference/errors.md.'),
+  message: z.string(),
+  remedy: z.string(),
+  ticket: z.string().optional().describe('With SECOND_FACTOR_REQUIRED: continues the sign-in.'),
+  retryAfterMs: z.int().optional().describe('The same request may succeed after this time.')
+})
+
+/** The answers of a route. */
+export function answers(
+  success: z.ZodType | undefined,
+  statuses: Readonly<Record<number, string>> = success ? { 200: 'Success.' } : {}
+): Record<string, unknown> {
+  const body = success ? jsonSchema(success) : { type: 'null' }
+  const successes = Object.entries(statuses).map(([status, description]) => [
+    status,
+    { description, ...body }
+  ])
+  const refused = { description: 'The request has failed.', ...jsonSchema(failure) }
+  return {
+    ...Object.fromEntries(successes),
+    '4xx': refused,
+    '5xx': refused
+  }
+}
+
+export function jsonSchema(schema: z.ZodType): Record<string, unknown> {
+  const { $schema: _, ...plain } = z.toJSONSchema(schema, {
+    target: 'draft-7',
+    io: 'input',
+    unrepresentable: 'any'
+  })
+  return plain
+}
