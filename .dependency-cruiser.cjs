@@ -369,7 +369,7 @@ const homes = {
   ],
   fastify: ['console', 'services/features/files', 'services/entry', 'services/foundation/routes'],
   '@fastify': ['console', 'services/features/files', 'services/entry'],
-  aws4fetch: ['services/features/files', 'operations/backup'],
+  aws4fetch: ['net'],
   nodemailer: ['services/foundation/accounts'],
   'file-type': ['services/features/files'],
   yaml: ['config', 'operations/deploy', 'operations/machines', 'verify/bench', 'verify/chaos'],

@@ -131,7 +131,7 @@ export class HttpClient {
 const fragmented = (): Error => new Error('the answer has too many small pieces')
 
 /** Closes the connection after about `limitBytes`. */
-function readBody(response: IncomingMessage, limitBytes: number, budget: PieceBudget) {
+export function readBody(response: IncomingMessage, limitBytes: number, budget: PieceBudget) {
   return new Promise<{ body: Buffer; isCut: boolean }>((resolve, reject) => {
     const pieces: Buffer[] = []
     let bytes = 0

@@ -250,7 +250,7 @@ class LevelDatabase implements Database {
       log,
       metrics,
       healing: () => [...meta.state.groups.values()].some(({ quarantined }) => quarantined),
-      // The two slots of the meta file are small and their content is in memory: they are rewritten
+      // The two blocks of the meta file are small, and their content is in memory: they are written
       // instead of read.
       onPass: () => meta.write(() => meta.write(() => {}))
     })
@@ -377,7 +377,7 @@ class LevelDatabase implements Database {
 const nothingToWrite: BatchSource = {
   stage() {},
   wrote() {},
-  digest: () => 0
+  stateChecksum: () => 0
 }
 
 class IdentitySource implements BatchSource {
@@ -393,7 +393,7 @@ class IdentitySource implements BatchSource {
 
   wrote(): void {}
 
-  digest(): number {
+  stateChecksum(): number {
     return 0
   }
 }

@@ -55,7 +55,7 @@ class Source implements BatchSource {
     this.wroteCount++
   }
 
-  digest(): number {
+  stateChecksum(): number {
     return 0
   }
 }

@@ -18,8 +18,8 @@ export interface BatchSource {
   stage(batch: WriteBatch): void
   /** The data of the last `stage` is in the database. */
   wrote(): void
-  /** CRC-32 of the staged state. The database's digest is the XOR over all sources. */
-  digest(): number
+  /** CRC-32 of the staged state. The database's state checksum is the XOR over all sources. */
+  stateChecksum(): number
 }
 
 export interface DiskWriterParts {
@@ -57,7 +57,7 @@ const resolved = Promise.resolve()
 
 interface SourceState {
   readonly source: BatchSource
-  digest: number
+  stateChecksum: number
   isQueued: boolean
   /** It is part of the batch that is being written. */
   isWritten: boolean
@@ -75,7 +75,7 @@ export class DiskWriter {
   #floor: number
   #sweptTo: number
   #chain = 0
-  #digest = 0
+  #stateChecksum = 0
   /** A process has few groups. */
   readonly #sources: SourceState[] = []
   #hasQueued = false
@@ -121,9 +121,9 @@ export class DiskWriter {
     }
   }
 
-  /** Includes a source in the digest that has nothing to write. */
+  /** Includes a source in the state checksum that has nothing to write. */
   adopt(source: BatchSource): void {
-    this.#updateDigest(this.#stateOf(source))
+    this.#updateChecksum(this.#stateOf(source))
   }
 
   /**
@@ -159,15 +159,15 @@ export class DiskWriter {
   #stateOf(source: BatchSource): SourceState {
     const sources = this.#sources
     for (let i = 0; i < sources.length; i++) if (sources[i]!.source === source) return sources[i]!
-    const state = { source, digest: 0, isQueued: false, isWritten: false }
+    const state = { source, stateChecksum: 0, isQueued: false, isWritten: false }
     sources.push(state)
     return state
   }
 
-  #updateDigest(state: SourceState): void {
-    const digest = state.source.digest() | 0
-    this.#digest ^= state.digest ^ digest
-    state.digest = digest
+  #updateChecksum(state: SourceState): void {
+    const stateChecksum = state.source.stateChecksum() | 0
+    this.#stateChecksum ^= state.stateChecksum ^ stateChecksum
+    state.stateChecksum = stateChecksum
   }
 
   /** The batch starts after the current code has queued all its writes. */
@@ -194,7 +194,7 @@ export class DiskWriter {
       if (!state.isQueued) continue
       state.isQueued = false
       state.source.stage(batch)
-      this.#updateDigest(state)
+      this.#updateChecksum(state)
     }
     this.#stageSuper(batch)
     this.#parts.reads.willWrite(this.#sequence, batch.rowHashes, batch.sizeBytes)
@@ -223,7 +223,12 @@ export class DiskWriter {
       if (this.#floorMarks.length > floorSteps + 1) this.#raiseFloor(this.#floorMarks.shift()!)
     }
     const sequence = this.#sequence
-    const record = { sequence, floor: this.#floor, digest: this.#digest, chainBefore: this.#chain }
+    const record = {
+      sequence,
+      floor: this.#floor,
+      stateChecksum: this.#stateChecksum,
+      chainBefore: this.#chain
+    }
     this.#chain = putSuper(batch, record)
   }
 

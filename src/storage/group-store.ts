@@ -10,7 +10,7 @@ import type {
 } from '../raft/replica/store.ts'
 import type { HardState, LogEntry, SnapshotMeta } from '../raft/types.ts'
 import type { BatchSource, DiskWriter } from './disk-writer.ts'
-import { GroupDigest } from './group-digest.ts'
+import { GroupChecksum } from './group-checksum.ts'
 import type { GroupState, Remains } from './group-state.ts'
 import type { Level } from './level.ts'
 import type { MetaFile } from './meta-file.ts'
@@ -72,7 +72,7 @@ export class LevelGroupStore implements GroupStore, BatchSource {
   /** Callbacks after the current batch, or the one being built. */
   #afterWrite: (() => void)[] = []
   #afterNextWrite: (() => void)[] = []
-  readonly #digest: GroupDigest
+  readonly #stateChecksum: GroupChecksum
   /** Dropped log records from this index to the start of the log are still stored. */
   #sweptTo: number
   #unswept = 0
@@ -97,7 +97,7 @@ export class LevelGroupStore implements GroupStore, BatchSource {
       this.#installing = { rows: this.#rowsOf(state.install.generation), queued: [] }
       this.#installedChunks = state.install.chunks
     }
-    this.#digest = new GroupDigest(state.name)
+    this.#stateChecksum = new GroupChecksum(state.name)
     this.#reads = new RangeReads(
       parts.level,
       (error, where) => this.#passesOver(error, where),
@@ -330,8 +330,8 @@ export class LevelGroupStore implements GroupStore, BatchSource {
       for (const act of this.#installWritten.splice(0)) act()
   }
 
-  digest(): number {
-    return this.#digest.of(this.#state.hardState, this.#kept)
+  stateChecksum(): number {
+    return this.#stateChecksum.of(this.#state.hardState, this.#kept)
   }
 
   salvage(): number | undefined {

@@ -6,7 +6,7 @@ import { putU48 } from '../base/bytes.ts'
  * CRC-32 over key and value (see `seal`).
  *
  *   01                                identity: the node, and the incarnation of its data
- *   02 sequence:u48                   super record of one batch: floor, digest, chain
+ *   02 sequence:u48                   super record of one batch: floor, state checksum, chain
  *   10 group                          hard state: term, vote, commit
  *   11 group                          progress: applied index, generation of the live rows
  *   12 group                          membership as of the applied index

@@ -5,7 +5,7 @@ import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { MetaFile, type MetaState, readMetaFile } from './meta-file.ts'
 
-const slotBytes = 64 * 1024
+const blockBytes = 64 * 1024
 
 function state(): MetaState {
   return {
@@ -37,11 +37,11 @@ describe('the meta file', () => {
   const written = (meta: MetaFile): Promise<void> => new Promise(resolve => meta.write(resolve))
 
   it('is refused, not repaired, if another version has written it', () => {
-    const slot = Buffer.from(`RSM1${'\0'.repeat(14)}{"identity":{}}`)
-    slot.writeUIntBE(1, 4, 6)
-    slot.writeUInt32BE(slot.length, 10)
-    slot.writeUInt32BE(crc32(slot), 14)
-    writeFileSync(path, slot)
+    const block = Buffer.from(`RSM1${'\0'.repeat(14)}{"identity":{}}`)
+    block.writeUIntBE(1, 4, 6)
+    block.writeUInt32BE(block.length, 10)
+    block.writeUInt32BE(crc32(block), 14)
+    writeFileSync(path, block)
     expect(() => readMetaFile(path)).toThrow(expect.objectContaining({ code: 'FORMAT_TOO_OLD' }))
   })
 
@@ -61,7 +61,7 @@ describe('the meta file', () => {
     expect(failures).toEqual([])
   })
 
-  it('returns the previous state when the newest slot is torn', async () => {
+  it('returns the previous state when the newest block is torn', async () => {
     const meta = create()
     for (let term = 1; term <= 4; term++) {
       meta.setVote('g', term, 1)
@@ -69,10 +69,10 @@ describe('the meta file', () => {
     }
     await meta.close()
     const terms: number[] = []
-    for (const slot of [0, 1]) {
+    for (const block of [0, 1]) {
       const bytes = readFileSync(path)
       const torn = Buffer.from(bytes)
-      torn.fill(0, slot * slotBytes + 20, slot * slotBytes + 40)
+      torn.fill(0, block * blockBytes + 20, block * blockBytes + 40)
       writeFileSync(path, torn)
       terms.push(found().groups.get('g')!.term)
       writeFileSync(path, bytes)
@@ -80,9 +80,9 @@ describe('the meta file', () => {
     expect(terms.sort()).toEqual([3, 4])
   })
 
-  it('is damaged when neither slot is valid', () => {
+  it('is damaged when neither block is valid', () => {
     create()
-    writeFileSync(path, Buffer.alloc(2 * slotBytes))
+    writeFileSync(path, Buffer.alloc(2 * blockBytes))
     expect(readMetaFile(path)).toBe('damaged')
     writeFileSync(path, '')
     expect(readMetaFile(path)).toBe('damaged')

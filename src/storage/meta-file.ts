@@ -18,7 +18,7 @@ import type { Identity } from './rows/state-rows.ts'
 /**
  * A small file beside the database. It records what the node must know even when the database is
  * damaged or missing: its identity, the terms and votes of its groups, and how far the database was
- * durable. Two slots are written in turn, so after a torn write the other one is intact.
+ * durable. Two blocks are written in turn, so after a torn write the other one is intact.
  */
 export interface MetaState {
   readonly identity: Identity
@@ -40,15 +40,15 @@ export interface MetaGroup {
 
 const sound: MetaGroup = { term: 0, vote: 0, rowsDamaged: false, quarantined: false }
 
-const slotBytes = 64 * 1024
-/** Magic u32, version u48, size u32, CRC-32 of the slot with 0 in this place. */
+const blockBytes = 64 * 1024
+/** Magic u32, version u48, size u32, CRC-32 of the block with 0 in this place. */
 const headerBytes = 18
 const checksumAt = 14
 const magic = 0x52534d31
 
 export type MetaFound = { state: MetaState; version: number } | 'absent' | 'damaged'
 
-/** Reads the newest valid slot. Throws FORMAT_TOO_OLD if it has an earlier encoding. */
+/** Reads the newest valid block. Throws FORMAT_TOO_OLD if it has an earlier encoding. */
 export function readMetaFile(path: string): MetaFound {
   let file: number
   try {
@@ -58,11 +58,11 @@ export function readMetaFile(path: string): MetaFound {
     throw error
   }
   try {
-    const bytes = Buffer.alloc(2 * slotBytes)
+    const bytes = Buffer.alloc(2 * blockBytes)
     readSync(file, bytes, 0, bytes.length, 0)
-    const slots = [decodeSlot(bytes, 0), decodeSlot(bytes, slotBytes)]
-    const best = slots
-      .filter(slot => slot !== undefined)
+    const blocks = [decodeBlock(bytes, 0), decodeBlock(bytes, blockBytes)]
+    const best = blocks
+      .filter(block => block !== undefined)
       .sort((a, b) => b.version - a.version)
       .at(0)
     return best ?? 'damaged'
@@ -81,7 +81,7 @@ export class MetaFile {
   #idle: (() => void)[] = []
 
   /**
-   * Writes both slots durably before it returns, and creates the file if necessary.
+   * Writes both blocks durably before it returns, and creates the file if necessary.
    * @param fail a write failed: stop the process.
    */
   constructor(path: string, state: MetaState, version: number, fail: (error: Error) => void) {
@@ -142,8 +142,8 @@ export class MetaFile {
 
   /** Like `write`, but synchronous; for the shutdown. */
   writeNow(): void {
-    const slot = this.#encode()
-    writeSync(this.#file, slot, 0, slot.length, this.#offset())
+    const block = this.#encode()
+    writeSync(this.#file, block, 0, block.length, this.#offset())
     fdatasyncSync(this.#file)
   }
 
@@ -158,9 +158,9 @@ export class MetaFile {
     const served = this.#waiting
     this.#waiting = []
     this.#writing = true
-    const slot = this.#encode()
-    write(this.#file, slot, 0, slot.length, this.#offset(), (writeError, written) => {
-      if (writeError || written !== slot.length) {
+    const block = this.#encode()
+    write(this.#file, block, 0, block.length, this.#offset(), (writeError, written) => {
+      if (writeError || written !== block.length) {
         return this.#failed(writeError ?? new Error('short write to the meta file'))
       }
       fdatasync(this.#file, syncError => {
@@ -180,39 +180,41 @@ export class MetaFile {
   }
 
   #offset(): number {
-    return (this.#version % 2) * slotBytes
+    return (this.#version % 2) * blockBytes
   }
 
   #encode(): Buffer {
     this.#version++
     const body = pack({ ...this.state, groups: [...this.state.groups] })
-    const slot = Buffer.alloc(headerBytes + body.length)
-    assert(slot.length <= slotBytes, 'the meta file has room for all groups', { size: slot.length })
-    slot.writeUInt32BE(magic, 0)
-    slot.writeUIntBE(this.#version, 4, 6)
-    slot.writeUInt32BE(slot.length, 10)
-    slot.set(body, headerBytes)
-    slot.writeUInt32BE(crc32(slot), checksumAt)
-    return slot
+    const block = Buffer.alloc(headerBytes + body.length)
+    assert(block.length <= blockBytes, 'the meta file has room for all groups', {
+      size: block.length
+    })
+    block.writeUInt32BE(magic, 0)
+    block.writeUIntBE(this.#version, 4, 6)
+    block.writeUInt32BE(block.length, 10)
+    block.set(body, headerBytes)
+    block.writeUInt32BE(crc32(block), checksumAt)
+    return block
   }
 }
 
 const openFlags = constants.O_RDWR | constants.O_CREAT
 
-function decodeSlot(
+function decodeBlock(
   bytes: Buffer,
   offset: number
 ): { state: MetaState; version: number } | undefined {
   if (bytes.readUInt32BE(offset) !== magic) return undefined
   const version = bytes.readUIntBE(offset + 4, 6)
   const sizeBytes = bytes.readUInt32BE(offset + 10)
-  if (sizeBytes < headerBytes || sizeBytes > slotBytes) return undefined
-  const slot = Buffer.from(bytes.subarray(offset, offset + sizeBytes))
-  const checksum = slot.readUInt32BE(checksumAt)
-  slot.writeUInt32BE(0, checksumAt)
-  if (crc32(slot) !== checksum) return undefined
+  if (sizeBytes < headerBytes || sizeBytes > blockBytes) return undefined
+  const block = Buffer.from(bytes.subarray(offset, offset + sizeBytes))
+  const checksum = block.readUInt32BE(checksumAt)
+  block.writeUInt32BE(0, checksumAt)
+  if (crc32(block) !== checksum) return undefined
   try {
-    const state = unpack(slot.subarray(headerBytes))
+    const state = unpack(block.subarray(headerBytes))
     return { state: { ...state, groups: new Map(state.groups) }, version }
   } catch (error) {
     // The checksum is right, so this is not damage: nothing may be repaired or replaced.

@@ -10,7 +10,7 @@ import type { WriteBatch } from './write-batch.ts'
 export interface SuperRecord {
   readonly sequence: number
   readonly floor: number
-  readonly digest: number
+  readonly stateChecksum: number
   readonly chainBefore: number
   readonly chain: number
 }
@@ -27,11 +27,11 @@ const checked = record.subarray(0, keyBytes + bodyBytes)
 /** Adds a super record. Returns its checksum, the `chainBefore` of the next one. */
 export function putSuper(
   batch: Pick<WriteBatch, 'put'>,
-  { sequence, floor, digest, chainBefore }: Omit<SuperRecord, 'chain'>
+  { sequence, floor, stateChecksum, chainBefore }: Omit<SuperRecord, 'chain'>
 ): number {
   putU48(recordKey, 1, sequence)
   putU48(recordValue, 0, floor)
-  putU32(recordValue, 6, digest)
+  putU32(recordValue, 6, stateChecksum)
   putU32(recordValue, 10, chainBefore)
   const chain = crc32(checked)
   putU32(recordValue, bodyBytes, chain)
@@ -44,7 +44,7 @@ export function decodeSuper(sequence: number, value: Buffer): SuperRecord {
   return {
     sequence,
     floor: value.readUIntBE(0, 6),
-    digest: value.readUInt32BE(6),
+    stateChecksum: value.readUInt32BE(6),
     chainBefore: value.readUInt32BE(10),
     chain: value.readUInt32BE(bodyBytes)
   }

@@ -76,14 +76,14 @@ describe('a lost or old directory', () => {
     expect(await incarnation()).toBe(second)
   })
 
-  it('quarantines when the meta file is lost, empty, or damaged in both slots', async () => {
-    const slotBytes = 64 * 1024
+  it('quarantines when the meta file is lost, empty, or damaged in both blocks', async () => {
+    const blockBytes = 64 * 1024
     const losses: ((file: string) => void)[] = [
       file => rmSync(file),
       file => truncateSync(file, 0),
       file => {
         flipBit(file, 30)
-        flipBit(file, slotBytes + 30)
+        flipBit(file, blockBytes + 30)
       }
     ]
     for (const lose of losses) {
@@ -118,7 +118,7 @@ describe('a lost or old directory', () => {
     )
   })
 
-  it('needs only one good slot of the meta file', async () => {
+  it('needs only one good block of the meta file', async () => {
     const outcomes: Outcome[] = []
     for (const offset of [30, 64 * 1024 + 30]) {
       const directory = folder.copy(original)

@@ -32,7 +32,7 @@ const files: { name: string; pattern: RegExp; at: number; whole: readonly string
     name: 'meta',
     pattern: /^meta$/,
     at: 0,
-    // Neither slot reaches the end of the file.
+    // Neither block reaches the end of the file.
     whole: ['one byte short', '100 bytes short', 'extended']
   }
 ]

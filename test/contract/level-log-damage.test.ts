@@ -147,7 +147,7 @@ describe('a damaged write-ahead log', () => {
     await again.close()
   })
 
-  it('an unapplied log record that vanished without a trace shows in the digest', async () => {
+  it('an unapplied log record that vanished without a trace shows in the state checksum', async () => {
     const directory = folder.copy(original)
     let database = await openAt(directory)
     const store = await database.group('set-1')
@@ -160,7 +160,7 @@ describe('a damaged write-ahead log', () => {
     database = await openAt(directory)
     const damaged = await database.group('set-1')
     expect(damaged.lastIndex()).toBe(end)
-    expect(damaged.recovered.quarantine).toMatch(/do not match the digest/)
+    expect(damaged.recovered.quarantine).toMatch(/do not match the state checksum/)
     expect(liesOf('set-1', damaged)).toEqual([])
     await database.close()
   })

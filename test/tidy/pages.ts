@@ -129,7 +129,7 @@ function layers(): Map<string, Set<string>> {
   for (const { name, comment = '' } of forbidden) {
     if (!name.startsWith('layer-')) continue
     const folder = top(name.slice('layer-'.length))
-    const others = (comment.match(/[\w/]+/g) ?? []).map(top).filter(other => other !== folder)
+    const others = (comment.match(/[\w/-]+/g) ?? []).map(top).filter(other => other !== folder)
     found.set(folder, new Set([...(found.get(folder) ?? []), ...others]))
   }
   return found

@@ -5,7 +5,7 @@ import type { Command } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { visibleJson } from '../../../src/base/visible-json.ts'
-import { pause } from '../../../src/base/wait.ts'
+import { pause, waitUntil } from '../../../src/base/wait.ts'
 import type { ApiCalls } from '../../../src/net/rpc/api-calls.ts'
 import { isFileId } from '../../../src/protocol/files.ts'
 import { checkUid } from '../../../src/protocol/session.ts'
@@ -114,18 +114,19 @@ async function fetchFile(
   session: string,
   id: string
 ): Promise<ReadableStream | undefined> {
-  for (;;) {
+  // The answer 429 means that the budget of downloads is used up for the moment.
+  const look = async (): Promise<{ content?: ReadableStream } | false> => {
     const address = await api.getFileAddress({ session, id }).catch(error => {
       if (error?.code !== 'FILE_NOT_FOUND') throw error
     })
-    if (!address) return undefined
+    if (!address) return {}
     const answer = await fetch(address.url).catch(() => undefined)
-    if (answer?.ok) return answer.body!
+    if (answer?.ok) return { content: answer.body! }
     await answer?.body?.cancel()
-    if (answer?.status !== 429)
-      throw new RingsetError('UNREACHABLE', `the download of the file ${id} has failed`)
-    await pause(progressMs)
+    if (answer?.status === 429) return false
+    throw new RingsetError('UNREACHABLE', `the download of the file ${id} has failed`)
   }
+  return (await waitUntil(look, { intervalMs: progressMs }))?.content
 }
 
 async function erase(uid: string, options: EraseOptions): Promise<void> {

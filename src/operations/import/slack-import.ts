@@ -1,3 +1,4 @@
+import pRetry from 'p-retry'
 import { getOrInsert } from '../../base/collections/lookup.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { ApiResponse } from '../../net/rpc/api-calls.ts'
@@ -207,19 +208,22 @@ class SlackImport {
         retried(() => api.importMessages({ ...request, source: 'slack', prefix }), signal)
     }
     await this.#eachConversation(onLoss, async conversation => {
-      for (let restarts = 0; ; restarts++) {
-        try {
-          const target = await this.#prepare(conversation, false)
-          return await new ConversationImport(run, conversation, target).run()
-        } catch (error) {
-          const { code } = error as RingsetError
-          if (code !== 'CONVERSATION_IN_USE' || restarts === restartsMax) throw error
+      const attempt = async () => {
+        const target = await this.#prepare(conversation, false)
+        return await new ConversationImport(run, conversation, target).run()
+      }
+      return await pRetry(attempt, {
+        retries: restartsMax,
+        minTimeout: 0,
+        shouldRetry({ error }) {
+          if ((error as RingsetError).code !== 'CONVERSATION_IN_USE') return false
           onLoss(
             'conversations that came into use; the rest is in an archived group',
             conversation.name
           )
+          return true
         }
-      }
+      })
     })
     return run.counts
   }

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import pRetry from 'p-retry'
 import { RingsetError } from '../../base/errors.ts'
 import { hostPort } from '../../base/host-port.ts'
 import { dataFolder } from '../../config/data-folder.ts'
@@ -31,17 +31,17 @@ export type Access = Pick<Site, 'directory' | 'shell' | 'onProgress' | 'onWarnin
 const pollMs = 500
 
 /** Repeats an attempt that throws a `RingsetError`. After the time limit, throws the last one. */
-export async function persist<T>(site: Site, attempt: () => Promise<T>): Promise<T> {
-  const endMs = performance.now() + site.timeoutMs
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (!(error instanceof RingsetError) || performance.now() > endMs) throw error
-      site.onProgress(`waiting: ${error.message}`)
+export function persist<T>(site: Site, attempt: () => Promise<T>): Promise<T> {
+  return pRetry(attempt, {
+    retries: Number.POSITIVE_INFINITY,
+    maxRetryTime: site.timeoutMs,
+    minTimeout: pollMs,
+    factor: 1,
+    shouldRetry({ error }) {
+      if (error instanceof RingsetError) site.onProgress(`waiting: ${error.message}`)
+      return error instanceof RingsetError
     }
-    await sleep(pollMs)
-  }
+  })
 }
 
 /**

@@ -1,5 +1,5 @@
-import { RingsetError } from '../../base/errors.ts'
-import { pause, waitUntil } from '../../base/wait.ts'
+import { ignoring, RingsetError } from '../../base/errors.ts'
+import { waitUntil } from '../../base/wait.ts'
 import { pinName } from '../../protocol/table/pins.ts'
 import { ownersOf } from '../../protocol/table/runs.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
@@ -192,20 +192,16 @@ export class SetOperator {
    * when aborted.
    */
   async remove(id: string, { signal, onWait }: SetWork = {}): Promise<boolean> {
-    while (!signal?.aborted) {
-      try {
-        const change = { set: id, change: 'remove', zone: '', weightHundredths: 0, routers: [] }
-        await this.#change(change)
-        return true
-      } catch (error) {
-        if (!(error instanceof RingsetError) || error.code !== 'SET_NOT_EMPTY') throw error
-      }
+    const change = { set: id, change: 'remove', zone: '', weightHundredths: 0, routers: [] }
+    const look = async (isAborted: boolean): Promise<boolean> => {
+      if (isAborted) return false
+      if (await this.#change(change).then(() => true, ignoring('SET_NOT_EMPTY'))) return true
       const { status } = await this.#arbiters.look()
       const view = status.sets.find(set => set.id === id)
       onWait?.(view === undefined ? `${id} does not respond` : whatIsLeft(view))
-      await pause(pollMs, signal)
+      return false
     }
-    return false
+    return (await waitUntil(look, { intervalMs: pollMs, signal })) ?? false
   }
 
   async #carry(plan: () => Promise<PlannedMove[]>, work: SetWork): Promise<CarriedSlots> {

@@ -37,8 +37,8 @@ const incomingWebhook = z.looseObject({
 export type StoredWebhook = z.output<typeof incomingWebhook>
 
 /** By the index of a piece. A stream of 1.1.0 has none. */
-const pieceDigests = z.record(z.string(), z.string())
-export type PieceDigests = z.output<typeof pieceDigests>
+const pieceHashes = z.record(z.string(), z.string())
+export type PieceHashes = z.output<typeof pieceHashes>
 
 /** The `customType` of the message of a stream that has ended without its last piece. */
 export const interruptedType = 'ringset.interrupted'
@@ -59,8 +59,8 @@ const stream = z.looseObject({
   tail: z.string(),
   /** The last piece has ended with this first half of a surrogate pair. It is not in `tail`. */
   half: z.string().optional(),
-  /** Of the last block of pieces. */
-  digests: pieceDigests.optional(),
+  /** The hashes of the last block of pieces. The name of the field is part of the stored format. */
+  digests: pieceHashes.optional(),
   state: z.enum(['open', 'complete', 'interrupted'])
 })
 export type StoredStream = z.output<typeof stream>
@@ -69,7 +69,7 @@ export type StoredStream = z.output<typeof stream>
 const streamEnd = z.object({
   id: z.string().optional(),
   pieces: z.number(),
-  digests: pieceDigests.optional(),
+  digests: pieceHashes.optional(),
   sent: z.object({ session: z.string(), msgid: z.number(), atMs: z.number() }).optional(),
   /** The number of the error with which the complete message was refused. */
   refusal: z.number().optional()
@@ -127,10 +127,10 @@ export const botRecords = {
     erasure: 'service',
     export: 'operational'
   }),
-  /** The earlier blocks of digests. They expire after the end of their stream. */
-  streamDigests: collection({
+  /** The earlier blocks of hashes. They expire after the end of their stream. */
+  streamHashes: collection({
     name: 'stream-digests',
-    schema: pieceDigests,
+    schema: pieceHashes,
     erasure: 'service',
     export: 'operational'
   }),

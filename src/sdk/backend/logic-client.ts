@@ -367,10 +367,6 @@ export class BackendCalls {
     }
   }
 
-  protected resultReader(uid: string, prefix: string | undefined): ReadResults {
-    return async request => (await this.#call(uid, 'SEARCH', { ...request, prefix })).payload
-  }
-
   /**
    * Like `Client.search`, in the messages that the user `uid` may read.
    * @param prefix of a tenant: searches only conversations whose group, or both users, have it.
@@ -383,7 +379,8 @@ export class BackendCalls {
     prefix?: string
   ): Promise<SearchPage> {
     if (prefix !== undefined) rules.text(32)(prefix, 'search.prefix')
-    const read = this.resultReader(uid, prefix)
+    const read: ReadResults = async request =>
+      (await this.#call(uid, 'SEARCH', { ...request, prefix })).payload
     return await searchMessages(read, rules.uid(uid, 'search.uid'), words, range)
   }
 

@@ -1,3 +1,4 @@
+import pRetry from 'p-retry'
 import { RingsetError } from '../../base/errors.ts'
 import * as rules from '../../protocol/arguments.ts'
 import { decodeBody, type Encoded } from '../../protocol/content/content.ts'
@@ -327,16 +328,15 @@ const attemptsMax = 3
 
 /** See `LogicClient.eraseUser`. */
 export async function beginErasure(calls: UserDataCalls, uid: string): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
+  const attempt = async (): Promise<void> => {
     const { changes } = (await calls.call(uid, 'LOOKUP', { uids: [uid] })).users[0]!
-    try {
-      await calls.call(uid, 'ERASE', { uid, session: '', from: changes, inArchive: false })
-      return
-    } catch (error) {
-      const isOvertaken = error instanceof RingsetError && error.code === 'USER_CHANGED'
-      if (!isOvertaken || attempt === attemptsMax) throw error
-    }
+    await calls.call(uid, 'ERASE', { uid, session: '', from: changes, inArchive: false })
   }
+  await pRetry(attempt, {
+    retries: attemptsMax - 1,
+    minTimeout: 0,
+    shouldRetry: ({ error }) => error instanceof RingsetError && error.code === 'USER_CHANGED'
+  })
 }
 
 export async function readErasure(calls: UserDataCalls, uid: string): Promise<Erasure> {

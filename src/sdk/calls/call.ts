@@ -1,3 +1,4 @@
+import pRetry from 'p-retry'
 import { pause } from '../../base/wait.ts'
 import {
   type CallInfo,
@@ -257,14 +258,12 @@ export class Call extends EventTarget {
   /** If all attempts fail, the cluster notices the silence. */
   async #sendLeave(): Promise<void> {
     const hasFailed = this.problem !== undefined && !this.#hasConnected
-    for (let attempt = 0; attempt < 5; attempt++) {
-      const code = await this.#request('leave', { hasFailed }).then(
-        () => '',
-        error => error.code
-      )
-      if (!temporary.test(code)) return
-      await pause(pausesMs.usual)
-    }
+    await pRetry(() => this.#request('leave', { hasFailed }), {
+      retries: 4,
+      minTimeout: pausesMs.usual,
+      factor: 1,
+      shouldRetry: ({ error }) => temporary.test(Object(error).code)
+    }).catch(() => {})
   }
 
   #watchNetwork(): void {

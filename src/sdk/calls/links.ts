@@ -3,7 +3,7 @@ import type { Link, LinkHost } from './link.ts'
 import { PeerLink } from './peer-link.ts'
 import { PhoneLink, ServerLink } from './server-links.ts'
 
-interface Slot {
+interface Peer {
   readonly link: Link
   /** A link with another version is replaced. */
   readonly version: string
@@ -19,7 +19,7 @@ const retryMs = 2_000
 export class Links {
   readonly #host: LinkHost
   readonly #leg: string
-  readonly #slots = new Map<string, Slot>()
+  readonly #peers = new Map<string, Peer>()
   #feed = 0
 
   constructor(host: LinkHost, leg: string) {
@@ -28,11 +28,11 @@ export class Links {
   }
 
   get all(): Link[] {
-    return [...this.#slots.values()].map(({ link }) => link)
+    return [...this.#peers.values()].map(({ link }) => link)
   }
 
   get channels() {
-    return [...this.#slots].flatMap(([leg, { link }]) =>
+    return [...this.#peers].flatMap(([leg, { link }]) =>
       link instanceof PeerLink ? { leg, channel: link.channel } : []
     )
   }
@@ -44,12 +44,12 @@ export class Links {
 
   /** For how long no link has worked, although one is needed. */
   get downMs(): number {
-    if (this.#slots.size === 0) return 0
-    return performance.now() - Math.max(...[...this.#slots.values()].map(({ upAtMs }) => upAtMs))
+    if (this.#peers.size === 0) return 0
+    return performance.now() - Math.max(...[...this.#peers.values()].map(({ upAtMs }) => upAtMs))
   }
 
   of(leg: string): Link | undefined {
-    return this.#slots.get(leg)?.link
+    return this.#peers.get(leg)?.link
   }
 
   follow(call: CallInfo): void {
@@ -58,32 +58,32 @@ export class Links {
     const wanted = call.members.filter(({ leg, feed }) =>
       leg === this.#leg ? generation > 0 : generation === 0 || feed > 0
     )
-    for (const [leg, { link }] of this.#slots) {
+    for (const [leg, { link }] of this.#peers) {
       if (wanted.some(member => member.leg === leg)) continue
       link.close()
-      this.#slots.delete(leg)
+      this.#peers.delete(leg)
     }
     for (const member of wanted) {
       const version = `${generation} ${generation > 0 && member.leg !== this.#leg && member.feed}`
-      let slot = this.#slots.get(member.leg)
-      if (slot?.version !== version || (slot.link.isBroken && nowMs - slot.createdAtMs > retryMs)) {
-        slot?.link.close()
-        slot = {
+      let peer = this.#peers.get(member.leg)
+      if (peer?.version !== version || (peer.link.isBroken && nowMs - peer.createdAtMs > retryMs)) {
+        peer?.link.close()
+        peer = {
           link: this.#create(call, member),
           version,
           createdAtMs: nowMs,
-          upAtMs: slot?.upAtMs ?? nowMs
+          upAtMs: peer?.upAtMs ?? nowMs
         }
-        this.#slots.set(member.leg, slot)
+        this.#peers.set(member.leg, peer)
       }
-      if (slot.link.isConnected || call.state === 'ringing') slot.upAtMs = nowMs
-      slot.link.tick()
+      if (peer.link.isConnected || call.state === 'ringing') peer.upAtMs = nowMs
+      peer.link.tick()
     }
   }
 
   /** Nothing could be repaired while the cluster did not answer. */
   restartTimeouts(): void {
-    for (const slot of this.#slots.values()) slot.upAtMs = performance.now()
+    for (const peer of this.#peers.values()) peer.upAtMs = performance.now()
   }
 
   #create({ kind, generation }: CallInfo, { leg }: CallMember): Link {

@@ -4,7 +4,7 @@ import type { Clock } from '../../base/ports.ts'
 import { RateLimit } from '../../base/rate-limit.ts'
 import { type Rate, rateOf, TokenBucket } from '../../base/token-bucket.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
-import { hashOfApiKey, verifyToken } from '../../net/clients/token.ts'
+import { hashOfApiKey } from '../../net/clients/token.ts'
 import type { Current } from '../../net/reloaded.ts'
 import type { ApiOperator } from '../../net/rpc/api-calls.ts'
 import type { StoredBot } from '../../protocol/records/bot-records.ts'
@@ -15,8 +15,7 @@ import { Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
 import { Account } from '../foundation/budgets/account.ts'
 import { type InputMeter, keyLimits, type UserAccount } from '../foundation/budgets/budgets.ts'
 import { CallWork } from '../foundation/budgets/call-work.ts'
-import { refusalOf, type UserAccess } from '../foundation/callers/callers.ts'
-import { RecentAnswers } from '../foundation/callers/recent-answers.ts'
+import { ConnectTokens } from '../foundation/callers/connect-tokens.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { keyShape, userShape } from './admission.ts'
 
@@ -187,15 +186,18 @@ interface TokenPorts extends ServiceContext {
   readonly tokenKeys: Current<readonly Buffer[]>
 }
 
-/** Checks connect tokens. A ban or a sign-out counts within a second, as at an entry point. */
+/** Finds the users of connect tokens. */
 export class UserCallers {
   readonly #ports: TokenPorts
-  readonly #access: RecentAnswers<UserAccess>
+  readonly #tokens: ConnectTokens
   readonly #byUid = new LRUCache<string, UserCaller>({ max: 100_000 })
 
   constructor(ports: TokenPorts) {
     this.#ports = ports
-    this.#access = new RecentAnswers(ports.clock.nowMs)
+    const { tokenKeys, clock } = ports
+    const accessOf = async (uid: string) =>
+      (await ports.asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users[0]!
+    this.#tokens = new ConnectTokens({ tokenKeys, clock, accessOf })
   }
 
   /**
@@ -203,23 +205,12 @@ export class UserCallers {
    * @param isConnected the call only uses a connection, which a ban or a sign-out would end.
    */
   async authenticate(token: string, isConnected: boolean): Promise<KeyCaller> {
-    const { tokenKeys, clock, table } = this.#ports
-    const claim = verifyToken(tokenKeys.value, token, clock.wallMs())
-    if (typeof claim === 'string') throw new RingsetError(claim)
-    if (table().table === undefined) throw new RingsetError('NO_TABLE')
-    const { uid, issuedAtMs } = claim
-    const access = isConnected ? undefined : await this.#access.get(uid, () => this.#lookUp(uid))
-    const refusal = access && refusalOf(access, issuedAtMs)
-    if (refusal !== undefined) throw new RingsetError(refusal)
+    const { uid, issuedAtMs } = this.#tokens.claimOf(token)
+    if (this.#ports.table().table === undefined) throw new RingsetError('NO_TABLE')
+    if (!isConnected) await this.#tokens.check(uid, issuedAtMs)
     const caller = this.#byUid.get(uid) ?? new UserCaller(uid, '', this.#ports)
     this.#byUid.set(uid, caller)
     return caller
-  }
-
-  async #lookUp(uid: string): Promise<UserAccess> {
-    const { users } = await this.#ports.asBackend().request(uid, 'LOOKUP', { uids: [uid] })
-    const { bannedSinceMs, notBeforeMs, endedSignIns } = users[0]!
-    return { bannedSinceMs, notBeforeMs, endedSignIns }
   }
 }
 
@@ -257,7 +248,7 @@ export const secretOf = (authorization: string | undefined): string | undefined 
   /^Bearer +(\S{1,1024})$/i.exec(authorization ?? '')?.[1]
 
 /** Finds keys in the routing table. A revoked key is refused as soon as the node has the table. */
-export class Callers {
+export class KeyCallers {
   readonly #view: () => TableView
   readonly #config: ClusterConfig
   readonly #clock: Clock

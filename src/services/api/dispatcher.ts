@@ -26,9 +26,9 @@ import { type AnswerFormat, encodeAnswer } from './answer-pieces.ts'
 import {
   BotCallers,
   type Caller,
-  Callers,
   isToken,
   type KeyCaller,
+  KeyCallers,
   operatorCaller,
   secretOf,
   UserCallers
@@ -93,7 +93,7 @@ export class Dispatcher {
   readonly #ports: ApiPorts
   readonly #log: Log
   readonly #metrics: Metrics
-  readonly #callers: Callers
+  readonly #keyCallers: KeyCallers
   readonly #botCallers: BotCallers
   readonly #userCallers: UserCallers
   readonly #options: DispatcherOptions
@@ -109,7 +109,7 @@ export class Dispatcher {
     this.#ports = ports
     this.#log = log
     this.#metrics = metrics
-    this.#callers = new Callers(ports.table, ports.config, ports.clock)
+    this.#keyCallers = new KeyCallers(ports.table, ports.config, ports.clock)
     this.#botCallers = new BotCallers(ports)
     this.#userCallers = new UserCallers(ports)
     this.#failures = new FailureLog(log, 'api_failed')
@@ -176,7 +176,7 @@ export class Dispatcher {
       return await this.#userCallers.authenticate(secret, isConnected)
     }
     await this.#options.confirmKeys()
-    return this.#callers.authenticate(authorization)
+    return this.#keyCallers.authenticate(authorization)
   }
 
   /** A call with a key or a token. Never rejects. */
@@ -339,9 +339,9 @@ function idempotencyOf(
   if (!/^[ -~]{1,255}$/.test(given)) {
     throw new RingsetError('BAD_REQUEST', 'an Idempotency-Key has 1 to 255 ASCII characters')
   }
-  const id = digest(['api', method.name, given])
-  return { id, contentId: digest([id, jsonOf(method.input, request)]) }
+  const id = hashOf(['api', method.name, given])
+  return { id, contentId: hashOf([id, jsonOf(method.input, request)]) }
 }
 
-const digest = (parts: readonly unknown[]): string =>
+const hashOf = (parts: readonly unknown[]): string =>
   createHash('sha256').update(JSON.stringify(parts)).digest('base64url')

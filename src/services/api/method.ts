@@ -1,12 +1,14 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { Current } from '../../net/reloaded.ts'
 import type { ApiRequest, ApiResponse, MethodName } from '../../net/rpc/api-calls.ts'
+import type { AnswerKind, PayloadOf } from '../../protocol/packets/kinds.ts'
 import type { FileRecord } from '../../protocol/records/file-records.ts'
 import { groupSession, namesOfSession, p2pSession } from '../../protocol/session.ts'
-import type { BackendCalls } from '../../sdk/backend/logic-client.ts'
 import type { SmsGateway } from '../adapters/sms/sms-gateway.ts'
 import type { CallStore } from '../features/calls/call-store.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
+import type { NodeBackend } from '../foundation/context/node-backend.ts'
+import type { UserRequest } from '../foundation/context/user-gateway.ts'
 import type { Caller } from './callers.ts'
 import type { SyncConnection, SyncDevices } from './sync/sync.ts'
 
@@ -35,11 +37,24 @@ export interface ApiPorts extends ServiceContext {
   readonly devices: SyncDevices
 }
 
+/** The calls that a user and a back end have in common. A user's calls ignore the given `uid`. */
+interface Actor
+  extends Pick<
+    NodeBackend,
+    'append' | 'edit' | 'recall' | 'react' | 'unreact' | 'group' | 'readPage'
+  > {
+  request<K extends UserRequest>(
+    name: string,
+    kind: K,
+    payload: PayloadOf<K>
+  ): Promise<PayloadOf<AnswerKind<K>>>
+}
+
 /** One authorized call. */
 export interface Call extends ApiPorts {
   readonly caller: Caller
-  /** Makes the changes of the call: as `caller.actsAs` if it has one, otherwise as a back end. */
-  readonly actor: Pick<BackendCalls, 'append' | 'edit' | 'recall' | 'react' | 'unreact' | 'group'>
+  /** Reads and writes for the call: as `caller.actsAs` if it has one, otherwise as a back end. */
+  readonly actor: Actor
   /** Defined if the call has an `Idempotency-Key`. */
   readonly idempotency: Idempotency | undefined
   /** Undefined for an operator. */

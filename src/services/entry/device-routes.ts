@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { userRoles } from '../../protocol/records/account-records.ts'
-import { refusalOf, type UserAccess } from '../foundation/callers/callers.ts'
+import { refusalOf, type UserAccess } from '../foundation/callers/connect-tokens.ts'
 import type { EntryContext } from '../foundation/routes/service.ts'
 import { deviceSchema } from '../foundation/sign-in/devices.ts'
 

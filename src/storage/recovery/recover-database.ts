@@ -50,7 +50,7 @@ export async function recoverDatabase(options: RecoverDatabaseOptions): Promise<
   const groups: FoundGroup[] = []
   for (const name of names) groups.push(await findGroup(options, name, meta?.groups.get(name)))
 
-  const loss = findLoss(metaFound, stored.value, supers, groups) ?? digestMismatch(supers, groups)
+  const loss = findLoss(metaFound, stored.value, supers, groups) ?? checksumMismatch(supers, groups)
   let quarantined = false
   for (const group of groups) {
     const { state, damage, rowsLost } = group
@@ -124,17 +124,17 @@ function findLoss(
 }
 
 /**
- * Returns nothing when a single group is damaged: the digest cannot match then, and the group's own
- * checks have reported the damage.
+ * Returns nothing when a single group is damaged: the state checksum cannot match then, and the
+ * verdict on that group already reports the damage.
  */
-function digestMismatch(supers: FoundSupers, groups: readonly FoundGroup[]): Loss | undefined {
+function checksumMismatch(supers: FoundSupers, groups: readonly FoundGroup[]): Loss | undefined {
   if (supers.newest === undefined || groups.some(group => group.damage !== undefined)) {
     return undefined
   }
-  let digest = 0
-  for (const group of groups) if (group.stored) digest ^= group.digest
-  if (digest >>> 0 === supers.newest.digest) return undefined
-  return { reason: 'the groups do not match the digest of the newest batch', ...wholeLoss }
+  let stateChecksum = 0
+  for (const group of groups) if (group.stored) stateChecksum ^= group.stateChecksum
+  if (stateChecksum >>> 0 === supers.newest.stateChecksum) return undefined
+  return { reason: 'the groups do not match the state checksum of the newest batch', ...wholeLoss }
 }
 
 function votesOf(meta: MetaState | undefined, groups: readonly FoundGroup[]): MetaState['groups'] {

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { unpack } from 'msgpackr'
 import { assert, RingsetError } from '../../base/errors.ts'
 import type { HardState, Membership, StandingRecord } from '../../raft/types.ts'
-import { GroupDigest } from '../group-digest.ts'
+import { GroupChecksum } from '../group-checksum.ts'
 import type { GroupState } from '../group-state.ts'
 import { GroupKeys, groupNameLimitBytes, type KeyRange, maxGeneration, maxIndex } from '../keys.ts'
 import type { Level } from '../level.ts'
@@ -18,7 +18,7 @@ export interface FoundGroup {
   readonly state: GroupState
   /** False: the group is known from the meta file only. */
   readonly stored: boolean
-  readonly digest: number
+  readonly stateChecksum: number
   /** Records below the start that are not deleted yet. */
   readonly sweepable: readonly number[]
   readonly damage: string | undefined
@@ -98,13 +98,13 @@ export async function findGroup(
     nextGeneration: Math.max(newest, generation, installing ?? 0) + 1
   }
   const verdict = judge(state, headBad, found.damage, meta?.rowsDamaged ?? false)
-  const digest = new GroupDigest(name).of(state.hardState, state)
+  const stateChecksum = new GroupChecksum(name).of(state.hardState, state)
   const below = keys.logRange(0, found.log.start.index + 1)
   const sweepable = (await level.keys({ ...below, fillCache: false }).all()).map(key =>
     keys.indexOfLogKey(key)
   )
   const remains = quarantine.value?.remains ?? false
-  return { state, stored, digest, sweepable, remains, ...verdict, corrected: false }
+  return { state, stored, stateChecksum, sweepable, remains, ...verdict, corrected: false }
 }
 
 function judge(
@@ -190,8 +190,8 @@ export function correct(
     commit = Math.min(Math.max(state.hardState.commit, state.applied), state.log.lastIndex())
   }
   state.hardState = { ...state.hardState, commit }
-  const digest = new GroupDigest(state.name).of(state.hardState, state.remains ?? state)
-  found.corrected = digest !== found.digest || loss !== undefined
+  const stateChecksum = new GroupChecksum(state.name).of(state.hardState, state.remains ?? state)
+  found.corrected = stateChecksum !== found.stateChecksum || loss !== undefined
 }
 
 /** Whether the log has all entries that were ever applied. */

@@ -3,6 +3,7 @@ import { p2pSession } from '../../protocol/session.ts'
 import { LogicClient } from '../../sdk/backend/logic-client.ts'
 import { contentOf } from './api-values.ts'
 import type { Devices } from './devices.ts'
+import { closeAll } from './driver.ts'
 import type { MessageBodies } from './message-bodies.ts'
 import type { RecordedOperations } from './recorded-operations.ts'
 import type { RecordedReads } from './recorded-reads.ts'
@@ -76,7 +77,7 @@ export class Backends {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#all.map(({ client }) => client.close().catch(() => {})))
+    await closeAll(this.#all.map(({ client }) => client))
   }
 
   async #append({ name, session, client }: Backend): Promise<void> {

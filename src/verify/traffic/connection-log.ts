@@ -1,3 +1,5 @@
+import type { BasicClient } from '../../sdk/client/api.ts'
+
 /** A period in which a device had no gateway. Times by `performance.now`. */
 export interface Outage {
   /** `uid/deviceId`. */
@@ -22,6 +24,15 @@ export class ConnectionLog {
 
   get outages(): readonly Outage[] {
     return [...this.#outages]
+  }
+
+  /** Records the connections of a client from now on. @param gateways address → gateway. */
+  follow(client: BasicClient, device: string, gateways: ReadonlyMap<string, string>): void {
+    client.on('state', ({ state }) => {
+      if (state === 'connected') this.connected(device, gateways.get(client.gateway ?? ''))
+      else if (state === 'closed') this.left(device)
+      else this.lost(device)
+    })
   }
 
   /** @param transfer undefined: the address is not in the configuration. */

@@ -7,6 +7,7 @@ import { createWebClient } from '../../sdk/client/node/web-client.ts'
 import { MemoryStore } from '../../sdk/client/store/store.ts'
 import { contentOf, numberIn } from './api-values.ts'
 import { ConnectionLog } from './connection-log.ts'
+import { closeAll, connectPatiently, isConnected } from './driver.ts'
 import type { GroupDevice, GroupTraffic } from './group-traffic.ts'
 import type { HistoryRecorder } from './history-recorder.ts'
 import type { WorkloadOptions } from './workload-options.ts'
@@ -31,7 +32,6 @@ interface DevicesOptions {
   readonly onReceived: (device: Device, number: number) => void
 }
 
-const dayMs = 86_400_000
 /** A user may have one `mobile` and one `desktop` connection, and any number of others. */
 const classes: Readonly<Record<string, 'mobile' | 'desktop'>> = { d1: 'mobile', d2: 'desktop' }
 
@@ -67,8 +67,9 @@ export class Devices {
 
   /** User → number of connected devices. */
   connected(): Map<string, number> {
-    const isOn = ({ client }: Device): boolean => client.status.state === 'connected'
-    return new Map([...this.#byUser].map(([uid, devices]) => [uid, devices.filter(isOn).length]))
+    return new Map(
+      [...this.#byUser].map(([uid, devices]) => [uid, devices.filter(isConnected).length])
+    )
   }
 
   sessionsOf(uid: string): readonly string[] {
@@ -100,7 +101,7 @@ export class Devices {
 
   /** The device keeps trying until it is connected. */
   connect({ client }: Device): void {
-    void client.connect({ timeoutMs: dayMs }).catch(() => {})
+    void connectPatiently(client)
   }
 
   async remove(device: Device): Promise<void> {
@@ -172,7 +173,7 @@ export class Devices {
 
   async close(): Promise<void> {
     this.isClosed = true
-    await Promise.all(this.all.map(({ client }) => client.close().catch(() => {})))
+    await closeAll(this.all.map(({ client }) => client))
   }
 
   #expect({ uid, deviceId }: Device, session: string): void {
@@ -204,12 +205,7 @@ export class Devices {
       else this.#received(device, message)
     })
     client.on('membership', event => this.groups?.receivedEvent(device, event))
-    client.on('state', ({ state }) => {
-      if (state === 'connected') {
-        this.connections.connected(name, this.#options.gateways.get(client.gateway ?? ''))
-      } else if (state === 'closed') this.connections.left(name)
-      else this.connections.lost(name)
-    })
+    this.connections.follow(client, name, this.#options.gateways)
   }
 
   #received(device: Device, message: Message): void {

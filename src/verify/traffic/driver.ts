@@ -1,10 +1,35 @@
 import { setMaxListeners } from 'node:events'
 import pMap from 'p-map'
+import { createToken } from '../../net/clients/token.ts'
+import type { BasicClient } from '../../sdk/client/api.ts'
+
+/* What the scripted users of drills, checks, `roll` and benchmarks have in common (ADR 281). */
 
 const signInsAtOnce = 100
 /** A rate that is behind its schedule reads its sockets after this number of operations. */
 const startsPerTurn = 10_000
 const sweepStepMs = 10
+/** Longer than any drill or benchmark. */
+export const runMs = 86_400_000
+
+/** A connect token that does not expire during a run. */
+export const lastingToken = (secret: Buffer, uid: string): string =>
+  createToken(secret, uid, Date.now() + runMs)
+
+/** Tries for the whole run, however long a fault lasts. Resolves with false if the client ends. */
+export const connectPatiently = (client: BasicClient): Promise<boolean> =>
+  client.connect({ timeoutMs: runMs }).then(
+    () => true,
+    () => false
+  )
+
+export const isConnected = ({ client }: { readonly client: BasicClient }): boolean =>
+  client.status.state === 'connected'
+
+/** Never rejects: a client may have ended already. */
+export async function closeAll(clients: readonly { close(): Promise<unknown> }[]): Promise<void> {
+  await Promise.allSettled(clients.map(client => client.close()))
+}
 
 /** Connects users, a limited number at a time. Starts no further one after a failure. */
 export async function signInAll<User>(

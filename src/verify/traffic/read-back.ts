@@ -1,6 +1,6 @@
 import pMap from 'p-map'
 import type { Random } from '../../base/ports.ts'
-import { Patience, pause } from '../../base/wait.ts'
+import { Patience, waitUntil } from '../../base/wait.ts'
 import type { LogicClient } from '../../sdk/backend/logic-client.ts'
 import type { Devices } from './devices.ts'
 import type { RecordedReads } from './recorded-reads.ts'
@@ -48,10 +48,9 @@ export class ReadBack {
     const patience = new Patience(patienceMs)
     return this.#forUsers(async uid => {
       for (const { failure, read } of this.#readsOf(uid, isSettled)) {
-        while (!(await read())) {
-          if (patience.isOver || this.#devices.isClosed) return [failure]
-          await pause(retryMs)
-        }
+        const look = async () =>
+          (await read()) ? 'read' : (patience.isOver || this.#devices.isClosed) && 'failed'
+        if ((await waitUntil(look, { intervalMs: retryMs })) === 'failed') return [failure]
         patience.renew()
       }
       return []

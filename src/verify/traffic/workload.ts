@@ -2,14 +2,13 @@ import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
 import { pause, within } from '../../base/wait.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
-import { createToken } from '../../sdk/backend/create-token.ts'
 import type { RetentionPolicy } from '../../sdk/client/message-api.ts'
 import { gatewayAddresses, routerAddresses } from './addresses.ts'
 import { contentOf } from './api-values.ts'
 import { Backends } from './backends.ts'
 import type { Outage } from './connection-log.ts'
 import { type Device, Devices } from './devices.ts'
-import { Driver, signInAll } from './driver.ts'
+import { connectPatiently, Driver, lastingToken, runMs, signInAll } from './driver.ts'
 import { GroupTraffic } from './group-traffic.ts'
 import { MessageBodies } from './message-bodies.ts'
 import { MessageLog } from './message-log.ts'
@@ -31,7 +30,6 @@ const nextConnectMs = 30_000
 /** Clients send a lost request again after 8 s, so a connection that needs this fails the limit. */
 const promptLoginMs = 6_000
 const offlineMaxMs = 3_000
-const dayMs = 86_400_000
 
 /**
  * Users on real connections and logic clients. They work at a fixed rate that does not depend on
@@ -129,7 +127,7 @@ export class Workload {
     }
     for (const { session } of this.#pairs.all()) this.#devices.declare(session)
     const devices = this.#devices.all
-    const timeoutMs = needsAll ? dayMs : firstConnectMs
+    const timeoutMs = needsAll ? runMs : firstConnectMs
     await signInAll(devices, device => this.#login(device, timeoutMs), onProgress)
     const absent = needsAll ? await this.#devices.settle(nextConnectMs) : []
     if (absent.length > 0) {
@@ -299,7 +297,7 @@ export class Workload {
   }
 
   readonly #ownToken = (uid: string): string => {
-    return createToken(this.#options.secret!, uid, Date.now() + dayMs)
+    return lastingToken(this.#options.secret!, uid)
   }
 
   async #sendOne(dueMs: number): Promise<void> {
@@ -371,10 +369,10 @@ export class Workload {
     const group = this.#groups[index % this.#groups.length]!
     const uid = lateUser(plan, index, prefix)
     const { client } = this.#devices.add(uid, 'd1')
-    const joined = client.connect({ timeoutMs: dayMs }).then(() => {
+    void connectPatiently(client).then(isConnected => {
+      if (!isConnected) return
       for (const { session } of this.#pairs.join(uid, group, index)) this.#devices.declare(session)
       this.#uids.push(uid)
     })
-    void joined.catch(() => {})
   }
 }

@@ -1,14 +1,11 @@
 import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, statSync } from 'node:fs'
 import { lchown } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { AwsV4Signer } from 'aws4fetch'
-import { RingsetError, reasonOf } from '../../../base/errors.ts'
-import { backoffMs } from '../../../base/retry/backoff.ts'
-import { pause } from '../../../base/wait.ts'
+import { RingsetError } from '../../../base/errors.ts'
 import type { BackupSettings } from '../../../config/schema/backup-schema.ts'
 import { readKeyFile } from '../../../config/secrets.ts'
 import { replaceFile, syncFolder } from '../../../config/whole-file.ts'
-import { HttpClient } from '../../../net/http-client.ts'
+import { S3Client, type S3Failure } from '../../../net/s3-client.ts'
 import { mustHaveRoom } from '../backup-folder.ts'
 
 /** Objects that fit into memory. Names consist of letters, digits and `._-/`. */
@@ -21,7 +18,7 @@ export interface ObjectStore {
   remove(name: string): Promise<void>
 }
 
-const attempts = 5
+const backoff = { retries: 4, minTimeout: 400 } as const
 const requestMs = 300_000
 const objectBytesMax = 256 * 1024 * 1024
 
@@ -88,19 +85,26 @@ async function giveToOwner(root: string, name: string): Promise<void> {
 }
 
 class Bucket implements ObjectStore {
-  readonly #http = new HttpClient()
   readonly #url: string
   /** Of all keys: empty, or with a slash at the end. */
   readonly #prefix: string
-  readonly #account
+  readonly #client: S3Client
 
   constructor({ origin, hostname, pathname }: URL, region: string, credentials: string) {
     const parts = pathname.split('/').filter(part => part !== '')
     const isVirtualHosted = /\.s3[.-]/.test(hostname) || parts.length === 0
     this.#url = isVirtualHosted ? origin : `${origin}/${parts.shift()}`
     this.#prefix = parts.map(part => `${part}/`).join('')
-    const [accessKeyId = '', secretAccessKey = ''] = credentials.split(/\s+/)
-    this.#account = { accessKeyId, secretAccessKey, region, service: 's3', cache: new Map() }
+    this.#client = new S3Client({
+      region,
+      credentials: () => credentials,
+      silenceMs: requestMs,
+      attemptMs: requestMs,
+      answerBytes: objectBytesMax,
+      backoff,
+      // No user waits for a backup, so it repeats everything but a refusal.
+      shouldRetry: ({ isTemporary, status }) => isTemporary || status === 0 || status >= 500
+    })
   }
 
   async put(name: string, content: Buffer): Promise<void> {
@@ -133,25 +137,12 @@ class Bucket implements ObjectStore {
 
   /** Undefined if the object does not exist. */
   async #request(method: string, path: string, body?: Buffer): Promise<Buffer | undefined> {
-    for (let attempt = 1; ; attempt++) {
-      const signer = new AwsV4Signer({ ...this.#account, method, url: this.#url + path })
-      const { url, headers } = await signer.sign()
-      const request = { method, headers: Object.fromEntries(headers), ...(body && { body }) }
-      const answer = await this.#http
-        .request(url, { ...request, timeoutMs: requestMs, answerBytes: objectBytesMax })
-        .catch(reasonOf)
-      let reason = `${answer}`
-      if (typeof answer !== 'string') {
-        const { status } = answer
-        if (status < 300) return answer.body
-        const code = /<Code>(\w+)</.exec(answer.body.toString('utf8', 0, 4_096))?.[1] ?? ''
-        if (code === 'NoSuchKey' && method !== 'PUT') return undefined
-        reason = `status ${status} ${code}`
-        if (status < 500 && status !== 408 && status !== 429) attempt = attempts
-      }
-      if (attempt === attempts)
-        throw new RingsetError('REPOSITORY_FAILED', `${this.#url}: ${reason}`)
-      await pause(backoffMs(attempt, 200, 5_000))
+    try {
+      return (await this.#client.request(this.#url + path, { method, ...(body && { body }) })).body
+    } catch (error) {
+      const { code, message } = error as S3Failure
+      if (code === 'NoSuchKey' && method !== 'PUT') return undefined
+      throw new RingsetError('REPOSITORY_FAILED', `${this.#url}: ${message}`)
     }
   }
 }

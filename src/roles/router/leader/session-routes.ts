@@ -21,10 +21,16 @@ const noSets: readonly string[] = []
 
 /**
  * Routes session ids by the current table. A message needs the route of its session at admission,
- * for its delivery and for its receipts, so the cached row of a session of two users keeps it.
+ * for its delivery and for its receipts, so the route of a session of two users is cached.
  */
 export class SessionRoutes {
   readonly #parts: RouterParts
+  /**
+   * The key is the cached row of the session, so the limit of the row cache bounds this cache too.
+   * Routes are not in the rows, because they depend on the table of this node, which a command
+   * must not read.
+   */
+  readonly #cache = new WeakMap<SessionRow, SessionRoute>()
 
   constructor(parts: RouterParts) {
     this.#parts = parts
@@ -69,12 +75,12 @@ export class SessionRoutes {
   #ofPair(session: string, given: SessionRow | undefined): SessionRoute | undefined {
     const { env, machine } = this.#parts
     const row = given ?? machine.sessions.ifCached(session)
-    const kept = row?.route as SessionRoute | undefined
+    const kept = row && this.#cache.get(row)
     if (kept !== undefined && kept.epoch === env.table().epoch) return kept
     const parts = isGroup(session) ? undefined : readSession(session)
     if (parts?.type !== 'p2p') return undefined
     const route = this.#routeOf(parts.routingKey, parts.members)
-    if (row !== undefined) row.route = route
+    if (row !== undefined) this.#cache.set(row, route)
     return route
   }
 

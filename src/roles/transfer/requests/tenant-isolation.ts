@@ -14,6 +14,8 @@ import { sameTenant } from '../../../protocol/table/tenants.ts'
  */
 const ownDataKinds = new Set<Packet['kind']>([
   'HISTORY',
+  // A service sends this form of HISTORY for a user.
+  'HISTORY_READ',
   'READ',
   'SETTINGS',
   'PINS',

@@ -1,3 +1,4 @@
+import pRetry, { AbortError } from 'p-retry'
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { parseJson } from '../../../base/parse-json.ts'
@@ -104,22 +105,27 @@ export class EntryApi {
     token?: string
   ): Promise<T> {
     const { idempotent = method !== 'POST' && method !== 'PATCH' } = options
-    for (let attempt = 1; ; attempt++) {
+    const isOfEntry = ({ code, facts }: RingsetError): boolean =>
+      code === 'NO_ENTRY_POINT' || facts.status === 503
+    const attempt = async (): Promise<T> => {
       const position = this.#position
       const url = `${this.url}/v1/${path}${queryOf(options)}`
       try {
         return (await send(method, url, options, token)) as T
       } catch (thrown) {
         const error = thrown as RingsetError
-        if (error.code !== 'NO_ENTRY_POINT' && error.facts.status !== 503) throw error
+        if (!isOfEntry(error)) throw error
         // A concurrent request may have chosen the next one already.
         if (position === this.#position) this.#position = (position + 1) % this.#urls.length
-        if (!idempotent && mayHaveArrived(error)) {
-          throw new RingsetError('TIMEOUT', error.message, error.facts, error)
-        }
-        if (attempt >= this.#urls.length) throw error
+        if (idempotent || !mayHaveArrived(error)) throw error
+        throw new AbortError(new RingsetError('TIMEOUT', error.message, error.facts, error))
       }
     }
+    return await pRetry(attempt, {
+      retries: this.#urls.length - 1,
+      minTimeout: 0,
+      shouldRetry: ({ error }) => isOfEntry(error as RingsetError)
+    })
   }
 
   #post<T>(path: string, fields: object, timeoutMs = signInTimeoutMs): Promise<T> {

@@ -13,7 +13,8 @@ import {
   peerOf
 } from '../../../protocol/session.ts'
 import { emojiRule } from '../../../sdk/client/conversations/amendments.ts'
-import { searchResults } from '../../../sdk/client/conversations/search.ts'
+import type { ReadPage } from '../../../sdk/client/conversations/page-before.ts'
+import { type ReadResults, searchResults } from '../../../sdk/client/conversations/search.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { contentAfter, contentBefore, type MessagePage } from '../message-pages.ts'
 import {
@@ -99,12 +100,12 @@ async function readMessages(
   if (root !== undefined) {
     const range = { uid, session, root, limit, backward: isBackward }
     const msgid = isBackward ? from : from + 1
-    const { page, hasOlder } = await call.asBackend().request(uid, 'THREAD', { ...range, msgid })
+    const { page, hasOlder } = await call.actor.request(uid, 'THREAD', { ...range, msgid })
     const edge = page.messages.at(isBackward ? 0 : -1)?.msgid
     const hasMore = isBackward ? hasOlder : edge !== undefined && edge < page.latest
     return { ...page, messages: page.messages.filter(isContent), next: hasMore ? edge : undefined }
   }
-  const read = call.asBackend().pageReader(uid, session)
+  const read: ReadPage = (from, limit) => call.actor.readPage({ uid, session, from, limit })
   // A caller without page tokens takes an empty page for the end of the history.
   const isFull = (count: number) => (count > 0 || pageToken !== undefined) && isPageFull(call)
   if (!isBackward) return await contentAfter(read, from, limit, isFull)
@@ -184,7 +185,7 @@ export const messageMethods = {
       const { uid, msgid } = request
       checkUid(uid)
       const emoji = emojiRule(request.emoji, 'emoji')
-      return await call.asBackend().request(uid, 'REACTIONS', {
+      return await call.actor.request(uid, 'REACTIONS', {
         uid,
         session: sessionAt(uid, request),
         msgid,
@@ -216,7 +217,7 @@ export const messageMethods = {
     names: ({ uid }) => [uid],
     async run({ uid }, call) {
       checkUid(uid)
-      const { threads } = await call.asBackend().request(uid, 'THREADS', { uid, session: '' })
+      const { threads } = await call.actor.request(uid, 'THREADS', { uid, session: '' })
       return {
         threads: threads
           .filter(({ session }) => ownsSession(call, session))
@@ -297,7 +298,7 @@ export const messageMethods = {
       }
       // The router skips other tenants: a page that was filtered here would reveal their matches.
       const prefix = call.caller.tenant?.prefix
-      const read = call.asBackend().resultReader(uid, prefix)
+      const read: ReadResults = query => call.actor.request(uid, 'SEARCH', { ...query, prefix })
       const { results, next, partial } = await searchResults(read, uid, words, range, () =>
         isPageFull(call)
       )
@@ -313,7 +314,7 @@ export const messageMethods = {
     async run({ uid, limit, pageToken }, call) {
       checkUid(uid)
       const page = { uid, limit: limitOf(limit), after: positionOf(call, pageToken) }
-      const { conversations, next } = await call.asBackend().request(uid, 'CONVERSATIONS', page)
+      const { conversations, next } = await call.actor.request(uid, 'CONVERSATIONS', page)
       const visible = conversations.filter(({ state }) => ownsSession(call, state.session))
       return {
         conversations: await mapPaced(visible, ({ state, message, group }) => {

@@ -13,7 +13,7 @@ import type { Position, Revision } from './position.ts'
 export type Presented = Position | 'nothing' | 'unknown'
 
 const firstRevision: Revision = { count: 0, digest: '' }
-const digestBytes = 9
+const hashBytes = 9
 
 export function revisionOf(stored: StoredSession): Revision {
   return stored.history.revision ?? firstRevision
@@ -65,7 +65,7 @@ export function resume(
   stored.setHistory({
     skipToMs: Math.max(markMs, stored.history.skipToMs ?? 0),
     // A copy of the client must learn that events are skipped.
-    revision: { count: count + 1, digest: randomBytes(digestBytes).toString('base64url') }
+    revision: { count: count + 1, digest: randomBytes(hashBytes).toString('base64url') }
   })
   return false
 }
@@ -74,5 +74,5 @@ function revisionAfter({ basis, cursors }: Position): Revision {
   const before = basis?.revision ?? firstRevision
   if (cursors.size === 0) return before
   const hash = createHash('sha256').update(JSON.stringify([before.digest, [...cursors]]))
-  return { count: before.count + 1, digest: hash.digest().toString('base64url', 0, digestBytes) }
+  return { count: before.count + 1, digest: hash.digest().toString('base64url', 0, hashBytes) }
 }

@@ -231,9 +231,9 @@ export class SyncDevice {
     const after = this.#reached(session)
     const last = this.#inbox.cursor(session)
     const nowMs = context.clock.wallMs()
-    const range = { uid, session, copy: true, received: true }
+    const range = { session, copy: true, received: true }
     const read: ReadReceived = (from, limit) =>
-      context.asBackend().request(uid, 'HISTORY_READ', { ...range, from, limit })
+      context.asUser(uid).request(uid, 'HISTORY_READ', { ...range, from, limit })
     const { messages, to } = await readMissed(read, after, last + 1, 0, nowMs).catch(error => {
       // The other conversations must not wait for the archive.
       if (error.code !== 'ARCHIVE_UNAVAILABLE') throw error

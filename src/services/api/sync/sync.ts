@@ -97,7 +97,7 @@ class Turn {
 }
 
 /** A device name of a user. Its calls run one after the other. */
-interface Slot {
+interface Client {
   readonly key: string
   device: SyncDevice | undefined
   /** The newest call; undefined between calls. */
@@ -113,10 +113,10 @@ export class SyncDevices {
   readonly #options: SyncOptions
   readonly #store: SessionStore
   readonly #random: Random
-  readonly #slots = new Map<string, Slot>()
+  readonly #clients = new Map<string, Client>()
   /** The newest device of each token. */
   readonly #bySecret = new Map<string, SyncDevice>()
-  readonly #active = new Set<Slot>()
+  readonly #active = new Set<Client>()
   #idleTimer: NodeJS.Timeout | undefined
   #activeTimer: NodeJS.Timeout | undefined
   #isClosed = false
@@ -131,27 +131,27 @@ export class SyncDevices {
   /** Rejects with BAD_REQUEST, OVERLOADED, SYNC_INTERRUPTED, and the errors of a connection. */
   async serve(call: SyncCall): Promise<SyncAnswer> {
     if (call.since !== undefined) checkPosition(call.since)
-    const slot = this.#slotOf(`${call.device} ${call.uid}`)
+    const client = this.#clientOf(`${call.device} ${call.uid}`)
     const turn = new Turn()
-    slot.turn?.interrupt(new RingsetError('SYNC_INTERRUPTED'))
-    slot.turn = turn
+    client.turn?.interrupt(new RingsetError('SYNC_INTERRUPTED'))
+    client.turn = turn
     call.connection.onClose(() => {
-      if (slot.turn === turn) turn.interrupt(new RingsetError('SYNC_INTERRUPTED'))
+      if (client.turn === turn) turn.interrupt(new RingsetError('SYNC_INTERRUPTED'))
     })
-    const answer = slot.finished.then(() => this.#run(slot, turn, call))
-    slot.finished = answer.then(noResult, noResult)
+    const answer = client.finished.then(() => this.#run(client, turn, call))
+    client.finished = answer.then(noResult, noResult)
     try {
       return await answer
     } catch (error) {
       const isReplaced = error instanceof RingsetError && error.code === 'DEVICE_REPLACED'
       if (!isReplaced) throw error
-      slot.device?.close()
+      client.device?.close()
       throw new RingsetError('SYNC_INTERRUPTED')
     } finally {
-      if (slot.turn === turn) {
-        slot.turn = undefined
-        slot.idleSinceMs = this.#context.clock.nowMs()
-        if (!slot.device?.isConnected) this.#remove(slot)
+      if (client.turn === turn) {
+        client.turn = undefined
+        client.idleSinceMs = this.#context.clock.nowMs()
+        if (!client.device?.isConnected) this.#remove(client)
       }
     }
   }
@@ -163,43 +163,43 @@ export class SyncDevices {
 
   close(): void {
     this.#isClosed = true
-    for (const slot of this.#slots.values()) {
-      slot.turn?.interrupt(new RingsetError('UNREACHABLE'))
-      this.#remove(slot)
+    for (const client of this.#clients.values()) {
+      client.turn?.interrupt(new RingsetError('UNREACHABLE'))
+      this.#remove(client)
     }
   }
 
-  #slotOf(key: string): Slot {
-    let slot = this.#slots.get(key)
-    if (slot !== undefined) return slot
+  #clientOf(key: string): Client {
+    let client = this.#clients.get(key)
+    if (client !== undefined) return client
     if (this.#isClosed) throw new RingsetError('UNREACHABLE')
-    if (this.#slots.size >= this.#options.devicesMax()) throw new RingsetError('OVERLOADED')
+    if (this.#clients.size >= this.#options.devicesMax()) throw new RingsetError('OVERLOADED')
     const finished = Promise.resolve()
-    slot = { key, device: undefined, turn: undefined, finished, idleSinceMs: 0, activeUntilMs: 0 }
-    this.#slots.set(key, slot)
+    client = { key, device: undefined, turn: undefined, finished, idleSinceMs: 0, activeUntilMs: 0 }
+    this.#clients.set(key, client)
     const idleMs = Math.min(tickMs.idle, this.#context.config.presence.heartbeatMinMs / 2)
     this.#idleTimer ??= setInterval(() => this.#tickAll(), idleMs).unref()
-    return slot
+    return client
   }
 
-  #closeDevice({ device }: Slot): void {
+  #closeDevice({ device }: Client): void {
     device?.close()
     if (device && this.#bySecret.get(device.secret) === device) this.#bySecret.delete(device.secret)
   }
 
-  #remove(slot: Slot): void {
-    this.#closeDevice(slot)
-    this.#slots.delete(slot.key)
-    this.#active.delete(slot)
+  #remove(client: Client): void {
+    this.#closeDevice(client)
+    this.#clients.delete(client.key)
+    this.#active.delete(client)
   }
 
-  async #run(slot: Slot, turn: Turn, call: SyncCall): Promise<SyncAnswer> {
+  async #run(client: Client, turn: Turn, call: SyncCall): Promise<SyncAnswer> {
     const { clock } = this.#context
     const { stream, hold } = call.connection
     turn.check()
-    const continues = slot.device?.continues(call.secret, call.since) === true
-    if (!continues) await this.#open(slot, turn, call)
-    const device = slot.device!
+    const continues = client.device?.continues(call.secret, call.since) === true
+    if (!continues) await this.#open(client, turn, call)
+    const device = client.device!
     if (stream === undefined) {
       hold(call.waitMs)
       const events = await this.#collect(device, turn, call)
@@ -219,15 +219,15 @@ export class SyncDevices {
   }
 
   /** Replaces the device by one at the position of the call. */
-  async #open(slot: Slot, turn: Turn, call: SyncCall): Promise<void> {
+  async #open(client: Client, turn: Turn, call: SyncCall): Promise<void> {
     const { uid, secret, since } = call
     const deviceId = httpPrefix + call.device
-    this.#closeDevice(slot)
+    this.#closeDevice(client)
     this.#context.metrics.count('sync_opened_total')
     const lifetime = { cleanStart: false, sessionSeconds: sessionSecondsMax }
     const stored = (await this.#store.open(uid, deviceId, lifetime))!
     turn.check()
-    slot.device = new SyncDevice({
+    client.device = new SyncDevice({
       context: this.#context,
       forwarder: this.#options.forwarder,
       random: this.#random,
@@ -238,11 +238,11 @@ export class SyncDevices {
         since === undefined ? 'nothing' : (decodePosition(stored.secret, since) ?? 'unknown'),
       secret,
       issue: call.key?.issue,
-      onChange: () => slot.turn?.wake(),
-      onActivity: () => this.#activate(slot)
+      onChange: () => client.turn?.wake(),
+      onActivity: () => this.#activate(client)
     })
-    this.#bySecret.set(secret, slot.device)
-    slot.device.start()
+    this.#bySecret.set(secret, client.device)
+    client.device.start()
   }
 
   /** Waits until there are events, or until the time has passed and there are certainly none. */
@@ -274,18 +274,18 @@ export class SyncDevices {
     return events
   }
 
-  #activate(slot: Slot): void {
-    slot.activeUntilMs = this.#context.clock.nowMs() + activeMs
-    this.#active.add(slot)
+  #activate(client: Client): void {
+    client.activeUntilMs = this.#context.clock.nowMs() + activeMs
+    this.#active.add(client)
     this.#activeTimer ??= setInterval(() => this.#tickActive(), tickMs.active).unref()
   }
 
   #tickActive(): void {
     const nowMs = this.#context.clock.nowMs()
-    for (const slot of this.#active) {
-      const isBusy = slot.turn !== undefined && slot.device?.isCurrent === false
-      if (nowMs > slot.activeUntilMs && !isBusy) this.#active.delete(slot)
-      slot.device?.tick()
+    for (const client of this.#active) {
+      const isBusy = client.turn !== undefined && client.device?.isCurrent === false
+      if (nowMs > client.activeUntilMs && !isBusy) this.#active.delete(client)
+      client.device?.tick()
     }
     if (this.#active.size > 0) return
     clearInterval(this.#activeTimer)
@@ -295,15 +295,15 @@ export class SyncDevices {
   #tickAll(): void {
     const { clock, metrics } = this.#context
     const unusedMs = clock.nowMs() - lingerMs
-    for (const slot of this.#slots.values()) {
+    for (const client of this.#clients.values()) {
       // A device that connects again would replace that of the client's next call elsewhere.
       const isOver =
-        slot.turn === undefined && (slot.idleSinceMs < unusedMs || !slot.device?.isConnected)
-      if (isOver) this.#remove(slot)
-      else slot.device?.tick()
+        client.turn === undefined && (client.idleSinceMs < unusedMs || !client.device?.isConnected)
+      if (isOver) this.#remove(client)
+      else client.device?.tick()
     }
-    metrics.gauge('sync_devices', this.#slots.size)
-    if (this.#slots.size > 0) return
+    metrics.gauge('sync_devices', this.#clients.size)
+    if (this.#clients.size > 0) return
     clearInterval(this.#idleTimer)
     this.#idleTimer = undefined
   }

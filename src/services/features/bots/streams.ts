@@ -7,7 +7,7 @@ import { type RecordChange, recordLimits } from '../../../protocol/packets/recor
 import {
   botRecords,
   interruptedType,
-  type PieceDigests,
+  type PieceHashes,
   type StoredStream,
   type StreamEnd
 } from '../../../protocol/records/bot-records.ts'
@@ -31,7 +31,7 @@ export const streamLimits = {
 
 /** A chunk fits into a record also if JSON escapes each character. */
 const chunkLength = 400
-const digestsPerBlock = 32
+const hashesPerBlock = 32
 /** The part of a message's body that is not its text. */
 const envelopeBytes = 128
 
@@ -50,10 +50,10 @@ export interface Piece {
 type Place = Pick<Item<unknown>, 'owner' | 'key'>
 
 const chunkKey = (id: string, index: number): string => `${id}/${`${index}`.padStart(6, '0')}`
-const blockOf = (index: number): number => Math.floor(index / digestsPerBlock)
+const blockOf = (index: number): number => Math.floor(index / hashesPerBlock)
 const lengthOf = ({ chunks, tail }: StoredStream): number => chunks * chunkLength + tail.length
 
-function digestOf(streamId: string, { index, text, last, replyTo, thread }: Piece): string {
+function hashOf(streamId: string, { index, text, last, replyTo, thread }: Piece): string {
   const content = [streamId, text, last, index === 0 && [replyTo, thread]]
   return createHash('sha256').update(JSON.stringify(content)).digest('base64url').slice(0, 8)
 }
@@ -78,14 +78,14 @@ export class Streams {
   readonly #context: ServiceContext
   readonly #streams: Collection<StoredStream>
   readonly #chunks: Collection<string>
-  readonly #digests: Collection<PieceDigests>
+  readonly #hashes: Collection<PieceHashes>
   readonly #ends: Collection<StreamEnd>
 
   constructor(context: ServiceContext) {
     this.#context = context
     this.#streams = context.records.collection(botRecords.stream)
     this.#chunks = context.records.collection(botRecords.streamChunk)
-    this.#digests = context.records.collection(botRecords.streamDigests)
+    this.#hashes = context.records.collection(botRecords.streamHashes)
     this.#ends = context.records.collection(botRecords.streamEnd)
   }
 
@@ -169,22 +169,22 @@ export class Streams {
   ): Promise<void> {
     const { index } = piece
     if (id === undefined || index >= pieces) return
-    const digest =
+    const hash =
       digests?.[index] ??
-      (await this.#digests.get(owner, chunkKey(id, blockOf(index))))?.value[index]
-    if (digest === undefined || digest === digestOf(id, piece)) return
+      (await this.#hashes.get(owner, chunkKey(id, blockOf(index))))?.value[index]
+    if (hash === undefined || hash === hashOf(id, piece)) return
     const text = `piece ${index} of the stream ${piece.id} was sent with other content`
     throw new RingsetError('IDEMPOTENCY_KEY_REUSED', text)
   }
 
-  /** Adds the digest of a piece to the stream. Returns the write of a block that has ended. */
-  #addDigest(stream: StoredStream, piece: Piece): RecordChange[] {
+  /** Adds the hash of a piece to the stream. Returns the write of a block that has ended. */
+  #addHash(stream: StoredStream, piece: Piece): RecordChange[] {
     const { id, digests = {} } = stream
     const block = blockOf(Number(Object.keys(digests)[0] ?? piece.index))
     const isSameBlock = block === blockOf(piece.index)
-    stream.digests = { ...(isSameBlock && digests), [piece.index]: digestOf(id, piece) }
+    stream.digests = { ...(isSameBlock && digests), [piece.index]: hashOf(id, piece) }
     const dueAtMs = this.#context.clock.wallMs() + streamLimits.lifeMs + streamLimits.endedMs
-    return isSameBlock ? [] : [this.#digests.putting(chunkKey(id, block), digests, { dueAtMs })]
+    return isSameBlock ? [] : [this.#hashes.putting(chunkKey(id, block), digests, { dueAtMs })]
   }
 
   async #begin(owner: string, { session, from, replyTo, thread }: Piece): Promise<StoredStream> {
@@ -237,7 +237,7 @@ export class Streams {
       throw new RingsetError('BODY_TOO_LARGE')
     if (!piece.last && clock.wallMs() > stream.beganAtMs + streamLimits.lifeMs)
       stream.state = 'interrupted'
-    const changes = this.#addDigest(stream, piece)
+    const changes = this.#addHash(stream, piece)
     for (; stream.tail.length >= chunkLength; stream.tail = stream.tail.slice(chunkLength)) {
       changes.push(
         this.#chunks.putting(

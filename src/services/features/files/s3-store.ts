@@ -1,28 +1,12 @@
-import type { IncomingMessage } from 'node:http'
-import type { Readable } from 'node:stream'
-import { AwsV4Signer } from 'aws4fetch'
-import pRetry from 'p-retry'
+import { Readable } from 'node:stream'
 import { RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { readKeyFile } from '../../../config/secrets.ts'
-import { HttpConnections } from '../../../net/http-proxy.ts'
+import type { HttpAnswer } from '../../../net/http-client.ts'
+import { S3Client, type S3Failure, type S3Request } from '../../../net/s3-client.ts'
 import { markerName, type Presentation, type RawStore } from './file-store.ts'
 
 type S3Settings = ClusterConfig['files']['s3']
-
-interface StoreRequest {
-  readonly method: string
-  readonly headers?: Record<string, string>
-  readonly content?: Readable
-  /** A small content, which can be repeated. */
-  readonly text?: string
-}
-
-interface Answer {
-  readonly body: Buffer
-  /** Its Content-Length. */
-  readonly sizeBytes: number
-}
 
 /** A request ends if the store is silent for this time. */
 const silenceMs = 60_000
@@ -30,17 +14,6 @@ const silenceMs = 60_000
 const answerBytesMax = 2 * 1024 * 1024
 /** Pauses before the repetitions of a request without content. */
 const backoff = { retries: 3, minTimeout: 70, factor: 4, randomize: true } as const
-/** Healthy stores also fail in these ways at times, and expect a repetition. */
-const temporaryStatuses = [408, 429, 500, 502, 503, 504]
-const temporaryCodes = [
-  'InternalError',
-  'SlowDown',
-  'RequestTimeout',
-  'ECONNREFUSED',
-  'ECONNRESET',
-  'EPIPE',
-  'EAI_AGAIN'
-]
 const temporary = { retryAfterMs: 500 }
 
 /**
@@ -50,13 +23,19 @@ const temporary = { retryAfterMs: 500 }
 export class S3Store implements RawStore {
   readonly location: string
   readonly #settings: S3Settings
-  readonly #connections = new HttpConnections()
-  /** The derived signing keys, one for each day. */
-  readonly #keys = new Map<string, ArrayBuffer>()
+  readonly #client: S3Client
 
   constructor(settings: S3Settings) {
     this.#settings = settings
     this.location = settings.url!
+    this.#client = new S3Client({
+      region: settings.region,
+      credentials: () => readKeyFile(settings.credentialsFile!),
+      silenceMs,
+      answerBytes: answerBytesMax,
+      backoff,
+      shouldRetry: ({ isTemporary }) => isTemporary
+    })
   }
 
   async checkRoom(): Promise<void> {}
@@ -64,7 +43,7 @@ export class S3Store implements RawStore {
   async put(id: string, content: Readable, sizeBytes: number): Promise<void> {
     // The type stays harmless, also if the bucket is made public by mistake.
     const headers = { 'content-length': `${sizeBytes}`, 'content-type': 'application/octet-stream' }
-    await this.#request(id, { method: 'PUT', headers, content })
+    await this.#request(id, { method: 'PUT', headers, body: content })
   }
 
   async copy(fromId: string, toId: string): Promise<void> {
@@ -72,18 +51,19 @@ export class S3Store implements RawStore {
     // In a virtual-hosted address, the bucket is the part of the host before `.s3.` or `.s3-`.
     const bucket = /^(.+?)\.s3[.-]/.exec(hostname)?.[1]
     const source = bucket === undefined ? pathname : `/${bucket}${pathname}`
-    await this.#requestWithRetries(toId, {
+    await this.#request(toId, {
       method: 'PUT',
       headers: { 'x-amz-copy-source': source }
     })
   }
 
   async remove(id: string): Promise<void> {
-    await this.#requestWithRetries(id, { method: 'DELETE' }).catch(unlessAbsent)
+    await this.#request(id, { method: 'DELETE' }).catch(unlessAbsent)
   }
 
   async sizeOf(id: string): Promise<number | undefined> {
-    return (await this.#requestWithRetries(id, { method: 'HEAD' }).catch(unlessAbsent))?.sizeBytes
+    const answer = await this.#request(id, { method: 'HEAD' }).catch(unlessAbsent)
+    return answer && Number(answer.headers['content-length'])
   }
 
   async read(id: string, offset: number, sizeBytes: number): Promise<Buffer | undefined> {
@@ -91,18 +71,18 @@ export class S3Store implements RawStore {
       method: 'GET',
       headers: { range: `bytes=${offset}-${offset + sizeBytes - 1}` }
     }
-    const answer = await this.#requestWithRetries(id, request).catch(unlessAbsent)
+    const answer = await this.#request(id, request).catch(unlessAbsent)
     if (answer === undefined || answer.body.length === sizeBytes) return answer?.body
     throw new RingsetError('FILE_STORE_FAILED', 'the store has ignored the range of a request')
   }
 
   async readMarker(): Promise<string | undefined> {
-    const answer = await this.#requestWithRetries(markerName, { method: 'GET' }).catch(unlessAbsent)
+    const answer = await this.#request(markerName, { method: 'GET' }).catch(unlessAbsent)
     return answer?.body.toString()
   }
 
   async writeMarker(text: string): Promise<void> {
-    await this.#requestWithRetries(markerName, { method: 'PUT', text })
+    await this.#request(markerName, { method: 'PUT', body: Buffer.from(text) })
   }
 
   async address(id: string, presentation: Presentation, lifetimeMs: number): Promise<string> {
@@ -111,84 +91,28 @@ export class S3Store implements RawStore {
     url.searchParams.set('response-content-type', presentation.contentType)
     url.searchParams.set('response-content-disposition', presentation.disposition)
     url.searchParams.set('response-cache-control', `private, max-age=${seconds}`)
-    url.searchParams.set('X-Amz-Expires', `${seconds}`)
-    const signed = await this.#sign({ url: url.href, signQuery: true })
-    // Not all stores read a plus sign as a space.
-    return signed.url.href.replaceAll('+', '%20')
-  }
-
-  async #sign(request: {
-    url: string
-    method?: string
-    headers?: Record<string, string>
-    signQuery?: boolean
-  }) {
-    const { credentialsFile, region } = this.#settings
-    try {
-      const [accessKeyId = '', secretAccessKey = ''] = readKeyFile(credentialsFile!).split(/\s+/)
-      if (this.#keys.size > 8) this.#keys.clear()
-      const account = { accessKeyId, secretAccessKey, region, service: 's3', cache: this.#keys }
-      return await new AwsV4Signer({ ...request, ...account }).sign()
-    } catch (cause) {
-      throw failure(cause)
-    }
-  }
-
-  async #requestWithRetries(id: string, request: Omit<StoreRequest, 'content'>): Promise<Answer> {
-    return await pRetry(() => this.#request(id, request), {
-      ...backoff,
-      shouldRetry: ({ error }) => (error as RingsetError).facts?.retryAfterMs !== undefined
+    return await this.#client.presign(url, seconds).catch(failure => {
+      throw storeError(failure)
     })
   }
 
-  async #request(
-    id: string,
-    { method, headers = {}, content, text }: StoreRequest
-  ): Promise<Answer> {
-    const signed = await this.#sign({ url: objectUrl(this.location, id).href, method, headers })
-    const options = { method, headers: Object.fromEntries(signed.headers), timeout: silenceMs }
-    if (content?.errored) throw content.errored
-    const request = this.#connections.request(signed.url, options)
-    const response = new Promise<IncomingMessage>((resolve, reject) => {
-      request.on('response', resolve).on('error', reject)
-      request.on('timeout', () => request.destroy(new Error('the store does not respond')))
-      if (content === undefined) request.end(text)
-      else content.on('error', error => request.destroy(error)).pipe(request)
+  async #request(id: string, request: S3Request): Promise<HttpAnswer> {
+    return await this.#client.request(objectUrl(this.location, id).href, request).catch(failure => {
+      // The stream of an upload fails with a code of its own, such as that of a wrong size.
+      const own = request.body instanceof Readable && request.body.errored
+      if (own instanceof RingsetError && failure.cause === own) throw own
+      throw isAbsent(request.method, failure)
+        ? new RingsetError('FILE_NOT_FOUND')
+        : storeError(failure)
     })
-    try {
-      return await readAnswer(method, await response)
-    } catch (error) {
-      request.destroy()
-      throw error instanceof RingsetError ? error : failure(error)
-    }
   }
 }
 
-/** A copy that fails late has the status 200, and the error in its body. */
-async function readAnswer(method: string, response: IncomingMessage): Promise<Answer> {
-  const pieces: Buffer[] = []
-  let readBytes = 0
-  for await (const piece of response) {
-    pieces.push(piece)
-    readBytes += piece.length
-    if (readBytes > answerBytesMax) break
-  }
-  const body = Buffer.concat(pieces)
-  const status = response.statusCode!
-  const text = method === 'GET' && status < 300 ? '' : body.toString('utf8', 0, 4_096)
-  const code = /<Error>.*?<Code>(\w+)</s.exec(text)?.[1] ?? ''
-  const sizeBytes = Number(response.headers['content-length'])
-  if (status < 300 && code === '') return { body, sizeBytes }
-  // AWS denies the read of a missing object to a key that may not list the bucket.
-  const isAbsent =
-    code === 'NoSuchKey' ||
-    (method === 'GET' && code === 'AccessDenied') ||
-    (method === 'HEAD' && (status === 403 || status === 404))
-  if (isAbsent) throw new RingsetError('FILE_NOT_FOUND')
-  const reason = `the store has answered with ${status} ${code}`.trim()
-  const isTemporary = temporaryStatuses.includes(status) || temporaryCodes.includes(code)
-  throw new RingsetError('FILE_STORE_FAILED', reason, isTemporary ? temporary : {})
-}
+/** AWS denies the read of a missing object to a key that may not list the bucket. */
+const isAbsent = (method: string, { status, code }: S3Failure): boolean =>
+  code === 'NoSuchKey' ||
+  (method === 'GET' && code === 'AccessDenied') ||
+  (method === 'HEAD' && (status === 403 || status === 404))
 
 function unlessAbsent(error: RingsetError): undefined {
   if (error.code === 'FILE_NOT_FOUND') return undefined
@@ -198,8 +122,8 @@ function unlessAbsent(error: RingsetError): undefined {
 const objectUrl = (bucketUrl: string, id: string): URL =>
   new URL(`${bucketUrl.replace(/\/+$/, '')}/${id}`)
 
-/** Users get the text, so the address of the store is only in the cause. */
-function failure(cause: unknown): RingsetError {
-  const isTemporary = temporaryCodes.includes(`${(cause as NodeJS.ErrnoException).code}`)
-  return new RingsetError('FILE_STORE_FAILED', undefined, isTemporary ? temporary : {}, cause)
+function storeError({ status, code, cause, isTemporary }: S3Failure): RingsetError {
+  // Users get the text, so the address of the store is only in the cause.
+  const text = status === 0 ? undefined : `the store has answered with ${status} ${code}`.trim()
+  return new RingsetError('FILE_STORE_FAILED', text, isTemporary ? temporary : {}, cause)
 }

@@ -1,11 +1,10 @@
 import { RingsetError } from '../../../base/errors.ts'
-import type { Clock } from '../../../base/ports.ts'
 import { networkOf, RateLimit } from '../../../base/rate-limit.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
-import { operatorOrigin, verifyToken } from '../../../net/clients/token.ts'
-import type { Current } from '../../../net/reloaded.ts'
+import { operatorOrigin } from '../../../net/clients/token.ts'
 import { type UserRole, userRoles } from '../../../protocol/records/account-records.ts'
 import type { Budgets, UserAccount } from '../budgets/budgets.ts'
+import { ConnectTokens, type TokenOptions } from './connect-tokens.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** The owner of a connect token. */
@@ -22,25 +21,9 @@ export interface Caller {
   readonly isSignedIn?: boolean
 }
 
-/** What the set of a user knows about the validity of the user's tokens. */
-export interface UserAccess {
-  /** 0 for a user who is not banned. */
-  readonly bannedSinceMs: number
-  /** Tokens that were issued earlier are revoked. */
-  readonly notBeforeMs: number
-  readonly endedSignIns?: readonly number[] | undefined
-  /** The sign-in of each connection; 0 if it is unknown. */
-  readonly routeSignIns?: readonly number[] | undefined
-}
-
-export interface CallerOptions {
+export interface CallerOptions extends TokenOptions {
   readonly settings: ClusterConfig['entry']
-  /** The accepted cluster secrets. The first one signs connect tokens. */
-  readonly tokenKeys: Current<readonly Buffer[]>
-  readonly clock: Clock
   readonly budgets: Budgets
-  /** Rejects if the set of the user does not respond. */
-  accessOf(uid: string): Promise<UserAccess>
 }
 
 interface Request {
@@ -57,7 +40,7 @@ export class Callers {
   readonly #ofAddress: RateLimit
   readonly #ofUser: RateLimit
   readonly #ofSignIn: RateLimit
-  readonly #access: RecentAnswers<UserAccess>
+  readonly #tokens: ConnectTokens
   readonly #roles: RecentAnswers<UserRole>
   readonly #roleOfSignIn: (caller: Caller) => Promise<UserRole | undefined>
   readonly #roleSources: ((uid: string) => Promise<UserRole>)[] = []
@@ -75,7 +58,7 @@ export class Callers {
     this.#ofSignIn = new RateLimit(recoveryRequestsPerMinute, clock.nowMs)
     this.#roleOfSignIn = roleOfSignIn
     this.#roles = new RecentAnswers(clock.nowMs)
-    this.#access = new RecentAnswers(clock.nowMs)
+    this.#tokens = new ConnectTokens(options)
   }
 
   /** Counts a request without a user. Throws RATE_LIMITED. */
@@ -91,11 +74,10 @@ export class Callers {
    * with BAD_TOKEN, TOKEN_EXPIRED and RATE_LIMITED.
    */
   async authenticate(request: Request, isRecovery = false): Promise<Caller> {
-    const { tokenKeys, clock, settings } = this.#options
+    const { settings } = this.#options
     let caller: Caller
     try {
-      const claim = verifyToken(tokenKeys.value, bearerOf(request), clock.wallMs())
-      if (typeof claim === 'string') throw new RingsetError(claim)
+      const claim = this.#tokens.claimOf(bearerOf(request))
       const origin = settings.signIn === 'none' ? operatorOrigin : settings.signIn
       const isSignedIn = claim.origin === origin
       caller = { uid: claim.uid, signInId: claim.issuedAtMs, isSignedIn }
@@ -120,9 +102,8 @@ export class Callers {
    * Rejects with BANNED or TOKEN_REVOKED, within a second of a ban or a sign-out. While the set
    * of the user does not respond, its last answer counts; without one, rejects with its error.
    */
-  async check(caller: Caller): Promise<void> {
-    const code = refusalOf(await this.#accessOf(caller.uid), caller.signInId)
-    if (code !== undefined) throw new RingsetError(code)
+  check({ uid, signInId }: Caller): Promise<void> {
+    return this.#tokens.check(uid, signInId)
   }
 
   /** For a user without a token. Rejects with BANNED, and with the error of the user's set. */
@@ -132,12 +113,12 @@ export class Callers {
 
   /** Whether the sign-in was signed out or its user is banned. Otherwise like `check`. */
   async hasEnded({ uid, signInId }: Caller): Promise<boolean> {
-    return refusalOf(await this.#accessOf(uid), signInId) !== undefined
+    return (await this.#tokens.refusalOf(uid, signInId)) !== undefined
   }
 
   /** This entry point has ended a sign-in of the user, which counts at once. */
   forget(uid: string): void {
-    this.#access.delete(uid)
+    this.#tokens.forget(uid)
   }
 
   /** Sets what a sign-in needs for its role and for further tokens, such as a second factor. */
@@ -178,24 +159,6 @@ export class Callers {
     if (userRoles.indexOf(await this.roleOf(caller)) >= userRoles.indexOf(needed)) return
     throw new RingsetError('FORBIDDEN', `this request needs the role ${needed}`)
   }
-
-  #accessOf(uid: string): Promise<UserAccess> {
-    return this.#access.get(uid, async () => {
-      // Without the other fields of the answer, which the cache would keep in memory.
-      const { bannedSinceMs, notBeforeMs, endedSignIns } = await this.#options.accessOf(uid)
-      return { bannedSinceMs, notBeforeMs, endedSignIns }
-    })
-  }
-}
-
-/** Why the tokens of a sign-in are not valid. */
-export function refusalOf(
-  access: UserAccess,
-  signInId: number
-): 'BANNED' | 'TOKEN_REVOKED' | undefined {
-  if (access.bannedSinceMs > 0) return 'BANNED'
-  const isRevoked = signInId < access.notBeforeMs || access.endedSignIns?.includes(signInId)
-  return isRevoked ? 'TOKEN_REVOKED' : undefined
 }
 
 /** Empty without a token. */

@@ -2,7 +2,6 @@ import type { AnswerKind, PayloadOf, RequestKind } from '../../../protocol/packe
 import { BackendCalls } from '../../../sdk/backend/logic-client.ts'
 import type { BackendLink } from '../../../sdk/backend/node-links.ts'
 import type { ReadPage } from '../../../sdk/client/conversations/page-before.ts'
-import type { ReadResults } from '../../../sdk/client/conversations/search.ts'
 import { chargedRequest } from '../budgets/call-work.ts'
 
 /** Sends a request to the set of a uid, group, room or slot. */
@@ -11,6 +10,8 @@ export type SendRequest = <K extends RequestKind>(
   kind: K,
   payload: PayloadOf<K>
 ) => Promise<PayloadOf<AnswerKind<K>>>
+
+export type PageRange = Pick<PayloadOf<'HISTORY_READ'>, 'uid' | 'session' | 'from' | 'limit'>
 
 /** Time limit of a call of a service, with all its retries. */
 export const callDeadlineMs = 10_000
@@ -30,14 +31,9 @@ export class NodeBackend extends BackendCalls {
     this.request = request
   }
 
-  /** The single reads of `history`. */
-  override pageReader(uid: string, session: string): ReadPage {
-    return super.pageReader(uid, session)
-  }
-
-  /** The single reads of `search`. */
-  override resultReader(uid: string, prefix: string | undefined): ReadResults {
-    return super.resultReader(uid, prefix)
+  /** Reads one page of a session at its home set, or from the user's copy while that is down. */
+  readPage({ uid, session, from, limit }: PageRange): ReturnType<ReadPage> {
+    return this.pageReader(uid, session)(from, limit)
   }
 
   /** Deactivated and erased users are banned too. */

@@ -16,6 +16,7 @@ import { changeIds, type GroupOptions } from '../../../sdk/backend/logic-client.
 import type { Sent } from '../../../sdk/client/api.ts'
 import { type GroupCall, GroupHandle } from '../../../sdk/client/groups/group.ts'
 import type { Group } from '../../../sdk/client/groups/group-api.ts'
+import type { PageRange } from './node-backend.ts'
 import type { ShownText, UserGateway, UserRequest } from './user-gateway.ts'
 
 type Own<Options> = Omit<Options, 'uid'>
@@ -78,6 +79,12 @@ export class UserCalls {
       if (isFinalRefusal(error)) return undefined
       throw error
     }
+  }
+
+  /** Reads one page of a session at its home set, or from the user's copy while that is down. */
+  readPage(range: Own<PageRange>): Promise<PayloadOf<'HISTORY_READ_OK'>> {
+    const { routingKey } = parseSession(range.session)
+    return this.request(routingKey, 'HISTORY_READ', { ...range, copy: false })
   }
 
   /** Sends any request of a user to the set of a uid, group or room. */

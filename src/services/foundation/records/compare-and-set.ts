@@ -1,21 +1,28 @@
+import pRetry from 'p-retry'
 import { RingsetError } from '../../../base/errors.ts'
-import { backoffMs } from '../../../base/retry/backoff.ts'
-import { pause } from '../../../base/wait.ts'
 
 /** The result of an attempt whose conditional write has found another version. */
 export const conflict = Symbol('conflict')
 
 const attemptsMax = 16
+/** Random pauses separate the writers that have collided. */
+const backoff = { minTimeout: 1, maxTimeout: 200, randomize: true } as const
 
 /**
  * Repeats a read and a conditional write until no other write comes between them. Rejects with
  * OVERLOADED after too many conflicts, and with the errors of `attempt`.
  */
-export async function compareAndSet<R>(attempt: () => Promise<R | typeof conflict>): Promise<R> {
-  for (let failures = 0; failures < attemptsMax; failures++) {
+export function compareAndSet<R>(attempt: () => Promise<R | typeof conflict>): Promise<R> {
+  let collision: RingsetError | undefined
+  const settle = async (): Promise<R> => {
     const result = await attempt()
     if (result !== conflict) return result
-    await pause(Math.random() * backoffMs(failures, 2, 200))
+    collision = new RingsetError('OVERLOADED', 'too many concurrent changes of a record')
+    throw collision
   }
-  throw new RingsetError('OVERLOADED', 'too many concurrent changes of a record')
+  return pRetry(settle, {
+    ...backoff,
+    retries: attemptsMax - 1,
+    shouldRetry: ({ error }) => error === collision
+  })
 }

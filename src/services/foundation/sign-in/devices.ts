@@ -10,7 +10,8 @@ import {
   type StoredSignIn,
   type UserRole
 } from '../../../protocol/records/account-records.ts'
-import { type Caller, type CallerOptions, refusalOf, type UserAccess } from '../callers/callers.ts'
+import type { Caller, CallerOptions } from '../callers/callers.ts'
+import { refusalOf, type UserAccess } from '../callers/connect-tokens.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 import { deviceNameOf } from './device-name.ts'

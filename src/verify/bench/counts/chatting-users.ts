@@ -2,17 +2,15 @@ import { createRequire } from 'node:module'
 import { resolve } from 'node:path'
 import { RingsetError } from '../../../base/errors.ts'
 import { waitUntil } from '../../../base/wait.ts'
-import { createToken } from '../../../net/clients/token.ts'
 import type { BasicClient } from '../../../sdk/client/api.ts'
 import { connect } from '../../../sdk/client/node/node.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
-import { Driver, signInAll } from '../../traffic/driver.ts'
+import { Driver, lastingToken, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 
 export type ChatLoad = { readonly perSecond: number } | { readonly inFlight: number }
 
 const text = 'x'.repeat(100)
-const oneDayMs = 86_400_000
 const drainTimeoutMs = 60_000
 
 /** Users of the public SDK, who send texts to random contacts. */
@@ -40,7 +38,7 @@ export class ChattingUsers {
       program === undefined ? { connect } : createRequire(resolve(program))('ringset/client')
     const addresses = [...gatewayAddresses(config).keys()]
     await signInAll(this.#uids.entries(), async ([i, uid]) => {
-      const token = createToken(secret, uid, Date.now() + oneDayMs)
+      const token = lastingToken(secret, uid)
       const client = await sdk.connect({ uid, token, addresses })
       this.#clients[i] = client
       client.on('message', message => {

@@ -4,7 +4,6 @@ import { ByteWriter } from '../../../base/bytes.ts'
 import { errorCodeOf } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { isWebSocket } from '../../../base/host-port.ts'
-import { createToken } from '../../../net/clients/token.ts'
 import {
   decodeFrame,
   encodeFrame,
@@ -15,12 +14,11 @@ import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import { wholeShare } from '../../../protocol/share.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
-import { Driver, signInAll } from '../../traffic/driver.ts'
+import { Driver, lastingToken, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 import type { BenchTransport } from '../population/online-users.ts'
 
 const signInTimeoutMs = 60_000
-const oneDayMs = 86_400_000
 const heartbeatMs = 30_000
 /** Offset of the kind in a frame. */
 export const kindAt = 5
@@ -143,7 +141,7 @@ export class Listeners {
       }
       const wire = dial(address, {
         onOpen: () => {
-          const token = createToken(this.#secret, listenerUid(index), Date.now() + oneDayMs)
+          const token = lastingToken(this.#secret, listenerUid(index))
           const device = { deviceId: 'bench', class: 'mobile', sdkVersion: '1' } as const
           listener.send(packet('CONNECT', { token, ...device, connSeq: Date.now() }))
         },

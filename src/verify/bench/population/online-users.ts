@@ -3,12 +3,11 @@ import { RingsetError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
 import { waitUntil } from '../../../base/wait.ts'
 import { gatewaySockets } from '../../../net/clients/gateway-sockets.ts'
-import { createToken } from '../../../net/clients/token.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import { webSockets } from '../../../sdk/client/node/node-web-sockets.ts'
 import type { SendResult } from '../../../sdk/client/sending/outbox.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
-import { Driver, signInAll } from '../../traffic/driver.ts'
+import { Driver, lastingToken, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 import { LatencyRecorder, type LatencySummary } from '../latency.ts'
 import { type ClientHost, LightClient } from '../light-client.ts'
@@ -22,7 +21,6 @@ const bodyBytes = 128
 /** Each body begins with the number of its message, which identifies it on arrival. */
 const idBytes = 6
 const untrackedBody = Buffer.alloc(bodyBytes, 'x').fill(0, 0, idBytes)
-const oneDayMs = 86_400_000
 const messageTimeoutMs = 30_000
 /** A wait for clients fails if none of them has caught up in this time. */
 const stallTimeoutMs = 120_000
@@ -98,7 +96,7 @@ export class OnlineUsers {
       random: this.#random,
       token: uid => {
         this.attempts++
-        return getOrInsert(tokens, uid, () => createToken(secret, uid, Date.now() + oneDayMs))
+        return getOrInsert(tokens, uid, () => lastingToken(secret, uid))
       },
       onMessage: body => this.#delivered(body.readUIntBE(0, idBytes)),
       onCaughtUp: client => {

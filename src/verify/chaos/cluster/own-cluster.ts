@@ -10,8 +10,8 @@ import type { RunningCluster } from '../../../operations/launch/running-cluster.
 import { KeyOperator } from '../../../operations/operators/key-operator.ts'
 import { hopFolderVariable } from '../../../protocol/content/message-hop.ts'
 import { usualScopes } from '../../../protocol/table/api-keys.ts'
-import { createToken } from '../../../sdk/backend/create-token.ts'
 import { busyShareOver } from '../../traffic/calibration.ts'
+import { lastingToken } from '../../traffic/driver.ts'
 import { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { ChaosOptions } from '../chaos-options.ts'
 import { newHopFolder } from '../report/report-folder.ts'
@@ -28,7 +28,6 @@ type OwnClusterOptions = Pick<
   'scenario' | 'reportDirectory' | 'signal' | 'program' | 'onKept' | 'config'
 >
 
-const dayMs = 86_400_000
 /**
  * Nodes have a lower priority than the drill, whose measurements would otherwise include its own
  * wait for a processor. On a machine that is busy with other work, this would starve the nodes.
@@ -118,7 +117,7 @@ function arenaOf(cluster: RunningCluster, directory: string): Arena {
     prefix: '',
     lasting: false,
     changes: new OpenChanges(),
-    token: uid => createToken(secret, uid, Date.now() + dayMs),
+    token: uid => lastingToken(secret, uid),
     api: () => apiOf(cluster),
     giveUp: async () => {
       await cluster.stopAll({ timeoutMs: 0 })

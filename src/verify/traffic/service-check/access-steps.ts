@@ -3,11 +3,11 @@ import { p2pSession } from '../../../protocol/session.ts'
 import { createToken } from '../../../sdk/backend/create-token.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { BasicClient } from '../../../sdk/client/api.ts'
+import { isConnected } from '../driver.ts'
 import {
   type CheckUser,
   type CheckUsers,
   endOf,
-  isConnected,
   promptMs,
   refused,
   tokenMs

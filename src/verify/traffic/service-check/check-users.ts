@@ -17,6 +17,7 @@ import { MeteredClient } from '../../../sdk/client/node/metered-client.ts'
 import { createClient } from '../../../sdk/client/node/node.ts'
 import { createWebClient } from '../../../sdk/client/node/web-client.ts'
 import { MemoryStore } from '../../../sdk/client/store/store.ts'
+import { closeAll, lastingToken } from '../driver.ts'
 import { SentMessages } from './sent-messages.ts'
 
 /** A device of a user in the check. */
@@ -59,7 +60,6 @@ const pollMs = 20
  * outlast the second token.
  */
 export const tokenMs = 3_000
-export const dayMs = 86_400_000
 
 /** The devices of a check, and what its steps have found. */
 export class CheckUsers {
@@ -205,7 +205,7 @@ export class CheckUsers {
   async close(): Promise<void> {
     for (const metered of this.#metered) metered.release()
     const clients = [...this.#lasting, ...this.all.map(({ client }) => client)]
-    await Promise.all(clients.map(client => client.close().catch(() => {})))
+    await closeAll(clients)
     const removed = this.#folders
       .splice(0)
       .map(folder => rm(folder, { recursive: true, force: true }))
@@ -219,14 +219,11 @@ export class CheckUsers {
 
   #lastingOptions(uid: string): ClientOptions {
     const { addresses, secret } = this.#options
-    const token = createToken(secret, uid, Date.now() + dayMs)
+    const token = lastingToken(secret, uid)
     // Steps end these clients on purpose, which must not appear as a warning of the drill.
     return { uid: this.noted(uid), token, addresses, class: 'mobile', log: silentLog }
   }
 }
-
-export const isConnected = ({ client }: Pick<CheckUser, 'client'>): boolean =>
-  client.status.state === 'connected'
 
 /** The code of the error that has ended the client. */
 export const endOf = ({ status }: BasicClient): string | undefined =>

@@ -1,6 +1,7 @@
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { BasicClient } from '../../../sdk/client/api.ts'
-import { type CheckUsers, dayMs, promptMs } from './check-users.ts'
+import { connectPatiently } from '../driver.ts'
+import { type CheckUsers, promptMs } from './check-users.ts'
 
 interface Contact {
   readonly client: BasicClient
@@ -41,7 +42,7 @@ export class Contacts {
       client.on('message', ({ from }) => {
         if (awaited.delete(from) && awaited.size === 0) client.watchPresence(othersOf(uid))
       })
-      void client.connect({ timeoutMs: dayMs }).catch(() => {})
+      void connectPatiently(client)
       return { client, online: shown }
     })
   }

@@ -1,7 +1,8 @@
 import { pause } from '../../../base/wait.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import { type CheckUsers, isConnected } from './check-users.ts'
+import { isConnected } from '../driver.ts'
+import type { CheckUsers } from './check-users.ts'
 import { countDevices } from './device-steps.ts'
 
 const idleMs = 5_000

@@ -1,14 +1,8 @@
 import type { Route } from '../../../protocol/packets/layouts.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { Conversation } from '../../../sdk/client/api.ts'
-import {
-  type CheckUser,
-  type CheckUsers,
-  endOf,
-  isConnected,
-  type Pair,
-  sessionOf
-} from './check-users.ts'
+import { isConnected } from '../driver.ts'
+import { type CheckUser, type CheckUsers, endOf, type Pair, sessionOf } from './check-users.ts'
 import { messages } from './sending.ts'
 
 /** Duration of a check, and deviation of the clocks of the drill and the nodes. */

@@ -6,7 +6,8 @@ import { isWebSocket } from '../../../base/host-port.ts'
 import { EntryApi } from '../../../sdk/client/connection/entry-api.ts'
 import { createClient } from '../../../sdk/client/node/node.ts'
 import { MemoryStore } from '../../../sdk/client/store/store.ts'
-import { type CheckUsers, isConnected, promptMs, refused } from './check-users.ts'
+import { isConnected } from '../driver.ts'
+import { type CheckUsers, promptMs, refused } from './check-users.ts'
 
 /** Enough that the users of a set do not all choose the same gateway by chance. */
 const sameSetCount = 32

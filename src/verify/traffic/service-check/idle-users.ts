@@ -1,6 +1,7 @@
 import type { BasicClient } from '../../../sdk/client/api.ts'
 import { ConnectionLog, type Outage } from '../connection-log.ts'
-import { type CheckUsers, dayMs, isConnected } from './check-users.ts'
+import { connectPatiently, isConnected } from '../driver.ts'
+import type { CheckUsers } from './check-users.ts'
 
 /** The gateway or the client has ended a connection because it received nothing. */
 export interface IdleCut {
@@ -43,7 +44,7 @@ export class IdleUsers {
       const client = this.#users.lasting(uid, { addresses: [addresses[i % addresses.length]!] })
       this.#follow(client)
       this.#watch(client)
-      void client.connect({ timeoutMs: dayMs }).catch(() => {})
+      void connectPatiently(client)
       return client
     })
   }
@@ -56,14 +57,10 @@ export class IdleUsers {
   }
 
   #follow(client: BasicClient): void {
-    const { uid } = client
     let gateway: string | undefined
+    this.#connections.follow(client, client.uid, this.#gateways)
     client.on('state', ({ state, error }) => {
-      if (state === 'connected') {
-        gateway = this.#gateways.get(client.gateway ?? '')
-        this.#connections.connected(uid, gateway)
-      } else if (state === 'closed') this.#connections.left(uid)
-      else this.#connections.lost(uid)
+      if (state === 'connected') gateway = this.#gateways.get(client.gateway ?? '')
       if (state !== 'connected' && error?.code === 'IDLE_TIMEOUT') {
         this.cuts.push({ gateway: gateway ?? '', atMs: performance.now() })
       }

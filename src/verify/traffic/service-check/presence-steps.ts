@@ -1,13 +1,8 @@
 import { pause } from '../../../base/wait.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import {
-  type CheckUser,
-  type CheckUsers,
-  isConnected,
-  type Pair,
-  sessionOf
-} from './check-users.ts'
+import { isConnected } from '../driver.ts'
+import { type CheckUser, type CheckUsers, type Pair, sessionOf } from './check-users.ts'
 
 /** One signal per key. The cluster forwards two a second, and does not repeat lost ones. */
 const signalEveryMs = 100

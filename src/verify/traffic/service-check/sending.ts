@@ -1,10 +1,10 @@
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { BasicClient } from '../../../sdk/client/api.ts'
+import { isConnected } from '../driver.ts'
 import {
   type CheckUser,
   type CheckUsers,
-  isConnected,
   type Pair,
   promptMs,
   refused,

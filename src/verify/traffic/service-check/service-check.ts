@@ -10,9 +10,10 @@ import {
   gatewaysAreEqual,
   routerAddresses
 } from '../addresses.ts'
+import { isConnected } from '../driver.ts'
 import { ban, kick, tryInvalidTokens, tryOtherConversation } from './access-steps.ts'
 import { restartApplication } from './application-restart.ts'
-import { CheckUsers, isConnected, type Pair, promptMs, tokenMs } from './check-users.ts'
+import { CheckUsers, type Pair, promptMs, tokenMs } from './check-users.ts'
 import { Contacts } from './contacts.ts'
 import { measureData } from './data-steps.ts'
 import {

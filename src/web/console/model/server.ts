@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals'
+import pRetry from 'p-retry'
 import { consoleHeader, type Reads, type Writes } from '../../../console/api/console-api.ts'
 import { tabValues } from '../../chat/model/browser-storage.ts'
 import { deviceKey } from '../../chat/view/sign-in/device-key.ts'
@@ -66,17 +67,22 @@ export async function read<Name extends keyof Reads>(
   timeoutMs = answerMs
 ): Promise<Reads[Name]> {
   const search = new URLSearchParams(Object.entries(query).map(([key, value]) => [key, `${value}`]))
-  for (let rest = Math.max(1, entries.length - 1); ; rest--) {
+  const isOfEntry = ({ status }: Failure): boolean =>
+    status === 0 || (status >= 500 && call === 'overview')
+  const attempt = async (): Promise<Reads[Name]> => {
     const [entry] = entries
     try {
       return await signedRequest(`console/api/${call}?${search}`, undefined, timeoutMs)
     } catch (error) {
-      const { status } = error as Failure
-      const isOfEntry = status === 0 || (status >= 500 && call === 'overview')
-      if (isOfEntry) failOver(entry)
-      if (!isOfEntry || rest === 0) throw error
+      if (isOfEntry(error as Failure)) failOver(entry)
+      throw error
     }
   }
+  return await pRetry(attempt, {
+    retries: Math.max(1, entries.length - 1),
+    minTimeout: 0,
+    shouldRetry: ({ error }) => isOfEntry(error as Failure)
+  })
 }
 
 /** Is not repeated: after UNREACHABLE, the audit log shows whether it has arrived. */

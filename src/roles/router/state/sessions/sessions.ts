@@ -47,14 +47,12 @@ export interface SessionRow extends Row {
   state: OwnState
   /** Deduplication data, only in the home set: see recent-senders.ts. */
   senders: string
-  /** Not stored, and not for commands: what the leader has derived from the id. */
-  route: unknown
   /** Not stored, and only for `isWarm`: the period of its last message. */
   warmIn: number
 }
 
 const kindName = 'session'
-/** Memory of an `OwnState`, and of a route. */
+/** Estimated memory of an `OwnState`, and of the route that `SessionRoutes` keeps for the row. */
 const stateBytes = 500
 
 export const sessionKey = (slot: number, session: string): string =>
@@ -79,7 +77,6 @@ export class Sessions extends SlotTable<SessionRow> {
         localMembers: 0,
         state: newState(),
         senders: '',
-        route: undefined,
         warmIn: 0
       }),
       read: readSession,

@@ -3,7 +3,7 @@ import { putU32, putU48 } from '../base/bytes.ts'
 import type { HardState } from '../raft/types.ts'
 import type { GroupLog } from './log/group-log.ts'
 
-interface Digested {
+interface CheckedState {
   readonly applied: number
   readonly generation: number
   readonly log: GroupLog
@@ -12,7 +12,7 @@ interface Digested {
 const fieldsBytes = 39
 
 /** CRC-32 of a group's state without the rows. */
-export class GroupDigest {
+export class GroupChecksum {
   readonly #input: Buffer
   readonly #fieldsAt: number
 
@@ -21,7 +21,7 @@ export class GroupDigest {
     this.#fieldsAt = this.#input.length - fieldsBytes
   }
 
-  of(hardState: HardState, state: Digested): number {
+  of(hardState: HardState, state: CheckedState): number {
     const { log } = state
     const input = this.#input
     const at = this.#fieldsAt

@@ -1,0 +1,155 @@
+import type { IncomingMessage } from 'node:http'
+import { Readable } from 'node:stream'
+import { AwsV4Signer } from 'aws4fetch'
+import pRetry, { type Options as RetryOptions } from 'p-retry'
+import { reasonOf } from '../base/errors.ts'
+import { type HttpAnswer, readBody } from './http-client.ts'
+import { HttpConnections } from './http-proxy.ts'
+import { PieceBudget } from './piece-budget.ts'
+
+export interface S3Options {
+  readonly region: string
+  /** The id of the access key and its secret, separated by white space. Read for each request. */
+  credentials(): string
+  /** A request fails if the store is silent for this time. */
+  readonly silenceMs: number
+  /** An attempt fails if it takes longer than this. Default: no limit. */
+  readonly attemptMs?: number
+  /** A longer answer fails. */
+  readonly answerBytes: number
+  readonly backoff: Pick<RetryOptions, 'retries' | 'minTimeout' | 'factor' | 'randomize'>
+  shouldRetry(failure: S3Failure): boolean
+}
+
+export interface S3Request {
+  readonly method: string
+  readonly headers?: Record<string, string>
+  /** A stream cannot be sent again, so its request has one attempt. It needs `content-length`. */
+  readonly body?: Uint8Array | Readable
+}
+
+/** Healthy stores also fail in these ways at times, and expect a repetition. */
+const temporaryStatuses = [408, 429, 500, 502, 503, 504]
+const temporaryCodes = [
+  'InternalError',
+  'SlowDown',
+  'RequestTimeout',
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'EPIPE',
+  'EAI_AGAIN'
+]
+/** Each day has its own signing key. */
+const signingKeysMax = 8
+
+/** A request has failed. The users of `S3Client` convert this into their own coded errors. */
+export class S3Failure extends Error {
+  /** The HTTP status; 0 if there was no usable answer. Then `cause` has the reason. */
+  readonly status: number
+  /** The error code of the store, such as `NoSuchKey`, or of the system. It may be empty. */
+  readonly code: string
+
+  constructor(status: number, code: string, cause?: unknown) {
+    super(status === 0 ? reasonOf(cause) : `status ${status} ${code}`.trim(), { cause })
+    this.status = status
+    this.code = code
+  }
+
+  get isTemporary(): boolean {
+    return temporaryStatuses.includes(this.status) || temporaryCodes.includes(this.code)
+  }
+}
+
+/** Signs (AWS Signature Version 4), sends and repeats requests to an S3-compatible store. */
+export class S3Client {
+  readonly #options: S3Options
+  readonly #connections = new HttpConnections()
+  readonly #signingKeys = new Map<string, ArrayBuffer>()
+
+  constructor(options: S3Options) {
+    this.#options = options
+  }
+
+  /** Resolves with a successful answer. Rejects with the `S3Failure` of the last attempt. */
+  request(url: string, request: S3Request): Promise<HttpAnswer> {
+    const attempt = () => this.#exchange(url, request).catch(throwAsFailure)
+    if (request.body instanceof Readable) return attempt()
+    const { backoff, shouldRetry } = this.#options
+    return pRetry(attempt, {
+      ...backoff,
+      shouldRetry: ({ error }) => shouldRetry(error as S3Failure)
+    })
+  }
+
+  /** An address for a GET without credentials. Rejects with `S3Failure`. */
+  async presign(url: URL, lifetimeSeconds: number): Promise<string> {
+    const expiring = new URL(url)
+    expiring.searchParams.set('X-Amz-Expires', `${lifetimeSeconds}`)
+    const signed = await this.#sign({ url: expiring.href, signQuery: true }).catch(throwAsFailure)
+    // Not all stores read a plus sign as a space.
+    return signed.url.href.replaceAll('+', '%20')
+  }
+
+  async #sign(
+    request: Omit<S3Request, 'body' | 'method'> & {
+      url: string
+      method?: string
+      signQuery?: boolean
+    }
+  ) {
+    const { credentials, region } = this.#options
+    const [accessKeyId = '', secretAccessKey = ''] = credentials().split(/\s+/)
+    if (this.#signingKeys.size > signingKeysMax) this.#signingKeys.clear()
+    const account = { accessKeyId, secretAccessKey, region, cache: this.#signingKeys }
+    return await new AwsV4Signer({ ...request, ...account, service: 's3' }).sign()
+  }
+
+  async #exchange(url: string, { method, headers = {}, body }: S3Request): Promise<HttpAnswer> {
+    const { silenceMs, attemptMs, answerBytes } = this.#options
+    const signed = await this.#sign({ url, method, headers })
+    if (body instanceof Readable && body.errored) throw body.errored
+    const options = { method, headers: Object.fromEntries(signed.headers), timeout: silenceMs }
+    const request = this.#connections.request(signed.url, options)
+    let timer: NodeJS.Timeout | undefined
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        // A request that waits for the tunnel of a proxy does not report its destruction.
+        const fail = (error: Error): void => {
+          reject(error)
+          request.destroy(error)
+        }
+        const timeOut = (): void => fail(new Error('the store does not respond in time'))
+        if (attemptMs !== undefined) timer = setTimeout(timeOut, attemptMs)
+        request.on('response', resolve).on('error', reject).on('timeout', timeOut)
+        request.on('close', () => reject(new Error('the connection has ended without an answer')))
+        if (body instanceof Readable) body.on('error', fail).pipe(request)
+        else request.end(body)
+      })
+      return await readAnswer(method, response, answerBytes)
+    } catch (error) {
+      request.destroy()
+      throw error
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+}
+
+async function readAnswer(
+  method: string,
+  response: IncomingMessage,
+  limitBytes: number
+): Promise<HttpAnswer> {
+  const { body, isCut } = await readBody(response, limitBytes, new PieceBudget())
+  const status = response.statusCode!
+  // A copy that fails late has the status 200, and the error in its body.
+  const text = method === 'GET' && status < 300 ? '' : body.toString('utf8', 0, 4_096)
+  const code = /<Error\b.*?<Code>(\w+)</s.exec(text)?.[1] ?? ''
+  if (status >= 300 || code !== '') throw new S3Failure(status, code)
+  if (isCut) throw new Error(`the answer has more than ${limitBytes} bytes`)
+  return { status, headers: response.headers, body }
+}
+
+function throwAsFailure(error: NodeJS.ErrnoException): never {
+  throw error instanceof S3Failure ? error : new S3Failure(0, `${error.code ?? ''}`, error)
+}

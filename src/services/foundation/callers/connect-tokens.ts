@@ -1,0 +1,80 @@
+import { RingsetError } from '../../../base/errors.ts'
+import type { Clock } from '../../../base/ports.ts'
+import { verifyToken } from '../../../net/clients/token.ts'
+import type { Current } from '../../../net/reloaded.ts'
+import { RecentAnswers } from './recent-answers.ts'
+
+/** What the set of a user knows about the validity of the user's tokens. */
+export interface UserAccess {
+  /** 0 for a user who is not banned. */
+  readonly bannedSinceMs: number
+  /** Tokens that were issued earlier are revoked. */
+  readonly notBeforeMs: number
+  readonly endedSignIns?: readonly number[] | undefined
+  /** The sign-in of each connection; 0 if it is unknown. */
+  readonly routeSignIns?: readonly number[] | undefined
+}
+
+export interface TokenOptions {
+  /** The accepted cluster secrets. The first one signs connect tokens. */
+  readonly tokenKeys: Current<readonly Buffer[]>
+  readonly clock: Clock
+  /** Rejects if the set of the user does not respond. */
+  accessOf(uid: string): Promise<UserAccess>
+}
+
+type Refusal = 'BANNED' | 'TOKEN_REVOKED'
+
+/**
+ * Checks connect tokens, for the routes of an entry point and for the server API. The signature
+ * proves who the user is. Only the set of the user knows whether the token still counts, and its
+ * answer is reused for less than a second.
+ */
+export class ConnectTokens {
+  readonly #options: TokenOptions
+  readonly #access: RecentAnswers<UserAccess>
+
+  constructor(options: TokenOptions) {
+    this.#options = options
+    this.#access = new RecentAnswers(options.clock.nowMs)
+  }
+
+  /** Checks the signature and the expiry. Throws BAD_TOKEN and TOKEN_EXPIRED. */
+  claimOf(token: string) {
+    const { tokenKeys, clock } = this.#options
+    const claim = verifyToken(tokenKeys.value, token, clock.wallMs())
+    if (typeof claim === 'string') throw new RingsetError(claim)
+    return claim
+  }
+
+  /**
+   * Why the tokens of a sign-in do not count any more. While the set of the user does not respond,
+   * its last answer counts; without one, this rejects with the error of the set.
+   */
+  async refusalOf(uid: string, signInId: number): Promise<Refusal | undefined> {
+    const access = await this.#access.get(uid, async () => {
+      // The cache would keep the other fields of the answer in memory.
+      const { bannedSinceMs, notBeforeMs, endedSignIns } = await this.#options.accessOf(uid)
+      return { bannedSinceMs, notBeforeMs, endedSignIns }
+    })
+    return refusalOf(access, signInId)
+  }
+
+  /** Like `refusalOf`, but it rejects with the refusal. */
+  async check(uid: string, signInId: number): Promise<void> {
+    const code = await this.refusalOf(uid, signInId)
+    if (code !== undefined) throw new RingsetError(code)
+  }
+
+  /** The next check of this user asks the set again. */
+  forget(uid: string): void {
+    this.#access.delete(uid)
+  }
+}
+
+/** Why the tokens of a sign-in are not valid. */
+export function refusalOf(access: UserAccess, signInId: number): Refusal | undefined {
+  if (access.bannedSinceMs > 0) return 'BANNED'
+  const isRevoked = signInId < access.notBeforeMs || access.endedSignIns?.includes(signInId)
+  return isRevoked ? 'TOKEN_REVOKED' : undefined
+}
