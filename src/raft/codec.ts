@@ -23,7 +23,7 @@ const ballot = struct({
   commitTerm: uint()
 })
 const ballotAnswer = struct({ granted: bool(), commit: uint(), commitTerm: uint() })
-/** From −1 on. */
+/** A chunk number may be −1, so the field stores it plus one. */
 const nextChunk: Field<number> = {
   ...uint(),
   write: (writer, value) => writer.varint(value + 1),
@@ -102,7 +102,7 @@ export function mayOvertake({ type }: RaftMessage): boolean {
   return type !== 'append' && type !== 'snapshot'
 }
 
-/** Upper estimate, so that one allocation is enough. */
+/** An upper estimate of the encoded size of a message, so that the writer does not have to grow. */
 function sizeHint(message: RaftMessage): number {
   if (message.type === 'append') {
     let bytes = headerBytes
@@ -112,7 +112,7 @@ function sizeHint(message: RaftMessage): number {
   return message.type === 'snapshot' ? headerBytes + 800 + message.data.length : headerBytes
 }
 
-/** @returns a newly allocated buffer. Numbers must be safe integers ≥ 0. */
+/** Encodes a message into a new buffer. Its numbers must be safe integers ≥ 0. */
 export function encodeRaftMessage(message: RaftMessage): Buffer {
   const writer = new ByteWriter(sizeHint(message))
   writer.u8(types.indexOf(message.type))
@@ -141,7 +141,7 @@ export function decodeRaftMessage(input: Buffer): RaftMessage {
   return Object.assign(bodies[type].read(reader), { type, from, to, term }) as RaftMessage
 }
 
-/** Indexes follow from `prevIndex`, so they are not sent. */
+/** Encodes an append. The indexes of its entries follow from `prevIndex`, so they are not sent. */
 function writeAppend(writer: ByteWriter, { prevIndex, prevTerm, commit, entries }: Append): void {
   writer.varint(prevIndex)
   writer.varint(prevTerm)
@@ -154,7 +154,9 @@ function writeAppend(writer: ByteWriter, { prevIndex, prevTerm, commit, entries 
   }
 }
 
-/** All entries of the message share one copy of its end. */
+/**
+ * Decodes an append. The rest of the input is copied once, and all entries are views of that copy.
+ */
 function readAppend(
   head: ByteReader,
   input: Buffer,

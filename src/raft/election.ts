@@ -12,8 +12,8 @@ const scanBytes = 1 << 20
 /** Starts an election, because of the election timer or an explicit call. */
 export function campaign(state: RaftState): void {
   if (!mayCampaign(state)) {
-    // `elapsed` stays: there was no message from a leader, so the leader's protection is not
-    // renewed.
+    // `elapsed` is not reset, because it measures the silence of the leader: a reset would make
+    // this replica protect a leader from which it has had no message (see `hasActiveLeader`).
     state.timeoutTicks = state.elapsed + state.config.recampaignTicks
     return
   }
@@ -26,13 +26,15 @@ export function campaign(state: RaftState): void {
  */
 export function handleTimeoutNow(state: RaftState): void {
   if (state.role === 'leader') return
-  // The change may be the one that makes this replica a voter.
+  // A committed membership change that is not applied yet may be the one that makes this replica a
+  // voter, so the campaign waits for it.
   if (hasUnappliedChange(state)) state.campaignWhenApplied = true
   else if (state.promotable()) startRound(state, 'vote', true)
 }
 
 /**
- * After entries were applied: continues a hand-over that waited for a membership to take effect.
+ * Continues a hand-over that has waited for a membership to take effect. The core calls this after
+ * entries were applied.
  */
 export function resumeCampaign(state: RaftState): void {
   if (!state.campaignWhenApplied || hasUnappliedChange(state)) return
@@ -75,11 +77,13 @@ function startRound(state: RaftState, type: 'preVote' | 'vote', force: boolean):
     state.role = 'candidate'
     state.enterTerm(term)
     state.answerTo = 0
-    // An unsent grant would wait for the disk, and then make a rival campaign in the same term.
+    // A vote for a rival that is still unsent is dropped. It would wait for the disk, and then make
+    // the rival campaign in the same term.
     state.outbox = state.outbox.filter(message => message.type !== 'preVoteAnswer')
     state.voteFor(state.id)
     term = state.term
-    // Its own vote counts once it is on disk, with the write that the next Ready contains.
+    // The candidate's own vote counts once it is on disk, with the write that the next Ready
+    // contains.
     state.voteSequence = state.log.sequence + 1
   }
   for (const member of state.progress.values()) {
@@ -113,7 +117,10 @@ function askForVote(
   else state.send(request)
 }
 
-/** The writes up to `acknowledged` are durable, perhaps with the vote of this replica. */
+/**
+ * Counts the candidate's own vote if it is among the writes up to `acknowledged`, which are durable
+ * now.
+ */
 export function voteStored(state: RaftState, acknowledged: number): void {
   if (state.voteSequence === 0 || acknowledged < state.voteSequence) return
   state.voteSequence = 0
@@ -167,12 +174,15 @@ function hasActiveLeader(state: RaftState): boolean {
   return state.role === 'leader' || state.elapsed < state.config.electionTicks
 }
 
-/** Vote requests to ignore completely, so that they cannot raise the term. */
+/**
+ * Whether this replica ignores a vote request completely, so that the request cannot raise its
+ * term.
+ */
 export function ignoresCandidate(state: RaftState, request: VoteRequest): boolean {
   return request.term > state.term && !request.force && hasActiveLeader(state)
 }
 
-/** @returns whether the vote was granted. */
+/** Answers a request for a vote or a pre-vote. @returns whether the vote was granted. */
 export function handleVoteRequest(state: RaftState, request: VoteRequest): boolean {
   learnCommit(state, request)
   const isPreVote = request.type === 'preVote'
@@ -195,7 +205,8 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): boole
   const commitTerm = state.log.term(commit) ?? 0
   if (isPreVote) {
     const answer = { type: 'preVoteAnswer', from, to, term, granted, commit, commitTerm } as const
-    // It must not overtake a vote that makes another term unnecessary.
+    // This answer must not overtake a vote that waits for the disk, and that makes another term
+    // unnecessary.
     if (state.voteSequence === 0) state.send(answer)
     else state.sendDurable(answer)
     if (granted) yieldPreVote(state, request)
@@ -215,8 +226,9 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): boole
 }
 
 /**
- * The candidate lacks entries, as a spare follower usually does, and this replica has no leader
- * either. Waiting for the own timeout would only delay the election.
+ * Whether this replica should campaign at once in place of a candidate that lacks entries, as a
+ * spare follower usually does. This replica has no leader either, so waiting for its own timeout
+ * would only delay the election.
  */
 function replacesCandidate({ config, role, term }: RaftState, request: VoteRequest): boolean {
   return config.thrifty === true && config.preVote && role === 'follower' && request.term > term

@@ -32,7 +32,10 @@ function checked(message: MessageOf<'append'>): readonly LogEntry[] {
   return message.entries
 }
 
-/** Remembers the answer. All appends of one turn get one answer, with the last index. */
+/**
+ * Notes that the log matches the leader's up to an index. The answer is sent later (`flushAnswer`),
+ * so that all appends of one turn get one answer, with the last index.
+ */
 function acceptedTo(state: RaftState, to: ReplicaId, index: number): void {
   state.verifiedIndex = Math.max(state.verifiedIndex, index)
   state.answerIndex = state.answerTo === to ? Math.max(state.answerIndex, index) : index

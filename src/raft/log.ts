@@ -5,32 +5,38 @@ import type { LogEntry } from './types.ts'
 const entryOverheadBytes = 16
 const noEntries: readonly LogEntry[] = []
 
-/** Approximate size of an entry in a message or in memory. */
+/** The approximate size of an entry in a message or in memory. */
 export function entryBytes(entry: LogEntry): number {
   return entry.data.length + entryOverheadBytes
 }
 
-/** What `take` returns for the disk. */
+/** One write of the log to the disk, as `RaftLog.take` returns it. */
 interface LogWrite {
   readonly truncateFrom: number
   readonly entries: readonly LogEntry[]
 }
 
 /**
- * The store's log plus the tail that has not been written to the store yet. Three indexes mark
- * progress: `stableIndex` (durable here), `commit`, and `handed` (given out to be applied); handed
- * ≤ min(commit, stableIndex). Only the log assigns its fields.
+ * The log of a replica: the entries in the store, and the tail that the store has not got yet.
+ *
+ * An entry passes three marks. `stableIndex`: it is durable on this disk. `commit`: it is durable
+ * on a majority, which need not include this replica. `handed`: the host has got it to apply it. An
+ * entry is applied only when it is both durable here and committed, so handed ≤ min(commit,
+ * stableIndex). Only the log assigns its fields.
  */
 export class RaftLog {
   readonly #reader: LogReader
   #unstable: LogEntry[] = []
-  /** Lowest index whose stored entries are replaced by the next `take`; 0 = none. */
+  /** The lowest index whose stored entries the next `take` replaces; 0 = none. */
   #truncateFrom = 0
   lastIndex: number
   lastTerm: number
   stableIndex: number
   sequence = 0
-  /** Acknowledgements of earlier writes refer to entries that have been replaced since. */
+  /**
+   * The sequence number of the first write whose acknowledgement counts. Earlier writes had entries
+   * that a leader has replaced since.
+   */
   #trustedFrom = 0
   commit: number
   handed: number
@@ -52,7 +58,10 @@ export class RaftLog {
     return this.#reader.firstIndex()
   }
 
-  /** 0 for index 0; undefined when compacted or beyond the end. */
+  /**
+   * The term of an entry. It is 0 for index 0, and undefined for an index that is compacted or
+   * beyond the end.
+   */
   term(index: number): number | undefined {
     if (index === this.lastIndex) return this.lastTerm
     if (index === 0) return 0
@@ -88,8 +97,8 @@ export class RaftLog {
   }
 
   /**
-   * Entries from ≤ index ≤ last, at least one if there is one. May stop at the boundary between the
-   * store and the tail.
+   * The entries from an index on, at least one if there is one. The result may end early, at the
+   * boundary between the store and the tail.
    */
   entries(from: number, maxBytes: number): readonly LogEntry[] {
     if (from > this.lastIndex) return []
@@ -196,9 +205,9 @@ export class RaftLog {
   }
 
   /**
-   * This write and all earlier ones are durable. The acknowledgement of a write that a later one
-   * truncated is ignored, because the same index and term may be in progress a second time. The
-   * acknowledgement of the later write counts.
+   * Advances `stableIndex`, because this write and all earlier ones are durable. If a later write
+   * has truncated this one, its acknowledgement is ignored: an entry with the same index and term
+   * may be on its way to the disk a second time, and only the acknowledgement of that write counts.
    */
   stableTo(ack: AppendAck): void {
     assert(ack.sequence <= this.sequence, 'an acknowledgement belongs to a known write')
@@ -239,7 +248,7 @@ export class RaftLog {
     if (index > this.applied) this.applied = index
   }
 
-  /** After a snapshot replaced the whole log. */
+  /** Restarts the log after the last entry of a snapshot that has replaced it. */
   restore(index: number, term: number): void {
     assert(index >= this.commit, 'an installed snapshot is not older than the commit index', {
       index,

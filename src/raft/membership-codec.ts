@@ -15,7 +15,10 @@ export const replicaId: Field<ReplicaId> = {
 const ids = list(replicaId, 255)
 const fields = struct({ voters: ids, outgoing: ids, learners: ids })
 
-/** Reading throws BAD_PACKET without voters, or when a replica is listed twice. */
+/**
+ * The layout of a membership. Reading throws BAD_PACKET if it has no voters, or lists a replica
+ * twice.
+ */
 export const membershipField: Field<Membership> = {
   ...(fields as Codec<unknown> as Field<Membership>),
   read: reader => {
@@ -36,7 +39,7 @@ export function encodeMembership(membership: Membership): Buffer {
   return writer.finish()
 }
 
-/** @throws BAD_PACKET when malformed. */
+/** Decodes the data of a `config` entry. @throws BAD_PACKET if the data is malformed. */
 export function decodeMembership(input: Buffer): Membership {
   const reader = new ByteReader(input)
   const membership = membershipField.read(reader)

@@ -63,7 +63,9 @@ export function leaveJoint(state: RaftState): void {
   appendMembership(state, { voters, outgoing: noVoters, learners })
 }
 
-/** The entry of `membership` was applied, or a snapshot with it installed. */
+/**
+ * Puts a membership in force, because its entry was applied or a snapshot with it was installed.
+ */
 export function membershipApplied(state: RaftState, membership: Membership): void {
   state.useMembership(membership)
   if (state.role !== 'leader') return

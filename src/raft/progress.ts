@@ -1,9 +1,16 @@
 import { assert } from '../base/errors.ts'
 import type { ReplicaId } from './types.ts'
 
-/** Appends under way to one follower: a ring of (last index, bytes), oldest first. */
+/**
+ * The appends that the leader has sent to one follower, and that the follower has not acknowledged.
+ *
+ * In the state `replicate` the leader does not wait for an answer before it sends the next append.
+ * This window limits how far it may get ahead, in messages and in bytes, so that a slow follower
+ * cannot fill the memory of the leader or its link. The window is a ring of (last index, bytes),
+ * oldest first.
+ */
 export class Inflight {
-  /** A further limit of the bytes, which follows the speed of the link. */
+  /** A second limit of the bytes in flight. The host adjusts it to the speed of the link. */
   windowBytes = Number.POSITIVE_INFINITY
   readonly #limitMessages: number
   readonly #limitBytes: number
@@ -26,7 +33,7 @@ export class Inflight {
     return this.#bytes
   }
 
-  /** The bytes that may still be sent. */
+  /** The bytes that may still be sent. It is negative if the last append has exceeded the limit. */
   get roomBytes(): number {
     return Math.min(this.#limitBytes, this.windowBytes) - this.#bytes
   }
@@ -35,7 +42,11 @@ export class Inflight {
     return this.#count >= this.#limitMessages || this.roomBytes <= 0
   }
 
-  /** The caller must have checked `full`: a further append would overwrite the oldest one. */
+  /**
+   * Records an append that ends at `lastIndex`. The caller must have checked `full`, because a
+   * further append would overwrite the oldest one in the ring, and must add the appends in the
+   * order of their indexes.
+   */
   add(lastIndex: number, sizeBytes: number): void {
     assert(!this.full(), 'an append is sent only while the window has room')
     const at = (this.#start + this.#count) % this.#limitMessages
@@ -45,7 +56,7 @@ export class Inflight {
     this.#bytes += sizeBytes
   }
 
-  /** The follower has everything up to `index`. */
+  /** Frees the appends that end at or before `index`, which the follower has acknowledged. */
   freeTo(index: number): void {
     while (this.#count > 0 && this.#indexes[this.#start]! <= index) this.freeFirst()
   }
@@ -67,52 +78,86 @@ export class Inflight {
 type ProgressState = 'probe' | 'replicate' | 'snapshot'
 
 /**
- * What the leader knows about one member. `probe`: the end of its log is an estimate, and one
- * append is sent at a time. `replicate`: appends are pipelined, `next` is ahead of `match`.
- * `snapshot`: it needs a snapshot and gets no appends.
+ * What the leader knows about the log of one member, and how it sends entries to it. The leader has
+ * one for each voter and learner, including itself. `state` is one of three:
+ *
+ * - `probe`: the leader does not know where the member's log stops to match its own. It sends one
+ *   append, and waits. A rejection lowers `next`; an acceptance leads to `replicate`. Each term
+ *   begins in this state.
+ * - `replicate`: the logs match up to `match`. The leader sends new entries without waiting, within
+ *   the window `inflight`. A rejection or a broken link leads back to `probe`.
+ * - `snapshot`: the member needs entries that the leader has compacted. It gets a snapshot and no
+ *   appends. The end of the transmission leads to `probe`.
+ *
+ * For example, with match = 7 and next = 12 in `replicate`, the entries up to 7 are on the member's
+ * disk, 8 to 11 are in flight, and 12 is the next one to send.
  */
 export class Progress {
   readonly id: ReplicaId
   readonly inflight: Inflight
-  /** Up to this index, the member's log is durable and equal to the leader's. */
+  /**
+   * Up to this index, the member's log is durable and equal to the leader's. The commit index is
+   * the highest `match` that a majority has reached. Within a term it only rises, unless the member
+   * reports that it has lost data.
+   */
   match = 0
   /**
    * The highest index that the member acknowledged in this term while its acknowledgements counted.
-   * Data loss at the member does not reset it.
+   * Unlike `match`, it survives a loss of data at the member, so that `Vouching` can detect that
+   * loss.
    */
   acknowledged = 0
-  /** First index of the next append; always > match. */
+  /**
+   * The first index of the next append; always above `match`.
+   *
+   * In `replicate`, the entries between `match` and `next` are in flight: `next` advances when an
+   * append is sent, not when it is answered. In `probe` it is a guess, and the entry before it is
+   * the one that the member checks. In `snapshot` it is not used, and is set again afterwards.
+   */
   next = 1
   state: ProgressState = 'probe'
-  /** Probe only: an append is sent and not answered yet. */
+  /**
+   * In the state `probe`: an append is sent and not answered yet, so the leader sends no further
+   * entries.
+   */
   probeSent = false
   /**
-   * Verify with an empty append that the last append arrived, although there is nothing more to
-   * send.
+   * The leader owes the member an append, even one without entries. The answer to a heartbeat sets
+   * this if the member lacks entries that were sent. If those were lost, the member rejects the new
+   * append, and the leader sends them again.
    */
   verify = false
-  /** There was a message from the member in this term, within the check-quorum interval. */
+  /** The member has sent a message in this term, within the check-quorum interval. */
   active = false
   /**
-   * Ticks since the last message from the member, or since the term began; meaningful while
-   * leading.
+   * The ticks since the last message from the member, or since the term began. Only a leader counts
+   * them.
    */
   silentTicks = 0
-  /** The last commit did not need this member. A thrifty leader sends its entries in batches. */
+  /**
+   * The last commit did not need this member. A thrifty leader then collects its entries, and sends
+   * them in a batch with the next heartbeat (ADR 171).
+   */
   spare = false
-  /** The last entry that was sent before the latest heartbeat. */
+  /**
+   * The last entry that was sent before the latest heartbeat. If the answer to that heartbeat
+   * arrives while `match` is lower, an append may have been lost.
+   */
   sentBeforeHeartbeat = 0
-  /** Highest commit index sent to the member. */
+  /**
+   * The highest commit index that was sent to the member. A higher one may need an append without
+   * entries.
+   */
   sentCommit = 0
-  /** Highest read round that the member answered. */
+  /** The highest round of linearizable reads that the member has answered: see `Reads`. */
   round = 0
   /** The member reported in this term that it accepts leadership. */
   willing = false
   /** The member reported in this term that files on its disk are damaged. */
   damaged = false
   /**
-   * The member's log failed its checks at start. It stores what it acknowledges but counts for no
-   * majority.
+   * The member's log failed its checks at its start. The member stores what it acknowledges, but
+   * counts for no majority until it has caught up: see quarantine.ts.
    */
   quarantined = false
   /**
@@ -120,7 +165,10 @@ export class Progress {
    * after the loss became known.
    */
   healIndex = 0
-  /** Token to answer once the other members have committed `healIndex`; 0 = none. */
+  /**
+   * The token of the member's request that the leader answers once the other members have committed
+   * `healIndex`; 0 = none.
+   */
   healToken = 0
 
   constructor(id: ReplicaId, limitMessages: number, limitBytes: number) {
@@ -128,7 +176,10 @@ export class Progress {
     this.inflight = new Inflight(limitMessages, limitBytes)
   }
 
-  /** Resets everything, at the start of a term. */
+  /**
+   * Forgets all that is known about the member, at the start of a term.
+   * @param next the first guess: the index after the leader's last entry.
+   */
   reset(next: number): void {
     this.match = 0
     this.acknowledged = 0
@@ -155,13 +206,16 @@ export class Progress {
     this.silentTicks = 0
   }
 
-  /** One more tick without a message from the member. */
+  /** Counts a tick without a message from the member. */
   countSilentTick(checkQuorumTicks: number): void {
     this.silentTicks++
     if (this.silentTicks >= checkQuorumTicks) this.active = false
   }
 
-  /** The member's log is damaged: entries that it acknowledged earlier may be lost. */
+  /**
+   * Stops counting the member, because its log is damaged: entries that it has acknowledged may be
+   * lost.
+   */
   quarantine(): void {
     this.quarantined = true
     this.match = 0
@@ -189,7 +243,11 @@ export class Progress {
     this.inflight.clear()
   }
 
-  /** An append was accepted. @returns whether `match` increased. */
+  /**
+   * Records that the member has accepted an append that ends at `index`. Answers may arrive late or
+   * twice, so a lower index changes nothing.
+   * @returns whether `match` has increased, so that the commit index may advance.
+   */
   accepted(index: number): boolean {
     const moved = index > this.match
     if (moved) this.match = index
@@ -198,8 +256,11 @@ export class Progress {
   }
 
   /**
-   * An append was rejected at `rejected`; `hint` is the last index that may match.
-   * @returns false when the answer is stale: the index is known to match, or the answer does not
+   * Records that the member has rejected an append, because its log has no matching entry at
+   * `rejected`. The next append begins earlier.
+   * @param hint the last index that may match. It lets the leader skip a whole run of conflicting
+   * entries.
+   * @returns false if the answer is stale: the index is known to match, or the answer does not
    * belong to the outstanding probe.
    */
   rejectedAt(rejected: number, hint: number): boolean {

@@ -2,19 +2,21 @@ import type { RaftState } from './state.ts'
 import type { RaftMessage } from './types.ts'
 
 /**
- * The way out of quarantine. A damaged replica may have lost entries that it acknowledged. It must
- * not vote until it has everything that was committed when it restarted. It learns this index by a
- * linearizable read through the leader. The commit index of an append is not enough, because the
- * append may have been sent before the damage. If its term and vote are intact (they are stored
- * apart from the log), its answers to heartbeats are still valid and are counted; not so if it is
- * amnesiac, see `readForPeer`.
+ * Asks the leader how far this replica must catch up to leave its quarantine.
+ *
+ * A damaged replica may have lost entries that it acknowledged. It must not vote until it has
+ * everything that was committed when it restarted. It learns this index by a linearizable read
+ * through the leader. The commit index of an append is not enough, because the append may have been
+ * sent before the damage. If its term and vote are intact (they are stored apart from the log), its
+ * answers to heartbeats are still valid and are counted. Those of an amnesiac replica are not: see
+ * `readForPeer`.
  */
 export function askForCommit(state: RaftState): void {
   const { quarantine } = state
   if (quarantine === undefined || quarantine.target > 0 || state.leader === 0) return
   if (quarantine.token !== 0 && quarantine.ticks < state.config.electionTicks) return
-  // Random, so that an answer to a request from before a restart is not accepted. It stays the
-  // same, because on a slow link each answer arrives after the next request.
+  // The token is random, so that an answer to a request from before a restart is not accepted.
+  // Repetitions keep it, because on a slow link each answer arrives after the next request.
   quarantine.token ||= state.random.id48()
   quarantine.ticks = 0
   state.send({
@@ -38,7 +40,9 @@ export function handleReadIndexAnswer(
   leaveQuarantine(state)
 }
 
-/** Leaves once everything up to the read's index is committed and durable here. */
+/**
+ * Ends the quarantine once all entries up to the index of the read are committed and durable here.
+ */
 export function leaveQuarantine(state: RaftState): void {
   const { quarantine, log } = state
   if (quarantine === undefined || quarantine.target === 0) return

@@ -1,9 +1,9 @@
 import type { ReplicaId } from './types.ts'
 
 /**
- * The largest value that a majority of `members` has reached; `Infinity` without members, so that
- * the empty half of a membership never limits. Quadratic on purpose: the sets are tiny, and nothing
- * is allocated or sorted.
+ * The largest value that a majority of `members` has reached. For the values 9, 7 and 4 it is 7.
+ * Without members it is `Infinity`, so that the empty half of a membership never limits. The search
+ * is quadratic, which is cheaper than sorting for the few voters of a group.
  */
 export function majorityValue<T>(members: readonly T[], read: (member: T) => number): number {
   const needed = (members.length >> 1) + 1
@@ -51,7 +51,10 @@ export function majorityVote(
   return granted + missing >= needed ? 'pending' : 'lost'
 }
 
-/** Won only when both halves are won, lost as soon as one is lost. */
+/**
+ * The result of an election in a joint membership: it is won only when both halves are won, and
+ * lost as soon as one is lost.
+ */
 export function jointVote(
   voters: readonly ReplicaId[],
   outgoing: readonly ReplicaId[],

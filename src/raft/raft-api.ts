@@ -30,12 +30,15 @@ export interface LogReader {
 }
 
 /**
- * What the host must do next, in this order: write `append` to the disk · send `now` · when
- * `append` is durable, call `appended(append.ack)` and send `afterAppend` · apply `committed` in
- * order and call `applied` · answer `reads` once `applied ≥ index`.
+ * What the host must do next, in this order:
+ *
+ * - Write `append` to the disk, and send `now`.
+ * - When `append` is durable, call `appended(append.ack)`, and send `afterAppend`.
+ * - Apply `committed` in order, and call `applied`.
+ * - Answer each of `reads` once its index is applied.
  */
 export interface Ready {
-  /** Present when role, leader or term changed since the last Ready. */
+  /** The new role, leader and term, if any of them has changed since the last Ready. */
   readonly change?: { readonly role: Role; readonly leader: ReplicaId; readonly term: number }
   readonly append?: {
     readonly hardState?: HardState
@@ -50,11 +53,14 @@ export interface Ready {
   }
   readonly now: readonly RaftMessage[]
   readonly afterAppend: readonly RaftMessage[]
-  /** Locally durable and committed, not yet handed out. */
+  /** The entries to apply: they are committed and durable here, and no earlier Ready had them. */
   readonly committed: readonly LogEntry[]
   /** Confirmed reads: linearizable once everything up to `index` is applied. */
   readonly reads: readonly { readonly token: number; readonly index: number }[]
-  /** Reads that will never be confirmed (leadership lost). */
+  /**
+   * The tokens of the reads that will never be confirmed, because this replica has lost its
+   * leadership.
+   */
   readonly droppedReads: readonly number[]
   /** Followers that are behind the start of the log and need a snapshot now. */
   readonly snapshotsWanted: readonly ReplicaId[]
@@ -72,7 +78,7 @@ export interface RaftStatus {
   readonly role: Role
   readonly term: number
   readonly vote: ReplicaId
-  /** 0 = unknown. */
+  /** The leader as far as this replica knows; 0 = unknown. */
   readonly leader: ReplicaId
   readonly commit: number
   readonly applied: number
@@ -89,17 +95,20 @@ export interface RaftStatus {
   readonly handingOverTo: ReplicaId
   /** A membership change is in the log and not applied yet, or the group is in the joint state. */
   readonly changing: boolean
-  /** Leader only. */
+  /** The state of each member. Only a leader has it. */
   readonly progress: readonly {
     readonly id: ReplicaId
     readonly match: number
     readonly next: number
     readonly state: 'probe' | 'replicate' | 'snapshot'
     readonly active: boolean
-    /** No check-quorum interval has passed without a message; also true when the term begins. */
+    /**
+     * The member has sent a message within the check-quorum interval. At the start of a term, all
+     * members count as reachable.
+     */
     readonly reachable: boolean
     readonly quarantined: boolean
-    /** It reported in this term that it accepts leadership. */
+    /** The member reported in this term that it accepts leadership. */
     readonly willing: boolean
   }[]
 }
@@ -107,14 +116,14 @@ export interface RaftStatus {
 export interface RaftConfig {
   readonly id: ReplicaId
   /**
-   * Ticks of 20 ms by default. A follower campaigns after a random electionTicks … 2 ×
-   * electionTicks − 1.
+   * The election timeout, in ticks of 20 ms by default. A follower campaigns after a random time of
+   * electionTicks … 2 × electionTicks − 1.
    */
   readonly electionTicks: number
   readonly heartbeatTicks: number
   /**
-   * After a lost or split round: campaigns again after a random recampaignTicks … 3 ×
-   * recampaignTicks.
+   * After a lost or split round, a candidate campaigns again after a random time of recampaignTicks
+   * … 3 × recampaignTicks.
    */
   readonly recampaignTicks: number
   readonly checkQuorumTicks: number
@@ -126,8 +135,8 @@ export interface RaftConfig {
   readonly preVote: boolean
   readonly checkQuorum: boolean
   /**
-   * Sends at once only what a commit needs. The commit index, and the entries for further
-   * followers, wait for the next heartbeat at the latest (ADR 171). Default: false.
+   * A thrifty leader sends at once only what a commit needs. The commit index, and the entries for
+   * further followers, wait for the next heartbeat at the latest (ADR 171). Default: false.
    */
   readonly thrifty?: boolean
 }
@@ -137,8 +146,9 @@ export interface RaftConfig {
  */
 export interface RaftCore {
   /**
+   * Advances the time by one tick.
    * @param heartbeatDue whether a leader sends heartbeats in this tick, for a host that sends them
-   * for all its groups together; without it they are sent every `heartbeatTicks`.
+   * for all its groups together. Without it, they are sent every `heartbeatTicks`.
    */
   tick(heartbeatDue?: boolean): void
   /**
@@ -180,7 +190,10 @@ export interface RaftCore {
    * campaigns (pre-vote first) after `afterTicks`.
    */
   forgetLeader(afterTicks: number): void
-  /** A commit is overdue: all followers get their entries at once, until the next commit. */
+  /**
+   * Sends all followers their entries at once, until the next commit. The host calls this when a
+   * commit is overdue.
+   */
   sendToAll(): void
   reportUnreachable(peer: ReplicaId): void
   /** Limits the bytes of the unanswered appends to each follower, within `maxInflightBytes`. */
@@ -193,11 +206,14 @@ export interface RaftCore {
   abandon(): void
   /** The highest index that `peer` acknowledged to this leader; 0 when it does not lead. */
   acknowledged(peer: ReplicaId): number
-  /** The other replicas remember no newer state of this replica than it has: it takes part. */
+  /**
+   * Lets this replica take part, because the other replicas remember no newer state of it than it
+   * has.
+   */
   trust(): void
   /**
-   * This replica lacks state that others remember: it counts for no majority until a leader has
-   * healed it.
+   * Puts this replica into quarantine, because it lacks state that others remember. It counts for
+   * no majority until a leader has healed it.
    */
   distrust(): void
   /**
@@ -206,10 +222,10 @@ export interface RaftCore {
    */
   reportSnapshot(peer: ReplicaId, ok: boolean, index: number): void
   /**
-   * Whether to install this snapshot. Not when everything in it is committed here. Nor when the log
-   * has its last entry: the installation would remove acknowledged entries, so only the commit
-   * index advances. Call it directly before `finishInstall`; no message may be stepped between
-   * `finishInstall` and `restored`.
+   * Whether the host should install this snapshot. It should not if everything in it is committed
+   * here. Nor should it if the log has the snapshot's last entry: the installation would remove
+   * acknowledged entries, so only the commit index advances. Call this directly before
+   * `finishInstall`. No message may be stepped between `finishInstall` and `restored`.
    */
   needsSnapshot(meta: SnapshotMeta): boolean
   /** A snapshot was installed here and is durable: the log now starts after `meta.index`. */

@@ -78,7 +78,10 @@ export class Raft implements RaftCore {
   readonly #state: RaftState
   readonly #readyBuilder: ReadyBuilder
 
-  /** @param log includes entries as soon as `ready()` has returned them. */
+  /**
+   * Starts a replica as a follower.
+   * @param log must include entries as soon as `ready()` has returned them.
+   */
   constructor(config: RaftConfig, initial: RaftInitial, log: LogReader, random: Random) {
     this.#state = new RaftState(config, initial, log, random)
     this.#readyBuilder = new ReadyBuilder(this.#state, initial.hardState)
@@ -98,7 +101,8 @@ export class Raft implements RaftCore {
     if (state.elapsed >= state.checkQuorumTicks) {
       state.elapsed = 0
       leaveHungDisk(state)
-      // A spare follower may have become the faster one.
+      // A spare follower may have become faster than the one that the commits rely on, so all get
+      // their entries again.
       sendToAll(state)
     }
     const { checkQuorumTicks } = state
@@ -133,7 +137,10 @@ export class Raft implements RaftCore {
     this.#dispatch(state, message)
   }
 
-  /** @returns false when the message must be ignored. */
+  /**
+   * Compares the term of a message with this replica's, and adopts a higher one.
+   * @returns false if the message must be ignored.
+   */
   #learnTerm(state: RaftState, message: RaftMessage): boolean {
     switch (message.type) {
       case 'preVote':
@@ -144,7 +151,8 @@ export class Raft implements RaftCore {
         if (ignoresCandidate(state, message)) return false
         break
       case 'preVoteAnswer':
-        // A grant has a term that no replica has entered yet.
+        // A granted pre-vote names a term that no replica has entered yet, so this replica does not
+        // adopt it.
         if (message.granted) return true
         break
       default:
@@ -221,7 +229,7 @@ export class Raft implements RaftCore {
     }
   }
 
-  /** There was a message from `leader` in the current term. */
+  /** Follows `leader`, which has sent a message in the current term. */
   #follow(state: RaftState, leader: ReplicaId): void {
     assert(
       state.role !== 'leader' && (state.leader === 0 || state.leader === leader),

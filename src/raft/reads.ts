@@ -46,7 +46,7 @@ export class Reads {
     return this.#batches.length > 0
   }
 
-  /** @returns false when too many reads are pending. */
+  /** Adds a read to the next round. @returns false if too many reads are pending. */
   add(token: number, from: ReplicaId): boolean {
     if (this.#count >= maxPendingReads) return false
     this.#count++
@@ -64,7 +64,7 @@ export class Reads {
     this.#arrived = []
   }
 
-  /** A majority has answered `round`. */
+  /** Confirms the reads of all rounds up to `round`, which a majority has answered. */
   confirm(round: number, to: ConfirmedRead[]): void {
     let done = 0
     while (done < this.#batches.length && this.#batches[done]!.round <= round) {
@@ -77,7 +77,10 @@ export class Reads {
     if (done > 0) this.#batches.splice(0, done)
   }
 
-  /** Leadership is lost: drops all reads. The round is kept, because numbers never repeat. */
+  /**
+   * Drops all reads, because this replica has lost its leadership. The number of the round is kept,
+   * because it must never repeat.
+   */
   drop(to: number[]): void {
     for (const batch of this.#batches) {
       for (const read of batch.reads) if (read.from === 0) to.push(read.token)

@@ -32,7 +32,10 @@ export class ReadyBuilder {
     this.#reported = { role: 'follower', leader: 0, term: hardState.term }
   }
 
-  /** This write and all earlier ones are durable. @returns the latest such write. */
+  /**
+   * Records that this write and all earlier ones are durable.
+   * @returns the sequence number of the latest durable write.
+   */
   acknowledge(sequence: number): number {
     if (sequence > this.#acknowledged) this.#acknowledged = sequence
     return this.#acknowledged
@@ -162,7 +165,7 @@ export class ReadyBuilder {
   }
 }
 
-/** Empties the list. It keeps its memory for the next turn. */
+/** Returns the items of a list, and empties it. */
 function take<T>(list: T[]): readonly T[] {
   if (list.length === 0) return nothing
   return list.length === 1 ? [list.pop()!] : list.splice(0)

@@ -47,7 +47,10 @@ function pumpTo(state: RaftState, member: Progress): void {
   }
 }
 
-/** Nothing waits at the start of a term, during a change of members or leader, or for a learner. */
+/**
+ * Whether a thrifty leader may delay what it sends to this member. Nothing is delayed at the start
+ * of a term, during a change of the members or the leader, or for a learner.
+ */
 function isRoutine(state: RaftState, member: Progress): boolean {
   return (
     state.config.thrifty === true &&
@@ -65,7 +68,10 @@ export function sendBatch(state: RaftState): void {
   state.pumpDue = true
 }
 
-/** Until the next commit shows which followers are the fastest, none of them is spare. */
+/**
+ * Sends all followers their entries at once. Until the next commit shows which followers are the
+ * fastest, none of them is spare.
+ */
 export function sendToAll(state: RaftState): void {
   if (state.role !== 'leader') return
   for (const member of state.progress.values()) {
@@ -75,8 +81,9 @@ export function sendToAll(state: RaftState): void {
 }
 
 /**
- * @param full with as many entries as one message and the window allow, else without entries.
- * @returns false when nothing was sent: the follower needs a snapshot, or is unreachable.
+ * Sends one append that begins at `member.next`.
+ * @param full it has as many entries as one message and the window allow; otherwise it has none.
+ * @returns false if nothing was sent: the follower needs a snapshot, or is unreachable.
  */
 function sendAppend(state: RaftState, member: Progress, full = true): boolean {
   const { log, config } = state
@@ -122,7 +129,8 @@ export function broadcastHeartbeat(state: RaftState): void {
   const round = state.reads.round
   state.heartbeatElapsed = 0
   for (const member of state.others) {
-    // Never beyond the verified index: the rest of its log may come from another leader.
+    // A heartbeat has no check of the log, so its commit index must not exceed `match`: the rest of
+    // the follower's log may come from another leader.
     const commit = Math.min(member.match, log.commit)
     member.sentCommit = Math.max(member.sentCommit, commit)
     member.sentBeforeHeartbeat = member.next - 1
@@ -139,8 +147,9 @@ export function broadcastHeartbeat(state: RaftState): void {
 }
 
 /**
- * Commits what a majority has on disk, but counts only entries of the current term (§3.6.2, Figure
- * 3.7).
+ * Advances the commit index to the highest entry that a majority has on disk. An entry of an
+ * earlier term is never committed by counting, because a later leader could still replace it. It is
+ * committed together with the first entry of this term (§3.6.2, Figure 3.7).
  */
 export function advanceCommit(state: RaftState): void {
   const index = jointValue(state.voters, state.outgoing, countedMatch)

@@ -16,7 +16,7 @@ import type {
 
 /** The replica that may repair its data now: see replica/repair-turns.ts. */
 interface RepairTurn {
-  /** 0 = none. */
+  /** The replica whose turn it is; 0 = none. */
   readonly replica: number
   ticks: number
 }
@@ -26,11 +26,11 @@ export interface RaftInitial {
   readonly hardState: HardState
   /** Index of the last entry that the state machine has applied. */
   readonly applied: number
-  /** As of `applied`. */
+  /** The membership as of `applied`. */
   readonly membership: Membership
   /**
-   * The log failed its checks: no vote, no campaign, no counted acknowledgement until a leader has
-   * healed it.
+   * The log has failed its checks. The replica does not vote or campaign, and its acknowledgements
+   * do not count, until a leader has healed it.
    */
   readonly quarantined: boolean
   /** Term and vote are unreliable too: the replica may have forgotten a promise. */
@@ -44,9 +44,9 @@ export interface RaftInitial {
 interface Quarantine {
   /** Token of the pending read; 0 = none. */
   token: number
-  /** Ticks since it was sent. */
+  /** The ticks since that read was sent. */
   ticks: number
-  /** The replica has caught up at this index; 0 = unknown. */
+  /** The replica has caught up when it has this index; 0 while the leader has not answered. */
   target: number
   /** Term and vote may be lost, so even answers to heartbeats count for nothing. */
   readonly amnesiac: boolean
@@ -55,9 +55,12 @@ interface Quarantine {
 interface DiskCheck {
   readonly stableIndex: number
   readonly lastIndex: number
-  /** Checks in a row at which the others had more than this same `stableIndex`. */
+  /**
+   * The number of checks in a row at which the other replicas had more entries than this same
+   * `stableIndex`.
+   */
   readonly behindChecks: number
-  /** They have committed an entry in the interval in which it was appended. */
+  /** The other replicas have committed an entry within the interval in which it was appended. */
   readonly areOthersFast: boolean
 }
 
@@ -74,22 +77,30 @@ export class RaftState {
 
   /** This replica should avoid leadership, and reports it to the leader. */
   reluctant = false
-  /** Files on its disk are damaged; it requests the leader's permission to repair them. */
+  /**
+   * Files on this replica's disk are damaged, and it requests the leader's permission to repair
+   * them.
+   */
   damaged = false
-  /** The leader has given permission. */
+  /** The leader has permitted this replica to repair its files. */
   mayRepair = false
 
   role: Role = 'follower'
   leader: ReplicaId = 0
-  /** Only `enterTerm` and `voteFor` assign these two. */
+  /**
+   * The current term. Only `enterTerm` and `voteFor` assign it and the vote, because both must
+   * reach the disk before any message that depends on them.
+   */
   term: number
   vote: ReplicaId
   quarantine: Quarantine | undefined
 
   membership: Membership
-  /** One per member of either half and per learner; meaningful while leading. */
+  /**
+   * The progress of each voter of either half, and of each learner. Only a leader keeps it current.
+   */
   progress = new Map<ReplicaId, Progress>()
-  /** The same without this replica. */
+  /** The values of `progress`, without that of this replica. */
   others: Progress[] = []
   voters: Progress[] = []
   outgoing: Progress[] = []
@@ -102,12 +113,15 @@ export class RaftState {
   /** Ticks that the host has skipped: their time has passed, and they will be processed later. */
   lateTicks = 0
   timeoutTicks = 0
-  /** See `RaftCore.timeoutFactor`. */
+  /** The factor of the timeouts: see `RaftCore.timeoutFactor`. */
   timeoutFactor = 1
   heartbeatElapsed = 0
   /** Votes of the current round. */
   votes = new Map<ReplicaId, boolean>()
-  /** Terms in which this replica has requested votes since the last message from a leader. */
+  /**
+   * The number of terms in which this replica has requested votes since the last message from a
+   * leader.
+   */
   elections = 0
   /** Votes of this term's election, while a pre-vote for the next term is in progress. */
   termVotes: Map<ReplicaId, boolean> | undefined
@@ -132,16 +146,20 @@ export class RaftState {
   repairTurn: RepairTurn = { replica: 0, ticks: 0 }
   handOverTo: ReplicaId = 0
   handOverElapsed = 0
-  /** While leading: what the last `leaveHungDisk` has found. */
+  /** What the last call of `leaveHungDisk` has found. Only a leader has it. */
   diskCheck: DiskCheck | undefined
   /** Spare followers get the entries up to this index now. */
   batchIndex = 0
-  /** A follower may need entries or a commit index. */
+  /** A follower may need entries or a commit index, so the next Ready must call `pump`. */
   pumpDue = false
 
-  /** May be sent immediately, unless a new term or vote is being written to the disk. */
+  /**
+   * Messages that may be sent immediately, unless a new term or vote is being written to the disk.
+   */
   outbox: RaftMessage[] = []
-  /** May be sent only when all writes up to now are durable. */
+  /**
+   * Messages that may be sent only when all writes up to now are durable, such as acknowledgements.
+   */
   gated: RaftMessage[] = []
   /** Up to this index the log is known to match that of this term's leader. */
   verifiedIndex = 0
@@ -206,7 +224,10 @@ export class RaftState {
     this.outbox.push(message)
   }
 
-  /** For messages that another replica relies on: they are sent only after the disk write. */
+  /**
+   * Queues a message that another replica relies on. It is sent only after the pending write to the
+   * disk.
+   */
   sendDurable(message: RaftMessage): void {
     this.gated.push(message)
   }
@@ -222,9 +243,9 @@ export class RaftState {
   }
 
   /**
-   * After a round without a winner: a short random wait, because the long one has passed already.
-   * It doubles with every election up to the long one. Otherwise votes that wait for slow disks
-   * would always arrive too late.
+   * Restarts the election timer after a round without a winner. The wait is short and random,
+   * because the long one has passed already. It doubles with every election, up to the long one.
+   * Otherwise votes that wait for slow disks would always arrive too late.
    */
   restartLostRoundTimer(): void {
     const { recampaignTicks, electionTicks } = this.config

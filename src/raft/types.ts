@@ -14,8 +14,8 @@ export interface LogEntry {
   readonly term: number
   readonly kind: EntryKind
   /**
-   * Opaque; for `config` an encoded `Membership`. Immutable, and owned by the log (no view of a
-   * socket buffer).
+   * The content of the entry: opaque bytes, or for `config` an encoded `Membership`. It never
+   * changes, and the log owns it, so it must not be a view of a socket's buffer.
    */
   readonly data: Buffer
 }
@@ -53,7 +53,7 @@ export type RaftMessage =
       type: 'preVote' | 'vote'
       lastIndex: number
       lastTerm: number
-      /** For a hand-over: voters grant it although they have a leader. */
+      /** The election follows a hand-over, so voters grant the vote although they have a leader. */
       force: boolean
       /** Commit index of the sender, for receivers that have the entry. */
       commit: number
@@ -76,7 +76,10 @@ export type RaftMessage =
   | ({
       type: 'appendAnswer'
       rejected: boolean
-      /** Accepted: last matching index. Rejected: the `prevIndex` that did not match. */
+      /**
+       * If the append was accepted, the last matching index. If it was rejected, the `prevIndex`
+       * that did not match.
+       */
       index: number
       hintIndex: number
       hintTerm: number
@@ -113,7 +116,7 @@ export type RaftMessage =
   | ({
       type: 'snapshotAnswer'
       snapshotId: number
-      /** Next expected chunk; −1 = start again. */
+      /** The chunk that the follower expects next. −1 asks the leader to start again. */
       nextChunk: number
       /** The whole snapshot is installed and durable. */
       installed: boolean
@@ -129,10 +132,13 @@ export type RaftMessage =
   | ({ type: 'readIndexAnswer'; token: number; index: number } & Addressed)
   | ({
       type: 'claim'
-      /** 0: only to be stored, no answer expected. */
+      /**
+       * The answer repeats this number. With 0, the receiver only stores the claim, and does not
+       * answer.
+       */
       token: number
       standing: Standing
-      /** Random; changes when the sender loses its data. */
+      /** A random number that changes when the sender loses its data. */
       incarnation: number
       /** `term` and the last log entry as they are durable at the sender. */
       lastIndex: number
@@ -178,7 +184,7 @@ export interface DurableMark {
  * data.
  */
 export interface StandingRecord {
-  /** Random; changes when the data is lost. */
+  /** A random number that changes when this replica loses its data. */
   readonly incarnation: number
   /**
    * The replica takes part: it was present when the group was founded, or a leader has healed it.
@@ -194,7 +200,7 @@ export interface Founder {
 
 export interface PeerRecord extends DurableMark {
   readonly id: ReplicaId
-  /** At the founding; 0 when it did not take part in it. */
+  /** The incarnation of the replica at the founding; 0 if it did not take part in that. */
   readonly incarnation: number
 }
 

@@ -19,7 +19,10 @@ export class CatchUps {
   readonly #match: (peer: ReplicaId) => number
   readonly #peers = new Map<ReplicaId, CatchUp>()
 
-  /** @param match the index up to which a follower is known to hold the log. */
+  /**
+   * Begins without followers.
+   * @param match the index up to which a follower is known to hold the log.
+   */
   constructor(match: (peer: ReplicaId) => number) {
     this.#match = match
   }
@@ -28,7 +31,7 @@ export class CatchUps {
     this.#peers.set(peer, { index, untilIndex, ticks: 0 })
   }
 
-  /** The follower has caught up, or gets another snapshot. */
+  /** Stops keeping the log for a follower that has caught up, or gets another snapshot. */
   end(peer: ReplicaId): void {
     this.#peers.delete(peer)
   }

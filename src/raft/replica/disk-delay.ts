@@ -15,7 +15,10 @@ export class DiskDelay {
     this.#electionMs = electionMs
   }
 
-  /** @param writeMs from the start of a synced write to its end, with its wait for earlier ones. */
+  /**
+   * Records the duration of a synced write.
+   * @param writeMs from its start to its end, with its wait for earlier writes.
+   */
   synced(writeMs: number): void {
     const repeatedMs = Math.min(writeMs, this.#lastMs)
     this.#lastMs = writeMs

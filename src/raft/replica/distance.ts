@@ -3,7 +3,10 @@ import type { ReplicaId } from '../types.ts'
 /** An election needs two round trips, and its random part must exceed the time of a message. */
 const roundTripsPerTimeout = 4
 const factorMax = 8
-/** Single items wait several times as long as the queue that is measured. */
+/**
+ * The timeout covers the queue of a link this many times, because single messages wait several
+ * times as long as the queue that is measured.
+ */
 const queuesPerTimeout = 4
 const queueFactorMax = 32
 const checkEveryMs = 500
@@ -13,14 +16,17 @@ const checkEveryMs = 500
  * behind other data on a slow link (ADR 249).
  */
 export class Distance {
-  /** For the election timeout and the check of the quorum. */
+  /** The factor by which the election timeout and the check of the quorum are lengthened. */
   factor = 1
-  /** To the farthest voter. */
+  /** The round trip to the farthest voter. */
   roundTripMs = 0
   checkAtMs = 0
   readonly #electionMs: number
   readonly #measure: (id: ReplicaId) => number | undefined
-  /** The last value stays while a voter is down, because an election may follow. */
+  /**
+   * The last round trip to each voter. It stays while a voter is down, because an election may
+   * follow.
+   */
   #known = new Map<ReplicaId, number>()
 
   constructor(electionMs: number, measure: (id: ReplicaId) => number | undefined) {
@@ -29,7 +35,7 @@ export class Distance {
   }
 
   /**
-   * Call it from `checkAtMs` on.
+   * Computes `factor` again. The replica calls this from `checkAtMs` on.
    * @param queueMs see `LinkWindow.queueMs`.
    */
   check(nowMs: number, voters: readonly ReplicaId[], queueMs = 0): void {

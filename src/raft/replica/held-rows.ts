@@ -14,17 +14,24 @@ const pauseMs = 500
 const changedHeldMs = 10_000
 const changedHeldMax = 2_048
 /**
- * Entries that changed no row: their index is recorded with the next change, or after this many.
+ * The index of entries that changed no row is written with the next change, or after this many of
+ * them.
  */
 const emptyEntriesMax = 1_000
-/** About a millisecond of work. */
+/** The rows that one turn encodes. That is about a millisecond of work. */
 const encodedAtOnce = 256
-/** A busy process has long turns, and must not fall behind its changes. */
+/**
+ * The encoding of one write takes at most this many turns. A busy process has long turns, and must
+ * not fall behind its changes.
+ */
 const encodingTurnsMax = 8
 
 interface Reader {
   readonly read: () => void
-  /** Of all keys that it reads; undefined: it also reads the applied index. */
+  /**
+   * The common prefix of all keys that the reader reads. It is undefined if the reader also needs
+   * the applied index.
+   */
   readonly prefix: string | undefined
 }
 
@@ -40,7 +47,7 @@ interface Prepared {
  * progress, so a row that changes while the disk is busy is written once.
  */
 export class HeldRows implements Rows {
-  /** All reads of the store pass it. */
+  /** The rows that were read in advance. All reads of the store go through it. */
   readonly ahead: ReadAhead
   readonly #store: GroupStore
   readonly #wake: () => void
@@ -48,13 +55,13 @@ export class HeldRows implements Rows {
   #changed = new Map<string, Buffer | LiveRow | undefined>()
   /** The rows of the write in progress. */
   #writing: ReadonlyMap<string, Buffer | undefined> | undefined
-  /** Set while the store prepares `#writing`. */
+  /** This is defined while the store prepares the write of `#writing`. */
   #prepared: Prepared | undefined
-  /** Set while a write of all rows is due: the changed rows that are not encoded yet. */
+  /** While a write of all rows is due, this has the changed rows that are not encoded yet. */
   #encoding: { readonly keys: string[]; readonly count: number } | undefined
   /** Readers that wait for the next write of all rows. */
   #readers: Reader[] = []
-  /** Readers since the last call of `write`. */
+  /** The readers that have arrived since the last call of `write`. */
   #newReaders: Reader[] = []
   #changedMs: number
   #addedBytes = 0
@@ -63,7 +70,7 @@ export class HeldRows implements Rows {
   #applied: number
   #appliedMs: number
 
-  /** @param wake `write` must be called soon. */
+  /** Begins without changes. @param wake asks the replica to call `write` soon. */
   constructor(store: GroupStore, nowMs: number, applied: number, wake: () => void) {
     this.#store = store
     this.ahead = new ReadAhead(store, wake)
@@ -187,7 +194,10 @@ export class HeldRows implements Rows {
     return applied
   }
 
-  /** Encodes a slice of many rows. A row that changes afterwards is put again. False at the end. */
+  /**
+   * Encodes the next slice of the changed rows. A row that changes afterwards is put again.
+   * @returns false if none were left.
+   */
   #encodeSome(): boolean {
     const changed = this.#changed
     if (changed.size <= encodedAtOnce) return false
@@ -225,7 +235,7 @@ export class HeldRows implements Rows {
     return applied
   }
 
-  /** After a snapshot replaced all rows. */
+  /** Drops all held changes, because a snapshot has replaced all rows. */
   reset(applied: number): void {
     this.ahead.reset()
     if (this.#prepared !== undefined) this.#writing = undefined
@@ -253,7 +263,10 @@ function encoded(value: Buffer | LiveRow | undefined): Buffer | undefined {
   return value === undefined || value instanceof Uint8Array ? value : value.encode()
 }
 
-/** All keys between two keys begin with it, in the order of UTF-8 as in that of UTF-16. */
+/**
+ * The prefix with which all keys between two keys begin, in the order of UTF-8 as in that of
+ * UTF-16.
+ */
 function commonPrefix(first: string, second: string): string {
   let length = 0
   while (length < first.length && first[length] === second[length]) length++

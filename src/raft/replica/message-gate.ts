@@ -1,6 +1,8 @@
 import type { RaftMessage, ReplicaId } from '../types.ts'
 
-/** Limit of held messages. Further messages are dropped; Raft tolerates lost messages. */
+/**
+ * The gate holds at most this many messages, and drops further ones. Raft tolerates lost messages.
+ */
 const heldMax = 256
 
 /**
@@ -12,8 +14,9 @@ export class MessageGate {
   #closed = false
   #held: RaftMessage[] = []
   /**
-   * Appends without entries. They carry the commit index or verify the follower's log. The next
-   * append with entries does both, and saves the follower one pass of its event loop per log entry.
+   * The held appends without entries, by follower. They carry the commit index or verify the
+   * follower's log. The next append with entries does both, so holding them saves the follower one
+   * pass of its event loop per log entry.
    */
   readonly #empty = new Map<ReplicaId, RaftMessage>()
 

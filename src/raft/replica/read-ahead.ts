@@ -16,14 +16,20 @@ interface Waiting {
 
 export const ready: Readiness = { isReady: true }
 
-/** The key of a row may depend on another row, as that of a member's connections on the roster. */
+/**
+ * A plan gets at most this many rounds of reads. It may need several, because the key of a row may
+ * depend on another row, as that of a member's connections depends on the roster.
+ */
 const roundsMax = 4
 /** With this many keys for the next round, further work reads its rows itself. */
 const wantedKeysMax = 16_384
 /** The rows that were read are kept in two generations. A generation ends at this size. */
 const generationBytes = 512 * 1024
 const rowOverheadBytes = 200
-/** Ends an attempt. It is not an `Error`, whose stack would cost more than the read. */
+/**
+ * An attempt is ended by throwing this. It is not an `Error`, whose stack would cost more than the
+ * read.
+ */
 const notInMemory = Symbol('not in memory')
 
 /**
@@ -45,13 +51,19 @@ export class ReadAhead {
   #isAttempting = false
   #isIncomplete = false
 
-  /** @param wake a round has ended, and `submit` must be called soon. */
+  /**
+   * Begins with no rows in memory.
+   * @param wake reports that a round has ended, and that `submit` must be called soon.
+   */
   constructor(store: Store, wake: () => void) {
     this.#store = store
     this.#wake = wake
   }
 
-  /** A row that has not changed since the store has got it. */
+  /**
+   * Reads a row from memory, or else from the store. The row must not have changed since the store
+   * has got it.
+   */
   get(key: string): Buffer | undefined {
     const row = this.#young.get(key) ?? this.#old.get(key)
     if (row !== undefined || this.#has(key)) return row
@@ -62,7 +74,7 @@ export class ReadAhead {
     throw notInMemory
   }
 
-  /** The row has changed. */
+  /** Discards what was read of a row, because the row has changed. */
   forget(key: string): void {
     this.#young.delete(key)
     this.#old.delete(key)
@@ -70,7 +82,7 @@ export class ReadAhead {
     this.#reading?.delete(key)
   }
 
-  /** All rows were replaced. */
+  /** Discards everything that was read, because all rows were replaced. */
   reset(): void {
     this.#young.clear()
     this.#old.clear()
@@ -78,7 +90,7 @@ export class ReadAhead {
     this.#reading?.clear()
   }
 
-  /** See `ReplicaApi.readAhead`. */
+  /** Reads the rows of a plan in the background: see `ReplicaApi.readAhead`. */
   add(plan: ReadPlan): Readiness {
     if (this.#wanted.size >= wantedKeysMax || this.#completes(plan)) return ready
     const waiting = { plan, isReady: false, roundsLeft: roundsMax }
@@ -132,7 +144,10 @@ export class ReadAhead {
     return !this.#isIncomplete
   }
 
-  /** It ignores all errors: the code that needs the rows meets them again, and can answer. */
+  /**
+   * An attempt ignores all errors. The code that needs the rows meets them again, and can answer
+   * its request.
+   */
   readonly #attempt: Attempt = read => {
     try {
       return read()

@@ -5,7 +5,7 @@ type ReadCallback = (confirmed: boolean) => void
  * until the rows have caught up.
  */
 export class ReadQueue {
-  /** Reads wait for `ask`. */
+  /** There are reads that wait for the next call of `ask`. */
   isDue = false
   #gathered: ReadCallback[] = []
   readonly #asked = new Map<number, ReadCallback[]>()
@@ -55,7 +55,10 @@ export class ReadQueue {
     this.#waiting = still
   }
 
-  /** Leadership is lost: no read in progress can be confirmed. */
+  /**
+   * Fails all reads in progress, because a replica that has lost its leadership cannot confirm
+   * them.
+   */
   dropAll(): void {
     const dropped = [...this.#asked.values(), ...this.#waiting.map(({ callbacks }) => callbacks)]
     this.#asked.clear()

@@ -3,7 +3,7 @@ import type { Progress } from '../progress.ts'
 import { jointValue } from '../quorum.ts'
 import type { RaftState } from '../state.ts'
 
-/** Length of a turn in election timeouts: half a minute by default. */
+/** The length of a repair turn, in election timeouts: half a minute by default. */
 const turnElections = 120
 
 /*
@@ -16,12 +16,13 @@ const turnElections = 120
 
 const isDamaged = (member: Progress): boolean => member.damaged
 
-/** Counts one tick while leading. */
+/** Advances the repair turn by one tick. Only a leader calls this. */
 export function tickRepairs(state: RaftState): void {
   state.repairTurn.ticks++
   if (state.repairTurn.ticks < turnTicks(state) || !state.others.some(isDamaged)) return
   const due = state.others.filter(member => member.damaged && isSpare(state, member))
-  // Random, so that two nodes with two groups in common cannot block each other permanently.
+  // The choice is random, so that two nodes with two groups in common cannot block each other
+  // permanently.
   if (due.length > 0)
     state.repairTurn = { replica: due[state.random.below(due.length)]!.id, ticks: 0 }
 }
@@ -36,8 +37,8 @@ function turnTicks({ config }: RaftState): number {
 }
 
 /**
- * Whether the others are a majority, each of them reachable, undamaged and close to the end of the
- * log.
+ * Whether the group can do without a member: the others are a majority, and each of them is
+ * reachable, undamaged and close to the end of the log.
  */
 function isSpare(state: RaftState, spare: Progress): boolean {
   const counts = (member: Progress): number => (member !== spare && isFit(state, member) ? 1 : 0)

@@ -5,8 +5,8 @@ import type { ReadPlan } from './state-machine.ts'
 import type { RowPage, RowRange, SnapshotSource } from './store.ts'
 
 /**
- * `results`: one per command of the entry, from the state machine. `lost`: outcome unknown
- * (leadership changed meanwhile).
+ * How a proposal has ended. `results` has one result of the state machine for each command of the
+ * entry. After `lost`, the outcome is unknown, because the leadership has changed.
  */
 export type ProposeOutcome = { readonly results: readonly unknown[] } | 'lost'
 
@@ -27,16 +27,16 @@ export interface Refounding {
  */
 export interface ReplicaApi {
   /**
-   * True while this replica leads and has applied an entry of its own term (so it can serve
-   * requests).
+   * Whether this replica leads and has applied an entry of its own term, so that it can serve
+   * requests.
    */
   leading(): boolean
-  /** 0 = unknown. */
+  /** The leader as far as this replica knows; 0 = unknown. */
   leader(): ReplicaId
   term(): number
   status(): RaftStatus
   stability(): Stability
-  /** The rows with everything applied so far. */
+  /** Reads a row. It has the effects of all entries that were applied so far. */
   getRow(key: string): Buffer | undefined
   /**
    * A page of rows with everything applied before the call; `done` runs in a later turn, after
@@ -70,10 +70,11 @@ export interface ReplicaApi {
    * so a role can collect more commands first. The role is flushed again when the write is done.
    */
   appending(): boolean
-  /** To the farthest voter. 0 while it is unknown. */
+  /** The round trip to the farthest voter; 0 while it is unknown. */
   roundTripMs(): number
   /**
-   * @param to undefined: the voter that lacks the fewest entries, preferably one that accepts
+   * Begins to pass the leadership to another voter.
+   * @param to by default the voter that lacks the fewest entries, preferably one that accepts
    * leadership.
    */
   handOverLeadership(to?: ReplicaId): Refusal | undefined
@@ -110,6 +111,9 @@ export interface ReplicaApi {
 export interface Stability {
   /** Changes of the term in the last five minutes. */
   readonly recentElections: number
-  /** Above 1 while the process is starved, and its election timeout is longer by this factor. */
+  /**
+   * The factor by which the election timeout is lengthened. It is above 1 while the process is
+   * starved.
+   */
   readonly timeoutFactor: number
 }

@@ -40,7 +40,10 @@ export interface ReplicaOptions {
   readonly machine: StateMachine
   /** Members of a group that has never run here. */
   readonly bootstrap: Membership
-  /** See `VouchingPorts`. Default: none. */
+  /**
+   * The configured replicas that join the group after its founding: see `VouchingPorts`. Default:
+   * none.
+   */
   readonly joiners?: readonly ReplicaId[]
   readonly clock: Clock
   /** Like `clock.nowMs`, but it also advances during a call. Default: that function. */
@@ -53,11 +56,20 @@ export interface ReplicaOptions {
   readonly snapshotChunkBytes?: number
   /** Whether this replica should avoid leadership at present; called in every tick. */
   reluctant?(): boolean
-  /** To another replica; undefined if it is unknown. Called twice a second. */
+  /**
+   * The round trip to another replica; undefined if it is unknown. The replica calls this twice a
+   * second.
+   */
   roundTripMs?(id: ReplicaId): number | undefined
-  /** See `LinkWindow.queueMs`. Called twice a second. */
+  /**
+   * How long data waits on the link to another replica: see `LinkWindow.queueMs`. The replica calls
+   * this twice a second.
+   */
   queueMs?(id: ReplicaId): number
-  /** See `RoleEnv.windowBytes`; unlimited by default. A leader calls it in every tick. */
+  /**
+   * The bytes that may be in flight to another replica: see `RoleEnv.windowBytes`. A leader calls
+   * this in every tick. Default: no limit.
+   */
   readonly windowBytes?: (id: ReplicaId) => number
   /** Whether files of its database are damaged; called in every tick. */
   damaged?(): boolean
@@ -65,7 +77,8 @@ export interface ReplicaOptions {
   spareBytes?(): number
   send(message: RaftMessage): void
   /**
-   * There is work that did not start with a call of the role (a disk write finished): flush soon.
+   * Asks the role to flush soon, because there is work that did not start with one of its calls,
+   * such as the end of a disk write.
    */
   wake(): void
   /** The replica began or ceased to lead and serve requests (see `leading`). */
@@ -159,7 +172,10 @@ class Replica implements ReplicaApi {
   #abandoned = false
   #refounding = false
   #applyQueue = new Queue<LogEntry>()
-  /** The entries from each index on are applied after these reads. */
+  /**
+   * The reads that entries wait for. The entries from each `index` on are applied only when its
+   * reads are ready.
+   */
   readonly #awaitedReads = new Queue<{ readonly index: number; readonly reads: Readiness }>()
   readonly #rows: HeldRows
   #membership: Membership | undefined
@@ -450,7 +466,10 @@ class Replica implements ReplicaApi {
     return this.#role === 'leader' ? Math.min(ticks, this.#grid.ticksToHeartbeat()) : ticks
   }
 
-  /** The replica has caught up from a leader. It sends messages again once that is durable. */
+  /**
+   * Ends the quarantine of a replica that has caught up from a leader. It sends messages again once
+   * that is durable.
+   */
   #heal(): void {
     this.#quarantined = false
     this.#gate.close()
@@ -491,7 +510,7 @@ class Replica implements ReplicaApi {
     if (this.#mayApply()) this.#options.wake()
   }
 
-  /** Whether the next entry is committed, and has its rows. */
+  /** Whether the next entry is committed, and the rows that it needs are in memory. */
   #mayApply(): boolean {
     const awaited = this.#awaitedReads
     while (awaited.peek()?.reads.isReady) awaited.shift()
@@ -535,7 +554,10 @@ class Replica implements ReplicaApi {
     for (const peer of ready.snapshotsWanted) this.#sender.start(peer)
   }
 
-  /** A follower has time for this until the entries are committed. A leader has done it before. */
+  /**
+   * Reads the rows that new entries will need. A follower has time for that until the entries are
+   * committed. A leader has read them before it proposed the entries.
+   */
   #readAheadFor(entries: readonly LogEntry[]): void {
     for (const { index, kind, data } of entries) {
       if (kind !== entryKinds.normal) continue

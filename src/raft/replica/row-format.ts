@@ -9,7 +9,7 @@ import type { Codec } from '../../base/fields.ts'
 export type RowFormat = { readonly name: string } & (
   | { readonly version: 1 }
   | {
-      /** 2 to 255. */
+      /** The present version of the format, from 2 to 255. */
       readonly version: number
       /**
        * Converts the content of a row to the next version. It runs whenever an older row is read,
@@ -53,7 +53,7 @@ export function encodeRow<T>(format: ValueFormat<T>, value: T): Buffer {
   return writer.copy()
 }
 
-/** @throws ROW_VERSION_UNKNOWN if a newer release wrote the row. */
+/** Decodes a stored row. @throws ROW_VERSION_UNKNOWN if a newer release wrote the row. */
 export function decodeRow<T>(format: ValueFormat<T>, row: Buffer): T {
   return format.codec.read(new ByteReader(rowContent(format, row)))
 }

@@ -11,8 +11,8 @@ interface ReceiverPorts {
   readonly log: Log
   hardState(): HardState
   /**
-   * False when the log has everything up to the snapshot: the entries after it, already
-   * acknowledged, would be lost.
+   * Whether the replica needs this snapshot. It does not if its log has everything up to the
+   * snapshot: the installation would lose the later entries, which it has acknowledged.
    */
   needed(meta: SnapshotMeta): boolean
   send(message: RaftMessage): void
@@ -60,12 +60,15 @@ export class SnapshotReceiver {
     if (this.#isOlder(message) || !this.#hasRoom()) return
     if (message.snapshotId !== this.#snapshotId) this.#begin(message)
     if (message.chunk === this.#nextChunk) this.#store(message)
-    // All chunks survived a crash, but the switch did not.
+    // All chunks have survived a crash, but the switch to the snapshot has not.
     else if (message.last && message.chunk === this.#nextChunk - 1) this.#finish(message)
     else if (this.#storing !== message.snapshotId) this.#answer(message, this.#nextChunk, false, 0)
   }
 
-  /** A late chunk of a cancelled snapshot must not end the current one. */
+  /**
+   * Whether a chunk belongs to an earlier snapshot. A late chunk of a cancelled snapshot must not
+   * end the current one.
+   */
   #isOlder({ snapshotId }: Chunk): boolean {
     const ahead = this.#snapshotId - snapshotId
     return ahead > 0 && ahead < streamsPerTerm / 2
@@ -133,7 +136,10 @@ export class SnapshotReceiver {
     if (message.last) this.#finish(message)
   }
 
-  /** Answered only now, so that at most one chunk waits for the disk. */
+  /**
+   * Answers a chunk that the store has taken. The answer waits for that, so that at most one chunk
+   * waits for the disk.
+   */
   #stored(message: Chunk): void {
     if (message.snapshotId !== this.#snapshotId) return
     this.#storing = undefined

@@ -41,14 +41,14 @@ interface Stream {
   readonly snapshotId: number
   chunk: number
   crc: number
-  /** Of all chunks so far. */
+  /** The size of all chunks so far. */
   sizeBytes: number
   /** The current chunk, kept until it is acknowledged; undefined while the source reads. */
   data: Buffer | undefined
   last: boolean
   /** How many answers have asked for the current chunk or an earlier one. */
   doubts: number
-  /** A query follows the last copy of the current chunk. */
+  /** The sender has sent a query after the last copy of the current chunk. */
   isQueried: boolean
   ticksSinceSend: number
   ticksSinceAnswer: number
@@ -95,7 +95,8 @@ export class SnapshotSender {
 
   #open(peer: ReplicaId): void {
     const source = this.#ports.store.openSnapshot()
-    // Unique per leader and term: a follower must never combine chunks of two frozen views.
+    // The id of a stream is unique per leader and term, because a follower must never combine
+    // chunks of two frozen views.
     this.#lastId = (this.#lastId + 1) % streamsPerTerm
     const snapshotId = this.#ports.term() * streamsPerTerm + this.#lastId
     const stream: Stream = {
@@ -177,7 +178,8 @@ export class SnapshotSender {
       // A follower that has all chunks, but crashed before it switched, needs the last one again.
       this.#sendChunk(message.from, stream)
     } else {
-      // It may be a late answer to an earlier chunk.
+      // This may be a late answer to an earlier chunk, so the sender asks before it repeats
+      // anything.
       this.#query(message.from, stream)
     }
   }

@@ -4,7 +4,7 @@ const stallWindowMs = 30_000
 const factorMax = 8
 /** The factor is halved after each such time without starvation. */
 const recoveryMs = 15_000
-/** `recentElections` covers this time. */
+/** `recentElections` counts the changes of the term within this time. */
 const electionWindowMs = 300_000
 const electionsKept = 1_000
 
@@ -14,7 +14,10 @@ const electionsKept = 1_000
  * replica still replaces a starved leader.
  */
 export class Starvation {
-  /** For the election timeout and the check of the quorum: 1, 2, 4 or 8. */
+  /**
+   * The factor by which the election timeout and the check of the quorum are lengthened: 1, 2, 4 or
+   * 8.
+   */
   factor = 1
   readonly #stallMs: number
   readonly #stallsAtMs: number[] = []
@@ -22,7 +25,7 @@ export class Starvation {
   #tickAtMs: number
   #recoversAtMs = 0
 
-  /** @param stallMs a longer time between two ticks is a stall. */
+  /** Begins with the factor 1. @param stallMs a longer time between two ticks is a stall. */
   constructor(nowMs: number, stallMs: number) {
     this.#tickAtMs = nowMs
     this.#stallMs = stallMs

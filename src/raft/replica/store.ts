@@ -20,9 +20,12 @@ export interface GroupStore {
 
   // State machine rows. Keys compare by their UTF-8 bytes.
   getState(key: string): Buffer | undefined
-  /** True if the store knows without its disk that `getState` finds nothing. */
+  /** Whether the store knows without its disk that `getState` finds nothing. */
   isAbsent(key: string): boolean
-  /** `getState` for several keys, off the event loop. Undefined if any row is unreadable. */
+  /**
+   * Reads several rows like `getState`, but off the event loop. The result is undefined if any row
+   * is unreadable.
+   */
   readStates(
     keys: readonly string[],
     done: (values?: readonly (Buffer | undefined)[]) => void
@@ -54,8 +57,8 @@ export interface GroupStore {
   salvage(): number | undefined
 
   /**
-   * Sending snapshots: a frozen view of all rows, with their applied index. No write that changes
-   * it may be in progress.
+   * Opens a frozen view of all rows, with their applied index, to send it as a snapshot. No write
+   * that changes that index may be in progress.
    */
   openSnapshot(): SnapshotSource
 
@@ -75,7 +78,7 @@ export interface GroupStore {
   installChunk(chunk: number, data: Buffer, done?: () => void): void
   /** Drops the data received of an unfinished snapshot. */
   dropInstall(): void
-  /** No rows may be written until `done` is called. */
+  /** Switches to the received snapshot. No rows may be written until `done` is called. */
   finishInstall(hardState: HardState, done: () => void): void
 }
 
@@ -88,8 +91,8 @@ export interface RowRange {
 }
 
 /**
- * Ascending by key. `more`: there may be further rows after the last one; the page is then not
- * empty.
+ * Some rows, ascending by key. With `more`, further rows may follow the last one; the page is then
+ * not empty.
  */
 export interface RowPage {
   readonly rows: readonly (readonly [key: string, value: Buffer])[]
@@ -100,15 +103,15 @@ export interface RecoveredGroup {
   readonly hardState: HardState
   /** Index of the last entry whose effects are in the rows. */
   readonly applied: number
-  /** As of `applied`; undefined for a group that has never been started here. */
+  /** The membership as of `applied`; undefined for a group that has never been started here. */
   readonly membership: Membership | undefined
   /**
-   * Set when the log or rows failed their checks: the replica must not vote or campaign, and its
-   * acknowledgements do not count, until it has caught up from a leader. The text tells the
-   * operator why.
+   * Why the replica is in quarantine, as a text for the operator; undefined if the log and the rows
+   * have passed their checks. In quarantine the replica must not vote or campaign, and its
+   * acknowledgements do not count, until it has caught up from a leader.
    */
   readonly quarantine: string | undefined
-  /** As last written; undefined: never. */
+  /** The record of `Vouching`, as it was last written; undefined if it never was. */
   readonly standing?: StandingRecord | undefined
   /**
    * After damage, the log and rows match no leader's. They are set aside, and the store appears
@@ -128,7 +131,7 @@ export interface GroupWrite {
   readonly hardState?: HardState | undefined
   /** Drop all entries from this index on before `entries` are added. */
   readonly truncateFrom?: number | undefined
-  /** Contiguous, and following the last remaining entry. */
+  /** New entries. They are contiguous, and follow the last remaining entry. */
   readonly entries?: readonly LogEntry[]
   /**
    * Rows that never change. They may be stored before the entry that created them is `applied`: it
@@ -145,7 +148,7 @@ export interface GroupWrite {
   /** The replica has caught up from a leader: this write ends its quarantine. */
   readonly healed?: boolean
   readonly standing?: StandingRecord
-  /** `done` waits for the disk. */
+  /** The write is synced, so that `done` means that it is durable. */
   readonly sync: boolean
 }
 

@@ -29,7 +29,7 @@ export class LogTrimmer {
   #newBytes = 0
   #compacted = 0
 
-  /** @param spareBytes free disk space. */
+  /** Begins without marks. @param spareBytes returns the free disk space. */
   constructor(limits: TrimLimits, spareBytes = () => Number.POSITIVE_INFINITY) {
     this.#limits = limits
     this.#spareBytes = spareBytes

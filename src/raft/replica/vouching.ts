@@ -23,18 +23,18 @@ export interface VouchingPorts {
    * otherwise the group has grown, and its founders have lost their disks.
    */
   readonly joiners?: readonly ReplicaId[]
-  /** As it starts. */
+  /** The membership with which the replica starts. */
   readonly membership: Membership
   readonly random: Random
   readonly log: Log
-  /** As of now. */
+  /** The present membership. */
   members(): Membership
   /** The highest index that a peer acknowledged to this replica in its term, while it leads. */
   acknowledged(peer: ReplicaId): number
   send(message: RaftMessage): void
-  /** This replica may take part from now on. */
+  /** Lets this replica take part from now on. */
   trust(): void
-  /** This replica may not take part until a leader has healed it. */
+  /** Keeps this replica from taking part until a leader has healed it. */
   distrust(): void
 }
 
@@ -65,13 +65,15 @@ const markEveryTicks = 50
 export class Vouching {
   readonly #ports: VouchingPorts
   readonly #start: DurableMark
-  /** Binds answers to this start of the process, and to a round of the founding. */
+  /**
+   * This random number binds answers to this start of the process, and to a round of the founding.
+   */
   #token: number
   readonly #peers = new Map<ReplicaId, PeerRecord>()
   #standing: Standing
   #incarnation: number
   #member: boolean
-  /** The record that it was present at the founding is being written to the disk. */
+  /** The record that this replica was present at the founding is being written to the disk. */
   #joining = false
   #now: DurableMark
   #reported: DurableMark
@@ -79,15 +81,15 @@ export class Vouching {
   #claimTicks = claimEveryTicks
   #markTicks = 0
   /**
-   * False once a leader has healed it or it was present at the founding: earlier data no longer
-   * matters.
+   * Whether the data with which the replica has started still matters. It does not once a leader
+   * has healed the replica, or the replica was present at the founding.
    */
   #startMatters = true
   /** Replicas that know no newer state of this one than it had at the start. */
   readonly #sound = new Map<ReplicaId, true>()
   /**
-   * Only at the founder: the new replicas with their incarnations, and those that confirmed that
-   * they were new when all incarnations were known.
+   * The new replicas with their incarnations, and those that confirmed that they were new when all
+   * incarnations were known. Only the founder has these lists.
    */
   readonly #met = new Map<ReplicaId, number>()
   readonly #confirmed = new Set<ReplicaId>()
@@ -115,12 +117,12 @@ export class Vouching {
     return this.#standing
   }
 
-  /** The replica may have forgotten a promise: see `readForPeer`. */
+  /** Whether this replica may have forgotten a vote or a term: see `readForPeer`. */
   get amnesiac(): boolean {
     return !this.#member || this.#standing === 'returning'
   }
 
-  /** The durable state has advanced. */
+  /** Records that the durable state of this replica has advanced. */
   reached(term: number, lastTerm: number, lastIndex: number): void {
     this.#now = { term, lastTerm, lastIndex }
   }
@@ -303,7 +305,10 @@ export class Vouching {
     return [...this.#peers.values()].filter(({ incarnation }) => incarnation !== 0)
   }
 
-  /** So that each founder can confirm another one when the first is down. */
+  /**
+   * Stores who took part in the founding, so that each founder can confirm another one when the
+   * first is down.
+   */
   #rememberFounders(founders: readonly Founder[]): void {
     for (const { id, incarnation } of founders) {
       if (id === this.#ports.id) continue
@@ -312,7 +317,10 @@ export class Vouching {
     }
   }
 
-  /** Takes part once the record is durable. */
+  /**
+   * Records that this replica was present at the founding. It takes part once the record is
+   * durable.
+   */
   #join(): void {
     if (this.#joining) return
     this.#joining = true
@@ -377,7 +385,10 @@ export class Vouching {
   }
 }
 
-/** Terms and logs only grow (Raft §5.4.1 uses the same order). */
+/**
+ * Whether one durable state is older than another. Terms and logs only grow (Raft §5.4.1 uses the
+ * same order).
+ */
 function isBehind(mark: DurableMark, other: DurableMark): boolean {
   if (mark.term < other.term || mark.lastTerm < other.lastTerm) return true
   return mark.lastTerm === other.lastTerm && mark.lastIndex < other.lastIndex

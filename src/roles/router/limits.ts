@@ -21,7 +21,7 @@ export interface RouterLimits {
   /** What one user may begin within an hour; 0 = no limit. */
   readonly newConversationsPerHour: number
   readonly newGroupsPerHour: number
-  /** Of one user to one group; 0 = no limit. */
+  /** How often one user may join one group within an hour; 0 = no limit. */
   readonly joinsPerHour: number
   /** Whether a user without a profile is refused in a new conversation, and in a group. */
   readonly refusesUnknownUsers: boolean
@@ -52,13 +52,17 @@ export interface RouterLimits {
   readonly pageMessages: number
   /** Number of the newest changes of sessions that a heartbeat can find. */
   readonly indexedChanges: number
-  /** Up to this number, the list and a new device examine all conversations of their user. */
+  /**
+   * For a user with up to this many conversations, the list and a new device examine all of them.
+   */
   readonly scannedSessions: number
-  /** A user with more conversations gets a stored order. At least 1. */
+  /** A user with more conversations than this gets a stored order. The value is at least 1. */
   readonly unorderedSessions: number
   /** A group with more members becomes large (ADR 238). Only tests choose another number. */
   readonly largeGroupAbove: number
-  /** Groups and their online members in the cache of a leader: see `AudienceCache`. */
+  /**
+   * The limit of the groups and their online members in the cache of a leader: see `AudienceCache`.
+   */
   readonly cachedListeners: number
   /** Items and bytes of one channel batch, and batches in flight per target set. */
   readonly channelItems: number

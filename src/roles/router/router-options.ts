@@ -15,7 +15,10 @@ export interface RouterIdentity {
   readonly version: string
 }
 
-/** See docs/build/events.md. The values may change while the router runs. */
+/**
+ * The settings of the journal: see docs/build/events.md. The values may change while the router
+ * runs.
+ */
 export interface EventOptions {
   /** How long the journal keeps an event. It is off if this is 0 and there are no sinks. */
   readonly keepMs: number
@@ -33,18 +36,18 @@ export interface RouterOptions {
   readonly announceMs: number
   /** A gateway that has not renewed its lease for this time is declared dead. */
   readonly transferLeaseMs: number
-  /** Default: leaders are not moved between nodes. */
+  /** How leaders are spread over the nodes. By default they are not moved. */
   readonly balance?: BalanceOptions
   readonly limits?: Partial<RouterLimits>
-  /** Default: no journal. */
+  /** The settings of the journal. By default there is none. */
   readonly events?: EventOptions | undefined
-  /** Default: no push notifications. */
+  /** The settings of push notifications. By default there are none. */
   readonly notifications?: NotificationOptions | undefined
-  /** Default: expired messages are lost. */
+  /** Where expired messages go. By default they are deleted. */
   readonly archive?: Archive | undefined
   /** Memory for decoded rows. */
   readonly cacheBytes?: number
-  /** The disk is nearly full: messages are refused with DISK_NEARLY_FULL. */
+  /** Whether the disk is nearly full. Messages are then refused with DISK_NEARLY_FULL. */
   diskLow?(): boolean
   /**
    * Creates the replica that runs `machine`. `send` sends to its peers; `onLeadership` may be
@@ -57,7 +60,7 @@ export interface RouterOptions {
   ): ReplicaApi
 }
 
-/** For the control API. */
+/** The state of a router, for the control API. */
 export interface RouterStatus {
   readonly setId: string
   readonly replicaId: number

@@ -55,7 +55,7 @@ export class Router implements Role {
   readonly #elections: ElectionQueue
   readonly #replies: Replies
   readonly #leader: LeaderParts
-  /** The same parts, in the order in which they are called. */
+  /** The parts of `#leader`, in the order in which they are called. */
   readonly #leaderParts: readonly LeaderPart[]
   readonly #steps: TurnSteps
   readonly #announcer: Announcer
@@ -286,12 +286,12 @@ export class Router implements Role {
     return this.#machine.ownership.unsettled({ get: key => this.#replica.getRow(key) })
   }
 
-  /** Empty unless this replica leads. */
+  /** The state of the sinks; empty unless this replica leads. */
   sinks(): SinkStatus[] {
     return this.#ledTerm === 0 ? [] : this.#leader.events.status()
   }
 
-  /** What delays deletions. Nothing unless this replica leads. */
+  /** What delays deletions; nothing unless this replica leads. */
   deletions(): { pendingDeletions: PendingDeletion[]; clockAheadMs: number } {
     const { clock, journalLimits, policies } = this.#leader
     const pendingDeletions = [...policies.grace.pending, ...journalLimits.grace.pending]
@@ -302,7 +302,7 @@ export class Router implements Role {
     measureDeletion(this.#parts, limits, done)
   }
 
-  /** Undefined unless this replica leads, and the set has an archive. */
+  /** The health of the archive; undefined unless this replica leads, and the set has an archive. */
   archive(): ArchiveHealth | undefined {
     return this.#ledTerm === 0 ? undefined : this.#leader.archiveWatch.health()
   }
@@ -415,7 +415,10 @@ export class Router implements Role {
     this.#env.send(to, packet('RAFT', { data: encodeRaftMessage(message) }, { priority }))
   }
 
-  /** State in a leader's memory begins and ends with a term of leadership. */
+  /**
+   * Tells the parts when a term of leadership has begun or ended, because their state in memory
+   * belongs to one term.
+   */
   #followLeadership(): void {
     const replica = this.#replica
     if (replica === undefined) return
@@ -430,7 +433,10 @@ export class Router implements Role {
     this.#steps.ticks.wake()
   }
 
-  /** True also before it serves, while entries of earlier terms are being applied. */
+  /**
+   * Whether Raft regards this replica as the leader. That is also so before it serves, while
+   * entries of earlier terms are being applied.
+   */
   #isLeader(): boolean {
     return this.#replica.leader() === this.#options.replicaId
   }

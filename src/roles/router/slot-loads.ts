@@ -4,7 +4,7 @@ const reportedMax = 512
 /** Counts the messages that a replica stores while it leads, for `ringset autoscale`. */
 export class SlotLoads {
   total = 0
-  /** Only slots with recent messages. */
+  /** The weighted number of messages of each slot that has had recent ones. */
   readonly #recent = new Map<number, number>()
   #agedAtMs = 0
 

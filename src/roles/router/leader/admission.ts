@@ -38,7 +38,10 @@ export interface RouterParts {
   readonly calls: SetCalls
   readonly baseReaders: BaseReaders
   readonly archive?: Archive | undefined
-  /** There is no archive, and the operator has not given up the messages of a former one. */
+  /**
+   * Whether there is no archive, although the operator has not given up the messages of a former
+   * one.
+   */
   lacksArchive(): boolean
   readonly notifications?: NotificationOptions | undefined
   diskLow(): boolean
@@ -63,7 +66,10 @@ export class Admission {
     this.#parts = parts
   }
 
-  /** Undefined: execute. @param slot as computed here from the request's key. */
+  /**
+   * Why a request must be refused; undefined if it may be executed.
+   * @param slot as this router has computed it from the key of the request.
+   */
   refusal(request: PacketHeader, slot: number): ErrorCode | undefined {
     const { replica, machine, rows } = this.#parts
     if (request.slot !== slot) return 'BAD_PACKET'

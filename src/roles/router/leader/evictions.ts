@@ -21,7 +21,7 @@ const evictionsMax = 4_096
 export class Evictions {
   readonly #env: RoleEnv
   readonly #leaseMs: number
-  /** Oldest first. */
+  /** The evictions that are still repeated, oldest first. */
   readonly #recent = new Map<string, Eviction>()
 
   constructor(env: RoleEnv, leaseMs: number) {
@@ -30,7 +30,7 @@ export class Evictions {
   }
 
   /**
-   * @param replaced the connections that the new route replaced.
+   * Evicts the connections that a new route has replaced.
    * @param leads whether this replica sends the packets.
    */
   registered(route: Route, replaced: readonly Route[], leads: boolean): void {
@@ -42,7 +42,7 @@ export class Evictions {
     this.#prune()
   }
 
-  /** An operator has ended these connections. */
+  /** Evicts connections that an operator has ended. */
   ended(routes: readonly Route[], reason: EvictionReason, leads: boolean): void {
     for (const route of routes) this.#evict(route, reason, undefined, leads)
     this.#prune()
@@ -59,12 +59,12 @@ export class Evictions {
     if (leads) this.#env.send(eviction.to, eviction.evict)
   }
 
-  /** The connection has ended; no EVICT is needed. */
+  /** Stops repeating the eviction of a connection that has ended. */
   unregistered(route: Route): void {
     this.#recent.delete(connectionId(route))
   }
 
-  /** The gateway is reachable. */
+  /** Repeats the evictions for a gateway that has renewed its lease, and so is reachable. */
   renewed(transfer: EndpointId): void {
     this.#prune()
     for (const { to, evict } of this.#recent.values()) {

@@ -30,7 +30,7 @@ export class InitialOwnership {
     this.#due = true
   }
 
-  /** Call it only on the leader. */
+  /** Proposes the ownership of the first slots, if the log lacks it. Only the leader calls this. */
   tick(): number {
     this.#proposeIfDue()
     return this.#due ? 0 : restMs

@@ -5,7 +5,7 @@ import type { RouterParts } from './admission.ts'
 import { planLeaders } from './leader-plan.ts'
 
 export interface BalanceOptions {
-  /** Time for which an imbalance must last. 0: leaders are not moved. */
+  /** An imbalance must last for this time before a leader moves. With 0, leaders are not moved. */
   readonly afterMs: number
   /** The leaders of the sets that have a replica on this node, as far as they are known. */
   leaders(): readonly { readonly setId: string; readonly replicaId: number }[]

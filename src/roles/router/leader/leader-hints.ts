@@ -11,7 +11,7 @@ export class LeaderHints {
     return this.#known.get(setId)
   }
 
-  /** The hint with the newest term wins. */
+  /** Stores a hint about the leader of a set, unless one with a newer term is known. */
   note(table: TableView, hint: LeaderHint): void {
     if (table.set(hint.setId) === undefined) return
     const known = this.#known.get(hint.setId)

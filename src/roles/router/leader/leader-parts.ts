@@ -52,19 +52,22 @@ import { StartTimes } from './sync/start-times.ts'
  * of the router calls `submit`, flushes the replica, and then calls `resume` and `flush`.
  */
 export interface LeaderPart {
-  /** A part with one of these three methods sets it. They are called only while it is true. */
+  /**
+   * A part that has `submit`, `resume` or `flush` sets this. The router calls these methods only
+   * while it is true.
+   */
   readonly hasWork?: boolean
   /** A term of leadership has begun or ended: drops the state of the previous one. */
   onLeadership(leading: boolean): void
   /** The process has adopted a newer routing table. */
   onTable?(): void
-  /** Called on the leader, for timeouts and background work. See `Ticking`. */
+  /** Handles timeouts and background work, only on the leader. See `Ticking`. */
   tick?(nowMs: number): number
   /** Gives the commands and reads of this turn to the replica. May be called several times. */
   submit?(): void
   /**
-   * Called on the leader after entries were applied, for work that waited for them. True if there
-   * may be new commands: the router then calls `submit` again.
+   * Continues work that has waited for entries to be applied, only on the leader.
+   * @returns true if there may be new commands: the router then calls `submit` again.
    */
   resume?(): boolean
   /** Sends the packets of this turn. */
@@ -81,7 +84,7 @@ export interface LeaderPorts {
   readonly balance: BalanceOptions | undefined
   arbiters(): readonly EndpointId[]
   arbiterReachable(): boolean
-  /** The set is lost, and this replica provides its remaining data. */
+  /** Whether the set is lost, and this replica provides its remaining data. */
   survives(): boolean
 }
 

@@ -29,7 +29,7 @@ export function planLeaders(
     plan.set(id, best.replicaId)
     return best
   }
-  // Two passes, so that a failure moves only the sets of the failed replicas.
+  // The plan takes two passes, so that a failure moves only the sets of the failed replicas.
   const displaced = separate.filter(({ id, routers }) => assign(id, routers)?.state === 'down')
   for (const { id, routers } of displaced) {
     const running = routers.filter(({ state }) => state === 'up')

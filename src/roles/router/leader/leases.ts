@@ -105,7 +105,7 @@ export class Leases {
       const graceMs = stretchedMs(this.#leaseMs, lagMs) - this.#leaseMs
       if (nowMs >= lease.untilMs + graceMs) this.#expire(id, lease)
     })
-    // A stall is noticed by the time between two ticks.
+    // This part needs every tick, because it notices a stall by the time between two ticks.
     return 0
   }
 

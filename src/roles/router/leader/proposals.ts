@@ -25,11 +25,14 @@ type Done = (result: unknown) => void
 
 /** The commands of one entry, and for each command the request to answer or the callback to run. */
 interface OpenEntry {
-  /** 0: the entry was begun before a table was known, and cannot hold commands for a slot. */
+  /**
+   * The number of slots of the cluster. It is 0 if the entry was begun before a table was known; it
+   * then cannot hold commands for a slot.
+   */
   readonly slotCount: number
   /** Undefined before the first command: an empty array would grow to 17 places for it. */
   commands: Waiting[] | undefined
-  /** Defined when the entry is closed. */
+  /** The encoded entry; undefined until it is closed. */
   data: Buffer | undefined
 }
 
@@ -134,8 +137,8 @@ export class Proposals {
   }
 
   /**
-   * While the disk writes the last entry, the next one grows: under load the size of entries
-   * follows the speed of the disk.
+   * Proposes the collected commands, unless the disk is still writing the last entry. The next
+   * entry grows meanwhile, so under load the size of entries follows the speed of the disk.
    */
   submit(): void {
     if (this.#disabled.length > 0) this.#refuseDisabled()
@@ -168,8 +171,9 @@ export class Proposals {
   }
 
   /**
-   * Commands written during one term of leadership are never logged in another: they may depend on
-   * state of that term. They had no effect yet, so callers may safely retry.
+   * Refuses the commands that are not proposed yet. Commands of one term of leadership are never
+   * logged in another, because they may depend on state of that term. They have had no effect, so
+   * callers may safely retry.
    */
   onLeadership(): void {
     this.#refuseDisabled()
@@ -183,11 +187,13 @@ export class Proposals {
   }
 
   /**
+   * Whether the open entry should wait for further commands.
+   *
    * Each entry costs processor time on all replicas. When that is scarce, fewer and larger entries
-   * are faster. The value is squared, because short waits for a processor are normal even when
-   * there is enough processor time. Without followers an entry costs too little to wait. Neither
-   * does an entry wait that has as many commands as were recently pending at once: all callers then
-   * wait for it, and no further command would arrive.
+   * are faster. The measure of scarcity is squared, because short waits for a processor are normal
+   * even when there is enough processor time. Without followers an entry costs too little to wait.
+   * Neither does an entry wait that has as many commands as were recently pending at once: all
+   * callers then wait for it, and no further command would arrive.
    */
   #gathers(): boolean {
     if (this.#open === undefined || this.#isFull(this.#open)) return false
@@ -227,7 +233,10 @@ export class Proposals {
     this.#pendingCommands++
   }
 
-  /** A replica of an older version would stop at this command. */
+  /**
+   * Takes back a command above the feature level of the cluster. A replica of an older version
+   * would stop at it.
+   */
   #disable(open: OpenEntry, waiting: Waiting): void {
     this.#writer.truncate(this.#commandAt)
     if (open.commands === undefined) this.#open = undefined
@@ -253,7 +262,7 @@ export class Proposals {
     this.#settleAll(entry, entry.commands?.map(() => commandError(code)) ?? [], [])
   }
 
-  /** The replica calls this before it applies the next entry. */
+  /** Passes the results of an entry on. The replica calls this before it applies the next entry. */
   #onOutcome(entry: OpenEntry, outcome: ProposeOutcome): void {
     if (outcome === 'lost') this.#fail(entry, 'PROPOSAL_DROPPED')
     else this.#settleAll(entry, outcome.results, this.#options.work.ofCommands)

@@ -63,7 +63,10 @@ export function headerOf(request: PacketHeader): PacketHeader {
   return { hop, priority, bootId, sequence, deadlineMs, clusterTag, epoch, slot, slotEpoch, term }
 }
 
-/** Never reply to a response: two processes could reply to each other without end. */
+/**
+ * Whether a packet is a response. A router never replies to one: two processes could reply to each
+ * other without end.
+ */
 export function isAnswer({ kind }: Packet): boolean {
   return kind === 'ERROR' || kind === 'TABLE' || kind === 'RAFT' || kind.endsWith('_OK')
 }

@@ -9,9 +9,9 @@ import type { RouterParts } from './admission.ts'
  * and no target sets: see `GroupRequests`.
  */
 export interface SessionRoute extends AppendRouting {
-  /** Of the table. */
+  /** The epoch of the table from which the route was derived. */
   readonly epoch: number
-  /** Home slot. */
+  /** The home slot of the session. */
   readonly slot: number
   readonly members: readonly string[]
   readonly memberSlots: readonly number[]
@@ -36,7 +36,10 @@ export class SessionRoutes {
     this.#parts = parts
   }
 
-  /** Throws BAD_SESSION, or NO_TABLE while no table is known. @param row spares a look-up. */
+  /**
+   * The route of a session. Throws BAD_SESSION, or NO_TABLE while no table is known.
+   * @param row spares a look-up.
+   */
   route(session: string, row?: SessionRow): SessionRoute {
     const known = this.#ofPair(session, row)
     if (known !== undefined) return known
@@ -64,14 +67,15 @@ export class SessionRoutes {
   }
 
   /**
-   * Undefined when the id is malformed or the user is not one of its two members. Throws NO_TABLE.
+   * The route of a session of two; undefined if the id is malformed, or the user is not one of its
+   * members. Throws NO_TABLE.
    */
   ofMember(session: string, uid: string, row?: SessionRow): SessionRoute | undefined {
     const route = this.#ofPair(session, row)
     return route?.members.includes(uid) ? route : undefined
   }
 
-  /** Undefined for a group, and for a malformed id. */
+  /** The route of a session of two; undefined for a group, and for a malformed id. */
   #ofPair(session: string, given: SessionRow | undefined): SessionRoute | undefined {
     const { env, machine } = this.#parts
     const row = given ?? machine.sessions.ifCached(session)

@@ -50,7 +50,10 @@ const overdueMs = 1_000
 /** Bounds of `patienceMs`. It doubles after each call to the set that has reached it. */
 const firstPatienceMs = 10_000
 const patienceMaxMs = 60_000
-/** No move has the epoch 0, so each version refuses it: a follower with the name of its leader. */
+/**
+ * An inquiry is this read. No move has the epoch 0, so each version refuses it, and a follower does
+ * so with the name of its leader.
+ */
 const noRead: PayloadOf<'SLOT_READ'> = { slot: 0, epoch: 0, part: 'rows', after: '', ranges: [] }
 
 /** Errors that are no reason to try another replica. */
@@ -76,11 +79,11 @@ const errorsOfLeaders = new Set<ErrorCode>([
 export class SetCalls {
   readonly #env: RoleEnv
   readonly #hints: LeaderHints
-  /** By sequence, oldest first. */
+  /** The calls without an answer, by sequence, oldest first. */
   readonly #pending = new Map<number, PendingCall>()
   /** The routers to which there is a link. */
   readonly #linked = new Set<EndpointId>()
-  /** By set: the last inquiry, and the patience if it has grown. */
+  /** The last inquiry to each set, and the patience with that set if it has grown. */
   readonly #inquiries = new Map<string, Inquiry>()
   readonly #patiencesMs = new Map<string, number>()
   #sequence = 0
@@ -96,8 +99,9 @@ export class SetCalls {
   }
 
   /**
-   * @param done called once, and never from `send`; not called after `cancel` or a change of
-   * leadership.
+   * Sends a request to the leader of another set.
+   * @param done is called once, and never from `send`. It is not called after `cancel` or a change
+   * of leadership.
    * @returns undefined if the request could not be sent.
    */
   send<K extends CallKind>(
@@ -131,7 +135,10 @@ export class SetCalls {
     return call
   }
 
-  /** See `RoleEnv.windowBytes`, for the replica that the next call goes to. */
+  /**
+   * The bytes that may be in flight to the replica that the next call goes to: see
+   * `RoleEnv.windowBytes`.
+   */
   windowBytes(setId: string): number {
     const to = this.#hints.endpoint(this.#env.table(), setId)
     return to === undefined ? Number.POSITIVE_INFINITY : this.#env.windowBytes(to)
@@ -146,7 +153,7 @@ export class SetCalls {
     this.#hints.failed(this.#env.table(), to)
   }
 
-  /** True if the packet answers a pending call. */
+  /** Completes the call that a packet answers. @returns false if it answers no pending call. */
   onAnswer(from: EndpointId, answer: Packet): boolean {
     if (answer.bootId !== this.#env.bootId) return false
     const call = this.#pending.get(answer.sequence)
@@ -203,7 +210,7 @@ export class SetCalls {
     env.send(to, packet('SLOT_READ', noRead, { bootId: env.bootId, sequence }))
   }
 
-  /** False if the error answers no inquiry. */
+  /** Takes the answer to an inquiry. @returns false if the error answers none. */
   #endInquiry(from: EndpointId, { sequence, term, payload }: Packet<'ERROR'>): boolean {
     const [setId] = [...this.#inquiries].find(([, it]) => it.sequence === sequence) ?? []
     if (setId === undefined) return false

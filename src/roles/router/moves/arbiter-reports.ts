@@ -44,12 +44,15 @@ export class ArbiterReports {
     this.#silentSinceMs = Number.POSITIVE_INFINITY
   }
 
-  /** @param slots those in a move; for others the next report is sent without delay. */
+  /**
+   * Forgets the last reports of all slots but those in a move, so that their next report is sent
+   * without delay.
+   */
   keep(slots: ReadonlySet<number>): void {
     for (const slot of this.#reportedMs.keys()) if (!slots.has(slot)) this.#reportedMs.delete(slot)
   }
 
-  /** Does nothing when the same was reported a moment ago. */
+  /** Reports the outcome of a move, unless the same was reported a moment ago. */
   report(slot: number, epoch: number, outcome: PayloadOf<'MOVE_REPORT'>['outcome']): void {
     const nowMs = this.#env.nowMs()
     if (nowMs - (this.#reportedMs.get(slot) ?? Number.NEGATIVE_INFINITY) < reportMs) return
@@ -70,8 +73,9 @@ export class ArbiterReports {
   }
 
   /**
-   * Handles the answer to a report. `undefined`: it belongs to no report. True: the report may be
-   * sent to another arbiter immediately.
+   * Handles the answer to a report.
+   * @returns undefined if it belongs to no report, and true if the report may be sent to another
+   * arbiter immediately.
    */
   onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): boolean | undefined {
     const slot = this.#open.get(answer.sequence)

@@ -25,7 +25,7 @@ export class BackgroundWork {
     return true
   }
 
-  /** The piece is complete, or was cancelled. */
+  /** Ends a piece of work that is complete, or was cancelled. */
   end(worker: object, nowMs: number): void {
     if (this.#worker !== worker) return
     this.#worker = undefined

@@ -15,7 +15,10 @@ export class EmptySetDetector {
   #busy = false
   #restUntilMs = 0
 
-  /** @param report tells the arbiters that the set is empty according to the table of an epoch. */
+  /**
+   * Begins to watch the set.
+   * @param report tells the arbiters that the set is empty according to the table of an epoch.
+   */
   constructor(parts: RouterParts, report: (epoch: number) => void) {
     this.#parts = parts
     this.#report = report

@@ -1,7 +1,10 @@
 import type { TableView } from '../../../protocol/table/table-view.ts'
 import type { SlotState, SlotStep } from '../state/ownership.ts'
 
-/* The decisions of a leader that follow from a table. test/models/slot-move.pml has the same. */
+/*
+ * These functions are the decisions of a leader that follow from a table. The model
+ * test/models/slot-move.pml has the same ones.
+ */
 
 /** A slot according to the log of a set: see `Ownership`. */
 export interface LoggedSlot {
@@ -13,7 +16,7 @@ export interface LoggedSlot {
 
 export interface Step {
   readonly step: SlotStep
-  /** See `Ownership.step`. */
+  /** The epoch that the step needs: see `Ownership.step`. */
   readonly epoch: number
 }
 

@@ -48,9 +48,9 @@ export class OutboxScanner {
   }
 
   /**
-   * True: no waiting message of these slots could be deleted. Messages of a slot that this set
-   * serves are never deleted; a sealed slot may have left when the deletion is applied. False also
-   * while the outboxes are not completely read.
+   * Whether the outboxes refer to no message that the cleaning of these slots could delete.
+   * Messages of a slot that this set serves are never deleted; a sealed slot may have left when the
+   * deletion is applied. The result is also false while the outboxes are not completely read.
    */
   drained(slots: Iterable<number>): boolean {
     if (!this.#level) return false
@@ -65,7 +65,7 @@ export class OutboxScanner {
     return true
   }
 
-  /** There is no cleaner any more. */
+  /** Drops what was read, because no cleaner is left. */
   forget(): void {
     this.#outboxes.clear()
     this.#level = false

@@ -23,7 +23,7 @@ type Part = PayloadOf<'SLOT_READ'>['part']
 /** One sequence of steps of an arrival. */
 interface Task {
   read: SetCall | undefined
-  /** The next step; repeated until it succeeds. */
+  /** The next step of the task. It is repeated until it succeeds. */
   step: () => void
 }
 
@@ -40,7 +40,10 @@ export interface ArrivalPorts {
    * wait.
    */
   maySeal(slot: number): boolean
-  /** A step is complete: the next one starts in this turn, not at the next tick. */
+  /**
+   * Reports that a step is complete, so that the next one starts in this turn, not at the next
+   * tick.
+   */
   turn(): void
 }
 
@@ -84,14 +87,14 @@ export class SlotArrival {
   #copied = 0
   /** The seal was postponed since the last pass, because other slots were sealed. */
   #waited = false
-  /** For a recovered slot: how often it was recovered, including this time. */
+  /** How often a recovered slot was recovered, including this time. */
   #era = 1
   /** The key of the last block of the journal that is stored or being logged. */
   #journalAfter = ''
   #reading = false
   #pausedUntilMs = 0
 
-  /** @param source the set that has the slot. */
+  /** Begins the arrival of a slot. @param source the set that has the slot. */
   constructor(head: ArrivingSlot, source: { setId: string; lost: boolean }, ports: ArrivalPorts) {
     this.head = head
     this.lost = source.lost
@@ -195,7 +198,8 @@ export class SlotArrival {
       for (const { session, base } of hasPiece ? bases.slice(0, -1) : bases) {
         this.#held.set(session, firstAfter(base) - 1)
       }
-      // The pass takes long, so another one follows.
+      // A pass with the pieces of a base takes long, so it counts as a large one, and another pass
+      // follows before the seal.
       if (hasPiece) this.#copied += lagMessages
       then()
     }
@@ -204,7 +208,10 @@ export class SlotArrival {
     })
   }
 
-  /** After the seal users wait, so there is no limit. Before it this is background work. */
+  /**
+   * Whether the next page may be copied now. Before the seal, copying is background work. After the
+   * seal, users wait, so there is no limit.
+   */
   #mayCopy(): boolean {
     if (this.#sealed) return true
     const { parts, background } = this.#ports
@@ -218,8 +225,8 @@ export class SlotArrival {
   }
 
   /**
-   * All messages of a page of sessions are being logged. Before the seal the sessions stay
-   * invisible.
+   * Imports a page of sessions, once all their messages are being logged. Before the seal, the
+   * sessions stay invisible.
    */
   #importSessions(task: Task, sessions: readonly MovedSession[], next: string): void {
     const nextStep = (): void =>
@@ -237,8 +244,8 @@ export class SlotArrival {
   }
 
   /**
-   * The slot may have been here before. Its rows that are not copied, such as connections, are out
-   * of date, but only the lost set has a record of it.
+   * Deletes rows from an earlier stay of the slot in this set. Those that are not copied, such as
+   * connections, are out of date, but only the lost set has a record of that.
    */
   #discardRows(task: Task, kinds = this.#ports.parts.machine.catalog.namesOf('discarded')): void {
     const [kind, ...rest] = kinds
@@ -254,8 +261,8 @@ export class SlotArrival {
   }
 
   /**
-   * It is unknown which further messages the lost replicas had acknowledged. So all sessions of the
-   * slot continue with much higher msgids, including those of which only a copy was here.
+   * Continues all sessions of the slot with much higher msgids, including those of which only a
+   * copy was here. It is unknown which further messages the lost replicas had acknowledged.
    */
   #break(task: Task): void {
     const { parts, routes } = this.#ports
@@ -290,7 +297,10 @@ export class SlotArrival {
     })
   }
 
-  /** The slot is served while it is copied, and sealed only when all copied data is on disk. */
+  /**
+   * Ends a pass of copying. The slot is served while it is copied, and is sealed only when all
+   * copied data is on disk.
+   */
   #endPass(task: Task): void {
     if (this.#imports > 0) return
     const isCaughtUp = this.#copied <= lagMessages || this.#passes + 1 >= passesMax
@@ -357,7 +367,9 @@ export class SlotArrival {
     })
   }
 
-  /** The rows of a recovered slot begin a new era. The last row has its number. */
+  /**
+   * The rows of a recovered slot, which begin a new era. The last row has the number of that era.
+   */
   #recovered({ rows, next }: Answer): Answer['rows'] {
     const key = eraKey(this.head.slot)
     const former = rows.find(row => row.key === key)
@@ -368,7 +380,8 @@ export class SlotArrival {
   }
 
   /**
-   * When both tasks are complete, everything is being logged, and the step `imported` can follow.
+   * Ends one task. When both are complete, everything is being logged, and the step `imported` can
+   * follow.
    */
   #endTask(task: Task): void {
     this.#tasks = this.#tasks.filter(other => other !== task)
@@ -441,7 +454,8 @@ export class SlotArrival {
       onResult(result)
       const done = !isCommandError(result) && (result as { done: boolean }).done
       if (!done) {
-        // The move or the leadership is over, and with it this arrival; or the log had no room.
+        // The move or the leadership is over, and with it this arrival. Or the log had no room, and
+        // the step is repeated.
         this.#pause()
         this.#begin()
       }

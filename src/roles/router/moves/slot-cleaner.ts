@@ -27,25 +27,27 @@ export class SlotCleaner {
   /** Home slots of the data to delete. */
   readonly #slots = new Set<number>()
   /**
-   * Keys that belong to the last page of rows. A generator, because a page of the user index can
-   * name millions of messages.
+   * The keys that the last page of rows leads to. This is a generator, because a page of the user
+   * index can name millions of messages.
    */
   #found: Iterator<string> = [].values()
   /** The next keys to delete. */
   #keys: string[] = []
   /**
-   * Messages of a copy that have to be searched for, because its session is already deleted,
-   * perhaps by an earlier leader.
+   * The range of the messages of a copy whose session is already deleted, perhaps by an earlier
+   * leader. They have to be searched for.
    */
   #leftOver: RowRange | undefined
-  /** The same for copies that were still needed when their keys were listed. */
+  /**
+   * Further ranges like `#leftOver`, of copies that were still needed when their keys were listed.
+   */
   readonly #unlisted: RowRange[] = []
   #after: string
   #ended = false
   #busy = false
   #restUntilMs = 0
 
-  /** @param outboxes shared by all cleaners. */
+  /** Begins the cleaning of a slot. @param outboxes is shared by all cleaners. */
   constructor(slot: number, epoch: number, ports: ArrivalPorts, outboxes: OutboxScanner) {
     this.slot = slot
     this.#epoch = epoch
@@ -64,7 +66,8 @@ export class SlotCleaner {
     this.#gather()
     const drops = this.#keys.length > 0
     if (drops && !background.begin(this, nowMs)) return
-    // An outbox refers to messages in the timelines.
+    // An outbox refers to messages in the timelines, so these are not deleted before the outbox is
+    // acknowledged.
     if (!this.#outboxes.drained(this.#slots)) this.#restUntilMs = nowMs + restMs
     else if (drops) this.#drop()
     else if (this.#leftOver !== undefined) this.#readLeftOver(this.#leftOver)
@@ -94,12 +97,14 @@ export class SlotCleaner {
   }
 
   /**
-   * A row is deleted after everything that it refers to, so that the next leader can find the rest.
+   * The keys to delete for a page of rows. A row comes after everything that it refers to, so that
+   * the next leader can find the rest.
    */
   *#keysOf(rows: RowPage['rows']): Generator<string, void> {
     for (const [key, value] of rows) {
       const { kind, id } = slotRowName(key)
-      // After an aborted move, the epoch of the slot is that of the move.
+      // After an aborted move, the epoch of the slot is that of the move. The copies that this move
+      // has brought are deleted too.
       const isAborted = kind === importedCopyRows.name && moveOfImportedCopy(value) === this.#epoch
       if (isAborted || kind === slotGroupRows.name) yield* this.#copy(id)
       else if (kind === 'user-page') {
@@ -110,8 +115,8 @@ export class SlotCleaner {
   }
 
   /**
-   * The copy of a user of the slot, unless another member in this set needs it. The session row is
-   * deleted first: where it exists, its messages are complete.
+   * The keys of a copy that a user of the slot has had, unless another member in this set needs it.
+   * The row of the session is deleted first, so where it exists, its messages are complete.
    */
   *#copy(session: string): Generator<string, void> {
     const { parts, routes } = this.#ports
@@ -161,7 +166,10 @@ export class SlotCleaner {
     })
   }
 
-  /** The last member may have left between the listing of a copy and the deletion of its row. */
+  /**
+   * Schedules a search for the messages of copies whose last member has left between the listing of
+   * the keys and the deletion of the session's row.
+   */
   #addUnlisted(dropped: readonly string[]): void {
     const { machine, rows } = this.#ports.parts
     for (const [i, key] of dropped.entries()) {
@@ -175,7 +183,10 @@ export class SlotCleaner {
     }
   }
 
-  /** A copy may have got further messages between the listing of its keys and their deletion. */
+  /**
+   * Schedules a search for the messages that a copy has got between the listing of its keys and
+   * their deletion.
+   */
   #addLateMessages(dropped: readonly string[]): void {
     const { machine, rows } = this.#ports.parts
     for (const [i, key] of dropped.entries()) {
@@ -183,7 +194,7 @@ export class SlotCleaner {
       const slash = id.lastIndexOf('/')
       const session = id.slice(0, slash)
       const next = dropped[i + 1]
-      // The list of a full entry continues in the next one.
+      // If the entry was full, the keys of its last copy may continue in the next entry.
       const isLast =
         next === undefined ? dropped.length < keysPerEntry : !next.includes(`/timeline/${session}/`)
       if (kind !== 'timeline' || !isLast) continue

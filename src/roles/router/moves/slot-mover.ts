@@ -18,11 +18,15 @@ import { proposeStep } from './step-proposal.ts'
 
 /** Maximum number of slots that arrive at once; the others stay in service at the old set. */
 const arrivalsMax = 4
-/** Maximum number of these that are sealed at once: with more, each stays sealed for longer. */
+/**
+ * The limit of the arriving slots that are sealed at once. With more, each would stay sealed for
+ * longer.
+ */
 const sealsMax = 2
 /**
  * The old set of a sealed slot asks the arbiters to cancel the move if the new set has been silent
- * for the first time, or has requested no data for the second. A move that is only slow continues.
+ * for the first of these two times, or has requested no data for the second. A move that is only
+ * slow continues.
  */
 const silenceMaxMs = 5_000
 const standstillMaxMs = 60_000
@@ -131,7 +135,7 @@ export class SlotMover {
     this.#emptySet.tick(view)
   }
 
-  /** An answer of the arbiters. */
+  /** Takes an answer of the arbiters. */
   onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): void {
     if (this.#reports.onAnswer(answer) === true) this.hasWork = true
   }
@@ -239,7 +243,7 @@ export class SlotMover {
     this.#reports.keep(unsettled)
   }
 
-  /** How long the slot's users had to wait, without the delay of one packet. */
+  /** Logs how long the users of a slot had to wait, without the delay of one packet. */
   #logTaken(slot: number, sinceMs: number): void {
     const { env } = this.#ports.parts
     const sealedMs = Math.round((env.nowMs() - sinceMs) * 10) / 10
@@ -259,7 +263,10 @@ export class SlotMover {
     if (isSilent || nowMs - readAtMs > standstillMaxMs) this.#reports.report(slot, move, 'stuck')
   }
 
-  /** While this set waits for its disks or for the arbiters, it has nothing else to request. */
+  /**
+   * Repeats the request for the seal, as a sign of life. While this set waits for its disks or for
+   * the arbiters, it has nothing else to request.
+   */
   #remind(view: TableView, unsettled: readonly number[]): void {
     const { env, machine, rows, calls } = this.#ports.parts
     if (env.nowMs() < this.#remindsAtMs) return

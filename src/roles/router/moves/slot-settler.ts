@@ -23,7 +23,7 @@ export class SlotSettler implements RenewalCaller {
   readonly #puller: GapPuller
   /** The kinds of rows that name sessions and are not completely read. */
   readonly #kinds = [slotGroupRows.name, 'user-page']
-  /** The last key of the first of them that was read. */
+  /** The last key that was read of the first kind in `#kinds`. */
   #after: string | undefined
   #open = 0
   /** Sessions whose state is still to be sent to the other member's set. */
@@ -32,7 +32,7 @@ export class SlotSettler implements RenewalCaller {
   #busy = false
   #restUntilMs = 0
 
-  /** @param epoch of the slot's ownership. */
+  /** Begins to settle a slot. @param epoch the epoch of the slot's ownership. */
   constructor(slot: number, epoch: number, ports: ArrivalPorts, puller: GapPuller) {
     this.slot = slot
     this.#epoch = epoch
@@ -51,7 +51,7 @@ export class SlotSettler implements RenewalCaller {
     this.#open--
   }
 
-  /** The slot leaves before it was settled: cancels the requests. */
+  /** Cancels the requests, because the slot leaves before it was settled. */
   stop(): void {
     this.#stopped = true
     this.#puller.withdraw(this)
@@ -82,7 +82,10 @@ export class SlotSettler implements RenewalCaller {
     this.#puller.renew(slot, session, this)
   }
 
-  /** The other set answers if it knows a newer state. */
+  /**
+   * Sends the states of sessions to the sets of the other members. Such a set answers if it knows a
+   * newer state.
+   */
   #sendStates(): void {
     const { proposals, routes } = this.#ports
     const sessions = this.#statesToSend

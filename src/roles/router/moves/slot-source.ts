@@ -24,15 +24,17 @@ type SlotRead = Packet<'SLOT_READ'>
 type Answer = PayloadOf<'SLOT_READ_OK'>
 
 export interface SourcePorts extends SharedPorts {
-  /** The set is lost, and this replica provides its remaining data, which no longer changes. */
+  /**
+   * Whether the set is lost, and this replica provides its remaining data, which no longer changes.
+   */
   survives(): boolean
 }
 
 /** When the new set of a sealed slot has last shown that it waits for the slot. */
 export interface SealActivity {
-  /** With any request, also a repeated request for the seal. */
+  /** The time of its last request of any kind, also of a repeated request for the seal. */
   askedAtMs: number
-  /** With a request for data. */
+  /** The time of its last request for data. */
   readAtMs: number
 }
 
@@ -49,14 +51,14 @@ const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], row
 export class SlotSource {
   readonly #ports: SourcePorts
   #reading = 0
-  /** By sealed slot. */
+  /** The activity of the new set, for each sealed slot. */
   readonly #seals = new Map<number, SealActivity>()
 
   constructor(ports: SourcePorts) {
     this.#ports = ports
   }
 
-  /** Throws RingsetError for a malformed request. */
+  /** Answers SLOT_READ. Throws RingsetError for a malformed request. */
   onRead(from: EndpointId, request: SlotRead): void {
     const refusal = this.#refusal(from, request)
     if (refusal !== undefined) {
@@ -181,7 +183,10 @@ export class SlotSource {
     if (!proposed) this.#refuse(from, request, 'OVERLOADED')
   }
 
-  /** First the sessions of the slot, then those of which its users have copies. */
+  /**
+   * Answers with a page of sessions: first those of the slot, then those of which its users have
+   * copies.
+   */
   #sessions(from: EndpointId, request: SlotRead): void {
     const { slot } = request.payload
     const prefix = slotPrefix(slot)
@@ -241,7 +246,7 @@ export class SlotSource {
     ranges: readonly string[],
     page: {
       readonly take: TakeRow
-      /** @param next where to continue; empty at the end. */
+      /** Builds the answer. @param next where the reader continues; empty at the end. */
       answer(next: string): Partial<Answer>
     }
   ): void {

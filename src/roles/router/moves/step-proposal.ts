@@ -28,10 +28,7 @@ export function proposeStep(
   return true
 }
 
-/**
- * Logs that a step of a move was applied.
- * @param result of its command.
- */
+/** Logs that a step of a move was applied. @param result the result of its command. */
 export function logSlotStep(
   { log }: RoleEnv,
   command: CommandOf<'slotStep'>,

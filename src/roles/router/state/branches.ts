@@ -8,11 +8,11 @@ export const branchesLevel = 5
 /** Number of branches that a set remembers. It is part of the storage format. */
 export const branchesKept = 256
 
-/** The same for a slot: the number of its former sets, and of the branches of each. */
+/** A slot remembers this many of its former sets, and this many branches of each. */
 const formerKept = { logs: 3, branches: 16 }
 
 const branchList = list(struct({ id: id48(), firstIndex: uint() }))
-/** Oldest first. A branch ends where the next one begins. */
+/** The branches of a log, oldest first. A branch ends where the next one begins. */
 type BranchList = ValueOf<typeof branchList>
 
 interface BranchesRow extends Row {
@@ -88,11 +88,14 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
     })
   }
 
-  /** Stores nothing below `branchesLevel`. */
+  /**
+   * Stores the branches of this set in a slot that it has sealed. Below `branchesLevel` there are
+   * none.
+   */
   sealed(rows: RowReader, slot: number, log: ValueOf<typeof formerLog>): void {
     if (log.branches.length === 0) return
     const row = this.ofSlot(rows, slot, `${slot}`)
-    // An aborted move has left an entry with the same epoch.
+    // An aborted move may have left an entry with the same epoch, which the new one replaces.
     const earlier = row.logs.filter(({ slotEpoch }) => slotEpoch !== log.slotEpoch)
     const branches = log.branches.slice(-formerKept.branches)
     row.logs = [...earlier, { ...log, branches }].slice(-formerKept.logs)
@@ -105,7 +108,8 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
     const log = logs.find(one => one.slotEpoch === slotEpoch)
     if (log === undefined) return false
     const at = log.branches.findLastIndex(({ id }) => id === branch)
-    // The set went on after the seal, and may have begun further branches.
+    // The former set went on after the seal, and may have begun further branches. So its last known
+    // branch has no end.
     if (at >= 0) return index > (log.branches[at + 1]?.firstIndex ?? Number.POSITIVE_INFINITY)
     // The next set may have pushed to a connection before its gateway ended it.
     if (logs.some(({ branches }) => branches.some(({ id }) => id === branch))) return false

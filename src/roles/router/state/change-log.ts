@@ -7,7 +7,7 @@ import type { Rows } from '../../../raft/replica/state-machine.ts'
 import { type Row, type RowCache, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { GroupTable, noRows, type RowReader } from './rows/row-table.ts'
 
-/** Both numbers are part of the storage format. */
+/** The size of a block and the number of kept changes are both part of the storage format. */
 export const changesPerBlock = 64
 export const changesKept = 8_192 * changesPerBlock
 
@@ -16,9 +16,9 @@ export const ownPrefix = 'own/'
 
 /** A log entry has changed what members of a session see. */
 export interface SessionChange {
-  /** Of the Raft log. */
+  /** The index of the entry in the Raft log. */
   readonly index: number
-  /** The session, or see `ownPrefix`. */
+  /** The id of the session, or an id that begins with `ownPrefix`. */
   readonly session: string
   /** Bit i = member i of two sees the change. All members of a group see its changes. */
   members: number
@@ -31,7 +31,7 @@ interface CountRow extends Row {
 
 interface BlockRow extends Row {
   changes: SessionChange[]
-  /** The sum of the lengths of their ids. */
+  /** The sum of the lengths of the ids of all these changes. */
   textBytes: number
 }
 
@@ -47,7 +47,8 @@ export class ChangeLog implements RowCache {
   readonly #adding = new SmallMap<string, SessionChange>()
 
   constructor(catalog: RowCatalog) {
-    // Before the tables, so that they are flushed after `flush` has changed them.
+    // This cache is added before its tables, so that they are flushed after `flush` has changed
+    // them.
     catalog.addCache(this)
     this.#count = new GroupTable<CountRow>(catalog, {
       name: 'change-count',

@@ -25,7 +25,10 @@ export interface OutboxRow extends Row {
 export interface OutboxItem {
   readonly slot: number
   readonly session: string
-  /** 0: no message, only the positions of the members of the session. */
+  /**
+   * The message of the item. With 0, the item has no message, only the cursors of the members of
+   * the session.
+   */
   readonly msgid: number
 }
 

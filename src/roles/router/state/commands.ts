@@ -111,6 +111,7 @@ export interface EntryHeader {
 }
 
 /**
+ * Writes the header of an entry.
  * @param tenants those of the cluster, while the group's log may not have them yet; otherwise none.
  */
 export function beginEntry(

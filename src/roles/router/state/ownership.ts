@@ -19,7 +19,7 @@ export const slotStates = ['none', 'owned', 'sealed', 'importing', 'gone', 'impo
 export type SlotState = (typeof slotStates)[number]
 
 const stateNumbers = { none: 0, owned: 1, sealed: 2, importing: 3, gone: 4, imported: 5 } as const
-/** Set in a state's byte when the epoch of a move follows. */
+/** This bit is set in the byte of a state if the epoch of a move follows. */
 const moveBit = 0x80
 
 /**
@@ -63,20 +63,20 @@ export class Ownership implements RowCache {
   #loaded = false
   #metaDirty = false
   readonly #dirtyPages = new Set<number>()
-  /** Slots in each state. */
+  /** The number of slots in each state. */
   readonly #counts = slotStates.map(() => 0)
-  /** Slots that have the epoch of a move. */
+  /** The number of slots that have the epoch of a move. */
   #moving = 0
-  /** The changes that this process has applied. */
+  /** The number of changes that this process has applied. */
   changes = 0
-  /** Called for each change, in the order of the log. */
+  /** This is called for each change, in the order of the log. */
   onChange: ((slot: number, state: SlotState, slotEpoch: number) => void) | undefined
 
   constructor(catalog: RowCatalog) {
     catalog.addGroupRows(format, this)
   }
 
-  /** 0 before the group has its first slots. */
+  /** The number of slots of the cluster; 0 before the group has its first slots. */
   slotCount(rows: RowReader): number {
     if (!this.#loaded) this.#load(rows)
     return this.#states.length
@@ -123,7 +123,10 @@ export class Ownership implements RowCache {
     return this.#moves[slot] ?? 0
   }
 
-  /** No message may be routed by an older table than this: the group has acted on a later one. */
+  /**
+   * The epoch of the newest table on which the group has acted. No message may be routed by an
+   * older table.
+   */
   routeEpoch(rows: RowReader): number {
     if (!this.#loaded) this.#load(rows)
     return this.#routeEpoch
@@ -211,7 +214,8 @@ export class Ownership implements RowCache {
       case 'seal':
         return state === 'owned' && own < move && this.#set(slot, 'sealed', own, move)
       case 'unseal':
-        // The slot may have been unsettled before the seal.
+        // The slot keeps the epoch of the move, and so is settled again: it may have been unsettled
+        // before the seal.
         return state === 'sealed' && same && this.#set(slot, 'owned', own, move)
       case 'leave':
         if (state !== 'sealed' || !same) return false
@@ -300,7 +304,10 @@ export class Ownership implements RowCache {
     this.#counts[stateNumbers.none] = slotCount
   }
 
-  /** An `Attempt` may end it at any read, so it changes nothing before the last one. */
+  /**
+   * Reads the rows into the arrays. An `Attempt` may end this at any read, so it changes nothing
+   * before the last one.
+   */
   #load(rows: RowReader): void {
     const meta = rows.get(metaKey)
     const reader = meta === undefined ? undefined : new ByteReader(rowContent(format, meta))

@@ -9,7 +9,10 @@ import { CountedRows } from './rows/row-work.ts'
 export class RouterMachine extends RouterState implements StateMachine {
   #counted: CountedRows | undefined
 
-  /** Returns one result per command, a plain object or a `CommandError`. */
+  /**
+   * Applies the commands of one entry.
+   * @returns one result per command: a plain object or a `CommandError`.
+   */
   apply(index: number, data: Buffer, stored: Rows): unknown[] {
     const { work } = this.catalog
     if (this.#counted?.rows !== stored) this.#counted = new CountedRows(stored, work)
@@ -30,7 +33,10 @@ export class RouterMachine extends RouterState implements StateMachine {
     return results
   }
 
-  /** Commands have no length, so this ends at the first one without a plan. */
+  /**
+   * Attempts the reads of an entry. Commands have no length, so this ends at the first one without
+   * a plan.
+   */
   plan(data: Buffer, rows: RowReader, attempt: Attempt): void {
     const reader = new ByteReader(data)
     const { slotCount, count } = readEntryHeader(reader)

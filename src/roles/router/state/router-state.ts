@@ -46,7 +46,7 @@ export interface MachineListener extends RecordListener {
   /** Positions in a session have changed. @param members bit i = member i sees the change. */
   changed(row: SessionRow, members: number, isReceipt: boolean): void
   queued(targetSet: string, position: number, session: string, message: Buffer): void
-  /** @param replaced the connections that the route replaced. */
+  /** A connection was registered. @param replaced the connections that it has replaced. */
   registered(route: Route, replaced: readonly Route[]): void
   /** An operator has ended these connections. */
   ended(routes: readonly Route[], reason: 'kicked' | 'banned' | 'signed-out'): void
@@ -103,7 +103,7 @@ export class RouterState {
   /** Index of the entry that is being applied, or that was applied last; 0 after a start. */
   index = 0
 
-  /** @param cacheBytes memory for the decoded rows of all kinds. */
+  /** Constructs all tables. @param cacheBytes the memory for the decoded rows of all kinds. */
   constructor(listener: MachineListener, cacheBytes?: number) {
     const catalog = new RowCatalog(cacheBytes)
     this.listener = listener
@@ -176,7 +176,10 @@ export class RouterState {
     this.listener.membersChanged?.(row, uids)
   }
 
-  /** Makes the indexes of a user agree with the roster. True if the group was marked as left. */
+  /**
+   * Makes the indexes of a user agree with the roster.
+   * @returns true if the group was marked as left before.
+   */
   indexMember(
     { rows, space }: { rows: Rows; space: SlotSpace },
     row: SessionRow,

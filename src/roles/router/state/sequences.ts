@@ -2,7 +2,10 @@ import { struct, uint } from '../../../base/fields.ts'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { type RowReader, SlotTable } from './rows/row-table.ts'
 
-/** More numbers than a sequence can use. */
+/**
+ * The numbers of each era begin at a multiple of this number, which is more than a sequence can
+ * use.
+ */
 const eraNumbers = 2 ** 40
 
 export interface SequenceRange {
@@ -11,7 +14,7 @@ export interface SequenceRange {
 }
 
 interface SequenceRow extends Row {
-  /** No number above it was ever assigned. */
+  /** No number above this one was ever assigned. */
   ceiling: number
 }
 

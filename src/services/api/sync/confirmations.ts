@@ -9,7 +9,7 @@ import type { Position, Revision } from './position.ts'
  * this state: it is a hash over all positions that were confirmed (ADR 247).
  */
 
-/** What a call presents. `unknown`: a position that this stored session has not signed. */
+/** The position that a call presents. It is `unknown` if this stored session has not signed it. */
 export type Presented = Position | 'nothing' | 'unknown'
 
 const firstRevision: Revision = { count: 0, digest: '' }
@@ -27,7 +27,8 @@ export function revisionOf(stored: StoredSession): Revision {
 export function confirm(stored: StoredSession, position: Position, clusterId: number): boolean {
   const before = position.basis?.revision ?? firstRevision
   const after = revisionAfter(position)
-  // A server of version 2.0.0 removes the revision when it writes the session.
+  // A server of version 2.0.0 removes the revision when it writes the session. The field with the
+  // hash keeps the name that is stored.
   const { digest } = stored.history.revision ?? before
   if (digest !== before.digest && digest !== after.digest) return false
   stored.setHistory({ clusterId, revision: after })
@@ -48,23 +49,27 @@ export function resume(
   const { clusterId, isRolledBack = false, serverTimeMs } = cluster
   const isRestored = stored.isRestored(cluster)
   if (typeof presented === 'string') {
-    // The id of the original stays until the client has confirmed the reset.
+    // After a restore, the session keeps the id of the original cluster until the client has
+    // confirmed the reset.
     stored.setHistory({ revision: revisionOf(stored), ...(!isRestored && { clusterId }) })
     return presented === 'nothing' && !isRestored
   }
   const { basis } = presented
   const isOtherHistory = isRolledBack || (basis ? basis.clusterId !== clusterId : isRestored)
   if (!isOtherHistory && confirm(stored, presented, clusterId)) return true
-  // The backup has all that the client has confirmed before, so its backlog need not be skipped.
+  // If the position follows the session in the backup, the backup has all that the client has
+  // confirmed before. The client gets a reset, but no backlog is skipped.
   const isOfOriginal = basis !== undefined && basis.clusterId === stored.history.clusterId
   if (isOfOriginal && !isRolledBack && confirm(stored, presented, basis.clusterId)) return false
   const { count } = revisionOf(stored)
   if (!isOtherHistory && revisionAfter(presented).count < count) return false
-  // The session lacks events that the client has processed. They were stored before the mark.
+  // The session lacks the confirmation of events that the client has processed. These events were
+  // stored before the mark of the position, so the messages up to its time are skipped.
   const markMs = Math.min(basis?.mark?.atMs ?? 0, serverTimeMs)
   stored.setHistory({
     skipToMs: Math.max(markMs, stored.history.skipToMs ?? 0),
-    // A copy of the client must learn that events are skipped.
+    // The revision gets a random hash, so that every other copy of the client gets a reset too, and
+    // learns that events are skipped.
     revision: { count: count + 1, digest: randomBytes(hashBytes).toString('base64url') }
   })
   return false

@@ -9,7 +9,10 @@ import type { SyncEvent } from './events.ts'
 /** The pause of a client before it connects again. */
 const retryMs = 500
 
-/** Some clients, such as `requests` of Python, also end a line at these characters. */
+/**
+ * A value as one line of JSON. Three further characters are escaped, because some clients, such as
+ * `requests` of Python, also end a line at them.
+ */
 const lineOf = (value: unknown): string =>
   JSON.stringify(value).replace(
     /[\u0085\u2028\u2029]/g,
@@ -33,18 +36,22 @@ export class EventStream {
     this.#response.on('drain', listener)
   }
 
-  /** Without an event, it only keeps proxies from closing the connection. */
+  /**
+   * Writes a position and its event. A position without an event only keeps proxies from closing
+   * the connection.
+   */
   write(position: string, event: SyncEvent | undefined): void {
     if (!this.#response.headersSent) this.#writeHead(retryMs)
     const data = event && `data: ${lineOf(jsonOf(EventSchema, event))}\n`
     this.#response.write(`id: ${position}\n${data ?? ''}\n`)
     const work = currentWork()
     work?.debit(Math.max(workOfValue(event), data?.length ?? 0))
-    // A stream keeps nothing of what it has read for earlier events.
+    // The memory of the call is released, because a stream keeps nothing of what it has read for
+    // earlier events.
     work?.release()
   }
 
-  /** The client connects again after the pause that the problem asks for. */
+  /** Ends the stream. The client connects again after the pause that the problem asks for. */
   end(problem: Plain<Problem> | undefined): void {
     const pauseMs = Math.max(problem?.retryAfterMs ?? 0, retryMs)
     if (!this.#response.headersSent) this.#writeHead(pauseMs)

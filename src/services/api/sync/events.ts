@@ -19,7 +19,9 @@ export function resetEvent(atMs: number): SyncEvent {
   return { type: 'reset', session: '', msgid: 0, from: '', atMs: Math.floor(atMs), uids: [] }
 }
 
-/** Undefined for a message that only routers use. */
+/**
+ * The event that an HTTP client gets for a message; undefined for a message that only routers use.
+ */
 export function eventOf(uid: string, session: string, message: Message): SyncEvent | undefined {
   const details = detailsOf(session, message)
   if (details === undefined) return undefined
@@ -37,7 +39,7 @@ function detailsOf(
   if (isBreak(message)) {
     return { type: 'gap', firstMsgid: lastBefore(message) + 1, lastMsgid: message.msgid }
   }
-  // A later `delete` covers it.
+  // A message that has disappeared needs no event, because a later `delete` covers it.
   if (hasDisappeared(message)) return undefined
   if (isContent(message)) return { type: 'message', message: shown() }
   const type = amendmentKind(message)

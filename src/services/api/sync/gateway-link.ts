@@ -13,8 +13,8 @@ import type { DialEvents } from '../../../sdk/client/core-env.ts'
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 
 /**
- * Speaks the client protocol over a stream to a gateway. That may be in this process, so no packet
- * is handled during a call of the other side.
+ * Speaks the client protocol over a stream to a gateway. The gateway may be in this process, so
+ * each packet is passed on in a microtask: neither side is called while it is sending.
  */
 export function linkGateway(stream: Duplex, events: DialEvents): void {
   const frames = new FrameReader(hardLimits.frameBytes)
@@ -22,7 +22,8 @@ export function linkGateway(stream: Duplex, events: DialEvents): void {
     try {
       frames.push(chunk)
       while (frames.next()) {
-        // The packet refers to its bytes, and the reader uses its buffer again.
+        // The frame is copied, because the packet refers to its bytes, and the reader uses its
+        // buffer again.
         const frame = Buffer.from(frames.buffer.subarray(frames.start, frames.end))
         events.onPacket(decodeFrame(frame, 0, frame.length).packet)
       }

@@ -3,7 +3,7 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { SessionValue } from '../../../protocol/records/device-records.ts'
 import { type Mark, markOf, markText } from '../../../sdk/client/receiving/high-water-mark.ts'
 
-/** Limit of the cursors in a position, which must fit into a header. */
+/** The limit of the bytes of the cursors in a position, which must fit into an HTTP header. */
 export const cursorsBytesMax = 1_350
 
 /** What a client has received beyond its stored session (ADR 222). */
@@ -11,7 +11,7 @@ export interface Position {
   /** Identifies the `SyncDevice` that has issued it. */
   readonly issuer: number
   readonly cursors: ReadonlyMap<string, number>
-  /** Undefined in the positions of version 2.0.0. */
+  /** The state that the cursors continue; undefined in the positions of version 2.0.0. */
   readonly basis: Basis | undefined
 }
 
@@ -33,7 +33,7 @@ export function encodePosition(secret: string, { issuer, cursors, basis }: Posit
   return `${text}.${macOf(secret, text)}`
 }
 
-/** Throws BAD_REQUEST. */
+/** Checks the form of a position that a client has sent. Throws BAD_REQUEST. */
 export function checkPosition(given: string): void {
   if (/^[\w-]{1,1977}\.[\w-]{22}$/.test(given)) return
   throw new RingsetError(
@@ -42,7 +42,10 @@ export function checkPosition(given: string): void {
   )
 }
 
-/** Undefined for a position of another stored session. @param given has passed `checkPosition`. */
+/**
+ * Decodes a position; undefined if another stored session has signed it.
+ * @param given must have passed `checkPosition`.
+ */
 export function decodePosition(secret: string, given: string): Position | undefined {
   const [text = '', mac = ''] = given.split('.')
   if (!timingSafeEqual(Buffer.from(mac), Buffer.from(macOf(secret, text)))) return undefined

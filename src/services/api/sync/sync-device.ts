@@ -20,7 +20,10 @@ import { eventOf, resetEvent, type SyncEvent } from './events.ts'
 import { linkGateway } from './gateway-link.ts'
 import { cursorsBytesMax, decodePosition, encodePosition } from './position.ts'
 
-/** The size of the largest cursor as JSON: both uids of its session consist of quotation marks. */
+/**
+ * An upper limit of the size of one cursor in the JSON of a position. The worst case is a session
+ * of two uids that consist of quotation marks, because JSON escapes each of them.
+ */
 const longestCursorBytes = 300
 
 export interface DeviceParts {
@@ -31,13 +34,15 @@ export interface DeviceParts {
   readonly deviceId: string
   readonly stored: StoredSession
   readonly presented: Presented
-  /** The token or the key with which it was opened. */
+  /** The token or the key of the call that has opened the device. */
   readonly secret: string
   /** Makes connect tokens if `secret` is a key. */
   readonly issue: (() => string) | undefined
-  /** There may be events, or the state has changed. */
+  /**
+   * Wakes the waiting call, because there may be events, or the state of the device has changed.
+   */
   onChange(): void
-  /** It needs frequent ticks for a while. */
+  /** Asks for frequent ticks for a while, because the device has work. */
   onActivity(): void
 }
 
@@ -49,15 +54,21 @@ interface Step {
 }
 
 /**
- * The device of an HTTP client: the SDK's state machine with the cursors of a stored session. It
- * gives each event once. A client that has lost some needs a new one (ADR 222).
+ * The device of an HTTP client: the SDK's state machine, connected to a gateway, with the cursors
+ * of a stored session.
+ *
+ * A message passes three stages. It waits in the inbox. Then `take` returns it as an event, and its
+ * cursor enters `#given` and the next `position`. When a later call presents that position, the
+ * cursor is confirmed, and moves into the stored session. The device returns each event once, so a
+ * client that has lost an answer needs a new device, which begins at the stored session again (ADR
+ * 222).
  */
 export class SyncDevice {
-  /** Why it has no connection. */
+  /** Why the device has no connection; undefined while it has one. */
   error: RingsetError | undefined
   /**
-   * False until the set has checked the presented position, and until a new session has a cursor in
-   * each conversation. `save`, `take` and `position` need that.
+   * Whether `save`, `take` and `position` may be used. That is so once the set has checked the
+   * presented position, and a new session has a cursor in each conversation.
    */
   isStarted = false
   readonly #parts: DeviceParts
@@ -67,12 +78,15 @@ export class SyncDevice {
   readonly #waiting = new WaitingMessages()
   /** Conversations in which the inbox may have skipped messages. */
   readonly #moved = new Set<string>()
-  /** What was found in such a range. */
+  /**
+   * The steps that `#readSkipped` has found in a skipped range, and that `take` has not returned
+   * yet.
+   */
   #missed: Step[] = []
   /** The cursors of the events that the client has not confirmed. */
   readonly #given = new Map<string, number>()
   #givenBytes = 0
-  /** Undefined before the first connection. */
+  /** The cluster to which the device has connected; undefined before the first connection. */
   #clusterId: number | undefined
   #reset: 'none' | 'due' | 'given' = 'none'
 
@@ -132,7 +146,10 @@ export class SyncDevice {
     return this.#givenBytes > cursorsBytesMax - longestCursorBytes
   }
 
-  /** Confirms all events that it has given. */
+  /**
+   * The position for the answer. By presenting it, the client confirms all events that the device
+   * has returned.
+   */
   get position(): string {
     const { stored } = this.#parts
     const mark = this.#inbox.highWaterMark.value
@@ -152,7 +169,10 @@ export class SyncDevice {
     this.#core.close()
   }
 
-  /** Confirms the given events, if the client has all of them. Otherwise it needs a new device. */
+  /**
+   * Whether this device can serve a call. It can if the call's position has all events that the
+   * device has returned, which are then confirmed. Otherwise the client needs a new device.
+   */
   continues(secret: string, since: string | undefined): boolean {
     const { stored } = this.#parts
     if (this.hasEnded || !this.isStarted || secret !== this.secret) return false
@@ -169,7 +189,10 @@ export class SyncDevice {
     return true
   }
 
-  /** A later position omits the confirmed cursors, so they must be stored before it is issued. */
+  /**
+   * Stores the confirmed cursors. A later position omits them, so they must be stored before it is
+   * issued.
+   */
   async save(): Promise<void> {
     const { stored } = this.#parts
     if (stored.needsSave) await stored.save([])
@@ -225,7 +248,10 @@ export class SyncDevice {
     return undefined
   }
 
-  /** They are archived, deleted, or from a time in which the user was not a member (ADR 208). */
+  /**
+   * Reads the messages of a session that the inbox has skipped. They are archived, deleted, or from
+   * a time in which the user was not a member (ADR 208).
+   */
   async #readSkipped(session: string): Promise<Step[]> {
     const { context, uid } = this.#parts
     const after = this.#reached(session)

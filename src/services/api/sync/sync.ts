@@ -22,18 +22,21 @@ const connectMs = 10_000
 const answerBytes = 256 * 1024
 /** A stream has an id at least this often. Proxies close a silent one after a minute. */
 const keepAliveMs = 45_000
-/** A stream ends after this time, because only the next one confirms its events. */
+/** A stream ends after this time, because only the client's next request confirms its events. */
 const streamMs = 600_000
-/** Ticks are frequent for `activeMs` after a message. All devices are visited rarely. */
+/**
+ * A device gets frequent ticks for `activeMs` after a message. Otherwise it gets only the rare tick
+ * of all devices.
+ */
 const tickMs = { active: 100, idle: 5_000 }
 const activeMs = 1_000
 
 /** The connection of a call. */
 export interface SyncConnection {
-  /** The call waits for up to this time. */
+  /** Keeps the connection open for a call that waits for up to this time. */
   hold(forMs: number): void
   onClose(listener: () => void): void
-  /** Takes the events instead of the answer. */
+  /** If the call asks for Server-Sent Events, they are written here instead of into the answer. */
   readonly stream?: EventStream
 }
 
@@ -45,7 +48,10 @@ export interface SyncCall {
   readonly limit: number
   /** The token or the key of the call. */
   readonly secret: string
-  /** For a key: `issue` makes a connect token, and `verify` rejects when the key has ended. */
+  /**
+   * A call with a key has this. `issue` makes a connect token, and `verify` rejects when the key
+   * has ended.
+   */
   readonly key?: { issue(): string; verify(): Promise<unknown> }
   readonly connection: SyncConnection
 }
@@ -58,7 +64,7 @@ export interface SyncAnswer {
 export interface SyncOptions {
   readonly forwarder: Forwarder
   readonly bootId: number
-  /** Limit of the devices at this node. */
+  /** The limit of the devices at this node. */
   devicesMax(): number
 }
 
@@ -82,7 +88,10 @@ class Turn {
     if (this.#error !== undefined) throw this.#error
   }
 
-  /** Returns at once if it was woken since the last call. Rejects like `check`. */
+  /**
+   * Waits until the call is woken, or the time has passed. It returns at once if the call was woken
+   * since its last sleep. Rejects like `check`.
+   */
   async sleep(forMs: number): Promise<void> {
     if (!this.#isWoken) {
       const timer = setTimeout(this.wake, Math.ceil(forMs))
@@ -96,11 +105,14 @@ class Turn {
   }
 }
 
-/** A device name of a user. Its calls run one after the other. */
+/**
+ * An HTTP client, which is a device name of a user. Its calls run one after the other, and a new
+ * call interrupts the one that waits.
+ */
 interface Client {
   readonly key: string
   device: SyncDevice | undefined
-  /** The newest call; undefined between calls. */
+  /** The client's newest call; undefined between calls. */
   turn: Turn | undefined
   finished: Promise<unknown>
   idleSinceMs: number
@@ -128,7 +140,10 @@ export class SyncDevices {
     this.#random = new Prng(options.bootId, 'sync')
   }
 
-  /** Rejects with BAD_REQUEST, OVERLOADED, SYNC_INTERRUPTED, and the errors of a connection. */
+  /**
+   * Serves one call of `Sync`. Rejects with BAD_REQUEST, OVERLOADED, SYNC_INTERRUPTED, and the
+   * errors of a connection.
+   */
   async serve(call: SyncCall): Promise<SyncAnswer> {
     if (call.since !== undefined) checkPosition(call.since)
     const client = this.#clientOf(`${call.device} ${call.uid}`)
@@ -212,7 +227,7 @@ export class SyncDevices {
       hold(waitMs)
       const [event] = await this.#collect(device, turn, { ...call, waitMs, limit: 1 })
       stream.write(device.position, event)
-      // The deadline of the connection ends this.
+      // If the client never reads, the deadline of the connection ends this wait.
       while (stream.isFull) await turn.sleep(keepAliveMs)
     }
     return { events: [], next: device.position }
@@ -296,7 +311,8 @@ export class SyncDevices {
     const { clock, metrics } = this.#context
     const unusedMs = clock.nowMs() - lingerMs
     for (const client of this.#clients.values()) {
-      // A device that connects again would replace that of the client's next call elsewhere.
+      // An idle device without a connection is removed at once. If it connected again, it could
+      // replace the device that the client's next call has opened at another node.
       const isOver =
         client.turn === undefined && (client.idleSinceMs < unusedMs || !client.device?.isConnected)
       if (isOver) this.#remove(client)
@@ -315,7 +331,8 @@ async function fill(events: SyncEvent[], device: SyncDevice, limit: number): Pro
   for (let bytes = 0; events.length < limit && bytes < answerBytes; ) {
     await currentWork()?.pace()
     const taken = await device.take().catch(error => {
-      // The next call meets the error again.
+      // The events that were already taken must be returned, so the error is left for the next
+      // call, which meets it again.
       if (events.length === 0) throw error
     })
     if (!taken) return

@@ -9,8 +9,9 @@ const firstPieceBytes = 32 * 1024
 export const pieceBytesMax = 256 * 1024
 
 /**
- * The base for a copy that needs the messages from `from` on, or its next piece. See `encodeBase`.
- * @param limitBytes of a piece, whatever the cursor asks for.
+ * Reads the base for a copy that needs the messages from `from` on, or the next piece of that base.
+ * See `encodeBase`.
+ * @param limitBytes the largest size of a piece, whatever the cursor asks for.
  */
 export function readBase(
   parts: RouterParts,
@@ -39,8 +40,8 @@ export function holdExpiry(parts: RouterParts, row: SessionRow): void {
 }
 
 /**
- * Asks for the next piece of a base. The answering set chooses a size that its link carries in
- * time. Undefined unless the copy has some pieces.
+ * The cursor with which a copy asks for the next piece of a base; undefined unless the copy has
+ * some pieces. The answering set chooses a size that its link carries in time.
  */
 export function cursorOf({ machine, rows }: RouterParts, copy: SessionRef): BaseCursor | undefined {
   if (!isGroup(copy.session)) return undefined

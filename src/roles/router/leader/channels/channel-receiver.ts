@@ -17,7 +17,10 @@ type ChannelPacket = Packet<'CHANNEL'>
 interface IncomingChannel {
   /** The leader has applied or proposed everything up to this position. */
   proposed: number
-  /** Repeated batches that are already proposed. */
+  /**
+   * The senders of repeated batches that are already proposed. They get their answers when these
+   * are applied.
+   */
   waiting: { from: EndpointId; header: PacketHeader }[]
 }
 
@@ -46,7 +49,7 @@ export class ChannelReceiver {
     this.#channels.clear()
   }
 
-  /** Throws RingsetError for a malformed batch. */
+  /** Takes a batch from another set. Throws RingsetError if it is malformed. */
   onChannel(from: EndpointId, request: ChannelPacket): void {
     const { env, setId } = this.#ports.parts
     const { sourceSet, targetSet, firstPosition, items } = request.payload
@@ -106,7 +109,8 @@ export class ChannelReceiver {
     const known = channel.proposed + 1 - firstPosition
     for (let i = known; i < items.length; i++) {
       const { session, message } = items[i]!
-      // The command itself finds out whether the copy of a group is needed.
+      // The route of a group's message is taken from the table alone, because the command itself
+      // finds out whether this set needs the copy.
       const isOfGroup = isGroup(session) && !isState(message)
       const route = isOfGroup ? routes.byTable(session) : routes.ofItem(session)
       const item = { slot: route.slot, localMembers: route.localMembers, session, message }

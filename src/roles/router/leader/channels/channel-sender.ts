@@ -111,8 +111,8 @@ export class ChannelSender {
   }
 
   /**
-   * The remaining items for a removed set have been redirected. No other process can acknowledge
-   * them.
+   * Acknowledges the remaining items for a removed set, after they have been redirected. No other
+   * process can acknowledge them.
    */
   #settle(channel: OutgoingChannel, { firstPosition, items }: Batch, nowMs: number): void {
     if (channel.flights.length > 0) channel.rewind(nowMs)
@@ -121,7 +121,8 @@ export class ChannelSender {
 
   /**
    * Redirects messages whose members have left the target set since the messages were queued. Only
-   * then may the target, which does not need them, acknowledge them. True: the batch has to wait.
+   * then may the target, which does not need them, acknowledge them.
+   * @returns true if the batch has to wait.
    */
   #redirect(channel: OutgoingChannel, { firstPosition, items }: Batch): boolean {
     if (channel.redirecting) return true
@@ -186,8 +187,8 @@ export class ChannelSender {
   }
 
   /**
-   * The target has items that this replica does not have. That is normal if a newer leader has sent
-   * them, so it is an error only if a majority confirms this one.
+   * Handles a target that has items which this replica does not have. That is normal if a newer
+   * leader has sent them, so it is an error only if a majority confirms this leader.
    */
   #reportPosition(channel: OutgoingChannel, position: number): void {
     const { replica, setId } = this.#ports.parts
@@ -207,7 +208,10 @@ export class ChannelSender {
     this.#reportRollback(channel.targetSet, channel, position)
   }
 
-  /** One end of a channel has lost committed entries: all its replicas have older folders. */
+  /**
+   * Reports that one end of a channel has lost committed entries, because all its replicas were
+   * started from older folders.
+   */
   #reportRollback(olderSet: string, { targetSet }: OutgoingChannel, position: number): void {
     const { env } = this.#ports.parts
     env.metrics.count('router_rolled_back_total')
@@ -220,7 +224,8 @@ export class ChannelSender {
     const { acked } = machine.channels.outbox(rows, channel.targetSet)
     const items = channel.acked - acked
     if (target.trimming || items === 0) return
-    // At whole seconds, so that all channels and the receipts share one entry.
+    // The outboxes are trimmed at whole seconds, so that all channels and the receipts share one
+    // entry.
     const isDue = Math.floor(nowMs / trimMs) > Math.floor(target.trimmedAtMs / trimMs)
     if (items < trimItems && !isDue) return
     const writer = this.#ports.proposals.open()

@@ -11,7 +11,7 @@ import { cursorOf } from './base-pieces.ts'
 
 type Copy = Pick<Gap, 'slot' | 'session'>
 
-/** Requests that copies are brought up to date with their home set. */
+/** A part of the leader that has asked for copies to be brought up to date with their home set. */
 export interface RenewalCaller {
   /** One of the requested copies is up to date. Not called after leadership is lost. */
   renewed(): void
@@ -29,13 +29,16 @@ interface Pull {
   /** What was waiting when the request was sent: see `Gap.renewal` and `renew`. */
   readonly gapRenewal: number | undefined
   readonly renewal: Renewal | undefined
-  /** After a failure: time of the retry. */
+  /** When the pull is repeated after a failure. */
   retryAtMs: number
   state: 'requested' | 'filling' | 'resting'
 }
 
 const pullsMax = 32
-/** Limit per home set, so that a set that does not answer leaves room for the others. */
+/**
+ * The limit of the pulls from one home set, so that a set that does not answer leaves room for the
+ * others.
+ */
 const pullsPerHomeMax = 16
 const restMs = 200
 const pullMessages = 500
@@ -71,7 +74,7 @@ export class GapPuller {
     const callers = [...(this.#renewals.get(session)?.callers ?? []), caller]
     this.#renewals.set(session, { slot, session, callers })
     this.#queue.add(session)
-    // The home set may answer an earlier request by an older table.
+    // A pull in progress is cancelled, because the home set may answer it by an older table.
     const pull = this.#pulls.get(session)
     if (pull?.state !== 'requested') return
     this.#parts.calls.cancel(pull.call)
@@ -87,7 +90,10 @@ export class GapPuller {
     }
   }
 
-  /** Gaps arise in the state machine, and users wait for their messages: it needs each tick. */
+  /**
+   * Begins the pulls that are due. It needs each tick, because gaps arise in the state machine, and
+   * users wait for their messages.
+   */
   tick(): number {
     if (this.#gaps().size + this.#queue.size + this.#pulls.size > 0) this.#beginPulls()
     return 0
@@ -136,7 +142,7 @@ export class GapPuller {
     }
   }
 
-  /** Pulls in progress. */
+  /** Counts the pulls in progress, for the limits. */
   #places(): Places {
     const places: Places = { all: 0, byHome: new Map() }
     for (const { state, homeSet } of this.#pulls.values()) {
@@ -200,7 +206,7 @@ export class GapPuller {
       return
     }
     pull.state = 'filling'
-    // Any message closes a gap that no member needs filled.
+    // If no member needs the copy, one message is enough: applying it closes the gap.
     const taken = localMembers === 0 ? messages.slice(0, 1) : messages
     const fill = { slot: wanted.slot, localMembers, session, messages: taken.map(encodeMessage) }
     writeCommand(writer, 'fill', fill)
@@ -214,7 +220,10 @@ export class GapPuller {
     })
   }
 
-  /** If this fails, the messages after the base leave a gap, and the pull is repeated. */
+  /**
+   * Logs a base that the home has sent. If that fails, the messages after the base leave a gap, and
+   * the pull is repeated.
+   */
   #takeBase(command: CommandOf<'pullBase'>): void {
     const writer = this.#proposals.open()
     if (writer === undefined) return

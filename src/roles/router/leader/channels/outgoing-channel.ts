@@ -16,7 +16,7 @@ type ChannelItem = PayloadOf<'CHANNEL'>['items'][number]
 
 interface Flight {
   readonly call: SetCall
-  /** Position of its last item. */
+  /** The position of the last item of the batch. */
   readonly last: number
   readonly sizeBytes: number
 }
@@ -26,7 +26,7 @@ interface Flight {
  * rows.
  */
 const freshMax = 2_048
-/** Smaller messages are not examined. An event of this size has few users. */
+/** Messages below this size are not decoded to weigh them. An event of this size has few users. */
 const smallEventBytes = 256
 /** The window of small batches grows once for each such part of the round trip (ADR 243). */
 const windowStepMs = 20
@@ -49,11 +49,11 @@ export class OutgoingChannel {
   flights: Flight[] = []
   /** Positions of items that were redirected because their members have left the target set. */
   readonly redirected = new Set<number>()
-  /** Redirections are in progress. */
+  /** Items are being redirected to other sets. */
   redirecting = false
   #retryAtMs = 0
   #failures = 0
-  /** Of the last result of `nextBatch`. */
+  /** The size of the last result of `nextBatch`. */
   #batchBytes = 0
   /** After a failure the channel sends one small batch at a time, until one is acknowledged. */
   #probing = false
@@ -99,7 +99,10 @@ export class OutgoingChannel {
     return this.flights.reduce((sum, flight) => sum + flight.sizeBytes, 0)
   }
 
-  /** Between sites, a fixed window would make messages wait for the answers to earlier ones. */
+  /**
+   * The number of batches that may be in flight. It grows with the round trip: between sites, a
+   * fixed window would make messages wait for the answers to earlier ones.
+   */
   #window(): number {
     const { channelWindow, channelBytes } = this.#limits
     if (this.flights.length < channelWindow) return channelWindow
@@ -146,7 +149,7 @@ export class OutgoingChannel {
     this.sent = Math.max(this.sent, this.acked)
   }
 
-  /** The target is unreachable or does not answer. */
+  /** Handles a target that is unreachable or does not answer. */
   failed(nowMs: number): void {
     this.#probing = true
     this.rewind(nowMs + this.#nextBackoff())
@@ -199,7 +202,8 @@ export class OutgoingChannel {
     const { channels } = machine
     let block = this.#block
     const { firstBlock: first } = channels.outbox(rows, this.targetSet)
-    // Blocks after one that was trimmed in the meantime cannot be found from it.
+    // Blocks are found by following one to the next. If the remembered block was trimmed meanwhile,
+    // the search begins at the oldest one.
     if (block === undefined || position < block.first || block.first < first) {
       block = { first, items: channels.block(rows, this.targetSet, first) }
     }

@@ -21,9 +21,9 @@ type Answer = PayloadOf<'APPEND_CHECK_OK'> | ErrorCode
 const noBlocks = [false, false] as const
 
 /**
- * Whether `uid` has blocked the other member, and the reverse. The home is the slot of one of them,
- * and has the blocks of both. A block is acknowledged after it is applied, so the leader can decide
- * this.
+ * Whether `uid` has blocked the other member, and whether that member has blocked `uid`. The home
+ * is the slot of one of them, and has the blocks of both. A block is acknowledged after it is
+ * applied, so the leader can decide this.
  */
 export function blocksAtHome(
   { machine, rows }: RouterParts,
@@ -85,7 +85,7 @@ export function checkAppend(
   return typeof verdict === 'string' ? verdict : {}
 }
 
-/** See `Dedup.get`. */
+/** The name under which the ids of a message's sender are stored: see `Dedup.get`. */
 export function senderOf({
   uid,
   deviceId,

@@ -6,9 +6,9 @@ const chunkMax = 512
 
 /** The conversations of one user, sorted. */
 export class ConversationOrder {
-  /** Undefined for a conversation that has nothing to show. */
+  /** The position of each conversation; undefined for one that has nothing to show. */
   readonly #positions = new Map<string, ListPosition | undefined>()
-  /** None is empty. */
+  /** The positions in their order, divided into chunks. No chunk is empty. */
   readonly #chunks: ListPosition[][] = []
   #size = 0
 
@@ -21,7 +21,10 @@ export class ConversationOrder {
     return this.#positions.has(session)
   }
 
-  /** @param atMs undefined: the conversation is not shown. */
+  /**
+   * Moves a conversation to the position of a time.
+   * @param atMs undefined: the conversation is not shown.
+   */
   set(session: string, atMs: number | undefined): void {
     const before = this.#positions.get(session)
     if (before !== undefined) this.#remove(before)
@@ -30,7 +33,7 @@ export class ConversationOrder {
     this.#positions.set(session, position)
   }
 
-  /** Up to `count` positions. @param begin undefined: from the first one. */
+  /** Up to `count` positions that follow `begin`, or the first ones without it. */
   after(begin: ListPosition | undefined, count: number): ListPosition[] {
     const found: ListPosition[] = []
     let [chunk, offset] = begin === undefined ? [0, 0] : this.#following(begin)

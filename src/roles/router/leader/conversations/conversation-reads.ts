@@ -37,7 +37,7 @@ export function readPins(
   return { asOf: participantOf(parts, row, uid)!.latest, msgids, messages }
 }
 
-/** @param done may be called at once. */
+/** Answers REACTIONS. @param done may be called at once. */
 export function readReactions(
   parts: RouterParts,
   { uid, session, msgid, emoji }: PayloadOf<'REACTIONS'>,

@@ -4,7 +4,10 @@ import { isGroup } from '../../../../protocol/session.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 
-/** Replicas apply only a marked recall to a message without a sender, or in a dissolved group. */
+/**
+ * Marks a recall whose target has no sender, or is in a dissolved group. Replicas apply such a
+ * recall only if it has the mark.
+ */
 export function withMarkedRecall(
   { machine, rows }: RouterParts,
   slot: number,

@@ -10,7 +10,7 @@ const stepSessions = 128
 /** Builds the stored orders of users with many conversations, with at most one command per tick. */
 export class OrderBuilder {
   readonly #ports: SharedPorts
-  /** uid → slot. */
+  /** The users who need a stored order, with their slots. */
   readonly #wanted = new Map<string, number>()
   #isProposing = false
 

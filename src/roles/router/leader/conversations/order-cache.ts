@@ -9,10 +9,16 @@ import type { ChangeIndex } from '../sync/change-index.ts'
 import { ConversationOrder } from './conversation-order.ts'
 import { listedParticipant } from './user-views.ts'
 
-/** The conversations in all orders of a leader. A larger order is kept alone. */
+/**
+ * The limit of the conversations in all cached orders of a leader. A single larger order is kept
+ * alone.
+ */
 const orderedSessionsMax = 250_000
 
-/** Requests of one user share the work on it, and continue that of a request that has timed out. */
+/**
+ * The order of one user. The requests of that user share the work on it, and continue the work of a
+ * request that has timed out.
+ */
 interface CachedOrder {
   readonly order: ConversationOrder
   readonly slotEpoch: number
@@ -52,7 +58,8 @@ export class OrderCache {
   }
 
   /**
-   * Includes all entries that were applied before the call. Examines one conversation per step.
+   * The order of a user, with all entries that were applied before the call. Each step examines one
+   * conversation.
    * @param onlyPresentGroups the other conversations are in a stored order.
    */
   *of(user: UserRef, onlyPresentGroups: boolean): Generator<void, ConversationOrder> {
@@ -80,7 +87,10 @@ export class OrderCache {
     return order
   }
 
-  /** Begins anew if the changes since the last request are not known. */
+  /**
+   * The cached order of a user, updated by the change log. It begins anew if the changes since the
+   * last request are not known.
+   */
   *#withChanges(user: UserRef, onlyPresentGroups: boolean): Generator<void, CachedOrder> {
     const { machine, replica, rows } = this.#parts
     const { slot, uid } = user
@@ -102,7 +112,7 @@ export class OrderCache {
     }
     const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
     const size = Math.min((onlyPresentGroups ? 0 : sessionCount) + groupCount, orderedSessionsMax)
-    // The cache ignores a new size for the same value.
+    // The entry is deleted first, because the cache ignores a new size for the same value.
     this.#cached.delete(uid)
     if (size > this.#limits.scannedSessions) this.#cached.set(uid, cached, { size })
     return cached

@@ -4,9 +4,12 @@ import { isGroup } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
 
 const hourMs = 3_600_000
-/** Above it, the oldest new conversation is forgotten before its hour is over. */
+/**
+ * The limit of the counted conversations. Above it, the oldest one is forgotten before its hour is
+ * over.
+ */
 export const countedMax = 200_000
-/** Each call forgets at most this many, so that its work is bounded. */
+/** Each call forgets at most this many expired conversations, so that its work is bounded. */
 const expiredPerCall = 2_048
 
 interface Counted {
@@ -22,7 +25,7 @@ interface Counted {
 export class Quotas {
   readonly #env: RoleEnv
   readonly #limits: RouterLimits
-  /** By user and session, oldest first. */
+  /** The counted conversations, by user and session, oldest first. */
   readonly #counted = new Map<string, Counted>()
   readonly #counts = new Map<string, number>()
 

@@ -10,14 +10,14 @@ import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import { readStateFor } from './user-views.ts'
 
-/** About 50 tasks, which are sent at once. */
+/** The size of one page of tasks: about 50, which are sent at once. */
 const pageBytes = 4 * 1024
 const passEveryMs = 100
 
 /** The work of one term. A pass visits each slot with tasks once. */
 const newTerm = () => ({
   slots: new Set<number>(),
-  /** The rest of this pass. */
+  /** The pages that this pass has yet to read. */
   pages: [] as { readonly slot: number; readonly after: string }[],
   /** Sets that have failed in this pass. Their other tasks wait for the next one. */
   failed: new Set<string>(),
@@ -83,7 +83,9 @@ export class RestrictionSender {
     }
   }
 
-  /** The steps of `changeSettings` in the logic. Each can be repeated. */
+  /**
+   * Completes one task with the steps of `changeSettings` in the logic. Each step can be repeated.
+   */
   #complete(term: Term, task: RestrictionTask): void {
     const { env, machine, rows } = this.#parts
     const { slot, uid, session } = task

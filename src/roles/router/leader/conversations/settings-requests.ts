@@ -61,7 +61,9 @@ export function commandOf(
   return writer => writeCommand(writer, name, command)
 }
 
-/** The command was applied. @returns the answer; undefined if the user's slot has left since. */
+/**
+ * The answer to a request whose command was applied; undefined if the user's slot has left since.
+ */
 export function answerOf(
   parts: RouterParts,
   { kind, payload }: SettingsRequest
@@ -72,7 +74,9 @@ export function answerOf(
   return {}
 }
 
-/** Connections of the blocked user may be watching the blocker already. */
+/**
+ * Shows the user as offline to a blocked user, whose connections may be watching the user already.
+ */
 function hidePresence(parts: RouterParts, { uid, session }: PayloadOf<'RESTRICT'>): void {
   const { env, machine, rows } = parts
   const peer = userOf(parts, peerOf(parseSession(session), uid)!)

@@ -49,7 +49,10 @@ export function privacyOf(parts: RouterParts, uid: string): Privacy {
   return { version, firstMessage, groupAdds, blocked, ...(userLevel && { userLevel }) }
 }
 
-/** Works in the set of the user, and in the home of the session. */
+/**
+ * A user as a participant of a session. It works in the set of the user, and in the home of the
+ * session.
+ */
 export function participantOf(
   parts: RouterParts,
   row: SessionRow,
@@ -58,7 +61,10 @@ export function participantOf(
   return rulesOf(row.session).participant(parts.machine, parts.rows, row, userOf(parts, uid))
 }
 
-/** A user of this set in one of the user's conversations. Keeps the row of the session uncached. */
+/**
+ * A user of this set in one of the user's conversations. The row of the session is not added to the
+ * cache.
+ */
 export function listedParticipant(
   parts: RouterParts,
   uid: string,
@@ -75,7 +81,7 @@ export function listedParticipant(
   return participant?.isListed ? participant : undefined
 }
 
-/** Of a user of this set. Undefined for a conversation of two that has had no reply. */
+/** The threads of a user of this set; undefined for a conversation of two that has had no reply. */
 export function threadsOf(
   parts: RouterParts,
   { row, member }: Participant,
@@ -142,7 +148,8 @@ function withoutErased(
   state: ReadState
 ): ReadState {
   const { machine, rows } = parts
-  // A recall and a `disappearance` each take a msgid without an ordinal.
+  // A recall and a `disappearance` each take a msgid without an ordinal. So if both numbers are
+  // equal, the session has had neither.
   if (row.latest === row.state.ordinal) return state
   const { readTo, latest } = state
   const isOwn = ({ viewers }: ErasedRun): boolean => (viewers & viewerBit(row.session, uid)) !== 0
@@ -189,7 +196,8 @@ function isUnanswered(
 }
 
 /**
- * Works in the set of the user, and in the home of the session.
+ * The messages of a session as a user sees them. It works in the set of the user, and in the home
+ * of the session.
  * @param visitor replaces the user's entry in the roster.
  */
 export function messageViewOf(

@@ -54,7 +54,7 @@ export class Delivery {
   readonly #routes: SessionRoutes
   readonly #arrivals = new SmallMap<string, Arrivals>()
   readonly #unsent: UnsentChanges<MessageRef>
-  /** By gateway instance. */
+  /** The pages of this turn, by the instance of the gateway that gets them. */
   readonly #outgoing = new SmallMap<string, Outgoing>()
 
   constructor(
@@ -214,7 +214,10 @@ export class Delivery {
   }
 }
 
-/** Both members get the same page, unless one of them has blocked the other. */
+/**
+ * Whether the members of a session see a message differently, because it is withheld or has
+ * disappeared. Otherwise both get the same page.
+ */
 function differsByReader(message: Message): boolean {
   return (
     message.header !== undefined && (message.header.withheld === true || hasDisappeared(message))

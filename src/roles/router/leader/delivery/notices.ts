@@ -21,7 +21,7 @@ type Item = PayloadOf<'NOTIFY'>['items'][number]
 interface Outgoing {
   readonly transferId: string
   readonly transferBootId: number
-  /** By user. */
+  /** The changes for each user. */
   readonly items: Map<string, Item>
 }
 
@@ -33,11 +33,11 @@ interface Change {
   readonly members: number
   /** The only member who sees it, instead of `members`. */
   readonly uid?: string
-  /** Connections that have begun before this time of the wall clock know it already. */
+  /** Connections that have begun before this time of the wall clock know the change already. */
   readonly sinceMs?: number
 }
 
-/** Further signals of a turn are dropped. */
+/** The limit of the signals of one turn. Further ones are dropped. */
 const signalsMax = 1_000
 
 /** The server API limits pieces by the size of their group. Users cannot send any. */
@@ -60,7 +60,10 @@ export class Notices {
   #signals = 0
   #hasOnlyReceipts = true
 
-  /** @param deliveredTo the receipt of the other member that is not stored yet; 0 = none. */
+  /**
+   * Begins without changes.
+   * @param deliveredTo returns the receipt of the other member that is not stored yet; 0 = none.
+   */
   constructor(
     parts: RouterParts,
     routes: SessionRoutes,
@@ -77,7 +80,10 @@ export class Notices {
     else this.#unsent.keep({ slot, session, members })
   }
 
-  /** A receipt that is not stored yet. It has waited at the device and the gateway already. */
+  /**
+   * Sends a receipt that is not stored yet, without a further delay: it has waited at the device
+   * and the gateway already.
+   */
   delivered({ slot, session }: SessionRow, members: number): void {
     this.#add({ slot, session, members }, true)
   }
@@ -93,7 +99,7 @@ export class Notices {
     this.hasWork = true
   }
 
-  /** Informs the devices of the other members. Works at leaders and followers. */
+  /** Sends a signal to the devices of the other members. Both leaders and followers do that. */
   signal(from: EndpointId, payload: PayloadOf<'SIGNAL'>): void {
     const { uid: sender, session, name, piece } = payload
     this.hasWork = true

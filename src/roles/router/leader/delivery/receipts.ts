@@ -21,9 +21,12 @@ interface Receipt {
   readonly member: number
   msgid: number
   dueAtMs: number
-  /** When the devices of the viewer were told, by the wall clock; 0 if they were not. */
+  /** When the receipt was sent to the devices of the viewer, by the wall clock; 0 if it was not. */
   shownAtMs: number
-  /** The set of the other member stores it, and sends it through the channel. */
+  /**
+   * This set does not store the receipt, but waits for it: the set of the other member stores it,
+   * and sends it through the channel.
+   */
   waits: boolean
 }
 
@@ -39,7 +42,10 @@ const connectMarginMs = 10_000
  * number in `restMs`, the viewer gets a receipt when it is stored.
  */
 const repeatedNoticesMax = 80
-/** Further receipts are dropped. The heartbeats of the devices repeat them. */
+/**
+ * The limit of the receipts that are not stored yet. Further ones are dropped, and the heartbeats
+ * of the devices repeat them.
+ */
 const receiptsMax = 65_536
 /** Limit of one packet to another set. */
 const itemsMax = 1_000
@@ -55,9 +61,9 @@ export class Receipts {
   readonly #notices: Notices
   /** Viewer → session → receipt. */
   readonly #byViewer = new Map<string, Map<string, Receipt>>()
-  /** In the order in which they are due. */
+  /** The receipts in the order in which they are due. */
   readonly #queue = new Set<Receipt>()
-  /** For the sets of the viewers. */
+  /** The receipts of this turn for the viewers in other sets, by set. */
   #outgoing = new Map<string, Item[]>()
   #repeatedNotices = 0
 
@@ -72,7 +78,7 @@ export class Receipts {
     this.#outgoing.clear()
   }
 
-  /** Receipts of devices, from their gateways or from the leader of their set. */
+  /** Takes the receipts of devices, from their gateways or from the leader of their set. */
   take(from: EndpointId, received: Packet<'RECEIPTS'>): void {
     const isFromRouter = isFrom(from, 'router')
     if (!isFromRouter && !isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
@@ -85,13 +91,16 @@ export class Receipts {
     }
   }
 
-  /** A cursor of a heartbeat. */
+  /** Takes a cursor of a heartbeat as a receipt. */
   addFromHeartbeat(item: Item, route: SessionRoute, row: SessionRow): void {
     if (!this.#raise(item, route, row, false)) return
     if (this.#repeatedNotices++ < repeatedNoticesMax) this.#announce(item, route, row, false)
   }
 
-  /** @param checked by the set of the user. The copy here may have fewer messages. */
+  /**
+   * Takes one receipt.
+   * @param checked the set of the user has checked it. The copy here may have fewer messages.
+   */
   #add(item: Item, checked: boolean): void {
     const route = this.#ports.routes.ofMember(item.session, item.uid)
     if (route === undefined) return
@@ -100,7 +109,10 @@ export class Receipts {
     if (this.#raise(item, route, row, checked)) this.#announce(item, route, row, checked)
   }
 
-  /** A device of a user has all messages of a session up to `msgid`. False if that is not news. */
+  /**
+   * Records that a device of a user has all messages of a session up to `msgid`.
+   * @returns false if that was known.
+   */
   #raise(item: Item, route: SessionRoute, row: SessionRow, checked: boolean): boolean {
     const { uid, session, msgid } = item
     const member = route.members.indexOf(uid)
@@ -116,7 +128,10 @@ export class Receipts {
     return this.#keep(viewer, session, member, msgid, checked)
   }
 
-  /** A user of this set sends no receipts to a user whom this user has blocked. */
+  /**
+   * Whether a receipt is withheld: a user of this set sends none to a user whom this user has
+   * blocked.
+   */
   isFrozen(uid: string, { members }: SessionRoute): boolean {
     return blocks(this.#ports.parts, uid, members[1 - members.indexOf(uid)]!)
   }
@@ -225,7 +240,10 @@ export class Receipts {
     else if (items.push(item) >= itemsMax) this.flush(true)
   }
 
-  /** @param done called exactly once, also if nothing can be stored now. */
+  /**
+   * Proposes the command that stores a receipt.
+   * @param done is called exactly once, also if nothing can be stored now.
+   */
   #store(receipt: Receipt, done: () => void): void {
     const { machine, rows } = this.#ports.parts
     const { session, member, msgid } = receipt
@@ -251,7 +269,8 @@ export class Receipts {
       slot,
       slotEpoch: machine.ownership.slotEpoch(rows, slot),
       localMembers: route.localMembers,
-      // The set of the member sends what it stores to the other one.
+      // Only the set of the member who has received the messages sends the stored receipt to the
+      // other set.
       targetSets: isOwn ? route.targetSets : [],
       homeSlot: route.slot,
       session,

@@ -4,9 +4,14 @@ import type { RouterParts } from '../admission.ts'
 /** A follower keeps this many of the newest changes, for this long. */
 const recentMax = 1_024
 const recentMs = 2_000
-/** Further changes for sealed slots are dropped. Heartbeats find them. */
+/**
+ * The limit of the changes that are kept for sealed slots. Further ones are dropped, and heartbeats
+ * find them.
+ */
 const withheldMax = 4_096
-/** A new leader has more urgent work. */
+/**
+ * One turn sends at most this many of the kept changes, because a new leader has more urgent work.
+ */
 const duePerTurn = 32
 
 /** What a change is about: a session, or a group as one member sees it. */
@@ -21,6 +26,7 @@ export function keyOf({ session, uid }: Subject): string {
 
 /**
  * Changes of sessions that devices may not have received, and that the leader sends later:
+ *
  * - those that this replica applied as a follower shortly before it became the leader;
  * - those for users whose slot was sealed, if the move is aborted.
  */
@@ -36,7 +42,7 @@ export class UnsentChanges<T extends Subject> {
     this.#parts = parts
   }
 
-  /** A follower has applied a change. */
+  /** Keeps a change that this replica has applied as a follower. */
   keep(change: T): void {
     this.#recent[this.#recentNext] = { change, atMs: this.#parts.env.nowMs() }
     this.#recentNext = (this.#recentNext + 1) % recentMax
@@ -62,7 +68,7 @@ export class UnsentChanges<T extends Subject> {
   }
 
   onLeadership(leading: boolean): void {
-    // This replica may lead again before any other has led.
+    // The unsent changes are kept, because this replica may lead again before any other has led.
     for (const change of this.#due.splice(0)) this.keep(change)
     this.#withheld.clear()
     if (!leading) return

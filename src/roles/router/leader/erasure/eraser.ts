@@ -22,17 +22,20 @@ type Progress = 'eraseSettings' | 'postponeRooms' | 'finishErasure'
 
 interface Run {
   readonly user: UserRef
-  /** 0 for the postponed rooms of a finished erasure. */
+  /**
+   * The `beginsAtMs` of the erasure; 0 for a run that only examines the postponed rooms of a
+   * finished one.
+   */
   readonly beginsAtMs: number
   readonly steps: Steps
   step: Step | undefined
-  /** Infinity while an attempt is in progress. */
+  /** When the next attempt is due; Infinity while one is in progress. */
   dueAtMs: number
 }
 
 /** Erasures of one set that are in progress at once. */
 const runsMax = 16
-/** The same, including those that wait for a set that is down. */
+/** The limit of all erasures in progress, including those that wait for a set that is down. */
 const allRunsMax = 256
 const retryMs = 200
 const slotsPerTick = 64
@@ -45,11 +48,11 @@ const checkedSessions = 500
 export class Eraser {
   readonly #parts: RouterParts
   readonly #proposals: Proposals
-  /** By uid. */
+  /** The erasures in progress, by uid. */
   readonly #runs = new Map<string, Run>()
   /** Slots that may have an erasure without a run. */
   readonly #unexamined = new Set<number>()
-  /** It changes when a slot arrives. */
+  /** A text that changes when a slot arrives, so that the slots are examined again. */
   #ownershipKey = ''
 
   constructor(parts: RouterParts, proposals: Proposals) {
@@ -108,7 +111,8 @@ export class Eraser {
         this.#runs.set(uid, { user, beginsAtMs, steps, step: undefined, dueAtMs })
       }
       for (const { uid, slots } of isOwned ? machine.erasures.postponedIn(rows, slot) : []) {
-        // A set that returns changes the table, and all slots are examined again.
+        // Rooms whose sets are all down are skipped. A set that returns changes the table, and all
+        // slots are then examined again.
         if (this.#runs.has(uid) || slots.every(other => this.#isDown(other))) continue
         if (this.#isFull()) return
         const user = { slot, uid }
@@ -163,17 +167,21 @@ export class Eraser {
     for (const session of machine.users.sessions(rows, slot, uid, first)) {
       yield* this.#eraseSession(user, session, { beginsAtMs, position: ++position })
     }
-    // A block does not need a conversation.
+    // The user may have blocked users with whom there is no conversation. Their sessions are erased
+    // too.
     for (const peer of machine.settings.privacy(rows, user).blocked) {
       yield* this.#eraseSession(user, p2pSession(uid, peer), { beginsAtMs, position })
     }
-    // No index leads from a user to rooms.
+    // No index leads from a user to rooms, so all slots of the cluster are asked.
     yield* this.#eraseRooms(user, beginsAtMs, new Array(env.table().table!.slotCount).keys())
     yield* this.#awaitArchive(user)
     yield this.#command('finishErasure', { ...user, beginsAtMs })
   }
 
-  /** Most users have no message in any room, so the slots of a set that is down are postponed. */
+  /**
+   * Erases the user's messages in the rooms of some slots. Most users have no message in any room,
+   * so the slots of a set that is down are postponed.
+   */
   *#eraseRooms(user: UserRef, beginsAtMs: number, all: Iterable<number>): Steps {
     const { env, machine, rows } = this.#parts
     const { erasures } = machine
@@ -231,7 +239,8 @@ export class Eraser {
     const id = parseSession(session)
     const homeSlot = env.table().slotOf(id.routingKey)
     let clearedTo = 0
-    // The archive last: a message may move there at any time.
+    // The routers are examined before the archive, because a message may move to the archive at any
+    // time.
     for (const inArchive of [false, true]) {
       for (let from = 1; from > 0; ) {
         const answer = yield* this.#call(homeSlot, 'ERASE', { uid, session, from, inArchive })
@@ -239,7 +248,8 @@ export class Eraser {
         clearedTo = Math.max(clearedTo, answer.latest)
       }
     }
-    // The copy first: after the settings are reset, nothing shows that it is out of date.
+    // The restriction in the other slot is reset first. Once the user's own settings are reset,
+    // nothing shows that it is out of date.
     const before = machine.settings.of(rows, user, session)?.version ?? 0
     const version = nextVersion(before, machine.eras.get(rows, slot))
     const otherSlot = env.table().slotOf(peerOf(id, uid) ?? id.routingKey)

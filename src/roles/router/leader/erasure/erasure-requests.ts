@@ -38,7 +38,7 @@ export class ErasureRequests {
   /** No state outlives a request. */
   onLeadership(): void {}
 
-  /** Throws RingsetError for malformed input. */
+  /** Takes ERASE or USER_ROOMS. Throws RingsetError for malformed input. */
   take(from: EndpointId, request: Request): void {
     const { parts, admission } = this.#ports
     checkUid(request.payload.uid)
@@ -56,7 +56,10 @@ export class ErasureRequests {
     else if (!this.#leaves(from, request)) this.#eraseMessages(from, request)
   }
 
-  /** Only the eraser of a router may request single steps. */
+  /**
+   * The slot of a request, after a check of its sender: only the eraser of a router may request
+   * single steps.
+   */
   #slotOf(from: EndpointId, request: Request): number {
     const { parts, routes } = this.#ports
     const isStep =
@@ -77,7 +80,10 @@ export class ErasureRequests {
     })
   }
 
-  /** The first step in a group is to leave it. False if the user is no member. */
+  /**
+   * Makes the user leave a group, which is the first step of the erasure there.
+   * @returns false if the user is no member.
+   */
   #leaves(from: EndpointId, request: Packet<'ERASE'>): boolean {
     const { groups, parts, replies } = this.#ports
     const { machine, rows } = parts
@@ -151,7 +157,8 @@ export class ErasureRequests {
   #readRooms(from: EndpointId, request: Packet<'USER_ROOMS'>): void {
     const { slot, after } = request.payload
     const prefix = slotRowKey(slot, keepingRoomRows, '')
-    // `0` follows the slash that ends the prefix.
+    // The character `0` follows the slash that ends the prefix, so the range has all keys with that
+    // prefix.
     const range = { after: prefix + after, before: `${prefix.slice(0, -1)}0`, maxBytes: 1_024 }
     this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
       const rooms = rows.map(([key]) => slotRowName(key).id)

@@ -15,13 +15,16 @@ export class AudienceCache {
   readonly #parts: RouterParts
   readonly #online: OnlineUsers
   readonly #listenersMax: number
-  /** In the order of their last use. */
+  /** The audiences by session, in the order of their last use. */
   readonly #audiences = new Map<string, Audience>()
-  /** Those that have not got their first page, with the size that they can reach. */
+  /**
+   * The audiences that have not got their first page, each with the size that it can reach.
+   * Together these sizes are `#reserved`.
+   */
   readonly #unused = new Map<Audience, number>()
   readonly #leaving = new Set<Audience>()
   #reserved = 0
-  /** Groups and their listeners. */
+  /** The size of the cache: each group counts as one, and so does each of its listeners. */
   #size = 0
 
   constructor(parts: RouterParts, online: OnlineUsers, listenersMax: number) {
@@ -38,7 +41,10 @@ export class AudienceCache {
     return this.#audiences.get(session)
   }
 
-  /** Undefined while the audiences that are being built may fill the cache. */
+  /**
+   * The audience of a group, which is created empty if the cache lacks it. The result is undefined
+   * while the audiences that are being built may fill the cache.
+   */
   open(group: GroupRef): Audience | undefined {
     const known = this.#audiences.get(group.session)
     if (known !== undefined) return known
@@ -59,7 +65,7 @@ export class AudienceCache {
     return audience
   }
 
-  /** The audience gets a page. */
+  /** Marks an audience as the most recently used one, because it gets a page. */
   use(audience: Audience): void {
     this.#release(audience)
     this.#audiences.delete(audience.group.session)
@@ -95,7 +101,10 @@ export class AudienceCache {
     for (const audience of this.#leaving) if (!audience.hasUnsent) this.remove(audience)
   }
 
-  /** Such an audience must get no further page, or its digests would never end. */
+  /**
+   * Whether an audience is about to be removed. It must get no further page, or its digests would
+   * never end.
+   */
   isLeaving(audience: Audience): boolean {
     return this.#leaving.has(audience)
   }

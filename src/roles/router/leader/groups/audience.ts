@@ -18,25 +18,40 @@ export interface Round {
   connections: number
 }
 
-/** The members of a group who are online in this set, by the interest of their connections. */
+/**
+ * The members of a group who are online in this set, sorted by the interest of their connections. A
+ * user with several connections can be in several lists. See docs/internals/large-groups.md.
+ */
 export class Audience {
   readonly group: GroupRef
-  /** Those who get each message. A connection is here until its gateway reports otherwise. */
+  /**
+   * The listeners who get each message. A connection is here until its gateway reports another
+   * interest.
+   */
   readonly active = new Map<string, Listener>()
-  /** Only in a large group, from its first page on. */
+  /** The listeners who get digests. Only a large group has them, from its first page on. */
   passive: { readonly shown: PassiveListeners; readonly hidden: PassiveListeners } | undefined
-  /** Users whose membership or connections must be read. */
+  /**
+   * The users whose membership and connections the leader must look up before it sends the next
+   * page.
+   */
   readonly unread = new Set<string>()
   /** Users who may be listeners, and are not in `unread` yet. */
   candidates: Iterator<string> | undefined
-  /** From this page of the roster on, the users are not in `unread` yet. */
+  /**
+   * The page of the roster from which on the members are not in `unread` yet; undefined once all
+   * are.
+   */
   next: number | undefined
   /** The page that some of the active listeners have yet to get. */
   round: Round | undefined
   pausedUntilMs = 0
   readonly #onResize: (change: number) => void
 
-  /** @param candidates all who may be listeners. Default: the roster. */
+  /**
+   * Begins without listeners.
+   * @param candidates all users who may be listeners. Default: the members in the roster.
+   */
   constructor(
     { slot, session }: GroupRef,
     candidates: Iterator<string> | undefined,
@@ -48,7 +63,10 @@ export class Audience {
     this.#onResize = onResize
   }
 
-  /** Whether it has messages that are not in the backlog any more, and are not sent yet. */
+  /**
+   * Whether the audience has messages that have left the backlog, and that some listeners have not
+   * got yet.
+   */
   get hasUnsent(): boolean {
     const digests = Object.values(this.passive ?? {})
     return this.round !== undefined || digests.some(({ dueAtMs }) => Number.isFinite(dueAtMs))
@@ -61,7 +79,7 @@ export class Audience {
     )
   }
 
-  /** The next page is not sent earlier. */
+  /** The earliest time for the next page of the group. */
   get dueAtMs(): number {
     return Math.max(this.pausedUntilMs, this.passive?.shown.pausedUntilMs ?? 0)
   }
@@ -84,7 +102,11 @@ export class Audience {
     this.#onResize(this.size - size)
   }
 
-  /** @returns the listener with only this connection, if its interest has changed. */
+  /**
+   * Moves a connection to the list of another interest.
+   * @returns the listener with only this connection, and its former interest; undefined if nothing
+   * has changed.
+   */
   setInterest(uid: string, connection: ConnectionRef, interest: Interest) {
     const known = this.#lists().flatMap(([, listeners]) => listeners.get(uid) ?? [])
     const routes = known.flatMap(listener => listener.routes)

@@ -11,7 +11,10 @@ import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
 import type { StorageQuota } from '../retention/storage-quota.ts'
 
-/** These have no event, or end something that was counted when it began. */
+/**
+ * These actions are not limited: they write no event, or they end something that was counted when
+ * it began.
+ */
 const freeActions = new Set(['leave', 'remove', 'decline', 'dissolve', 'invite'])
 
 /** Limits the events that users write into groups, by their quota and `limits.joinsPerHour`. */
@@ -19,7 +22,7 @@ export class ChangeBudget {
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
   readonly #storage: StorageQuota
-  /** By group and joining user. */
+  /** The recent joins, by group and joining user. */
   readonly #joins: RateLimit
 
   constructor(parts: RouterParts, limits: RouterLimits, storage: StorageQuota) {

@@ -12,7 +12,10 @@ import {
 
 /** A digest with this many entries is full. With one further page, it still fits a summary. */
 const entriesMax = 4_096
-/** Replies in further threads are found by the next heartbeat. */
+/**
+ * A digest notes the replies of at most this many threads. The next heartbeat of a device finds
+ * those in further threads.
+ */
 const threadsMax = 256
 
 /** Events that change nothing for the other members, except their number and the owner. */
@@ -29,31 +32,33 @@ const routineActions: ReadonlySet<GroupEvent['action']> = new Set([
 export type Urgency = 'never' | 'soon' | 'now'
 
 /**
- * Sorts consecutive messages of a large group into those that passive devices get, and those that
- * summaries replace. It keeps only msgids, so that a recall also affects what is not sent yet.
+ * Collects consecutive messages of a large group for its passive devices. It sorts them into those
+ * that the devices get as they are, and those that summaries replace. It keeps only msgids, so that
+ * a recall also affects what is not sent yet. See docs/internals/large-groups.md.
  */
 export class Digest {
   readonly isShown: boolean
-  /** It covers the messages after this one, up to `last`. */
+  /** The digest covers the messages after this msgid, up to `last`. */
   after = 0
   last = 0
   urgency: Urgency = 'never'
   hasEvents = false
   readonly counted: number[] = []
-  /** Root → its newest reply. */
+  /** The root of each thread → its newest reply. */
   readonly replies = new Map<number, number>()
   /**
-   * User → the last message that was due to the user at once. The digest begins after it for this
-   * user, so that no summary hides its loss.
+   * User → the last message that was due to the user at once, such as a mention. For this user the
+   * digest begins after that message. If its page was lost, the device therefore sees a gap, and
+   * requests the message; a summary over it would hide the loss.
    */
   readonly sentTo = new Map<string, number>()
   readonly #isListener: (uid: string) => boolean
   readonly #kept: number[] = []
   readonly #routineEvents: number[] = []
-  /** Target → its newest reaction. */
+  /** A message with new reactions → the newest of them. That one is sent with the counts of all. */
   readonly #reactions = new Map<number, number>()
 
-  /** @param isShown whether the devices show the group. */
+  /** Begins an empty digest. @param isShown whether its devices show the group. */
   constructor(isShown: boolean, isListener: (uid: string) => boolean) {
     this.#isListener = isListener
     this.isShown = isShown
@@ -70,6 +75,7 @@ export class Digest {
   }
 
   /**
+   * Adds the next messages of the group.
    * @param preview the msgid of the group's newest message in the main timeline.
    * @returns the messages that only some users get, by user. They are due at once.
    */
@@ -77,7 +83,8 @@ export class Digest {
     const personal = new Map<string, number[]>()
     if (this.last === 0) this.after = this.last = messages[0]!.msgid - 1
     for (const message of messages) {
-      // A message is repeated if some member may have missed it.
+      // The digest has this message already. The leader repeats a message if some member may have
+      // missed it, so the digest must be sent.
       if (message.msgid <= this.last) {
         this.#raise('soon')
         continue
@@ -90,7 +97,10 @@ export class Digest {
     return personal
   }
 
-  /** The messages that are sent as they are, in no order. Admins see each event. */
+  /**
+   * The msgids of the messages that are sent as they are, in no order. Admins also get each join
+   * and leave.
+   */
   kept(isAdmin: boolean): number[] {
     return [...this.#kept, ...this.#reactions.values(), ...(isAdmin ? this.#routineEvents : [])]
   }
@@ -136,7 +146,11 @@ export class Digest {
     return isRoutine
   }
 
-  /** The others would fill the digest. A page has the join and the leave of its reader anyway. */
+  /**
+   * The users whom a join or a leave names, as far as they are online. Each returned user takes an
+   * entry in `sentTo`, so the offline users of a bulk change would fill the digest. They need no
+   * entry: every page contains the join and the leave of its reader (`PassiveListeners`).
+   */
   #listenersIn(event: Message): readonly string[] {
     return usersConcerned(event).filter(this.#isListener)
   }

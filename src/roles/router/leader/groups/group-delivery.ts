@@ -23,20 +23,23 @@ export interface Backlog extends GroupRef {
 export interface GroupOutput {
   /** Sends a page to some connections of one gateway; `gateway` is the route of any of them. */
   send(gateway: Route, connIds: number[], page: Page, bytes: number, interest?: Interest): void
-  /** A member whose slot is sealed gets no message now. */
+  /** Keeps a message for the members of a sealed slot. They get it only if the move is aborted. */
   withhold(userSlot: number, backlog: Backlog): void
 }
 
-/** Groups with unsent messages. Heartbeats find the messages of further ones. */
+/** The limit of the groups with unsent messages. Heartbeats find the messages of further groups. */
 export const backlogsMax = 65_536
-/** Members that one turn looks up for pages, and again for digests. */
+/** One turn looks up at most this many members for pages, and as many again for digests. */
 const lookUpsPerTurn = 512
 /** A member who is known to be offline, or who gets a page, counts as this part of a look-up. */
 const visitCost = 1 / 8
 /** A group whose audience has no room in the cache is examined again after this time. */
 const roomRetryMs = 10
 const pageBytes = 128 * 1024
-/** The first digest of a leader also covers this many earlier messages. */
+/**
+ * The first digest of a leader also covers this many earlier messages, which the previous leader
+ * may have collected and not sent.
+ */
 const overlapMessages = 256
 
 /**
@@ -73,7 +76,7 @@ export class GroupDelivery {
     if (!leading) this.#backlogs.clear()
   }
 
-  /** Sends the messages from this one on. */
+  /** Schedules the messages of a group from this one on. */
   add({ slot, session }: GroupRef, msgid: number): void {
     const known = this.#backlogs.get(session)
     if (known !== undefined) known.msgid = Math.min(known.msgid, msgid)
@@ -82,7 +85,10 @@ export class GroupDelivery {
     }
   }
 
-  /** @param uids undefined: any member. */
+  /**
+   * Notes that the membership of some users has changed.
+   * @param uids undefined: any member may have changed, and the audience is built anew.
+   */
   membersChanged(session: string, uids: readonly string[] | undefined): void {
     const audience = this.#audiences.find(session)
     if (audience === undefined) return
@@ -111,7 +117,11 @@ export class GroupDelivery {
     }
   }
 
-  /** The gateway may have dropped pages. With this one, the device sees what it lacks. */
+  /**
+   * Sends the newest message to a connection whose interest has changed. Its gateway may have
+   * dropped pages that were made for the former interest. From this message, the device sees what
+   * it lacks.
+   */
   #sendNewest(
     { group }: Audience,
     { member: { uid }, routes }: Listener,
@@ -135,7 +145,7 @@ export class GroupDelivery {
     return this.#changedUsers.size + this.#backlogs.size + this.#digests.size > 0
   }
 
-  /** Called on the leader at the end of each turn. */
+  /** Sends the pages and digests that are due. The leader calls this at the end of each turn. */
   flush(): void {
     const { env, machine, rows } = this.#parts
     for (const [uid, slot] of this.#changedUsers) {
@@ -154,7 +164,10 @@ export class GroupDelivery {
     env.flushIn(Math.max(nextMs - nowMs, 0))
   }
 
-  /** @returns when it has work again. */
+  /**
+   * Sends a page of each group with a backlog, as far as the turn allows.
+   * @returns the time at which there is work again.
+   */
   #sendBacklogs(nowMs: number): number {
     this.#lookUpsLeft = lookUpsPerTurn
     let nextMs = Number.POSITIVE_INFINITY
@@ -180,7 +193,10 @@ export class GroupDelivery {
     return audience.isDue(nowMs) && !this.#audiences.isLeaving(audience)
   }
 
-  /** @returns when it has work again. */
+  /**
+   * Sends the digests that are due, as far as the turn allows.
+   * @returns the time at which there is work again.
+   */
   #sendDigests(nowMs: number): number {
     this.#lookUpsLeft = lookUpsPerTurn
     let nextMs = Number.POSITIVE_INFINITY
@@ -198,7 +214,10 @@ export class GroupDelivery {
     return nextMs
   }
 
-  /** False if the turn has no time left for it. */
+  /**
+   * Looks up the users of an audience that are new or have changed.
+   * @returns false if the turn has used up its look-ups before the audience is complete.
+   */
   #update(audience: Audience): boolean {
     const { group, unread } = audience
     for (;;) {
@@ -265,7 +284,7 @@ export class GroupDelivery {
       } while (audience.round !== undefined && this.#lookUpsLeft > 0)
       this.#sendViews(views, audience.passive && 'all')
       if (audience.round !== undefined) return
-      // After a full page the pause is half as long.
+      // If the page was full, further messages wait, so the pause is half as long.
       const pauseMs = round.connections * pausePerConnectionMs * (round.isWhole ? 1 : 0.5)
       audience.pausedUntilMs = nowMs + pauseMs
     }
@@ -285,7 +304,7 @@ export class GroupDelivery {
     if (page.messages.length === 0) return undefined
     if (!whole) backlog.msgid = page.messages.at(-1)!.msgid + 1
     const passive = this.#passiveOf(audience, page)
-    // Admins get more events than other members.
+    // Admins get more events than other members, so a member with a new role is looked up again.
     if (passive) for (const uid of page.messages.flatMap(withNewRole)) audience.unread.add(uid)
     for (const listeners of Object.values(passive ?? {})) {
       listeners.add(page, nowMs)
@@ -294,7 +313,11 @@ export class GroupDelivery {
     return { page, isWhole: whole, listeners: audience.active.values(), connections: 0 }
   }
 
-  /** Undefined unless the group is large. @param next the page that is being sent. */
+  /**
+   * The passive listeners of a group, which its first page creates; undefined unless the group is
+   * large.
+   * @param next the page that is being sent.
+   */
   #passiveOf(audience: Audience, next: Page): Audience['passive'] {
     const { group } = audience
     const { machine, rows } = this.#parts

@@ -59,7 +59,9 @@ export class GroupReads {
     }
   }
 
-  /** A page ends with a whole row of the roster. It yields after each. */
+  /**
+   * Answers GROUP_MEMBERS. A page ends with a whole row of the roster, and each row is one step.
+   */
   *members(
     request: PayloadOf<'GROUP_MEMBERS'>
   ): Generator<undefined, PayloadOf<'GROUP_MEMBERS_OK'> | ErrorCode> {
@@ -76,7 +78,7 @@ export class GroupReads {
     }
     const enough = Math.min(request.enough || groupLimits.pageMembers, groupLimits.pageMembers)
     const members: GroupMember[] = []
-    // The cursors of version 1.1.0 are shards.
+    // A cursor below `shardCount` is a shard, as in version 1.1.0. A higher one names a bucket.
     let next: number | undefined = after < shardCount ? after * bucketsPerShard : after - shardCount
     while (next !== undefined && next < bucketCount) {
       if (members.length >= enough) {

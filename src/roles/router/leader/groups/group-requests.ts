@@ -23,7 +23,7 @@ type Settle = (result: unknown, changed: boolean) => void
 /** The commands of a group that are being logged. */
 interface Unapplied {
   commands: number
-  /** The slots of the users that they may add. */
+  /** The slots of the users that these commands may add. */
   readonly slots: Set<number>
   introducing: boolean
 }
@@ -94,7 +94,11 @@ export class GroupRequests {
     return !this.#unapplied.has(session)
   }
 
-  /** @param settle gets the result of the command, or a refusal; nothing if the term ends first. */
+  /**
+   * Proposes a change of a group.
+   * @param settle gets the result of the command, or a refusal. It is not called if the term ends
+   * first.
+   */
   propose(request: Packet<'GROUP_CHANGE'>, settle: Settle): void {
     const steps = prepareChange(this.#parts, request, later => {
       this.#paused.push(later)
@@ -116,7 +120,10 @@ export class GroupRequests {
     proceed()
   }
 
-  /** False if the log has no room. */
+  /**
+   * Adds the command of a prepared change to the next entry.
+   * @returns false if the log has no room.
+   */
   #log(request: Packet<'GROUP_CHANGE'>, settle: Settle): boolean {
     const { env } = this.#parts
     const { slot, slotEpoch, payload } = request
@@ -149,7 +156,10 @@ export class GroupRequests {
     this.#introduceFrom({ slot, slotEpoch, session, ...this.#placement(moved) }, 0)
   }
 
-  /** After a step that fails, the next message of the group begins again. */
+  /**
+   * Introduces the members of a large group again, one step after the other. If a step fails, the
+   * next message of the group begins again.
+   */
   #introduceFrom(command: CommandOf<'introduceAgain'>, from: number): void {
     const { env, machine, rows } = this.#parts
     const writer = this.#proposals.open()
@@ -231,7 +241,8 @@ export function checkSettingLevels({ env }: RouterParts, settings: SettingsPatch
 }
 
 /**
- * Throws USER_DEACTIVATED. Only a back end may add such users, and no caller can transfer to one.
+ * Throws USER_DEACTIVATED if a change names a deactivated user. Only a back end may add such users,
+ * and no caller can transfer to one.
  */
 export function checkDeactivated(
   parts: RouterParts,

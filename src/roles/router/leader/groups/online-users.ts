@@ -23,12 +23,12 @@ export class OnlineUsers {
     parts.machine.catalog.addCache({ reportsChanges: true, flush: () => {}, reset })
   }
 
-  /** Undefined until the stored connections are read. */
+  /** The uids of all users who may be online; undefined until the stored connections are read. */
   get all(): ReadonlySet<string> | undefined {
     return this.#isComplete ? this.#uids : undefined
   }
 
-  /** The state follows the rows, and so it outlives a term. */
+  /** The set of users follows the rows, so it stays valid when the leadership changes. */
   onLeadership(): void {}
 
   request(): void {
@@ -42,7 +42,10 @@ export class OnlineUsers {
     else this.#uids.delete(uid)
   }
 
-  /** The end of a gateway and the departure of a slot are not reported for each user. */
+  /**
+   * Removes a user who was found to be offline. The end of a gateway and the departure of a slot
+   * are not reported for each user.
+   */
   noteOffline(uid: string): void {
     this.#uids?.delete(uid)
   }
@@ -54,7 +57,10 @@ export class OnlineUsers {
     this.#read(this.#uids, 0)
   }
 
-  /** A slot that arrives later has no connections, so one pass is enough. */
+  /**
+   * Reads the stored connections, slot by slot. A slot that arrives later has no connections, so
+   * one pass is enough.
+   */
   #read(uids: Set<string>, firstSlot: number, after?: string): void {
     const { env, machine, replica, rows } = this.#parts
     const { slotCount } = env.table().table!

@@ -53,7 +53,10 @@ export class PageViews {
     return messages.reduce((sum, message) => sum + messageBytes(message) + messageOverheadBytes, 0)
   }
 
-  /** @returns the number of connections that get anything. */
+  /**
+   * Adds a member to those who get the same view of the page.
+   * @returns the number of connections that get anything.
+   */
   add(member: Member, routes: readonly Route[]): number {
     const { from, to } = lastInterval(member)
     if (to < this.#first) return 0

@@ -4,6 +4,7 @@ import { summaryIn } from '../../../../protocol/content/summary.ts'
 import { groupLimits, type Interest } from '../../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
+import { bucketOf, shardOf } from '../../state/groups/groups.ts'
 
 const [owner, local] = near
 const [bob, cid, dan] = far
@@ -29,6 +30,44 @@ function groupWith(interest: Interest) {
 const shapeOf = (message: Message): string | number =>
   summaryIn(message) ? `${message.clientMsgId + 1} to ${message.msgid}` : message.msgid
 const reactionTo = (target: number) => ({ ...plainHeader, kind: messageKinds.reaction, target })
+
+it('the example in the documentation', () => {
+  const [ann, eve, fay] = near
+  const other = far[3]!
+  const readers = [dan, cid, bob, other]
+  const made = new GroupWorld({ limits: { largeGroupAbove: 2 } })
+  made.change(ann, 'create', { uids: [eve, ...readers] })
+  for (const uid of readers) made.connect(uid)
+  const start = made.send(ann) as number
+  made.pass(4_000)
+  made.report(cid, 'shown')
+  for (const uid of [bob, other]) made.report(uid, 'hidden')
+  const seen = readers.map(uid => made.pushed(uid).length)
+  /** What each reader has got since the last call, with the msgids of the documentation. */
+  const news = (afterMs = 20): string[] => {
+    made.pass(afterMs)
+    return readers.map((uid, i) => {
+      const pages = made.pushed(uid).slice(seen[i])
+      seen[i]! += pages.length
+      return pages
+        .flatMap(({ messages }) => messages.map(shapeOf))
+        .join(', ')
+        .replaceAll(/\d+/g, msgid => `${Number(msgid) - start + 100}`)
+    })
+  }
+  made.send(ann)
+  expect(news()).toEqual(['101', '101', '', ''])
+  made.send(eve, '👍', reactionTo(start + 1))
+  expect(news()).toEqual(['102', '', '', ''])
+  made.change(ann, 'add', { uids: [fay] })
+  expect(news()).toEqual(['103', '', '', ''])
+  made.send(ann, 'look', { ...plainHeader, mentions: [bob] })
+  expect(news()).toEqual(['104', '102, 103 to 103, 104', '101 to 103, 104', ''])
+  made.send(ann)
+  expect(news()).toEqual(['105', '105', '', ''])
+  expect(news(3_000)).toEqual(['', '', '105 to 105', '101 to 105'])
+  expect([shardOf('ann'), bucketOf('ann')]).toEqual([51, 825])
+})
 
 describe('a device that does not show a large group', () => {
   it('gets one summary of several messages, and an active one gets them all', () => {

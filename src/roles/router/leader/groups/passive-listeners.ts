@@ -59,7 +59,7 @@ export class PassiveListeners {
     this.#digest = this.#newDigest()
   }
 
-  /** When `flush` has something to do. */
+  /** The time at which `flush` has something to do; Infinity while nothing is to be sent. */
   get dueAtMs(): number {
     if (this.#round !== undefined) return 0
     if (this.#digest.isFull) return 0
@@ -76,7 +76,10 @@ export class PassiveListeners {
     return this.#digest.last === 0
   }
 
-  /** Messages that an earlier leader may not have sent. The next digest covers them too. */
+  /**
+   * Adds messages that an earlier leader may not have sent. They cause no digest, but the next one
+   * covers them too.
+   */
   begin(earlier: readonly Message[]): void {
     for (const [uid, msgids] of this.#take(earlier)) this.#digest.sentTo.set(uid, msgids.at(-1)!)
     this.#digest.urgency = 'never'
@@ -91,7 +94,8 @@ export class PassiveListeners {
     const batch: Batch = new Map()
     for (const [uid, msgids] of personal) {
       const listener = this.listeners.get(uid)
-      // The device would take a page that overtakes the round for a loss.
+      // The listener first gets its part of the round in progress. If the personal page overtook
+      // that, the device would see a gap, and request the messages.
       if (listener && this.#round) this.#addTo(earlier, this.#round.digest, listener)
       if (listener) this.#addTo(batch, digest, listener, msgids)
       digest.sentTo.set(uid, listener ? digest.last : msgids.at(-1)!)
@@ -123,7 +127,10 @@ export class PassiveListeners {
     return visited
   }
 
-  /** After a gap, the devices request what they lack. */
+  /**
+   * Adds messages to the digest, and returns those that are due to single users. A digest has no
+   * gap, so it begins anew after one. The devices then request what they lack.
+   */
   #take(messages: readonly Message[]): Map<string, number[]> {
     const { machine, rows } = this.#parts
     const { slot, session } = this.#group
@@ -140,7 +147,11 @@ export class PassiveListeners {
     return new Digest(this.#interest === 'shown', this.#output.isListener)
   }
 
-  /** @returns the number of connections that get anything. */
+  /**
+   * Adds a listener to the page with its part of a digest.
+   * @param own further messages that this user gets as they are.
+   * @returns the number of connections that get anything.
+   */
   #addTo(batch: Batch, digest: Digest, listener: Listener, own?: readonly number[]): number {
     const { slot, member, routes } = listener
     const period = lastInterval(member)
@@ -153,7 +164,8 @@ export class PassiveListeners {
     const isUsual = from === digest.after + 1 && isPresent && !(isAdmin || joins || own)
     const key = isUsual ? '' : `${from} ${to} ${joins} ${isPresent} ${isAdmin} ${own}`
     const views = getOrInsert(batch, key, () => {
-      // No summary stands for the join or the leave of its reader.
+      // The join and the leave of the reader are always sent as they are: no summary may stand for
+      // them.
       const kept = [...digest.kept(isAdmin), ...(own ?? []), period.from, period.to]
       const page = digestPage(this.#parts, this.#group, digest, { from, to, kept, isPresent })
       return page && new PageViews(page)

@@ -15,7 +15,10 @@ import type { CallKind, CallResult } from '../set-calls.ts'
 
 type Steps<T = GroupChange | ErrorCode> = Generator<Wait, T>
 
-/** Enough to try each of three replicas, and to follow a redirect. */
+/**
+ * A call to another set gets this many attempts: enough to try each of three replicas, and to
+ * follow a redirect.
+ */
 const attemptsMax = 4
 const lookupUsers = 200
 const membersPerTurn = 2_048
@@ -33,7 +36,7 @@ export function* prepareChange(
   if (change.action === 'create' && version === 0) {
     return (yield* nameRefusal(parts, parseSession(session).routingKey)) ?? change
   }
-  // A bot cannot manage a group, and cannot transfer it back.
+  // A bot must not become the owner: it cannot manage a group, and cannot transfer it back.
   const isTransfer = change.action === 'role' && change.role === 'owner'
   if (isTransfer && change.uids.some(isBotUid)) return 'FORBIDDEN'
   if (change.action !== 'leave') return change
@@ -121,7 +124,9 @@ function* successorsAfter(
   return found
 }
 
-/** Undefined if the set of the routing key does not answer. */
+/**
+ * Sends a request to the set of a routing key. The result is undefined if that set does not answer.
+ */
 function* ask<K extends CallKind>(
   { env, calls }: RouterParts,
   key: string,

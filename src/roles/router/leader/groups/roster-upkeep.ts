@@ -4,7 +4,10 @@ import { isBehind } from '../admission.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import type { GroupRequests } from './group-requests.ts'
 
-/** Of one command. A bucket of the largest group has about 100 members. */
+/**
+ * One command corrects the rows of about this many members. A bucket of the largest group has about
+ * 100.
+ */
 const membersPerTick = 512
 
 /** Proposes the steps of the work on large rosters that is too much for one entry (ADR 238). */
@@ -18,7 +21,7 @@ export class RosterUpkeep {
     this.#groups = groups
   }
 
-  /** The callback of a proposal also runs if its term ends. */
+  /** Nothing has to be reset, because the callback of a proposal also runs if its term ends. */
   onLeadership(): void {}
 
   tick(): number {
@@ -26,7 +29,7 @@ export class RosterUpkeep {
     return this.#restate() || this.#settle() ? 0 : restMs
   }
 
-  /** False if no group waits for it. */
+  /** Proposes the next parts of a restatement. @returns false if no group waits for one. */
   #restate(): boolean {
     const { parts, proposals } = this.#ports
     const { ownership, groups } = parts.machine
@@ -45,7 +48,10 @@ export class RosterUpkeep {
     return true
   }
 
-  /** False if the queue is empty. */
+  /**
+   * Proposes the next step of the queue of replaced buckets.
+   * @returns false if the queue is empty.
+   */
   #settle(): boolean {
     const { parts, proposals } = this.#ports
     if (parts.machine.groups.replaced.size(parts.rows) === 0) return false

@@ -20,10 +20,13 @@ import { messageViewOf } from '../conversations/user-views.ts'
 import { type MessagePages, messageOverheadBytes, type ReadPage } from '../sync/message-pages.ts'
 import { type Digest, isReaction } from './digest.ts'
 
-/** A summary omits a larger preview. */
+/** A summary omits a preview above this size. */
 const previewBytesMax = 16 * 1024
 
-/** Reads for all present members. `PageViews` then hides what one of them may not see. */
+/**
+ * A digest is read once for all present members, as this member. `PageViews` then hides what one of
+ * them may not see.
+ */
 const anyMember: Member = {
   uid: '',
   role: 'member',
@@ -38,11 +41,17 @@ const anyMember: Member = {
 export interface DigestPart extends MsgidRange {
   /** Messages that are sent as they are. */
   readonly kept: readonly number[]
-  /** A former member learns nothing about the present state. */
+  /**
+   * Whether the readers are present members. A former member learns nothing about the present
+   * state.
+   */
   readonly isPresent: boolean
 }
 
-/** Undefined if these messages have expired. */
+/**
+ * Builds the page for a part of a digest: the kept messages, and summaries between them. The result
+ * is undefined if these messages have expired.
+ */
 export function digestPage(
   parts: RouterParts,
   { slot, session }: GroupRef,
@@ -93,7 +102,7 @@ export function catchUpPage(
   const kept = [...new Set([...intervals.flatMap(({ from, to }) => [from, to]), ...mentions])]
     .filter(msgid => missed.from <= msgid && msgid <= to)
     .sort((a, b) => a - b)
-  // A page needs at least one range.
+  // The first range is empty. It is there because a page needs at least one.
   const ranges = [{ from: missed.from, to: 0 }, ...kept.map(msgid => ({ from: msgid, to: msgid }))]
   const { page, bytes } = pages.ofUser(uid, participant, ranges, 0, kept.length, limitBytes)
   const lastRead = page.messages.at(-1)?.msgid
@@ -113,8 +122,8 @@ export function catchUpPage(
 }
 
 /**
- * Fills the gaps between some messages of a range.
- * @param group at the end of the range.
+ * Fills the gaps between some messages of a range with summaries.
+ * @param group the facts of the group at the end of the range.
  * @param contentOf gets a test for the msgids of a gap.
  */
 function withSummaries(

@@ -57,7 +57,10 @@ export function checkGroupFields({ env }: RouterParts, sent: PayloadOf<'APPEND'>
   }
 }
 
-/** Replicas add only a marked message to the lists of mentions. */
+/**
+ * Marks a message whose mentions are to be listed. Replicas add only a marked message to the lists
+ * of mentions.
+ */
 export function withIndexedMentions(sent: PayloadOf<'APPEND'>): PayloadOf<'APPEND'> {
   const { header, session } = sent
   if (!header?.mentions.length || !isContent(sent) || !isGroup(session)) return sent
@@ -85,7 +88,7 @@ export function readThread(
   }
 }
 
-/** @param index knows all replies of the thread. */
+/** Reads one page of a thread. @param index knows all replies of the thread. */
 function readPage(
   parts: RouterParts,
   request: PageRequest,

@@ -21,7 +21,7 @@ const eventBytes = 64
 /** Collects events, with the messages that they refer to, up to the limits of an answer. */
 export class EventPage {
   readonly events: JournalEvent[] = []
-  /** Those of the events that are set aside. */
+  /** The positions of those events of the page that were set aside before. */
   readonly resent: SlotPosition[] = []
   readonly #state: RouterParts
   readonly #limit: number
@@ -57,7 +57,8 @@ export class EventPage {
     }
     const hasRoom = setAside.length < eventLimits.setAsideEvents
     const reached = hasRoom ? this.#addAfter(slot, after) : after
-    // After a replay, the journal has them too.
+    // After a replay, the journal also has the events that are set aside. They count as sent again
+    // too.
     const known = new Set(setAside.map(({ position }) => position))
     for (const { position, item } of known.size > 0 ? this.events.slice(length) : []) {
       if (known.has(position) && item.fact.type !== 'gap') this.resent.push({ slot, position })

@@ -46,7 +46,7 @@ export interface SinkStatus {
   readonly sink: string
   /** The endpoint that exports now; empty if there is none. */
   readonly exporter: EndpointId
-  /** Events that the sink lacks, and the age of the oldest one. */
+  /** The number of events that the sink lacks, and the age of the oldest one. */
   readonly waiting: number
   readonly lagMs: number
   /** Events that were deleted before the sink got them, since the last replay. */
@@ -57,7 +57,7 @@ export interface SinkStatus {
   readonly warning: string
   /** Slots whose stored messages an archive has yet to get. */
   readonly scanning: number
-  /** Of the last attempt; empty if it succeeded. */
+  /** The error of the last attempt; empty if it succeeded. */
   readonly error: string
 }
 
@@ -78,7 +78,7 @@ export class EventSource {
     this.#sinks.clear()
   }
 
-  /** False for a packet of another kind. */
+  /** Takes a request of an exporter or a reader. @returns false for a packet of another kind. */
   take(from: EndpointId, received: Packet): boolean {
     if (!kinds.has(received.kind as EventRequest['kind'])) return false
     const request = received as EventRequest
@@ -92,7 +92,10 @@ export class EventSource {
     return true
   }
 
-  /** Call it only on the leader. Visits each slot, so it is for status requests. */
+  /**
+   * The state of each sink. It visits each slot, so it is only for status requests. Only the leader
+   * calls it.
+   */
   status(): SinkStatus[] {
     const { env, machine, rows } = this.#ports.parts
     const { journal, ownership } = machine
@@ -142,7 +145,10 @@ export class EventSource {
     }))
   }
 
-  /** The lease only avoids repeated deliveries. Two exporters would not lose or reorder events. */
+  /**
+   * Grants or renews the lease of an exporter. The lease only avoids repeated deliveries: two
+   * exporters would not lose or reorder events.
+   */
   #lease(from: EndpointId, request: Packet<'EVENTS_LEASE'>): void {
     const { sink, bootId, error, warning = '' } = request.payload
     const nowMs = this.#ports.parts.env.nowMs()
@@ -252,7 +258,8 @@ export class EventSource {
     const cursors = starts
       .filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
       .map(({ slot, position }) => ({ slot, position: position > 0 ? position - 1 : before(slot) }))
-      // The position of an archive counts only from the start of a scan.
+      // An archive always goes back to the beginning, because its position counts only from the
+      // start of a scan.
       .map(cursor => (journal.isArchive(parts.rows, sink) ? { ...cursor, position: 0 } : cursor))
     const write = (writer: ByteWriter): void => writeCommand(writer, 'moveSink', { sink, cursors })
     this.#ports.proposer.propose(from, request, write, result =>

@@ -9,7 +9,7 @@ import type { SharedPorts } from '../shared-ports.ts'
 /** Each slot is checked for expired events once in this time, or in `keepMs` if that is shorter. */
 const trimRoundMs = 60_000
 const trimRoundMinMs = 1_000
-/** Short steps, because messages wait meanwhile. */
+/** The trimming takes short steps at this interval, because messages wait meanwhile. */
 const trimStepMs = 250
 /** One command deletes this many events at most. */
 const trimItems = 4_096
@@ -61,7 +61,7 @@ export class JournalUpkeep {
     const { env, machine, rows } = this.#ports.parts
     if (machine.journal.settings.ofGroup(rows).enabled) this.#sweep()
     if (env.nowMs() < this.#trimAtMs) return
-    // An idle process has fewer ticks.
+    // The step follows the time that has passed, because an idle process has fewer ticks.
     const passedMs = Math.min(trimStepMs + env.nowMs() - this.#trimAtMs, 3 * trimStepMs)
     this.#trimAtMs = env.nowMs() + trimStepMs
     this.#configure()
@@ -163,7 +163,10 @@ export class JournalUpkeep {
     })
   }
 
-  /** False, without a call of `done`, if the command cannot be proposed now. */
+  /**
+   * Proposes a command of the upkeep.
+   * @returns false, without a call of `done`, if it cannot be proposed now.
+   */
   #propose<K extends Upkeep>(
     name: K,
     command: CommandOf<K>,

@@ -34,7 +34,7 @@ export class NotificationOutput {
   readonly #proposals: Proposals
   #forSenders: Notification[] = []
   #forJournal: NotificationRef[] = []
-  /** By the number of their packet, the oldest first. */
+  /** The batches without an answer, by the number of their packet, the oldest first. */
   readonly #unanswered = new Map<number, Batch>()
   #unansweredCount = 0
   /** Senders that have not answered their last packet. */
@@ -54,7 +54,7 @@ export class NotificationOutput {
     this.#busy.clear()
   }
 
-  /** The next `tick` sends it. */
+  /** Adds a notification, which the next `tick` sends. */
   add(notification: Notification, service: Subscription['service']): void {
     this.#parts.env.metrics.count('push_notifications_total')
     if (service === 'web' || this.#parts.notifications!.services?.includes(service))
@@ -83,7 +83,7 @@ export class NotificationOutput {
     if (this.#forJournal.length > 0) this.#log(this.#forJournal.splice(0))
     if (this.#forSenders.length > 0) this.#send(this.#forSenders.splice(0), 0)
     if (this.#unanswered.size === 0) for (const sender of this.#busy) this.#hand(sender, [], 0)
-    // One batch in a tick: each notification is read again.
+    // A tick repeats only one batch, because each of its notifications is read again.
     const [oldest] = this.#unanswered
     if (oldest === undefined || oldest[1].dueAtMs > this.#parts.env.nowMs()) return
     const [sequence, { refs, sender, attempts }] = oldest
@@ -133,7 +133,10 @@ export class NotificationOutput {
     this.#unansweredCount += items.length
   }
 
-  /** In turn. A silent sender gets another chance when all are silent, and now and then. */
+  /**
+   * Chooses the senders in turn. A silent sender gets another chance when all are silent, and now
+   * and then.
+   */
   #nextSender(): EndpointId | undefined {
     const answering = this.#answering()
     const ready = answering.filter(sender => !this.#busy.has(sender))

@@ -38,7 +38,7 @@ import {
 } from '../conversations/user-views.ts'
 import { isInQuietHours, subscriptionsOf } from './subscribers.ts'
 
-/** The search for a message to show ends after this many. */
+/** The search for a message to show ends after this many messages. */
 export const examinedMessagesMax = 64
 /** An older message causes no notification. A slot move, for example, applies old ones again. */
 export const newsAgeMs = 600_000
@@ -56,7 +56,10 @@ export class NotificationView {
   readonly #seenTo: number
   readonly #readInThreads: ReadonlySet<number> | undefined
 
-  /** Undefined for a request, a blocked user, and a group that the user has left. */
+  /**
+   * The view of a user on a conversation. It is undefined for a request, a blocked user, and a
+   * group that the user has left.
+   */
   static of(parts: RouterParts, uid: string, session: string): NotificationView | undefined {
     const participant = listedParticipant(parts, uid, session)
     if (!participant?.isPresent) return undefined
@@ -98,7 +101,8 @@ export class NotificationView {
         .slice(-examinedMessagesMax)
         .findLast(isNews)
     const { machine, rows } = this.#parts
-    // At the level `all`, the main timeline has the broadcasts.
+    // Threads are examined only if they can add something: at the level `all`, the main timeline
+    // already has the replies that are broadcast.
     const hasReplies =
       this.#threads &&
       (this.#level === 'mentions' ||
@@ -126,7 +130,10 @@ export class NotificationView {
     return message !== undefined && isRecalled(message) && this.#isUnread(message)
   }
 
-  /** Undefined if the message is no reason for a notification now. */
+  /**
+   * Builds the notification for a message. The result is undefined if the message is no reason for
+   * one now.
+   */
   describe(
     subscription: Subscription,
     msgid: number,
@@ -173,7 +180,7 @@ export class NotificationView {
     )
   }
 
-  /** Undefined unless the message is an invitation to a call of two. */
+  /** Whether a call still rings; undefined unless the message is an invitation to a call of two. */
   #ringingOf(message: Message | undefined): Notification['call'] {
     if (!message || callStepOf(message) !== 'started' || isGroup(this.#row.session))
       return undefined
@@ -215,7 +222,8 @@ export class NotificationView {
 function contentOf({ type, body }: Message): Notification['content'] {
   const { payloadBytes } = notificationLimits
   const isText = type === messageTypes.text || type === messageTypes.url
-  // The sender cuts the text further, between characters.
+  // This cut only bounds the size. The sender of the notification cuts the text further, between
+  // characters.
   if (isText) return { type, body: body.subarray(0, payloadBytes) }
   return body.length <= payloadBytes ? { type, body } : undefined
 }

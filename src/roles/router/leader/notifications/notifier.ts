@@ -21,18 +21,25 @@ import { RecentMessages } from './recent-messages.ts'
 import { GroupRounds, Subscribers, subscriptionsOf } from './subscribers.ts'
 
 /**
- * Conversations of users that the leader follows. Above it, the one that is idle longest leaves.
+ * The leader follows at most this many conversations of users. Above that, it drops the one that
+ * has been idle longest.
  */
 export const watchesMax = 65_536
 export const examinationsPerTick = 64
 /** Rounds pause while this many examinations wait, so that other notifications stay prompt. */
 const roundBacklog = 1_024
-/** Members that rounds pass on in a tick while all senders are busy. No sender can stop them. */
+/**
+ * While all senders are busy, the rounds still pass on this many members in a tick, so that no
+ * sender can stop them.
+ */
 const busyPassesPerTick = 2
 /** A gateway reports a device that does not acknowledge within this time. */
 const acknowledgementMs = 5_000
 const sealedRetryMs = 1_000
-/** In place of a msgid: there is no new message, but an earlier one may have been withdrawn. */
+/**
+ * This value stands in place of a msgid if there is no new message, but an earlier one may have
+ * been withdrawn.
+ */
 const noMessage = Number.POSITIVE_INFINITY
 
 /** What a device was notified of. */
@@ -71,7 +78,7 @@ export class Notifier {
   readonly #recent: RecentMessages
   readonly #transferLeaseMs: number
   readonly #watches = new Map<string, Watch>()
-  /** Those without a timer, in the order in which they are evicted. */
+  /** The watches without a timer, in the order in which they are evicted. */
   readonly #idle = new Set<Watch>()
   readonly #due = new Set<Watch>()
   #wheel: TimerWheel<Watch> | undefined
@@ -116,7 +123,7 @@ export class Notifier {
     this.#watchMessage(row, msgid, message, uids ?? [], options)
   }
 
-  /** @param uids the subscribers among two members. */
+  /** Starts the timers for a new message. @param uids the subscribers among two members. */
   #watchMessage(
     row: SessionRow,
     msgid: number,
@@ -135,7 +142,8 @@ export class Notifier {
     const from = withdraws ? noMessage : msgid
     const { from: sender, header } = decoded
     if (!isOfGroup && callStepOf(decoded) !== undefined) {
-      // A call begins and stops to ring without the delay and the pause.
+      // The start and the end of the ringing are notified at once, without the usual delay and
+      // pause.
       for (const uid of uids) {
         const watch = this.#watch(uid, session, uid === sender ? noMessage : msgid, 0)
         if (watch !== undefined) this.#schedule(watch, this.#ports.parts.env.nowMs())
@@ -158,7 +166,7 @@ export class Notifier {
     if (isList) this.groups.subscriptionsChanged(slot, owner)
   }
 
-  /** False for a packet of another kind. */
+  /** Takes a packet about notifications. @returns false for a packet of another kind. */
   take(from: EndpointId, received: Packet): boolean {
     if (received.kind === 'NOTIFICATION_READ') this.#read(from, received)
     else if (received.kind !== 'UNACKNOWLEDGED') return false
@@ -220,7 +228,10 @@ export class Notifier {
     }
   }
 
-  /** Examines a conversation of a user after a delay. Undefined at the limit. */
+  /**
+   * Schedules the examination of a conversation of a user after a delay. The result is undefined at
+   * the limit `watchesMax`.
+   */
   #watch(uid: string, session: string, from: number, delayMs: number): Watch | undefined {
     const known = this.#watches.get(keyOf({ uid, session }))
     const watch = known ?? (from === noMessage ? undefined : this.#newWatch(uid, session))
@@ -257,7 +268,7 @@ export class Notifier {
     return watch
   }
 
-  /** An earlier time remains. */
+  /** Sets the timer of a watch, unless it is set to an earlier time. */
   #schedule(watch: Watch, atMs: number): void {
     if (this.#due.has(watch) || (watch.wakeTick >= 0 && watch.wakeAtMs <= atMs)) return
     this.#idle.delete(watch)

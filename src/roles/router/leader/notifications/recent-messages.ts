@@ -7,7 +7,10 @@ import { sessionRowOf } from '../conversations/user-views.ts'
 
 /** A new leader examines the messages of this time before its term again. */
 export const takeOverMs = 30_000
-/** It reads this many entries of the change log at most, and this many messages of each session. */
+/**
+ * A new leader reads at most this many entries of the change log, and this many messages of each
+ * session.
+ */
 export const takeOverChanges = 32_768
 const takeOverMessages = 16
 /** The search ends after this many sessions in a row without a recent message. */
@@ -54,7 +57,7 @@ export class RecentMessages {
     const changes = machine.changes.block(rows, last).slice(0, (last % changesPerBlock) + 1)
     this.#next = last - (last % changesPerBlock)
     for (const { session, members } of changes.reverse()) {
-      // A message is a change for both members.
+      // Only a change that both members see can be a message.
       if (members !== 0b11 || session.startsWith(ownPrefix) || this.#seen.has(session)) continue
       this.#seen.add(session)
       const isRecent = this.#reportSession(sessionRowOf(this.#parts, session))
@@ -64,7 +67,7 @@ export class RecentMessages {
     if (this.#next <= this.#end) this.#seen.clear()
   }
 
-  /** False if it has no recent message. */
+  /** Reports the recent messages of a session. @returns false if it has none. */
   #reportSession(row: SessionRow): boolean {
     const { slot, session, latest } = row
     let msgid = latest

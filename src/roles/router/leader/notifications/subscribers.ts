@@ -12,11 +12,17 @@ import { userOf } from '../conversations/user-views.ts'
 
 /** The pause after a round, for each subscriber in it. */
 export const pausePerSubscriberMs = 20
-/** An older message would cause no notification: see `newsAgeMs`. */
+/**
+ * The pause after a round has this limit, because an older message would cause no notification: see
+ * `newsAgeMs`.
+ */
 export const roundPauseMaxMs = 300_000
 /** The pause after the round for a mention of all members of a crowded group. */
 export const alertPauseMs = 60_000
-/** Groups and their subscribers in the cache. Above it, the groups without a round leave. */
+/**
+ * The limit of the groups and their subscribers in the cache. Above it, the groups without a round
+ * leave.
+ */
 export const cachedSubscribersMax = 200_000
 /** Users of whom the leader remembers whether they have a subscription. */
 export const cachedUsersMax = 200_000
@@ -101,9 +107,15 @@ export class Subscribers {
 /** The members of a group in this set who have a subscription. */
 interface Audience extends GroupRef {
   readonly subscribers: Set<string>
-  /** In a crowded group: those who may want more than mentions. Ordinary rounds have only them. */
+  /**
+   * The subscribers of a crowded group who may want more than mentions. Ordinary rounds visit only
+   * them.
+   */
   attentive: Set<string> | undefined
-  /** The same as `from` and `dueAtMs`, for a round that has all subscribers of a crowded group. */
+  /**
+   * The oldest message and the time of the next round that visits all subscribers of a crowded
+   * group.
+   */
   alertFrom: number | undefined
   alertDueAtMs: number
   /** The newest message that mentions all members. */
@@ -130,7 +142,7 @@ export class GroupRounds {
   readonly #subscribers: Subscribers
   readonly #pass: (uid: string, session: string, from: number) => void
   readonly #audiences = new Map<string, Audience>()
-  /** Those with messages for a round. */
+  /** The groups that have messages for a round. */
   readonly #active = new Set<Audience>()
   /** Users whose subscriptions have changed since the last tick. */
   readonly #changed = new Map<string, number>()
@@ -156,7 +168,7 @@ export class GroupRounds {
     this.#cached = 0
   }
 
-  /** True only if that is known. */
+  /** Whether a group is known to have no subscriber in this set. */
   hasNoSubscriber(session: string): boolean {
     const audience = this.#audiences.get(session)
     const hasMoved = this.#parts.machine.ownership.changes !== this.#ownershipChanges
@@ -186,7 +198,10 @@ export class GroupRounds {
     audience.alertFrom = Math.min(audience.alertFrom ?? from, from)
   }
 
-  /** @param uids undefined: any member. */
+  /**
+   * Notes that the membership of some users has changed.
+   * @param uids undefined: any member may have changed.
+   */
   membersChanged(session: string, uids: readonly string[] | undefined): void {
     const audience = this.#audiences.get(session)
     if (audience === undefined) return
@@ -208,11 +223,12 @@ export class GroupRounds {
     return this.#active.size === 0
   }
 
-  /** @param passesMax members that it may pass on. */
+  /** Continues the rounds. @param passesMax the number of members that it may pass on. */
   tick(passesMax: number): void {
     const { env, machine, rows } = this.#parts
     if (machine.ownership.changes !== this.#ownershipChanges) {
-      // Users have arrived with their subscriptions.
+      // A slot may have arrived, and with it users who have subscriptions. So the rosters are read
+      // again.
       this.#ownershipChanges = machine.ownership.changes
       for (const audience of this.#audiences.values()) {
         if (this.#active.has(audience)) audience.next = 0
@@ -241,7 +257,7 @@ export class GroupRounds {
     }
   }
 
-  /** Looks up or passes on one member. False when the round is over. */
+  /** Looks up or passes on one member. @returns false when the round is over. */
   #step(audience: Audience): boolean {
     const { machine, rows } = this.#parts
     const { session, unread, round } = audience
@@ -294,7 +310,10 @@ export class GroupRounds {
     else attentive.delete(uid)
   }
 
-  /** The user wants all messages, may follow a thread, or has a mention that could be withdrawn. */
+  /**
+   * Whether a user wants all messages, may follow a thread, or has a mention that could be
+   * withdrawn.
+   */
   #isAttentive(group: GroupRef, uid: string): boolean {
     const { machine, rows } = this.#parts
     const { activities, threads } = machine.groups

@@ -40,7 +40,10 @@ const followUps = [
   keyIn(fileRecords.message),
   keyIn(fileRecords.sweep)
 ]
-/** While the clock is not trusted, they are searched among the records of this last time. */
+/**
+ * While the clock is not trusted, the leader searches these tasks among the records that are due
+ * within this time.
+ */
 const followUpMs = 600_000
 
 /** Answers RECORDS_WRITE and RECORDS_DUE. */
@@ -57,12 +60,12 @@ export class RecordRequests {
     this.#earliestMs = 0
   }
 
-  /** A record with this time was written. */
+  /** Notes that a record with this due time was written. */
   scheduled(dueAtMs: number): void {
     this.#earliestMs = Math.min(this.#earliestMs, dueAtMs)
   }
 
-  /** Throws RingsetError for malformed input. */
+  /** Takes RECORDS_WRITE or RECORDS_DUE. Throws RingsetError for malformed input. */
   take(from: EndpointId, request: Write | Due): void {
     const refusal =
       request.kind === 'RECORDS_WRITE' ? this.#write(from, request) : this.#findDue(from, request)
@@ -120,7 +123,10 @@ export class RecordRequests {
     return undefined
   }
 
-  /** Leadership is not confirmed: the caller changes each record by its version before it acts. */
+  /**
+   * Answers RECORDS_DUE without confirming the leadership. That is safe, because the caller changes
+   * each record by its version before it acts.
+   */
   #findDue(from: EndpointId, request: Due): ErrorCode | undefined {
     const { admission, parts, replies } = this.#ports
     const refusal = admission.leadership()
@@ -131,7 +137,7 @@ export class RecordRequests {
         replies.ok(from, request, 'RECORDS_DUE_OK', { records: [], next: '' })
         return undefined
       }
-      // The first row of the page lowers it again, and so do writes in the meantime.
+      // The first row of the page lowers this time again, and so do writes in the meantime.
       this.#earliestMs = Number.POSITIVE_INFINITY
     }
     const range = { after: duePrefix + after, before: `${duePrefix}~`, maxBytes: duePageBytes }

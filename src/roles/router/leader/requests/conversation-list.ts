@@ -23,7 +23,7 @@ import type { Wait } from '../search/searched-session.ts'
 
 type Answer = PayloadOf<'CONVERSATIONS_OK'>
 
-/** Limit of one page. */
+/** A page has at most this many conversations. */
 export const conversationsMax = 200
 /** Size of a conversation in an answer, without the body of its message. */
 const overheadBytes = 320
@@ -70,7 +70,8 @@ export class ConversationList {
       const participant = listedParticipant(this.#parts, uid, session)
       const preview = participant?.preview(this.#parts.rows)
       if (participant === undefined || preview === undefined) {
-        // A group has forgotten a former member. The change log does not report that.
+        // The group has forgotten this former member. The change log does not report that, so the
+        // order is corrected here.
         order.set(session, undefined)
         continue
       }
@@ -89,13 +90,13 @@ export class ConversationList {
     return { conversations, next: last ? `${last.atMs}/${last.session}` : '', total }
   }
 
-  /** At least `count` positions, if there are as many. */
+  /** Reads at least `count` stored positions, if there are as many. */
   *#readStored(
     user: UserRef,
     begin: ListPosition | undefined,
     count: number
   ): Generator<Wait, ListPosition[]> {
-    // One read, so that a conversation that moves meanwhile is not missed.
+    // The positions come from one read, so that a conversation that moves meanwhile is not missed.
     for (let maxBytes = count * typicalPositionBytes; ; maxBytes *= 4) {
       const page = yield* readPage(this.#parts, {
         ...positionsAfter(user, begin),
@@ -106,7 +107,10 @@ export class ConversationList {
     }
   }
 
-  /** @param atMs of the message, if it has expired. */
+  /**
+   * The message that the list shows for a conversation.
+   * @param atMs the time of the message, in case it has expired.
+   */
   #preview(row: SessionRow, preview: number, atMs: number): Message {
     const { machine, rows } = this.#parts
     const { slot, session, first, latest } = row
@@ -120,7 +124,7 @@ export class ConversationList {
   }
 }
 
-/** Sorted as the stored keys are, with the last position of each session. */
+/** The positions in the order of the stored keys, with only the last position of each session. */
 function merged(positions: readonly ListPosition[]): ListPosition[] {
   return [...new Map(positions.map(position => [position.session, position])).values()].sort(
     (a, b) => b.atMs - a.atMs || Buffer.from(a.session).compare(Buffer.from(b.session))

@@ -10,7 +10,7 @@ const waitMs = 200
 /** After this time without a leader, the replica is probably partitioned, not in an election. */
 const electionMs = 500
 const requestsMax = 1_024
-/** Limit for the messages among them, in bytes. */
+/** The limit of the messages among the waiting requests, in bytes. */
 const bytesMax = 8 * 1024 * 1024
 
 const kinds = requestsWith('waits')
@@ -40,7 +40,10 @@ export class ElectionQueue {
     this.#admission = admission
   }
 
-  /** @returns false for a request that need not wait, or has to be refused. */
+  /**
+   * Makes a request wait for the result of the election.
+   * @returns false if it need not wait, or has to be refused.
+   */
   add(from: EndpointId, request: Packet): boolean {
     if (!kinds.has(request.kind) || this.#admission.leadership() !== 'NO_LEADER') return false
     const nowMs = this.#env.nowMs()

@@ -50,8 +50,8 @@ export class HistoryAnswers {
   }
 
   /**
-   * Other routers get the messages as they are stored. Back ends that act for no user read all
-   * messages of a group.
+   * Reads a page from the rows. Other routers get the messages as they are stored. Back ends that
+   * act for no user read all messages of a group.
    */
   *#stored(
     caller: EndpointId,
@@ -65,7 +65,8 @@ export class HistoryAnswers {
     if (isFrom(caller, 'router')) {
       const limitBytes = Math.min(pageBytes, this.#parts.env.windowBytes(caller))
       const base = readBase(this.#parts, row, request, limitBytes)
-      // Before the last piece, a message only keeps the gap open.
+      // The copy cannot apply messages before it has the last piece of the base. One message is
+      // sent anyway, because it keeps the gap open, and so makes the copy ask again.
       const count = base !== undefined && isPiece(base) ? 1 : limit
       return { ...this.#pages.ofCopy(row, from, count, limitBytes), stale, ...(base && { base }) }
     }
@@ -80,7 +81,8 @@ export class HistoryAnswers {
           }
         : participantOf(this.#parts, row, uid)
     if (reader === undefined) {
-      // The join may be on its way to the copy.
+      // A copy may lack the user only because the join is on its way, so it answers with an empty
+      // page instead of an error.
       if (stale) return { session, first: 0, latest: 0, messages: [], stale, readable: [] }
       return machine.groups.info(rows, row).version === 0 ? 'GROUP_NOT_FOUND' : 'NOT_MEMBER'
     }

@@ -24,7 +24,10 @@ export class MessagePlans {
     this.#notifier = notifier
   }
 
-  /** A leader needs more rows for a message than a follower has read. */
+  /**
+   * Makes all sessions need a plan again, because a leader needs more rows for a message than a
+   * follower has read.
+   */
   onLeadership(): void {
     this.#ports.parts.machine.sessions.coolDown()
   }
@@ -60,7 +63,7 @@ export class MessagePlans {
     }
   }
 
-  /** For any message, also one that arrives through a channel. */
+  /** The plan for any message, also one that arrives through a channel. */
   ofMessage(message: PlannedMessage, { members, memberSlots }: SessionRoute): ReadPlan {
     const { env, machine: state, rows } = this.#ports.parts
     // The leader keeps the online members of the groups that are in use.
@@ -71,13 +74,17 @@ export class MessagePlans {
       for (let i = 0; i < members.length; i++) {
         if ((message.localMembers & (1 << i)) === 0) continue
         this.#planUser(attempt, memberSlots[i]!, members[i]!)
-        // The answer of the other member will have no plan.
+        // The ban of each member is read now, because a reply in this session will be admitted
+        // without a plan.
         attempt(() => state.access.bannedSinceMs(rows, memberSlots[i]!, members[i]!))
       }
     }
   }
 
-  /** @returns false if the user is known to be offline. */
+  /**
+   * Attempts the reads for the delivery to a user.
+   * @returns false if the user is known to be offline.
+   */
   #planUser(attempt: Attempt, slot: number, uid: string): boolean {
     const { machine, rows } = this.#ports.parts
     attempt(() => this.#notifier.prepare(uid))

@@ -100,18 +100,18 @@ interface PendingRead {
 interface DueRead extends PendingRead {
   /** The term in which leadership was confirmed; 0: it was not. */
   readonly term: number
-  /** The caller's timeout. */
+  /** The time at which the caller stops waiting for the answer. */
   readonly lateMs: number
   /** The rest of a long read in progress. */
   rest: Generator<unknown, object | ErrorCode> | undefined
-  /** Of its earlier steps. */
+  /** The work of the earlier steps of the read. */
   workBytes: number
-  /** It waits for an event, and is not in the queue. */
+  /** The read waits for an event, and is not in the queue. */
   isWaiting?: boolean
 }
 
 /**
- * Reads for which other work may have to wait. After that, other work has the same time before the
+ * Reads may delay other work for this time. After that, other work has the same time before the
  * next reads.
  */
 const sliceMs = 2
@@ -145,7 +145,7 @@ export class Reads {
   /** The route epoch that is being written to the log. */
   #raising = 0
   #pending = 0
-  /** Until then, the reads have used more than half of the time. */
+  /** Until this time, the reads have used more than half of the time. */
   #busyUntilMs = 0
   #wakesAtMs = 0
 
@@ -173,7 +173,10 @@ export class Reads {
     this.#groups = new GroupReads(parts, routes)
   }
 
-  /** False for a packet of another kind. Throws RingsetError for a malformed request. */
+  /**
+   * Takes a read. Throws RingsetError if it is malformed.
+   * @returns false for a packet of another kind.
+   */
   take(from: EndpointId, received: Packet): boolean {
     if (!(readKinds as readonly KindName[]).includes(received.kind)) return false
     const request = received as ReadPacket
@@ -184,8 +187,9 @@ export class Reads {
   }
 
   /**
-   * A user may have seen receipts that are not stored yet. The list has them too, so it waits until
-   * they are stored. False: there are none.
+   * Makes a request for the list wait until the user's receipts are stored. The user may have seen
+   * receipts that are only in memory, and the list must have them too.
+   * @returns false if there are none.
    */
   #settles(from: EndpointId, request: Packet<'CONVERSATIONS'>): boolean {
     if (this.#check(request).code !== undefined) return false
@@ -264,8 +268,9 @@ export class Reads {
   }
 
   /**
-   * Callers repeat a read that takes long. The answer to the first attempt serves all of them. To
-   * execute each one would make a busy leader slower still.
+   * Whether a read repeats one in progress. Callers repeat a read that takes long, and the answer
+   * to the first attempt serves all of them. To execute each one would make a busy leader slower
+   * still.
    */
   #isRepeated(read: PendingRead): boolean {
     if (!isLong(read.request)) return false
@@ -307,8 +312,9 @@ export class Reads {
   }
 
   /**
-   * True once the read is answered. The rows only advance after the confirmation, so they may be
-   * used while this replica still leads in the same term.
+   * Executes or continues a read. The rows only advance after the confirmation, so they may be used
+   * while this replica still leads in the same term.
+   * @returns true once the read is answered.
    */
   #serve(read: DueRead, untilMs: number): boolean {
     const { from, request } = read
@@ -326,12 +332,16 @@ export class Reads {
   }
 
   #accessRefusal(from: EndpointId, { kind, payload }: ReadPacket): ErrorCode | undefined {
-    // The users of ONLINE are not the ones who ask.
+    // The users that ONLINE names are the subject of the request, not its sender, so their bans do
+    // not matter.
     if (!('uid' in payload) || kind === 'ONLINE') return undefined
     return this.#admission.isBanned(from, payload.uid) ? 'BANNED' : undefined
   }
 
-  /** True once the read is answered. Each session of the user needs a look-up. */
+  /**
+   * Takes the next steps of a long read, until `untilMs`.
+   * @returns true once the read is answered.
+   */
   #continue(read: DueRead, request: LongRead, untilMs: number): boolean {
     read.rest ??= this.#steps(read.from, request)
     do {
@@ -622,7 +632,7 @@ export class Reads {
   }
 }
 
-/** The same for all attempts of a request. */
+/** A key that is the same for all attempts of a request. */
 function attemptKey({ from, request }: PendingRead): string {
   return `${from} ${request.bootId} ${request.sequence}`
 }

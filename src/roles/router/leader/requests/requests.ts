@@ -92,7 +92,7 @@ interface Pending {
 export class Requests {
   hasWork = false
   readonly #with: RequestHandlers
-  /** By sender. */
+  /** The messages that wait for a log entry, by sender. */
   readonly #appends = new FairQueue<Pending>(quantumBytes)
   readonly #targets: ArchivedTargets
   readonly #changes: ChangeBudget
@@ -110,7 +110,7 @@ export class Requests {
     return this.#appends.size
   }
 
-  /** False for a packet of another kind. */
+  /** Takes a request that changes state. @returns false for a packet of another kind. */
   take(from: EndpointId, received: Packet): boolean {
     switch (received.kind) {
       case 'APPEND':
@@ -142,13 +142,13 @@ export class Requests {
         break
       case 'PRIVACY': {
         const { firstMessage, groupAdds, notify } = received.payload
-        // Without a change it is a read.
+        // Without a change, the request is a read, which `Reads` answers.
         if ((firstMessage ?? groupAdds ?? notify) === undefined) return false
         this.#onSettings(from, received)
         break
       }
       case 'RETENTION':
-        // Without a policy it is a read.
+        // Without a policy, the request is a read, which `Reads` answers.
         if (received.payload.policy === undefined) return false
         this.#onRetention(from, received, received.payload.policy)
         break
@@ -173,7 +173,7 @@ export class Requests {
     const route = this.#routeOfMessage(from, payload)
     checkDeviceId(payload.deviceId)
     if (payload.body.length > limits.bodyBytes) throw new RingsetError('BODY_TOO_LARGE')
-    // Logic clients send requests here directly.
+    // Logic clients send requests here directly, so no logic has checked the message.
     checkMessage(payload)
     checkGroupFields(this.#with.parts, payload)
     const { header } = payload
@@ -212,7 +212,10 @@ export class Requests {
     return isAnonymous ? this.#with.routes.byTable(session) : this.#routeOf(session, uid)
   }
 
-  /** Throws BAD_SESSION, and FORBIDDEN for a session of two other users. */
+  /**
+   * The route of a session that a user names. Throws BAD_SESSION, and FORBIDDEN for a session of
+   * two other users.
+   */
   #routeOf(session: string, uid: string): SessionRoute {
     const route = this.#with.routes.byTable(session)
     if (route.members.includes(uid)) return route
@@ -238,7 +241,10 @@ export class Requests {
     this.hasWork = this.#appends.size > 0
   }
 
-  /** The waiting messages are not in the log: their senders may safely retry elsewhere. */
+  /**
+   * Refuses the waiting messages. They are not in the log, so their senders may safely retry
+   * elsewhere.
+   */
   onLeadership(): void {
     for (
       let pending = this.#appends.take();
@@ -302,8 +308,9 @@ export class Requests {
   }
 
   /**
-   * The routers lack the target of an amendment. It has passed all other checks and is no
-   * duplicate, so it is proposed again with the target from the archive. False if that is no use.
+   * Handles an amendment whose target the routers lack. It has passed all other checks and is no
+   * duplicate, so it is proposed again with the target from the archive.
+   * @returns false if that cannot help.
    */
   #amendsArchived(from: EndpointId, request: Packet): boolean {
     if (request.kind !== 'APPEND' || this.#fetched.delete(request)) return false
@@ -332,7 +339,7 @@ export class Requests {
     return isHere && !limits.refusesUnknownUsers ? quotas.take(uid, [session]) : 'QUOTA_NEEDED'
   }
 
-  /** Only nodes send it, and the server API has checked its messages. */
+  /** Handles IMPORT. Only nodes send it, and the server API has checked its messages. */
   #onImport(from: EndpointId, request: Packet<'IMPORT'>): void {
     const { admission, groups, parts, proposer, routes } = this.#with
     const { slot, slotEpoch, payload } = request
@@ -385,7 +392,8 @@ export class Requests {
     }
     const blocks = isUser ? blocksAtHome(this.#with.parts, route, { session, uid }) : [false]
     if (blocks[0]) throw new RingsetError('USER_BLOCKED')
-    // A blocked user must not delete the messages of the blocker. It looks like a conflict.
+    // A blocked user must not delete the messages of the blocker by a policy. The answer is that of
+    // a conflict, so that it does not reveal the block.
     if (blocks.includes(true)) {
       this.settle(from, request, {})
       return
@@ -437,7 +445,7 @@ export class Requests {
     checkDeviceId(route.deviceId)
     if (!this.#admitted(from, request, this.#slotOf(uid))) return
     if (request.kind === 'REGISTER' && this.#foreign(route.transferId)) {
-      // A late request from a gateway of the set that had the slot before.
+      // This is a late request from a gateway of the set that had the slot before.
       this.#refuse(from, request, request.slot, 'MOVED')
       return
     }
@@ -496,7 +504,8 @@ export class Requests {
         const { localMembers, targetSets, slot: homeSlot } = route
         const position = positionOf(session, uid)
         const routing = { localMembers, targetSets, homeSlot, position }
-        // The blocked user would see the read cursor.
+        // The cursor is not sent to a blocked user, who would otherwise see what this user has
+        // read.
         const isFrozen = blocks(this.#with.parts, uid, route.members[1 - position]!)
         const msgid = isFrozen ? 0 : payload.msgid
         writeCommand(writer, 'read', { slot, slotEpoch, ...routing, session, msgid })
@@ -601,7 +610,7 @@ export class Requests {
 }
 
 function checkDeviceId(deviceId: string): void {
-  // A code unit takes three bytes at most.
+  // A UTF-16 code unit takes at most three bytes, so short ids need not be measured.
   const mayBeLong = 3 * deviceId.length > hardLimits.deviceIdBytes
   if (deviceId === '' || (mayBeLong && Buffer.byteLength(deviceId) > hardLimits.deviceIdBytes)) {
     throw new RingsetError('BAD_PACKET', 'a deviceId is empty or over 64 bytes')

@@ -64,7 +64,7 @@ export class SequenceAllocator {
     this.#allocations.clear()
   }
 
-  /** A request that passed admission. */
+  /** Takes a request for numbers that has passed admission. */
   onRequest(from: EndpointId, request: SequencePacket): void {
     const { name, count } = request.payload
     const allocation = this.#allocation(name, request)
@@ -155,7 +155,10 @@ export class SequenceAllocator {
     return fresh
   }
 
-  /** Drops the rest of an idle range, which causes a jump. */
+  /**
+   * Drops the rest of an idle range, so that its sequence jumps.
+   * @returns false if no range is idle.
+   */
   #makeRoom(): boolean {
     for (const [name, allocation] of this.#allocations) {
       if (allocation.raising) continue

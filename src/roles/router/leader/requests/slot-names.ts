@@ -20,10 +20,10 @@ export function* slotNames(
   { slot, groups, after }: PayloadOf<'NAMES'>
 ): Generator<Wait, PayloadOf<'NAMES_OK'>> {
   const names: string[] = []
-  // In the order of their keys.
+  // The kinds of rows are in the order of their keys, so that one cursor serves all of them.
   for (const kind of groups ? [groupInfoRows] : [recordRows.name, userRows]) {
     const first = slotRowKey(slot, kind, '')
-    // `0` follows `/`.
+    // The character `0` follows `/`, so this key is after all keys of the kind.
     const before = `${first.slice(0, -1)}0`
     if (after >= before) continue
     const range = { after: after < first ? first : after, before, maxBytes: pageBytes }

@@ -3,7 +3,9 @@ import type { RouterParts } from '../admission.ts'
 import type { SessionRange } from './archive.ts'
 import { pauseAfter } from './expiry-plan.ts'
 
-/** A failing archive is not asked for this time, so that it does not delay the timers. */
+/**
+ * After a failure, the archive is not asked for this time, so that it does not delay the timers.
+ */
 const failurePauseMs = 5_000
 
 /** Asks the archive whether it has messages that are about to leave the routers. */
@@ -17,6 +19,7 @@ export class ArchiveProofs {
   }
 
   /**
+   * Asks the archive for a proof.
    * @param done gets the proven sessions, and the pause of the others. It may be called at once.
    */
   request(

@@ -7,7 +7,7 @@ import type { Inventory } from './archive.ts'
 import { type ArchivePosition, covers } from './archive-position.ts'
 
 const checkEveryMs = 2_000
-/** Slots in one command. */
+/** One command starts the refill of at most this many slots. */
 const refilledMax = 4_096
 
 /** The archive as the leader of one set sees it. */
@@ -34,7 +34,7 @@ const newTerm = () => ({ checkAtMs: 0, verifiedAtMs: neverMs, error: '', missing
 export class ArchiveWatch {
   readonly #parts: RouterParts
   readonly #proposals: Proposals
-  /** `checkAtMs` is infinite during a check. */
+  /** The state of the present term. Its `checkAtMs` is infinite during a check. */
   #term = newTerm()
   #isOwner: boolean | undefined
 
@@ -47,7 +47,10 @@ export class ArchiveWatch {
     this.#term = newTerm()
   }
 
-  /** The result of the last check does not hold in another mode. */
+  /**
+   * Forgets the last check if the cluster has entered or left production, because its result does
+   * not hold in the other mode.
+   */
   onTable(): void {
     const isOwner = isProduction(this.#parts.env.table().table)
     if (isOwner !== this.#isOwner) this.#term = newTerm()
@@ -67,7 +70,8 @@ export class ArchiveWatch {
     const sink = this.#sink()
     if (sink === undefined || table === undefined) return
     const slots = [...machine.ownership.slotsIn(rows, 'owned')]
-    // The cursors first: the archive has stored a batch before its cursor moves.
+    // The cursors are read before the archive is asked. The archive stores a batch before its
+    // cursor moves, so it must have all that they have passed.
     const cursors = slots.map(slot => {
       const cursor = machine.journal.cursor(rows, slot, sink)
       return { ...cursor, slot, era: cursor.scanEra }
@@ -85,7 +89,10 @@ export class ArchiveWatch {
     })
   }
 
-  /** Undefined without an archive. Call it only on the leader. Visits each slot. */
+  /**
+   * The health of the archive; undefined without one. It visits each slot. Only the leader calls
+   * it.
+   */
   health(): ArchiveHealth | undefined {
     const { env, machine, rows, archive, lacksArchive } = this.#parts
     const { error, missing, verifiedAtMs } = this.#term

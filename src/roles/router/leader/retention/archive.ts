@@ -10,7 +10,7 @@ export interface ArchiveQuery {
   readonly session: string
   /** The oldest msgid on the routers. */
   readonly first: number
-  /** Ascending. */
+  /** The msgids to read, ascending. */
   readonly ranges: readonly MsgidRange[]
   readonly limit: number
   readonly limitBytes: number
@@ -25,13 +25,13 @@ export interface ArchivedPage {
   readonly replies?: readonly (Reply & { readonly root: number; readonly withheld?: boolean })[]
   /** The last message of the session in the archive, if that belongs to this cluster. */
   readonly newest?: number | undefined
-  /** The ranges have no further messages. */
+  /** The ranges have no further messages than those of this page. */
   readonly isComplete: boolean
 }
 
 export interface CandidateQuery {
   readonly uid: string
-  /** See `SearchQuery.keys`. */
+  /** The keys of the words to find: see `SearchQuery.keys`. */
   readonly keys: readonly number[]
   /** What the user may read. `horizon`: the last edit of the session that the user may know. */
   readonly ranges: readonly (SessionRange &
@@ -43,7 +43,10 @@ export interface CandidateQuery {
 export interface Candidates {
   /** Session → the newest message in the archive. */
   readonly archivedTo: ReadonlyMap<string, number>
-  /** In the order of results. Each has one message, of which some version has all keys. */
+  /**
+   * The candidates in the order of the results. Each has one message, of which some version has all
+   * keys.
+   */
   readonly candidates: readonly (SearchPosition & Omit<ArchivedPage, 'isComplete'>)[]
   /** No further candidates follow. */
   readonly isComplete: boolean
@@ -62,7 +65,7 @@ export interface SenderPage {
 
 /** What the archive says about itself. */
 export interface Inventory {
-  /** By slot. */
+  /** The position of the archive in each slot. */
   readonly positions: ReadonlyMap<number, ArchivePosition>
   /** Lost messages of all sets, without those whose loss is accepted. */
   readonly missing: number
@@ -73,22 +76,26 @@ export interface Inventory {
  * later turn of the router.
  */
 export interface Archive {
-  /** The page is undefined if the archive has failed, or is behind. */
+  /** Reads a page of messages. The page is undefined if the archive has failed, or is behind. */
   read(query: ArchiveQuery, done: (page: ArchivedPage | undefined) => void): void
   search(query: CandidateQuery, done: (found: Candidates | undefined) => void): void
   findSent(range: SenderRange, done: (page: SenderPage | undefined) => void): void
   /**
-   * Session → its newest msgid. This call and the next one fail unless the cluster is the owner.
+   * Finds the newest msgid of each session. This call and the next one fail unless the cluster owns
+   * the archive.
    */
   newest(
     sessions: readonly string[],
     done: (msgids: ReadonlyMap<string, number> | undefined) => void
   ): void
-  /** The sessions of whose range the archive has every message. */
+  /** Finds the sessions for which the archive has every message of the given range. */
   prove(
     ranges: readonly SessionRange[],
     done: (sessions: ReadonlySet<string> | undefined) => void
   ): void
-  /** A text is the reason of a failure. Outside production, the empty text is a success. */
+  /**
+   * Asks the archive for its inventory. A text as the result is the reason of a failure. Outside
+   * production, the empty text is a success.
+   */
   inspect(slots: readonly number[], done: (result: Inventory | string) => void): void
 }

@@ -30,7 +30,7 @@ export class ArchivedMessages {
   readonly row: SessionRow
   readonly rows = temporaryRows()
   readonly amendments: Amendments
-  /** The ranges of the query have no further messages. */
+  /** The ranges of the query have no further messages than these. */
   readonly isComplete: boolean
   readonly #parts: RouterParts
   readonly #msgids: number[] = []
@@ -61,7 +61,7 @@ export class ArchivedMessages {
     this.isComplete = page.isComplete && this.#msgids.length === page.messages.length
   }
 
-  /** In the form in which routers store it. */
+  /** One message, in the form in which routers store it. */
   read(msgid: number): Message | undefined {
     return readMessage(this.rows, this.row, msgid)
   }
@@ -105,12 +105,15 @@ export class ArchivedMessages {
     }
   }
 
-  /** The target may be on another page, and the archive may lack its recall. */
+  /**
+   * Whether an edit belongs to a recalled message. The target may be on another page, and the
+   * archive may lack its recall.
+   */
   #isErasedEdit({ header }: Message): boolean {
     return header?.kind === messageKinds.edit && this.#hasLateRecall(header.target)
   }
 
-  /** Those in the archive and those on the routers, ascending. */
+  /** The replies to a message, from the archive and from the routers, ascending. */
   repliesTo(root: number, uid: string): Reply[] {
     const { machine, rows } = this.#parts
     return [
@@ -192,7 +195,10 @@ export function archiveAnswer<T>(
 
 type Done = (found: ArchivedMessages | undefined) => void
 
-/** @param done runs in a later turn. It gets undefined if the archive has failed. */
+/**
+ * Reads archived messages with their amendments.
+ * @param done runs in a later turn. It gets undefined if the archive has failed.
+ */
 export function readArchived(
   parts: RouterParts,
   query: Omit<ArchiveQuery, 'first'>,
@@ -213,7 +219,7 @@ export function readArchived(
   parts.archive!.read({ ...query, first }, onPage)
 }
 
-/** The same for one message. */
+/** Like `readArchived`, for one message. */
 export function readOneArchived(
   parts: RouterParts,
   session: string,

@@ -13,7 +13,7 @@ import { type ArchivedMessages, isInArchive, readOneArchived } from './archived-
 type Amendment = Pick<PayloadOf<'APPEND'>, 'session' | 'uid' | 'header' | 'body'>
 type Done = (found: ArchivedTarget | ErrorCode) => void
 
-/** Amendments that wait for the archive: in all, and of one user. */
+/** The limits of the amendments that wait for the archive: of all users, and of one. */
 const waitingMax = { all: 256, user: 16 } as const
 
 /** The target of an amendment, or the root of a reply; 0 for none. */
@@ -35,7 +35,10 @@ export class ArchivedTargets {
     return isInArchive(this.#parts, sessionRowOf(this.#parts, sent.session), targetOf(sent))
   }
 
-  /** Requests for one target share a read, so that a request and its retry have the same result. */
+  /**
+   * Reads the target of an amendment. Requests for one target share a read, so that a request and
+   * its retry have the same result.
+   */
   fetch(sent: Amendment, done: Done): void {
     const { session, uid } = sent
     const target = targetOf(sent)
@@ -95,7 +98,8 @@ export class ArchivedTargets {
     const effect = effectOf(amendments, rows, row, { ...sent, from: sent.uid })
     if (effect === false) return 'none'
     if (effect === 'TOO_MANY_EDITS') return effect
-    // The index also has the reactions that were removed.
+    // The index of late amendments also has the reactions that were removed, so its size is limited
+    // too.
     const { length } = this.#parts.machine.amendments.late.msgids(this.#parts.rows, row, target)
     const isFull = kind === messageKinds.reaction && length >= conversationLimits.reactions
     return effect === true && !isFull ? 'changes' : 'TOO_MANY_REACTIONS'

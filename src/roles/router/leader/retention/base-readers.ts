@@ -1,8 +1,14 @@
 import type { RoleEnv } from '../../../../protocol/role.ts'
 
-/** After its last piece, the reader needs time to get ahead of the expiry. */
+/**
+ * The expiry of a group waits for this time after each piece. After its last piece, the reader
+ * needs time to get ahead of the expiry.
+ */
 const holdMs = 5_000
-/** A reader that never finishes must not stop deletions. They then run for the same time. */
+/**
+ * The expiry waits for at most this time, because a reader that never finishes must not stop
+ * deletions. Deletions then run for the same time.
+ */
 export const expiryHoldMaxMs = 600_000
 
 /**
@@ -11,7 +17,7 @@ export const expiryHoldMaxMs = 600_000
  */
 export class BaseReaders {
   readonly #env: RoleEnv
-  /** In the order of the last reads. */
+  /** The groups that are being read, in the order of their last reads. */
   readonly #reads = new Map<string, { readonly sinceMs: number; readonly untilMs: number }>()
 
   constructor(env: RoleEnv) {

@@ -11,7 +11,7 @@ const jumpMs = 10_000
 /** The clocks of replicas may differ by this much without an effect. */
 const skewMs = 1_000
 const noteEveryMs = 300_000
-/** A longer time since the last note is an outage or a wrong clock. They look the same. */
+/** A longer time since the last note is an outage or a wrong clock. A leader cannot tell which. */
 const gapMs = 3 * noteEveryMs
 /** The time of a replica is requested again at this age. */
 const readingMaxAgeMs = 10_000
@@ -70,7 +70,8 @@ export class DeletionClock {
     const isRecent = (ms: number): boolean => Math.abs(ms - notedMs) < noteEveryMs
     const steadyMs = this.#steadyMs()
     if (isRecent(steadyMs) && this.#jumpedAtMs === undefined && this.#aheadMs === 0) return
-    // A note can only delay deletions, so the first one does not wait for the other replicas.
+    // A note of the time can only delay deletions, so the first one does not wait for the other
+    // replicas.
     const wallMs = notedMs === 0 ? Math.floor(steadyMs) : this.wallMs()
     if (wallMs <= 0 || isRecent(wallMs) || this.#isNoting) return
     const writer = env.table().table && this.#proposals.open()
@@ -82,7 +83,10 @@ export class DeletionClock {
     })
   }
 
-  /** Never ahead of the wall clock. 0 until enough replicas have answered. */
+  /**
+   * The time by which the leader may delete. It is never ahead of the wall clock, and is 0 until
+   * enough replicas have answered.
+   */
   wallMs(): number {
     const wallMs = Math.max(Math.floor(Math.min(this.#steadyMs(), this.#majorityMs())), 0)
     const aheadMs = Math.round(this.#parts.env.wallMs() - wallMs)

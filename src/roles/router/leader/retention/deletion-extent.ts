@@ -16,8 +16,8 @@ export interface DeletionExtent {
   conversations: number
   events: number
   /**
-   * False if the time has allowed only a part of the slots. The numbers are then lower bounds: a
-   * few conversations may have most messages, so a sample says nothing about the other slots.
+   * Whether all slots were examined in time. Otherwise the numbers are lower bounds: a few
+   * conversations may have most messages, so a sample says nothing about the other slots.
    */
   exact: boolean
 }
@@ -32,7 +32,7 @@ export interface DeletionLimits {
 const budgetMs = 5_000
 /** Slots that are read at the same time. Each read takes a turn, also that of an empty slot. */
 const slotsAtOnce = 8
-/** About 40 sessions, so that requests do not wait for long. */
+/** One read has about 40 sessions, so that requests do not wait for long. */
 const pageBytes = 4 * 1024
 
 /** Counts the present data that these limits would delete at the end of their grace period. */

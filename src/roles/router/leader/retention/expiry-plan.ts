@@ -40,7 +40,10 @@ function missesArchive(
   )
 }
 
-/** All sinks have the earlier messages. An event that is set aside holds only its own session. */
+/**
+ * The time before which all sinks have the messages of a session. An event that is set aside holds
+ * only its own session.
+ */
 function exportedBeforeMs({ machine: { journal }, rows }: RouterParts, row: SessionRow): number {
   const refusedAtMs = journal.setAside(rows, row.slot).flatMap(({ item: { fact } }) => {
     if (fact.type !== 'message' || fact.session !== row.session) return []
@@ -50,15 +53,17 @@ function exportedBeforeMs({ machine: { journal }, rows }: RouterParts, row: Sess
   return Math.min(journal.exportedBeforeMs(rows, row.slot), ...refusedAtMs)
 }
 
-/** @param wallMs see `DeletionClock`. */
+/** Decides what the next step deletes of a session. @param wallMs see `DeletionClock`. */
 export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number): ExpiryPlan {
   const { env, machine, rows, archive, baseReaders } = parts
   if (missesArchive(parts, row)) return pause(pauseMaxMs)
-  // A base does not say that parts of the roster are still to come.
+  // Nothing expires during a restatement, because a base cannot say that parts of the roster are
+  // still to come.
   const isRestating = machine.groups.restatements.next(rows, row) !== undefined
   if (isRestating || baseReaders.holds(row.session)) return pause(retryMs)
   const archives = machine.journal.hasArchive(rows)
-  // The log may not have the archive of the configuration yet.
+  // If the configuration has an archive that the log does not know yet, no message counts as
+  // archived.
   const withoutArchiveMs = archive === undefined ? Number.POSITIVE_INFINITY : 0
   const archivedMs = archives ? machine.journal.archivedBeforeMs(rows, row.slot) : withoutArchiveMs
   // Events have no bodies, so a message stays as long as the journal keeps its event for a sink.
@@ -70,7 +75,8 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
     const work = { messages: spent.length, sizeBytes: 0 }
     return { first: spent.at(-1)!.msgid + 1, outcome: 'disappeared', pauseMs: retryMs, ...work }
   }
-  // While the archive is down, each session is examined less and less often. 0: it is being filled.
+  // While the archive is down, each session is examined less and less often. `beforeMs` is 0 while
+  // the archive is being filled.
   const lagMs = beforeMs === 0 ? 20 * retryMs : env.wallMs() - beforeMs
   return {
     first: expired.length === 0 ? 0 : expired.at(-1)! + 1,
@@ -81,7 +87,10 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
   }
 }
 
-/** The archive shows a message with its amendments, which may be much newer. */
+/**
+ * The time of the last change of a message. The archive shows a message with its amendments, which
+ * may be much newer.
+ */
 function changedAtMs({ machine, rows }: RouterParts, row: SessionRow, message: Message): number {
   const { amendments } = machine
   if (amendments.ofSession(rows, row).oldestTarget === 0) return storedAtMs(message)
@@ -108,7 +117,8 @@ function findExpired(
     const found = firstMessage(rows, slot, session, (expired.at(-1) ?? row.first - 1) + 1, latest)
     if (found === undefined) break
     const message = decodeMessage(found.row)
-    // The notice of an earlier step is superseded by that of this one.
+    // The notice of an earlier expiry can be deleted at any age, because the notice of this step
+    // supersedes it.
     const isNotice = message.header?.kind === messageKinds.expiry
     if (!isNotice && !hasExpired(policy, row, message, wallMs)) break
     if (beforeMs < Number.POSITIVE_INFINITY && changedAtMs(parts, row, message) >= beforeMs) break

@@ -71,7 +71,7 @@ export class Expiry {
     this.#term = newTerm()
   }
 
-  /** An entry has added a session to the schedule. */
+  /** Notes that an entry has added a session to the schedule. */
   scheduled(dueMs: number): void {
     this.#term.nextMs = Math.min(this.#term.nextMs, dueMs)
   }
@@ -93,7 +93,10 @@ export class Expiry {
     else this.#readSchedule(term)
   }
 
-  /** Begins at `nextMs`, because LevelDB would iterate over all deleted rows before it. */
+  /**
+   * Reads the sessions that are due. The read begins at `nextMs`, because LevelDB would iterate
+   * over all deleted rows before it.
+   */
   #readSchedule(term: Term): void {
     const { env, replica } = this.#ports.parts
     const after = scheduleKey(term.nextMs, '')
@@ -124,7 +127,10 @@ export class Expiry {
     if (moves.length > 0) this.#move(term, moves)
   }
 
-  /** Deletes only what the archive has just proved to have. */
+  /**
+   * Removes messages that have moved to the archive. It deletes only what the archive has just
+   * proved to have.
+   */
   #move(term: Term, steps: readonly Step[]): void {
     const { machine, rows } = this.#ports.parts
     const ranges = steps.map(({ slot, session, plan }) => {
@@ -144,7 +150,10 @@ export class Expiry {
     })
   }
 
-  /** False if the command cannot be proposed now. */
+  /**
+   * Proposes to keep the tombstones of messages that are about to expire.
+   * @returns false if the command cannot be proposed now.
+   */
   #keepTombstones({ slot, slotEpoch, session }: Omit<Step, 'plan'>, first: number): boolean {
     const { machine, rows } = this.#ports.parts
     const row = machine.sessions.get(rows, slot, session)
@@ -159,7 +168,11 @@ export class Expiry {
     return true
   }
 
-  /** Returns the work, in full steps. After a failure the session is still in the schedule. */
+  /**
+   * Proposes the next step of a session's timer. After a failure the session is still in the
+   * schedule.
+   * @returns the work, in full steps.
+   */
   #advanceTimer(term: Term, { slot, slotEpoch, session }: Step): number {
     const { env, machine, rows } = this.#ports.parts
     if (machine.ownership.state(rows, slot) !== 'owned') return 0
@@ -264,7 +277,10 @@ export class Expiry {
     })
   }
 
-  /** The session is still in the schedule. */
+  /**
+   * Makes the leader read the schedule again for a session whose step has failed. The session is
+   * still in it.
+   */
   #retry(term: Term, { dueMs }: Due): void {
     term.nextMs = Math.min(term.nextMs, dueMs)
     term.pausedUntilMs = this.#ports.parts.env.nowMs() + retryMs

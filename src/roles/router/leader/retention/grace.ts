@@ -41,7 +41,7 @@ export class Grace {
     this.hold([])
   }
 
-  /** Returns true if these limits begin a new period. */
+  /** Sets the limits that are to come into force. @returns true if they begin a new period. */
   want(limits: readonly unknown[]): boolean {
     const wanted = JSON.stringify(limits)
     if (wanted === this.#wanted) return false

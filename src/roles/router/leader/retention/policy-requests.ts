@@ -15,7 +15,7 @@ import { inheritedPolicy } from './slot-policies.ts'
 
 /* The steps of RETENTION. `Reads` answers it without a policy, and `Requests` with one. */
 
-/** Throws the error for an invalid request. */
+/** Checks a request for a policy. Throws the error for an invalid one. */
 export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>): void {
   const parts = parseSession(session)
   if (uid !== '') checkUid(uid)
@@ -27,7 +27,10 @@ export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>)
   }
 }
 
-/** Each change is an event. A user without room may still end a timer, and repeat a request. */
+/**
+ * Whether a change of the policy counts for the storage quota, as each event does. A user without
+ * room may still end a timer, and repeat a request.
+ */
 export function needsQuota(
   parts: RouterParts,
   { session, version }: PayloadOf<'RETENTION'>,

@@ -46,7 +46,7 @@ export class SlotPolicies {
   #checkAtMs = 0
   /** The epoch of the table if the set had no sessions when it got the settings; else -1. */
   #emptyInEpoch = -1
-  /** Commands and scans in progress. Each ends, also after the term. */
+  /** The number of commands and scans in progress. Each of them ends, also after the term. */
   #open = 0
 
   constructor(ports: SharedPorts) {
@@ -82,7 +82,8 @@ export class SlotPolicies {
     ) {
       this.#emptyInEpoch = machine.counters.get(rows).sessions === 0 ? epoch : -1
     }
-    // Also with an archive: its messages are not delivered to devices that were offline.
+    // The grace period also applies with an archive, because archived messages are not delivered to
+    // devices that were offline.
     const waits = this.grace.leftMs > 0
     const wanted = JSON.stringify([epoch, retention, quotaBytes, waits])
     if (wanted === this.#settled) return

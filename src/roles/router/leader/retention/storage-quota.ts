@@ -5,14 +5,16 @@ import type { RouterParts } from '../admission.ts'
 
 /** The usage of a user in another set. */
 interface Estimate {
-  /** By the last answer of that set. */
+  /** The usage according to the last answer of the user's set. */
   usedBytes: number
   /** What this leader has accepted since it last asked. */
   addedBytes: number
   askedAtMs: number
 }
 
-/** Users of other sets whose usage a leader remembers. Above it, the oldest is forgotten. */
+/**
+ * A leader remembers the usage of this many users of other sets. Above that, it forgets the oldest.
+ */
 export const estimatesMax = 100_000
 const askEveryMs = 1_000
 

@@ -14,7 +14,7 @@ import { type Published, senderRefusal } from '../../state/rooms/room-commands.t
 import type { SharedPorts } from '../shared-ports.ts'
 import { type Audience, Subscriptions } from './subscriptions.ts'
 
-/** The input of a room from all users, and again from all back ends: 200 small messages. */
+/** The limit of a room's input from all users, and again from all back ends: 200 small messages. */
 const roomBytesPerSecond = 100 * 1024
 const burstMs = 1_000
 const ratedRoomsMax = 10_000
@@ -56,7 +56,10 @@ export class RoomHome {
     this.#subscriptions = new Subscriptions(ports.parts.env)
   }
 
-  /** False for a packet of another kind. Throws RingsetError for malformed input. */
+  /**
+   * Takes a packet about a room. Throws RingsetError for malformed input.
+   * @returns false for a packet of another kind.
+   */
   take(from: EndpointId, received: Packet): boolean {
     if (!kinds.has(received.kind as RoomRequest['kind'])) return false
     const request = received as RoomRequest
@@ -141,7 +144,10 @@ export class RoomHome {
     else this.#ports.proposer.refuse(from, request, refusal)
   }
 
-  /** The rate comes last, so that refused senders do not use up the input of the room. */
+  /**
+   * Why a message to a room is refused. The rate is checked last, so that refused senders do not
+   * use up the input of the room.
+   */
   #messageRefusal(
     from: EndpointId,
     request: Packet<'ROOM_PUBLISH' | 'ROOM_CHECK'>
@@ -203,7 +209,10 @@ export class RoomHome {
     })
   }
 
-  /** Schedules a broadcast. Undefined for a room without listeners. */
+  /**
+   * Schedules a broadcast to a room, and returns its content so far; undefined for a room without
+   * listeners.
+   */
   #newsOf(room: string): News | undefined {
     const audience = this.#subscriptions.of(room)
     if (audience === undefined) return undefined

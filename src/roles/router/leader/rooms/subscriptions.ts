@@ -17,9 +17,12 @@ interface Lease {
 export interface Audience {
   readonly room: string
   readonly slot: number
-  /** The sum of all gateways. */
+  /** The number of listeners at all gateways. */
   listeners: number
-  /** `sequence`: of the request that reported the number. */
+  /**
+   * The number of listeners at each gateway, and the `sequence` of the request that has reported
+   * it.
+   */
   readonly gateways: Map<EndpointId, { readonly listeners: number; readonly sequence: number }>
 }
 

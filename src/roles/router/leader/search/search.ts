@@ -30,7 +30,7 @@ type Answer = PayloadOf<'SEARCH_OK'>
 
 /** If the archive lacks more of the user's messages, its index is not used. */
 const unarchivedMax = 2_000
-/** Queries of the archive for one page. */
+/** One page makes at most this many queries of the archive. */
 const queriesMax = 20
 /** Candidates in addition to the limit of a page, because some match only in an old version. */
 const spareCandidates = 5
@@ -39,7 +39,7 @@ const textCostShare = 1 / 8
 /** A page ends after this much work: about 5,000 short messages. */
 const pageWorkBytes = 384 * 1024
 
-/** Throws BAD_SEARCH, BAD_SESSION and FORBIDDEN. */
+/** Checks a SEARCH. Throws BAD_SEARCH, BAD_SESSION and FORBIDDEN. */
 export function checkSearch({ uid, words, session, after, ...filters }: Request): void {
   new SearchQuery(words, filters)
   parsePlace(after)
@@ -47,7 +47,7 @@ export function checkSearch({ uid, words, session, after, ...filters }: Request)
   if (parts?.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
 }
 
-/** Throws BAD_SEARCH and BAD_SESSION. */
+/** Checks a SEARCH_OPEN. Throws BAD_SEARCH and BAD_SESSION. */
 export function checkOpenSearch({ words, sessions, after, ...filters }: OpenRequest): void {
   new SearchQuery(words, filters)
   parsePlace(after)
@@ -58,7 +58,7 @@ export function checkOpenSearch({ words, sessions, after, ...filters }: OpenRequ
 /** One page of results. It gets the messages in their order, as the user sees them. */
 class Results {
   readonly query: SearchQuery
-  /** Of the archive. */
+  /** The number of queries that were sent to the archive. */
   queries = 0
   /** An archived message could not be examined. */
   isPartial = false
@@ -176,7 +176,7 @@ function* searchIn(
   return results.answer(yield* scan(parts, sessions, after, results), needsArchive)
 }
 
-/** Undefined if the archive has failed. */
+/** Asks the archive for candidates. The result is undefined if the archive has failed. */
 function* askArchive(
   parts: RouterParts,
   { uid, limit, after }: Query,
@@ -267,7 +267,7 @@ function* messageAt(
   return (source.showArchived(place) ?? (yield* results.fetch(source, place.msgid)))[0]
 }
 
-/** An edit stands for its target. */
+/** The place of a message among the results. An edit stands for its target. */
 function* placeFor(
   source: SearchedSession,
   message: Message,
@@ -329,7 +329,8 @@ function* scan(
   for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
     yield
     const { source } = head
-    // An entry may have recalled it during the pause.
+    // The message that was read last is used again only if no entry was applied since, because an
+    // entry may have recalled it.
     const isKnown = last?.head === head && last.index === machine.index
     const stored = isKnown ? last!.message : source.read(head.msgid)
     if (stored !== undefined) results.examine(source, source.view.show(stored))

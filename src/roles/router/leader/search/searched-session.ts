@@ -25,10 +25,10 @@ export class SearchedSession {
   /** What the user may read, ascending. It may include messages that are only in the archive. */
   readonly ranges: readonly MsgidRange[]
   readonly #parts: RouterParts
-  /** Of the session when the search began. */
+  /** The `first` of the session when the search began. */
   readonly #first: number
 
-  /** @param visitor what the user would be after joining the group. */
+  /** Opens a session for a user. @param visitor what the user would be after joining the group. */
   constructor(parts: RouterParts, uid: string, session: string, visitor?: Member) {
     this.#parts = parts
     this.row = sessionRowOf(parts, session)
@@ -101,7 +101,10 @@ export class SearchedSession {
     return undefined
   }
 
-  /** A binary search: times increase with msgids, and msgids jump at a break. */
+  /**
+   * The last msgid in a range whose message passes a test, by a binary search. Times increase with
+   * msgids, and msgids jump at a break.
+   */
   #lastWith(from: number, to: number, test: (message: Message) => boolean): Message | undefined {
     const { slot, session } = this.row
     let last: Message | undefined

@@ -56,7 +56,8 @@ export function isRolledBack(
 ): boolean {
   if (highWaterMark?.branch === undefined) return false
   const { slotEpoch, branch, index } = highWaterMark
-  // Epochs only rise.
+  // The epoch of a slot only rises, so a device that knows a higher one has seen a history that
+  // this set has lost.
   if (slotEpoch > position.slotEpoch) return true
   const isOwn = machine.branches.contains(rows, { branch, index }, position.index)
   if (slotEpoch === position.slotEpoch) return !isOwn

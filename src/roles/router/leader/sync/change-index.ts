@@ -8,9 +8,14 @@ import {
 } from '../../state/change-log.ts'
 import type { RouterParts } from '../admission.ts'
 
-/** A look-up gives up after this many changes of the user and of others with the same hash. */
+/**
+ * A look-up ends without a result after this many changes of the user and of others with the same
+ * hash.
+ */
 const stepsMax = 16_384
-/** As long as `ownPrefix`, so the first uid begins at the same place in both. */
+/**
+ * This prefix has the length of `ownPrefix`, so the first uid begins at the same place after both.
+ */
 const prefix = 'p2p/'
 /** Number of groups whose newest change is known. */
 export const indexedGroupsMax = 131_072
@@ -19,9 +24,12 @@ export const indexedGroupsMax = 131_072
 export interface UserChanges {
   /** All changes up to this index of the Raft log are included. */
   readonly index: number
-  /** Undefined: they are too many, or some of them are no longer known. */
+  /**
+   * The sessions that have changed; undefined if they are too many, or some of them are no longer
+   * known.
+   */
   readonly sessions: ReadonlySet<string> | undefined
-  /** Those of the user's groups that have new messages. The user may have left them. */
+  /** The groups of the user that have new messages. The user may have left them. */
   readonly groups: readonly string[]
 }
 
@@ -39,7 +47,7 @@ export class ChangeIndex {
   /** The number of changes at the last look-up, and the log index of the newest one. */
   #newest = { count: 0, index: 0 }
 
-  /** @param changesMax number of changes in the index. */
+  /** Begins without an index. @param changesMax the number of changes that the index holds. */
   constructor(parts: RouterParts, changesMax: number) {
     this.#parts = parts
     const blocks = Math.ceil(Math.min(changesMax, changesKept) / changesPerBlock)
@@ -90,7 +98,9 @@ export class ChangeIndex {
     return this.#newest.index
   }
 
-  /** The index begins anew if the changes that it needs next were overwritten. */
+  /**
+   * The index. It begins anew if the changes that it needs next were overwritten in the change log.
+   */
   #current(): Chains {
     const { env, machine, rows } = this.#parts
     const blocks = Math.floor(machine.changes.count(rows) / changesPerBlock)
@@ -102,7 +112,7 @@ export class ChangeIndex {
     return this.#chains
   }
 
-  /** True if further blocks follow. */
+  /** Adds the next block of the change log to the index. @returns true if further blocks follow. */
   #addBlock(chains: Chains): boolean {
     const { machine, rows } = this.#parts
     const count = machine.changes.count(rows)
@@ -123,18 +133,19 @@ class Chains {
   readonly #seed: number
   /** Changes up to this log index may be from before the first one in the ring. */
   readonly #floor: number
-  // By change:
+  // For each change, the index of its entry in the Raft log.
   readonly #indexes: Float64Array
-  /** The end of its session id in the text of its block. */
+  /** For each change, the end of its session id in the text of its block. */
   readonly #ends: Uint16Array
-  /** By block: its session ids, concatenated. */
+  /** For each block, its session ids, concatenated. */
   readonly #texts: string[] = []
-  // By link. Links and buckets are stored + 1, so that 0 is none.
+  // For each link, the next older link of its chain, and its hash bucket. Both are stored plus one,
+  // so that 0 is none.
   readonly #previous: Uint32Array
   readonly #buckets: Uint32Array
-  // By bucket:
+  // For each hash bucket, the newest link of its chain.
   readonly #heads: Uint32Array
-  /** Log index of its newest change that has left the ring. */
+  /** For each hash bucket, the log index of its newest change that has left the ring. */
   readonly #floors: Float64Array
   /** Group → log index of its newest change, the oldest first. */
   readonly #groups = new Map<string, number>()
@@ -188,7 +199,10 @@ class Chains {
     this.#groupsFloor = oldestIndex
   }
 
-  /** Those among the changes after `since`. Undefined if there are more changes than groups. */
+  /**
+   * Which of these groups have changed after `since`, found by a walk through the changes. The
+   * result is undefined if there are more changes than groups.
+   */
   recentGroups(groups: GroupSet, since: number): Set<string> | undefined {
     const found = new Set<string>()
     const oldest = this.next - Math.min(groups.size, this.#capacity - changesPerBlock)
@@ -201,7 +215,10 @@ class Chains {
     return undefined
   }
 
-  /** Undefined if they are too many, or if that is no longer known. */
+  /**
+   * Which of these groups have changed after `since`, found by a look-up of each. The result is
+   * undefined if they are too many, or if that is no longer known.
+   */
   changedGroups(groups: Iterable<string>, since: number, groupsMax: number): string[] | undefined {
     const changed: string[] = []
     if (since >= this.#groupsChanged) return changed

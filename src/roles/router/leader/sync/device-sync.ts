@@ -156,7 +156,8 @@ export class DeviceSync {
       const state = shownState(this.#ports.parts, uid, participant)
       const hasOwnChange = state.settings || (state.userLevel && session === p2pSession(uid, uid))
       if (participant.isInformed || hasOwnChange) found.reads.push(state)
-      // Also for a reported session: this part may end before it is compared.
+      // The head is also sent for a session that the device has reported, because this part may end
+      // before the session is compared.
       const { latest } = participant
       if (latest !== (reported.get(session) ?? 0)) found.heads.push({ session, msgid: latest })
     }
@@ -254,13 +255,19 @@ export class DeviceSync {
     return catchUpPage(parts, this.#pages, participant, { ...range, from }, found.roomBytes)
   }
 
-  /** A device may have messages that the backup of a restored cluster lacked. */
+  /**
+   * The cursor from which a device continues. It may have messages that the backup of a restored
+   * cluster lacked.
+   */
   #cursorOf(reported: number, latest: number): number {
     const era = this.#ports.parts.env.table().table?.origin?.era ?? 0
     return reported < era * eraMessages ? Math.min(reported, latest) : reported
   }
 
-  /** A cursor is a receipt for the other member of two. True if the device must report it again. */
+  /**
+   * Takes a cursor as a receipt for the other member of two.
+   * @returns true if the device must report it again.
+   */
   #takeReceipt(uid: string, row: SessionRow, msgid: number): boolean {
     const { session } = row
     const route = this.#ports.routes.ofMember(session, uid, row)
@@ -270,12 +277,18 @@ export class DeviceSync {
   }
 }
 
-/** Only the first request of a device qualifies: the answer cannot be continued. */
+/**
+ * Whether a device may start at a time instead of with cursors. Only its first request qualifies,
+ * because the answer cannot be continued.
+ */
 function canStartByTime({ fromNewest, startMs, share, cursors, skip }: Request): boolean {
   return fromNewest && startMs === 0 && share === wholeShare && cursors.length === 0 && skip === 0
 }
 
-/** A receipt in the leader's memory may be lost, so the device repeats it until it is stored. */
+/**
+ * Whether the stored receipt is behind a cursor. A receipt in the leader's memory may be lost, so
+ * the device repeats it until it is stored.
+ */
 function lacksReceipt({ state }: SessionRow, { members }: SessionRoute, uid: string): boolean {
   const member = members.indexOf(uid)
   if (members[1 - member] === uid) return false

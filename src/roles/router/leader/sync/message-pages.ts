@@ -21,8 +21,8 @@ export const messageOverheadBytes = 160
 const stepMessages = 128
 
 /**
- * `bytes`: the size of the page, or the work on its rows if that is more. `whole`: the page ends
- * with the latest message.
+ * A page of messages. `bytes` is its size, or the work on its rows if that is more. `whole` says
+ * that it ends with the latest message.
  */
 export interface ReadPage {
   readonly page: Page
@@ -83,7 +83,7 @@ export class MessagePages {
     return { page, bytes, whole: true }
   }
 
-  /** The same for a copy, which applies the page in one entry. */
+  /** Like `page`, for a copy in another set, which applies the page in one entry. */
   ofCopy(row: SessionRow, from: number, limit: number, limitBytes: number): Page {
     const { pageBytes } = this.#limits
     const { page } = this.page(row, row.session, from, limit, limitBytes)
@@ -95,7 +95,7 @@ export class MessagePages {
     return excess < 0 ? page : { ...page, messages: page.messages.slice(0, excess) }
   }
 
-  /** The same as a user may see it. @param ranges not empty. */
+  /** Like `page`, with the messages as a user may see them. @param ranges must not be empty. */
   ofUser(
     uid: string,
     { row, latest }: Pick<Participant, 'row' | 'latest'>,
@@ -122,8 +122,8 @@ export class MessagePages {
   }
 
   /**
-   * The same in steps, between which entries may be applied. The page ends with the latest message
-   * of its first step, so it shows at least the amendments up to its `latest`.
+   * Like `ofUser`, but in steps, between which entries may be applied. The page ends with the
+   * latest message of its first step, so it shows at least the amendments up to its `latest`.
    */
   *ofUserInSteps(
     uid: string,

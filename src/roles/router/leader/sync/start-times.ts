@@ -12,9 +12,9 @@ const sampleEveryMs = 5_000
 
 /** Where a new device starts that does not get a cursor for each conversation (ADR 165). */
 interface StartTime {
-  /** Wall clock. All future messages have a later time, by the clock of any set. */
+  /** A time of the wall clock. All future messages have a later time, by the clock of any set. */
   readonly startMs: number
-  /** Of the log. The messages up to this entry do not have a later time. */
+  /** An index of the Raft log. The messages up to this entry do not have a time after `startMs`. */
   readonly index: number
 }
 
@@ -48,8 +48,8 @@ export class StartTimes {
   }
 
   /**
-   * Undefined early in a term, shortly after the slot has arrived, and while most replicas do not
-   * confirm the leader's clock.
+   * The start for a new device in a slot. It is undefined early in a term, shortly after the slot
+   * has arrived, and while most replicas do not confirm the leader's clock.
    */
   now(slot: number): StartTime | undefined {
     const { env, machine, rows } = this.#parts
@@ -84,7 +84,7 @@ export function skipBeforeStart(
   let skipped = cursor
   let low = Math.max(cursor + 1, row.first)
   let high = latest
-  // Usually none of the messages is old, or all are.
+  // The bisection tries both ends first, because usually none of the messages is old, or all are.
   for (let step = 0; low <= high; step++) {
     const msgid = [low, high][step] ?? low + Math.floor((high - low) / 2)
     const found = firstMessage(rows, row.slot, row.session, msgid, high)

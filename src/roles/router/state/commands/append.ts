@@ -62,7 +62,10 @@ export interface AppendRouting {
   readonly targetSets: readonly string[]
 }
 
-/** A new message for a session whose home is here. Most of the log, so it is not decoded. */
+/**
+ * The command for a new message in a session whose home is here. It makes up most of the log, so
+ * its message is copied as bytes, and is not decoded.
+ */
 export const append: Handler = {
   number: 1,
   execute: executeAppend,
@@ -79,14 +82,20 @@ export const append: Handler = {
   }
 }
 
-/** An amendment of an archived message: an `archivedTarget`, and then the fields of `append`. */
+/**
+ * The command for an amendment of an archived message. It has an `archivedTarget`, and then the
+ * fields of `append`.
+ */
 export const amendArchived: Handler = {
   number: 170,
   execute: (state, reader, entry) =>
     executeAppend(state, reader, entry, archivedTarget.read(reader))
 }
 
-/** `blocksPeer`: the sender has blocked the other member. */
+/**
+ * The rights of a sender without any limit. `blocksPeer` says that the sender has blocked the other
+ * member.
+ */
 const unrestricted: SenderRights & {
   readonly blocksPeer: boolean
   readonly isOverQuota?: boolean
@@ -168,7 +177,8 @@ function readAppend(reader: ByteReader, data: Buffer): Append {
   const typeEnd = reader.position
   const headerBytes = reader.varint()
   const headerEnd = reader.position + headerBytes
-  // The ordinal of a request is ignored.
+  // The first field of the header is the ordinal. The home assigns that, so the value in the
+  // request is skipped.
   if (headerBytes > 0) reader.varint()
   const kindStart = reader.position
   const kind = kindStart === headerEnd ? messageKinds.content : data[kindStart]!
@@ -200,12 +210,15 @@ function readAppend(reader: ByteReader, data: Buffer): Append {
   }
 }
 
-/** The length of a uid has one byte. */
+/** The uid of the sender. It follows its length, which always has one byte. */
 function uidOf({ data, fromStart, uidEnd }: Append): string {
   return data.toString('utf8', fromStart + 1, uidEnd)
 }
 
-/** Who owns the id of a message, and who its order. See `Dedup.get`. */
+/**
+ * The two senders of a message in `Dedup`: the one that owns its id, and the one that owns its
+ * order. See `Dedup.get`.
+ */
 function sendersOf({
   data,
   fromStart,
@@ -240,7 +253,8 @@ function executeAppend(
   const streams = order && streamOwner !== sender ? state.dedup.get(rows, row, streamOwner) : seen
   const outOfTurn = order && orderRefusal(streams, order, wallMs)
   if (before > 0) {
-    // Another stream may have stored it. The next message of this one must be able to follow.
+    // The message is a duplicate, but another stream may have stored it. This stream advances too,
+    // so that its next message can follow.
     if (order && !outOfTurn) {
       advanceStream(streams, order, wallMs)
       state.dedup.save(streams)
@@ -287,7 +301,10 @@ function isMarkedRecall(sent: Append): boolean {
   return header?.kind === messageKinds.recall && header.notice === true
 }
 
-/** Binds the files of a message to its msgid. False if it may not have them; undefined for none. */
+/**
+ * Returns a function that binds the files of a message to its msgid. The result is false if the
+ * message may not have these files, and undefined if it has none.
+ */
 function attachment(
   state: RouterState,
   entry: AppliedEntry,
@@ -367,7 +384,10 @@ function marked(
   }
 }
 
-/** The same id again: returns the first result, unless the content differs. */
+/**
+ * The result for a message whose id is already stored: that of the first attempt, unless the
+ * content differs.
+ */
 function duplicateResult(
   rows: Rows,
   slot: number,
@@ -395,9 +415,10 @@ function duplicateResult(
 }
 
 /**
- * Must precede the assignment of a msgid. In a recovered or restored slot, a session of an earlier
- * era may have lost messages, also if it has none: their msgids are not assigned again.
- * @returns false if it has begun to restate a large group: see `isBeingRestated`.
+ * Appends a break if the session is still in an earlier era than its slot. It must be called before
+ * a msgid is assigned: in a recovered or restored slot, the session may have lost messages, even if
+ * it has none, and their msgids must not be assigned again.
+ * @returns false if the break has begun the restatement of a large group: see `isBeingRestated`.
  */
 export function beginEra(
   state: RouterState,

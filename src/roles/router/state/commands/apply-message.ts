@@ -45,9 +45,9 @@ export function applyMessage(
 }
 
 /**
- * The first step: writes the rows that depend only on the message. Readers do not see them yet. A
- * slot move runs this step before the seal, and may repeat it.
- * @param isPlain it is known to be content outside of threads.
+ * The first step of applying a message: it writes the rows that depend only on the message. Readers
+ * do not see them yet. A slot move runs this step before the seal, and may repeat it.
+ * @param isPlain the message is known to be content outside of threads.
  */
 export function storeMessage(
   state: RouterState,
@@ -67,7 +67,7 @@ export function storeMessage(
   changeEarlier(state, entry, row, message)
 }
 
-/** The effect of a message on earlier ones. */
+/** Applies the effect of a message on earlier ones, such as that of an edit or a recall. */
 function changeEarlier(
   state: RouterState,
   entry: AppliedEntry,
@@ -81,7 +81,10 @@ function changeEarlier(
   } else if (kind !== messageKinds.content) state.amendments.apply(entry.rows, row, message)
 }
 
-/** A copy of a conversation of two may skip the second step, so its threads belong to the first. */
+/**
+ * Applies a message to the threads of a conversation of two. Such a copy may skip the second step,
+ * so its threads belong to the first.
+ */
 function changePairThreads(
   { groups }: RouterState,
   { rows }: AppliedEntry,
@@ -96,7 +99,10 @@ function changePairThreads(
   else groups.threads.withdraw(rows, row, readMessage(rows, row, message.header.target))
 }
 
-/** The bodies of a message and of its edits are about to be erased. */
+/**
+ * Takes the bodies of a message and of its edits out of the stored bytes of their sender, before a
+ * recall erases them.
+ */
 function freeRecalled(
   state: RouterState,
   entry: AppliedEntry,
@@ -111,10 +117,10 @@ function freeRecalled(
 }
 
 /**
- * The second step: makes a stored message the newest of its session, counts it and reports it for
- * delivery. A slot move runs this step after the seal. A copy that has no member yet takes the
- * result from the old set instead: see `advanceSession`. The messages of a group always pass both
- * steps at once.
+ * The second step of applying a message: it makes a stored message the newest of its session,
+ * counts it and reports it for delivery. A slot move runs this step after the seal. A copy that has
+ * no member yet takes the result from the old set instead: see `advanceSession`. The messages of a
+ * group always pass both steps at once.
  */
 export function publishMessage(
   state: RouterState,
@@ -148,7 +154,8 @@ export function publishStored(
   for (;;) {
     const next = firstMessage(entry.rows, row.slot, row.session, row.latest + 1, latest)
     if (next === undefined) return
-    // Since the import, a channel may have written the original of a recalled message again.
+    // The effect on earlier messages is applied again: since the import, a channel may have written
+    // the original of a recalled message again.
     changeEarlier(state, entry, row, next.row)
     publishMessage(state, entry, row, row.localMembers, next.msgid, decodeMessage(next.row))
   }
@@ -229,7 +236,8 @@ export function introduceMember(
   const isNew = copies.addSlot(rows, row, slot)
   const member = groups.member(rows, row, uid)
   if (member === undefined) return isNew
-  // The event of the join was faster. The devices get the newest message, and request the others.
+  // The event of the join has arrived before this introduction, when the user could not get it. The
+  // devices now get the newest message, and request the others.
   state.changes.addOwn(state.index, uid, row.session)
   state.orders.note(row, uid)
   state.listener.membersChanged?.(row, [uid])

@@ -40,11 +40,13 @@ interface Copy {
 }
 
 export interface ImportItem extends Copy {
-  /** In its stored form. */
+  /** The message in its stored form. */
   readonly message: Buffer
 }
 
-/** A batch of a channel. It is as frequent as `append`, so it is read item by item. */
+/**
+ * The command for a batch of a channel. It is as frequent as `append`, so it is read item by item.
+ */
 const importBatch: Handler = {
   number: 5,
   execute: executeImport,
@@ -58,7 +60,10 @@ const importBatch: Handler = {
   }
 }
 
-/** Undefined for an introduction, and for an item whose rows are in the cache. */
+/**
+ * The message whose rows an item needs; undefined for an introduction, and for an item whose rows
+ * are in the cache.
+ */
 export function plannedItem(
   { sessions }: RouterState,
   item: ImportItem
@@ -75,7 +80,7 @@ export function plannedItem(
 export const channelCommands = {
   import: importBatch,
 
-  /** Messages that a copy lacks. `slot`: the home of the session. */
+  /** Adds messages that a copy lacks. `slot` is the home of the session. */
   fill: command({
     number: 6,
     layout: struct({ slot: u16(), localMembers: uint(), session, messages: list(sizedMessage) }),
@@ -202,7 +207,10 @@ function takeIntroduction(
   return 'done'
 }
 
-/** Adds the next message to a copy. A later one leaves a gap. `wait`: it must be sent again. */
+/**
+ * Adds the next message to a copy. A later message leaves a gap. The result `wait` means that the
+ * item must be sent again.
+ */
 function extendCopy(
   state: RouterState,
   entry: AppliedEntry,

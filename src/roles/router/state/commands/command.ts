@@ -22,7 +22,10 @@ export interface AppliedEntry {
 export interface Handler {
   /** The first byte of the command in the log. A number is never used for another command. */
   readonly number: number
-  /** Of a command that version 1.1.0 lacks. A leader does not propose it below that level. */
+  /**
+   * The feature level of a command that version 1.1.0 lacks. A leader does not propose it below
+   * that level.
+   */
   readonly level?: number
   /** Reads the whole command, also if it has no effect. Returns an object or a `CommandError`. */
   execute(state: RouterState, reader: ByteReader, entry: AppliedEntry): object

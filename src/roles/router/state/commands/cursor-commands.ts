@@ -7,7 +7,10 @@ import { advanceCursor } from '../sessions/read-cursors.ts'
 import { stateMessage } from '../sessions/session-state.ts'
 import { commandError, type Handler, owned, ownerCommand, routing } from './command.ts'
 
-/** The last message that a member has received or read. `position`: in the session id. */
+/**
+ * The fields of both commands: the last message that a member has received or read. `position` is
+ * the place of the member in the session id.
+ */
 const layout = struct({
   ...owned,
   ...routing,
@@ -24,7 +27,10 @@ const plan: NonNullable<Handler['plan']> = ({ state, rows, attempt }, reader) =>
 
 /** The commands that move the cursors of a member of a session. */
 export const cursorCommands = {
-  /** Moves the read cursor forward, and informs the other member's set. `slot`: of the reader. */
+  /**
+   * Moves the read cursor forward, and informs the other member's set. `slot` is that of the
+   * reader.
+   */
   read: ownerCommand({
     number: 20,
     layout,
@@ -55,7 +61,10 @@ export const cursorCommands = {
     }
   }),
 
-  /** A device of the member has all messages up to this one. `slot`: of any member in this set. */
+  /**
+   * Stores that a device of the member has all messages up to this one. `slot` is that of any
+   * member in this set.
+   */
   receipt: ownerCommand({
     number: 22,
     layout,

@@ -54,7 +54,7 @@ import {
   ownerCommand
 } from './command.ts'
 
-/** The sets of some slots by the table of `epoch`. The name of this set is empty. */
+/** The sets that own some slots, by the table of `epoch`. This set has the empty name. */
 const placement = { epoch: uint(), owners: list(struct({ slot: u16(), setId: name })) }
 export interface SlotPlace {
   readonly slot: number
@@ -66,7 +66,10 @@ interface ChangeResult {
   readonly changed: boolean
 }
 
-/** For `Dedup`. Neither a device nor the stream of a back end has such a name. */
+/**
+ * The name under which `Dedup` stores the changes of a user. Neither a device nor the stream of a
+ * back end has such a name.
+ */
 export const changeSender = (uid: string): string => `\0g${Buffer.from(uid).toString('latin1')}`
 
 const changeFields = {
@@ -80,23 +83,31 @@ const changeFields = {
 }
 const changeLayout = struct(changeFields)
 
-/** Members whose slots one command examines. */
+/** One command examines the slots of this many members. */
 const introducedPerEntry = 1_024
-/** Parts of a roster that one command appends. */
+/** One command appends this many parts of a restatement. */
 const restatedPerEntry = 4
-/** In members. Reading a bucket takes time even if it is empty. */
+/**
+ * Reading a bucket counts as this many members, because it takes time even if the bucket is empty.
+ */
 const bucketCost = 4
 
 /** The commands for groups: see docs/reference/rules.md. */
 export const groupCommands = {
-  /** `owners`: of the users that may join. `targetSets`: of them and of the members. */
+  /**
+   * Changes a group. `owners` has the sets of the users that may join. `targetSets` has those and
+   * the sets of the members.
+   */
   groupChange: ownerCommand({
     number: 162,
     layout: changeLayout,
     apply: changeGroup
   }),
 
-  /** The same with a higher limit of members. With more than `largeAbove` a group becomes large. */
+  /**
+   * Like `groupChange`, with a higher limit of members. With more than `largeAbove` of them, a
+   * group becomes large.
+   */
   largeGroupChange: ownerCommand({
     number: 38,
     level: largeGroupsLevel,
@@ -120,7 +131,10 @@ export const groupCommands = {
     }
   }),
 
-  /** One step of the same for a large group. The leader continues at the bucket `next`. */
+  /**
+   * One step of `introduceAgain` for a large group. The leader continues at the bucket `next` of
+   * the result.
+   */
   introduceSome: ownerCommand({
     number: 39,
     level: largeGroupsLevel,
@@ -144,7 +158,10 @@ export const groupCommands = {
     }
   }),
 
-  /** Works on the queue `Groups.replaced`. */
+  /**
+   * Takes some buckets from the queue `Groups.replaced`, and corrects the other rows of their
+   * members.
+   */
   settleBuckets: command({
     number: 40,
     level: largeGroupsLevel,
@@ -179,7 +196,7 @@ export const groupCommands = {
     }
   }),
 
-  /** Moves the read cursor of a member forward. `slot`: of the member. */
+  /** Moves the read cursor of a member forward. `slot` is that of the member. */
   groupRead: ownerCommand({
     number: 34,
     layout: struct({ ...owned, homeSlot: u16(), session, uid, msgid: uint() }),
@@ -187,7 +204,8 @@ export const groupCommands = {
       const { rows } = entry
       const row = state.sessions.get(rows, homeSlot, session)
       const reader = GroupParticipant.of(state, rows, row, { slot, uid })
-      // The join may be on its way here.
+      // The user's join may be on its way to this set, so the result is an empty state and not an
+      // error.
       if (!reader?.isListed) {
         return { session, latest: 0, unread: 0, readTo: 0, peerReadTo: 0, peerDeliveredTo: 0 }
       }
@@ -200,7 +218,7 @@ export const groupCommands = {
     }
   }),
 
-  /** See THREAD_MARK. `slot`: of the member. */
+  /** Executes THREAD_MARK. `slot` is that of the member. */
   markThread: ownerCommand({
     number: 45,
     layout: struct({
@@ -226,7 +244,9 @@ export const groupCommands = {
     }
   }),
 
-  /** Removes groups from the index of a user who is not their member. `slot`: of the user. */
+  /**
+   * Removes groups from the index of a user who is not their member. `slot` is that of the user.
+   */
   markLeftGroups: ownerCommand({
     number: 37,
     layout: struct({ ...owned, uid, left: list(struct({ slot: u16(), session })) }),
@@ -305,7 +325,8 @@ function changeGroup(
   } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
   const setsListing = ['create', 'update'].includes(change.action) || event?.owner === ''
   if (setsListing) updateListing(state, entry, row)
-  // Also without a change: a late retry must not undo what has happened since.
+  // The id is stored even if nothing has changed, because a late retry must not undo what has
+  // happened since.
   dedup.add(seen, clientMsgId, row.latest, keyWindow)
   dedup.save(seen)
   return resultFor(at, uid, { msgid: row.latest, changed })
@@ -336,13 +357,17 @@ function settleBucket(state: RouterState, entry: AppliedEntry, replaced: Replace
   const row = sessions.get(rows, replaced.slot, replaced.session)
   const members = unpack(groups.bucket(rows, row, replaced.bucket))
   for (const member of members) {
-    // Heartbeats have skipped the group since it was marked.
+    // If the group was marked as left, heartbeats have skipped it since, so the user's devices need
+    // a change to notice it.
     if (state.indexMember(entry, row, member)) state.ownChanged(row, member.uid)
   }
   return Math.max(former.length, members.length)
 }
 
-/** A msgid outside the membership would reveal how active the group is. */
+/**
+ * The result of a change as its user may see it. A msgid outside the membership would reveal how
+ * active the group is.
+ */
 function resultFor(
   { groups, rows, group }: GroupRows,
   uid: string,

@@ -25,7 +25,7 @@ import { applyMessage } from './apply-message.ts'
 import { type AppliedEntry, commandError, owned, ownerCommand, routing } from './command.ts'
 
 export const importCommands = {
-  /** See IMPORT. Each message takes exactly one msgid, so that later ones can refer to it. */
+  /** Executes IMPORT. Each message takes exactly one msgid, so that later ones can refer to it. */
   appendImported: ownerCommand({
     number: 200,
     layout: struct({ ...owned, ...routing, ...importedBatch }),
@@ -75,7 +75,8 @@ function judged(
 ): readonly [Message, ErrorCode?] {
   const { from, header } = message
   const at = { groups: state.groups, rows, group: row }
-  // The erasure of a user examines only the conversations of that user.
+  // A message of an outsider is stored without its sender and content, because the erasure of a
+  // user examines only the conversations of that user.
   const isKnown = isGroup(row.session)
     ? state.groups.member(rows, row, from)
     : positionOf(row.session, from) >= 0

@@ -28,11 +28,14 @@ export interface PlannedMessage extends SessionRef {
   readonly localMembers: number
   /** The uid of its sender. */
   from(): string
-  /** Its senders as `Dedup.get` names them. A copy has none. */
+  /** The senders of the message as `Dedup.get` names them. In a copy it has none. */
   senders?(): readonly string[]
-  /** It has an idempotency key instead of a counted id. */
+  /** The message has an idempotency key instead of a counted id. */
   readonly isKeyed?: boolean
-  /** It may name an earlier message, whose rows can be missing also in a session that is in use. */
+  /**
+   * The header may name an earlier message, whose rows can be missing also in a session that is in
+   * use.
+   */
   readonly header?: MessageHeader | undefined
 }
 
@@ -61,7 +64,7 @@ export function planMessage(planning: Planning, message: PlannedMessage): void {
   else planIndexes(planning, message, row)
 }
 
-/** The message that an amendment changes, or the thread of a reply. */
+/** Attempts the reads for the message that an amendment changes, or for the thread of a reply. */
 function planTarget(
   { state, rows, attempt }: Planning,
   message: PlannedMessage,
@@ -105,7 +108,10 @@ function planGroup({ state, rows, attempt }: Planning, message: PlannedMessage):
   attempt(() => copies.isNeeded(rows, message))
 }
 
-/** The indexes of the members: a new session is added to them, and any other one changes place. */
+/**
+ * Attempts the reads for the indexes of the members: a new session is added to them, and any other
+ * one changes its place.
+ */
 function planIndexes(
   { state, rows, space, attempt }: Planning,
   { session, localMembers }: PlannedMessage,

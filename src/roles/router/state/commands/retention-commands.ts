@@ -37,7 +37,9 @@ const limits = { maxAgeMs: uint(), maxCount: uint() }
 
 /** The commands that delete old messages: see docs/operate/retention.md. */
 export const retentionCommands = {
-  /** The policy of the cluster or the tenant for these slots, by the table of `tableEpoch`. */
+  /**
+   * Stores the policy of the cluster or the tenant in these slots, by the table of `tableEpoch`.
+   */
   slotPolicies: command({
     number: 98,
     layout: struct({
@@ -56,7 +58,10 @@ export const retentionCommands = {
     }
   }),
 
-  /** After a change of the policy, or a move of the slot. `isLast`: the slot has no others. */
+  /**
+   * Schedules some sessions again, after a change of the policy or a move of the slot. With
+   * `isLast`, the slot has no further ones.
+   */
   scheduleSessions: ownerCommand({
     number: 99,
     layout: struct({ ...owned, sessions: list(session), isLast: bool() }),
@@ -140,8 +145,8 @@ export const retentionCommands = {
   }),
 
   /**
-   * A policy for the later messages of a conversation. The earlier ones keep theirs. `uid` is empty
-   * for a back end.
+   * Sets a policy for the later messages of a conversation. The earlier ones keep theirs. `uid` is
+   * empty for a back end.
    */
   sessionTimer: ownerCommand({
     number: 160,
@@ -237,7 +242,10 @@ export const retentionCommands = {
     }
   }),
 
-  /** A copy needs messages that its home has deleted. `slot`: the home. */
+  /**
+   * Installs a base, or a piece of one, in a copy that needs messages which its home has deleted.
+   * `slot` is the home.
+   */
   pullBase: command({
     number: 103,
     layout: struct({ slot: u16(), session, localMembers: uint(), base }),

@@ -15,7 +15,10 @@ import { commandError, owned, ownerCommand } from './command.ts'
 
 const done = { done: true }
 
-/** `slot`: of the user. The leader has lowered `clearedTo` to a message that exists. */
+/**
+ * The fields of a change of settings. `slot` is that of the user. The leader has lowered
+ * `clearedTo` to a message that exists.
+ */
 const changeFields = {
   ...owned,
   homeSlot: u16(),
@@ -62,10 +65,13 @@ function settingsCommand(number: number, hasTask: boolean) {
 export const settingsCommands = {
   settings: settingsCommand(56, false),
 
-  /** A block or a clear, which another slot needs too. */
+  /**
+   * Like `settings`, for a block or a clear. It also stores a task, because another slot needs the
+   * change too.
+   */
   settingsWithTask: settingsCommand(143, true),
 
-  /** Also sets a level that `muted` cannot express. */
+  /** Like `settings`, but it also sets a level of notifications that `muted` cannot express. */
   settingsWithLevel: ownerCommand({
     number: 210,
     level: notifyFeatureLevel,
@@ -74,7 +80,7 @@ export const settingsCommands = {
       changeSettings(state, rows, { ...change, patch: { ...change.patch, notify } }, hasTask)
   }),
 
-  /** The other slot has the settings of this version. */
+  /** Ends a task, because the other slot has the settings of this version. */
   endRestrictionTask: ownerCommand({
     number: 144,
     layout: struct({ ...owned, uid, session, version: uint() }),
@@ -104,7 +110,10 @@ export const settingsCommands = {
     }
   }),
 
-  /** Devices learn of it by the state of the user's own session, whose home is `homeSlot`. */
+  /**
+   * Changes the privacy settings together with the user's level of notifications. Devices learn of
+   * that by the state of the user's own session, whose home is `homeSlot`.
+   */
   privacyWithLevel: ownerCommand({
     number: 211,
     level: notifyFeatureLevel,
@@ -120,7 +129,10 @@ export const settingsCommands = {
     }
   }),
 
-  /** `slot`: of the other member, or the home of the group. */
+  /**
+   * Stores the restriction of a user in another slot: that of the other member, or the home of the
+   * group.
+   */
   restrict: ownerCommand({
     number: 58,
     layout: struct({ ...owned, uid, session, version: uint(), blocked: bool(), clearedTo: uint() }),

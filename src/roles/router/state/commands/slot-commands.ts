@@ -44,7 +44,7 @@ export interface ArrivingSlot {
 
 const arriving = { slot: u16(), move: uint() }
 const rowKey = text(hardLimits.rowKeyBytes)
-/** `slot`: the home of the session. */
+/** The fields of a session in a slot move. `slot` is the home of the session. */
 const movedSession = struct({
   slot: u16(),
   session,
@@ -74,7 +74,8 @@ export const slotCommands = {
     apply(state, { step, slot, move, epoch }, { rows, space }) {
       const { ownership, gaps, branches, formerLogs } = state
       const done = ownership.step(rows, space.slotCount, slot, step, move, epoch)
-      // A lost set may have announced messages that were lost with it.
+      // The gaps of the slot's sessions are closed: a lost set may have announced messages that
+      // were lost with it.
       if (done && step === 'take') gaps.closeHome(rows, slot)
       if (done && step === 'seal') {
         const slotEpoch = ownership.slotEpoch(rows, slot)
@@ -111,7 +112,8 @@ export const slotCommands = {
         else if (msgid > row.latest) {
           noteImportedCopy(entry.rows, arrival, row)
           storeMessage(state, entry, row, msgid, timelineRow(message))
-          // The base follows from each message, so such a session cannot take the counts later.
+          // A session with a base is published at once, message by message. Its base follows from
+          // each message, so it cannot take the counts later.
           const expires = kindOf(message) === messageKinds.expiry
           if (!expires && !state.retention.hasBase(entry.rows, row)) continue
           publishStored(state, entry, row, msgid)
@@ -121,7 +123,10 @@ export const slotCommands = {
     }
   }),
 
-  /** Precedes the messages of sessions whose older ones the old set has deleted. */
+  /**
+   * Imports the bases of sessions whose older messages the old set has deleted. It precedes their
+   * messages.
+   */
   importBases: arrivalCommand({
     number: 104,
     layout: struct({ ...arriving, bases: list(struct({ slot: u16(), session, base })) }),
@@ -135,7 +140,7 @@ export const slotCommands = {
     }
   }),
 
-  /** Sessions of the slot, and copies of its users. */
+  /** Imports the sessions of the slot, and the copies of its users. */
   importSessions: arrivalCommand({
     number: 19,
     layout: struct({ ...arriving, sessions: list(movedSession) }),
@@ -144,7 +149,7 @@ export const slotCommands = {
     }
   }),
 
-  /** All other rows of the slot, unchanged. A row without a value is deleted. */
+  /** Imports all other rows of the slot, unchanged. A row without a value is deleted. */
   importRows: arrivalCommand({
     number: 14,
     layout: struct({
@@ -215,7 +220,10 @@ function arrivalCommand<T extends ArrivingSlot>(
   })
 }
 
-/** The copy of a group derives its roster from each message, which is too slow after the seal. */
+/**
+ * Applies a message of a group at once. The copy derives its roster from each message, which would
+ * be too slow after the seal.
+ */
 function importGroupMessage(
   state: RouterState,
   entry: AppliedEntry,
@@ -227,7 +235,8 @@ function importGroupMessage(
   const message = decodeMessage(stored)
   state.copies.addSlot(entry.rows, row, slot)
   if (home === 'owned' || home === 'sealed' || !isNext(message, row.latest)) return
-  // A break within an era replaces a damaged message. That may be an event, which the home has.
+  // A break within an era replaces a damaged message. A copy does not import it, because the
+  // message may be an event, which the copy can still pull from the home.
   if (row.slot !== slot && isBreak(message) && message.msgid % eraMessages !== 0) return
   applyMessage(state, entry, row, row.localMembers, message.msgid, timelineRow(stored))
   state.gaps.filled(entry.rows, row.session, message.msgid)
@@ -251,7 +260,7 @@ function importSession(
     state.sessions.touch(row)
     return
   }
-  // For a new copy, the import of its messages has done that.
+  // A new copy was noted already, by the import of its messages.
   if (row.latest > 0) noteImportedCopy(rows, arrival, row)
   if (home !== 'owned' && home !== 'sealed') publishImported(state, entry, row, moved)
   const arrivingMembers = membersIn(row.session, slot, space)
@@ -263,7 +272,10 @@ function importSession(
   state.sessions.touch(row)
 }
 
-/** Users wait for this, so only messages that are new to a member here are read. */
+/**
+ * Makes the imported messages of a session visible. Users wait for this, so only messages that are
+ * new to a member here are read.
+ */
 function publishImported(
   state: RouterState,
   entry: AppliedEntry,
@@ -302,7 +314,10 @@ function replaceRow(
   else rows.put(key, value)
 }
 
-/** @param slot the slot that left. The row may be a copy that one of its users needed. */
+/**
+ * Deletes one row, unless it is still needed.
+ * @param slot the slot that has left. The row may be a copy that one of its users needed.
+ */
 function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: SlotRowName): void {
   const { move } = state.catalog.slotRows(name.kind).kind
   switch (move) {

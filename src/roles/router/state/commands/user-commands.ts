@@ -28,7 +28,7 @@ export const userCommands = {
     }
   }),
 
-  /** See END_SIGN_INS. A repetition has no effect. */
+  /** Executes END_SIGN_INS. A repetition has no effect. */
   endSignIns: ownerCommand({
     number: 121,
     layout: struct({ ...owned, uid, ids: signInIds }),
@@ -85,7 +85,10 @@ export const userCommands = {
     apply: (state, fields, entry) => changeUser(state, entry, fields)
   }),
 
-  /** A sign-out or ban. It also revokes connected tokens whose issuer's clock was ahead. */
+  /**
+   * Signs a user out, or bans the user. It also revokes connected tokens whose issuer's clock was
+   * ahead.
+   */
   revokeUser: ownerCommand({
     number: 180,
     layout: userChange,

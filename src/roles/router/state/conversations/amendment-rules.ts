@@ -31,25 +31,27 @@ interface Tables {
 export interface SenderRights {
   /** A back end has no time limit, and may recall and pin any message. */
   readonly isBackEnd: boolean
-  /** 0 = no limit. */
+  /** The time within which a message may be edited or recalled; 0 = no limit. */
   readonly editWindowMs: number
 }
 
 /** How an amendment is stored. */
 export interface Verdict {
-  /** False: it changes nothing, and only its msgid is stored. */
+  /** Whether the amendment changes anything. Otherwise only its msgid is stored. */
   readonly hasEffect: boolean
   readonly withheld: boolean
-  /** See `MessageHeader`. */
+  /** The field `late` of `MessageHeader`. */
   readonly late?: readonly number[] | undefined
   readonly thread?: ThreadLink | undefined
 }
 
 /**
  * What the leader has found out about an amendment of an archived message.
+ *
  * - `asOf`: the newest message of the session at that time.
- * - `target`: without its body. For a reply it is the root, or an earlier reply in its place.
- * - `edits`: those of the target that the routers store.
+ * - `target`: the amended message without its body. For a reply it is the root, or an earlier reply
+ *   in its place.
+ * - `edits`: the edits of the target that the routers store.
  */
 export const archivedTarget = struct({
   asOf: uint(),
@@ -108,7 +110,10 @@ export function judgeAmendment(
   }
 }
 
-/** The request is repeated if an amendment since the leader's read may change the result. */
+/**
+ * The effect of an amendment of an archived message. The request is repeated if an amendment since
+ * the leader's read may change the result.
+ */
 function lateEffectOf(
   amendments: Amendments,
   rows: RowReader,

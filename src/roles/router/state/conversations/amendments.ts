@@ -45,9 +45,9 @@ export interface AmendedRow extends Row {
   asOf: number
   /** No older message has amendments; 0 = no message has. */
   oldestTarget: number
-  /** Ascending. */
+  /** The pinned messages, ascending. */
   pins: ShownMessage[]
-  /** Stored only if there are any. */
+  /** The messages of erased users. The field is stored only if there are any. */
   erased: ErasedRun[]
 }
 
@@ -155,7 +155,8 @@ export class Amendments {
     const viewers = withheld ? viewerBit(at.session, from) : allViewers
     const target = this.#targets.ofSlot(rows, at.slot, `${at.session}/${targetId}`)
     this.#targets.touch(target)
-    // Also for an old edit: its body may replace a placeholder, and the recall must find it.
+    // An edit is listed even if the row has a newer amendment: its body may replace a placeholder,
+    // and a recall must find it.
     if (kind === messageKinds.edit && !target.edits.some(edit => edit.msgid === msgid)) {
       target.edits.push({ msgid, viewers })
     }
@@ -184,7 +185,7 @@ export class Amendments {
     }
   }
 
-  /** A message is about to be deleted with its copy. */
+  /** Deletes the amendments of a message that is about to be deleted with its copy. */
   drop(rows: RowReader, at: SessionRef, msgid: number): void {
     const message = readMessage(rows, at, msgid)
     if (message !== undefined) this.late.remove(rows, at, message)
@@ -196,7 +197,7 @@ export class Amendments {
     this.#sessions.touch(Object.assign(amended, { asOf: 0, oldestTarget: 0, pins: [], erased: [] }))
   }
 
-  /** A message has expired or disappeared. */
+  /** Deletes the amendments and the pin of a message that has expired or disappeared. */
   expire(rows: RowReader, at: SessionRef, msgid: number): void {
     const amended = this.#sessions.ofSlot(rows, at.slot, at.session)
     if (amended.oldestTarget === 0 || !this.#dropTarget(rows, at, msgid)) return
@@ -204,7 +205,7 @@ export class Amendments {
     this.#sessions.touch(amended)
   }
 
-  /** False if the message has no amendments. */
+  /** Deletes the row with the amendments of a message. @returns false if it has none. */
   #dropTarget(rows: RowReader, { slot, session }: SessionRef, msgid: number): boolean {
     const id = `${session}/${msgid}`
     if (this.#targets.peek(rows, slot, id).asOf === 0) return false
@@ -247,7 +248,10 @@ function applyToPins(amended: AmendedRow, { msgid, header }: Message, viewers: n
   amended.pins = pins.sort((a, b) => a.msgid - b.msgid)
 }
 
-/** An erasure also recalls messages that were never unread: edits, and withheld ones. */
+/**
+ * Adds a message of an erased user to the runs that the unread counts omit. An erasure also recalls
+ * messages that were never unread: edits, and withheld ones.
+ */
 function addErased(amended: AmendedRow, session: string, target: Message | undefined): void {
   if (target === undefined || !isRecalled(target) || target.header!.withheld === true) return
   if (isUncounted(target)) return

@@ -39,12 +39,12 @@ export class LateAmendments {
     })
   }
 
-  /** The msgid of the last one in a session, also if it has expired; 0 for none. */
+  /** The msgid of the last late amendment in a session, also if it has expired; 0 for none. */
   newest(rows: RowReader, { slot, session }: SessionRef): number {
     return this.#sessions.peek(rows, slot, session).newest
   }
 
-  /** Ascending. A recall supersedes all others. */
+  /** The msgids of the late amendments of a target, ascending. A recall supersedes all others. */
   msgids(rows: RowReader, { slot, session }: SessionRef, target: number): readonly number[] {
     return this.#targets.peek(rows, slot, `${session}/${target}`).msgids
   }
@@ -66,7 +66,7 @@ export class LateAmendments {
     this.#sessions.touch(Object.assign(own, { newest: Math.max(own.newest, msgid) }))
   }
 
-  /** A message of any kind is deleted or erased. */
+  /** Removes a message from the index, because it is deleted or erased. It may be of any kind. */
   remove(rows: RowReader, { slot, session }: SessionRef, { msgid, header }: Message): void {
     if (header?.late === undefined) return
     const row = this.#targets.ofSlot(rows, slot, `${session}/${header.target}`)

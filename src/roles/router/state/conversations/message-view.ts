@@ -27,7 +27,10 @@ import {
 /** A user who reads a session. */
 export interface Reader {
   readonly uid: string
-  /** Undefined in a session of two, and for a back end that is not a member. */
+  /**
+   * The user's entry in the roster; undefined in a session of two, and for a back end that is not a
+   * member.
+   */
   readonly member: Member | undefined
   /** The user has cleared the messages up to this one. */
   readonly clearedTo: number
@@ -57,7 +60,7 @@ export class MessageView {
   readonly #row: SessionRow
   readonly #amended: Readonly<AmendedRow>
   readonly #viewer: number
-  /** For a former member: the last message of the membership. */
+  /** The last message of the membership, if the reader is a former member. */
   readonly #horizon: number | undefined
   readonly #repliesTo: RepliesTo | undefined
 
@@ -79,7 +82,10 @@ export class MessageView {
     this.#horizon = known < row.latest ? known : undefined
   }
 
-  /** @param stored a message in the reader's intervals of membership. */
+  /**
+   * A message as the reader sees it.
+   * @param stored must be in the reader's intervals of membership.
+   */
   show(stored: Message): Message {
     const message = this.#amendedMessage(stored)
     if (!this.#repliesTo || !isContent(message) || message.header?.thread) return message

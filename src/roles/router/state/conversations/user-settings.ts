@@ -125,14 +125,17 @@ export class UserSettings {
     return this.#privacy.ofSlot(rows, slot, uid)
   }
 
-  /** Undefined while the user has changed none. */
+  /** The settings of a user for a conversation; undefined while the user has changed none. */
   of(rows: RowReader, user: UserRef, session: string): ConversationSettings | undefined {
     if (this.privacy(rows, user).settingsCount === 0) return undefined
     const { settings } = this.#settings.peek(rows, user.slot, `${session}/${user.uid}`)
     return settings.version === 0 ? undefined : settings
   }
 
-  /** @param slot of the other member, or the home of the group. */
+  /**
+   * The restriction of a user as another slot has it.
+   * @param slot that of the other member, or the home of the group.
+   */
   restriction(rows: RowReader, slot: number, session: string, by: string): Restriction {
     return this.#restrictions.peek(rows, slot, `${session}/${by}`)
   }
@@ -148,7 +151,10 @@ export class UserSettings {
     return this.#restrictions.ofSlot(rows, user.slot, `${session}/${peer}`).blocked
   }
 
-  /** A late request has no effect, because it names an earlier version. */
+  /**
+   * Changes the privacy settings of a user. A late request has no effect, because it names an
+   * earlier version.
+   */
   changePrivacy(rows: RowReader, slot: number, change: PayloadOf<'PRIVACY'>, wallMs: number): void {
     const row = this.#privacy.ofSlot(rows, slot, change.uid)
     if (change.version !== row.version) return
@@ -164,8 +170,9 @@ export class UserSettings {
   }
 
   /**
-   * Also a change to the present values raises the version: an earlier request may still arrive.
-   * @returns `stale` if `version` is not the current one, `full` at a limit.
+   * Changes the settings of a user for a conversation. Even a change to the present values raises
+   * the version, because an earlier request may still arrive.
+   * @returns `stale` if `version` is not the current one, and `full` at a limit.
    */
   change(
     rows: RowReader,

@@ -52,7 +52,7 @@ export const erasureCommands = {
     }
   }),
 
-  /** At the home: withdraws some messages of the user, from a msgid on. See ERASE. */
+  /** Withdraws some messages of the user at the home of a session, from a msgid on. See ERASE. */
   eraseMessages: ownerCommand({
     number: 112,
     layout: struct({ ...owned, targetSets: list(name), session, uid, from: uint() }),
@@ -76,7 +76,7 @@ export const erasureCommands = {
     }
   }),
 
-  /** In the user's slot: resets the settings of a session, and hides its remaining messages. */
+  /** Resets the settings of a session in the user's slot, and hides its remaining messages. */
   eraseSettings: ownerCommand({
     number: 113,
     layout: struct({ ...ofErasure, homeSlot: u16(), session, clearedTo: uint(), position: uint() }),
@@ -100,7 +100,8 @@ export const erasureCommands = {
     apply({ rooms, eras }, { slot, rooms: names, uid }, { rows, wallMs }) {
       for (const room of names) {
         rooms.erase(rows, slot, room, uid)
-        // With new settings, gateways read the kept messages again.
+        // The settings get a new id, because gateways read the kept messages again when that
+        // changes.
         const request = { slot, room, uid: '', nonce: 0 }
         const { id } = rooms.accept(rows, request, wallMs, eras.get(rows, slot))
         rooms.configure(rows, slot, room, { ...rooms.settings(rows, slot, room), id })
@@ -157,7 +158,8 @@ function withdrawalOf(
   | { readonly kind: number; readonly target: number; readonly body: Buffer; readonly late?: [] }
   | undefined {
   const { msgid, from, header, body } = message
-  // The recall of a message erases its edits. This is an edit of a message that has expired.
+  // The recall of a message erases its edits. So an edit that is left belongs to a message that has
+  // expired, and is recalled by itself.
   const isEdit = header?.kind === messageKinds.edit
   if (isEdit || (isContent(message) && !isRecalled(message))) {
     return { kind: messageKinds.recall, target: msgid, body: noBody }

@@ -4,11 +4,13 @@ import type { UserRef } from '../conversations/user-settings.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
-/** Unfinished erasures of the users of one slot. */
+/** One slot has at most this many unfinished erasures. */
 export const erasuresPerSlot = 100
 
 /**
- * - `beginsAtMs`: wall clock. It also tells the erasures of one user apart.
+ * An unfinished erasure.
+ *
+ * - `beginsAtMs`: a time of the wall clock. It also distinguishes the erasures of one user.
  * - `position`: the number of the user's sessions that are done.
  */
 const erasure = struct({ uid, beginsAtMs: uint(), position: uint() })
@@ -70,7 +72,10 @@ export class Erasures {
     return this.postponedIn(rows, slot).some(erasure => erasure.uid === uid)
   }
 
-  /** @param slots replace those of the user. None: all rooms are done. */
+  /**
+   * Stores the slots whose rooms are still to be examined for a user. An empty list means that all
+   * are done.
+   */
   postpone(rows: RowReader, { slot, uid }: UserRef, slots: number[]): void {
     const row = this.#postponed.ofSlot(rows, slot, `${slot}`)
     row.users = row.users.filter(user => user.uid !== uid)
@@ -78,7 +83,7 @@ export class Erasures {
     this.#postponed.touch(row)
   }
 
-  /** 0 if no erasure of the user has ended. */
+  /** When the last erasure of a user has ended; 0 if none has. */
   finishedAtMs(rows: RowReader, { slot, uid }: UserRef): number {
     return this.#finished.peek(rows, slot, uid).atMs
   }

@@ -71,7 +71,7 @@ export class GroupCopies {
     return this.#copy(rows, group).slots.some(slot => this.#isHere(rows, slot))
   }
 
-  /** A slot needs the copy. False if that was known. */
+  /** Records that a slot needs the copy. @returns false if that was known. */
   addSlot(rows: Rows, row: SessionRow, slot: number): boolean {
     const copy = this.#copy(rows, row)
     if (copy.slots.includes(slot)) return false
@@ -115,7 +115,7 @@ export function introductionId({ uid, session }: Introduction): string {
   return `${introductionPrefix}${escapeUid(uid)}/${session}`
 }
 
-/** Undefined for the id of a session. */
+/** Decodes a result of `introductionId`; undefined for the id of a session. */
 export function introductionOf(id: string): Introduction | undefined {
   if (!id.startsWith(introductionPrefix)) return undefined
   const slash = id.indexOf('/', introductionPrefix.length)

@@ -31,14 +31,22 @@ export interface GroupRows {
   readonly group: GroupRef
 }
 
-/** Former members in one shard. Above it the one who left first is forgotten. */
+/**
+ * One shard has at most this many former members. Above that, the one who left first is forgotten.
+ */
 export const formerMembersPerShard = 256
 export const formerMembersPerBucket = 32
 
-/** In a page or a batch, an event counts this often: a copy writes rows for its users. */
+/**
+ * In a page or a batch, the size of an event counts this many times, because a copy writes rows for
+ * each of its users.
+ */
 export const eventWorkFactor = 8
 
-/** Replaces the shards `fromShard` to `toShard`. The last part has the other data. */
+/**
+ * A part of the roster of a small group, in a restatement or a base. It replaces the shards
+ * `fromShard` to `toShard`. The last part has the other data of the group.
+ */
 const rosterPart = struct({
   fromShard: u8(),
   toShard: u8(),
@@ -46,13 +54,16 @@ const rosterPart = struct({
   info: optional(infoFields)
 })
 
-/** The same for a large group: replaces the buckets from `from` on. It follows `packedMark`. */
+/**
+ * A part of the roster of a large group. It replaces the buckets from `from` on, and follows
+ * `packedMark`.
+ */
 const packedPart = struct({
   from: u16(),
   buckets: list(blob(hardLimits.bodyBytes)),
   info: optional(infoFields)
 })
-/** No shard has this number. */
+/** This first byte distinguishes a `packedPart` from a `rosterPart`: no shard has this number. */
 const packedMark = 255
 type PackedPart = ValueOf<typeof packedPart>
 const packedPartBytes = 64 * 1024
@@ -86,7 +97,7 @@ function countContent({ groups, rows, group }: GroupRows, message: Message): voi
   const { msgid, from, header } = message
   if (groups.member(rows, group, from) !== undefined) {
     const sender = groups.activity(rows, group, from)
-    // A piece of a base may have brought a later one.
+    // A piece of a base may already have brought the msgid of a later message of this sender.
     const sentTo = Math.max(msgid, sender.sentTo)
     groups.activities.touch(Object.assign(sender, { sentTo, mentions: [] }))
   }
@@ -248,12 +259,17 @@ export function encodePackedPart(at: GroupRows, from: number, buckets: Buffer[])
   return writer.finish()
 }
 
-/** Undefined for a part of a group that is not large. */
+/**
+ * Decodes a part of the roster of a large group; undefined for a part of a group that is not large.
+ */
 export function decodePackedPart(body: Buffer | undefined): PackedPart | undefined {
   return body?.[0] === packedMark ? packedPart.read(new ByteReader(body, 1)) : undefined
 }
 
-/** False if it is known that no member has changed. */
+/**
+ * Replaces some shards or buckets by a part.
+ * @returns false if it is known that no member has changed.
+ */
 export function applyRosterPart({ groups, rows, group }: GroupRows, body: Buffer): boolean {
   const part = decodePackedPart(body)
   groups.setLarge(rows, group, part !== undefined)

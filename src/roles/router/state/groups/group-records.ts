@@ -8,7 +8,10 @@ import type { GroupRef } from './groups.ts'
 /* The records that the home of a group writes with its changes (ADR 190). */
 
 export const groupNameKey = keyIn(teamRecords.groupName)
-/** JSON may need six bytes for a character, and a record has 4 KiB. */
+/**
+ * The directory has this many characters of a description. JSON may need six bytes for a character,
+ * and a record has 4 KiB.
+ */
 const descriptionLength = 512
 
 export const lastingContent = (value: object) => ({
@@ -19,7 +22,10 @@ export const lastingContent = (value: object) => ({
 
 const ownerOf = ({ slot, session }: GroupRef) => ({ slot, owner: parseSession(session).routingKey })
 
-/** False if a group with another spelling has reserved the name. */
+/**
+ * Reserves the name of a new group.
+ * @returns false if a group with another spelling has reserved it.
+ */
 export function reserveName(
   { records }: RouterState,
   entry: AppliedEntry,

@@ -21,17 +21,23 @@ import { endless, isPresent, lastInterval, type Member, stateOf } from './member
 type Decision = GroupEvent | ErrorCode | undefined
 type Draft = Partial<GroupEvent> | ErrorCode | undefined
 
-/** Uids can be chosen to share a shard. This limit keeps its row below the size of a message. */
+/**
+ * The limit of the members in one shard. Uids can be chosen to share a shard, and its row must stay
+ * below the size of a message.
+ */
 export const membersPerShard = 1_024
 export const bucketBytesMax = 64 * 1024
 
 /** Each request to join is an event for all members, so a user must pause between two. */
 export const requestPauseMs = 60_000
 
-/** Callers repeat the request. Unlike after OVERLOADED, they send no less to this set. */
+/**
+ * After this code, callers repeat the request. Unlike after OVERLOADED, they do not send less to
+ * this set.
+ */
 export const retryLater = 'SLOT_SEALED'
 
-/** The event of a new group states these. It must have the same bytes in all versions. */
+/** The event of a new group states these settings. It must have the same bytes in all versions. */
 const statedDefaults: SettingsPatch = Object.fromEntries(
   Object.entries(defaultGroupSettings).filter(([name]) => isPositional(name))
 )
@@ -46,13 +52,13 @@ export interface ChangeRequest {
   readonly uid: string
   readonly change: GroupChange
   readonly wallMs: number
-  /** Default: the limit below `largeGroupsLevel`. */
+  /** The limit of the members. Default: the limit below `largeGroupsLevel`. */
   readonly membersMax?: number
 }
 
 interface Context extends GroupRows, ChangeRequest {
   readonly info: InfoRow
-  /** Without duplicates. */
+  /** The users that the change names, without duplicates. */
   readonly uids: string[]
   member(uid: string): Member | undefined
 }
@@ -66,7 +72,10 @@ export function memberRefusal(at: GroupRows, uid: string): ErrorCode | undefined
   return dissolved ? 'GROUP_DISSOLVED' : undefined
 }
 
-/** Messages and changes wait meanwhile: a copy may still have members that the home has lost. */
+/**
+ * Whether the home is still appending the parts of a restatement. Messages and changes wait
+ * meanwhile, because a copy may still have members that the home has lost.
+ */
 export function isBeingRestated({ groups, rows, group }: GroupRows): boolean {
   return groups.restatements.next(rows, group) !== undefined
 }
@@ -305,14 +314,18 @@ function leave(context: Context): Draft {
   return isCurrent ? { uids: [uid], owner } : retryLater
 }
 
-/** The admins and then the other members, each in the order in which they joined. */
+/**
+ * The order in which members become the owner: the admins and then the other members, each in the
+ * order in which they joined.
+ */
 export function bySuccession(a: Member, b: Member): number {
   const order = rankOf(b.role) - rankOf(a.role) || lastInterval(a).from - lastInterval(b).from
   return order || Number(a.uid > b.uid) - Number(a.uid < b.uid)
 }
 
 function changeRole({ uids, info, change: { role }, member }: Context, rank: number): Draft {
-  // The former owner may repeat a transfer.
+  // A transfer to the present owner changes nothing and is no error, so that the former owner may
+  // repeat the request.
   if (role === 'owner' && uids[0] === info.owner) return undefined
   if (rank < ownerRank) return 'NOT_OWNER'
   if (uids.some(uid => !isPresent(member(uid)))) return 'TARGET_NOT_MEMBER'

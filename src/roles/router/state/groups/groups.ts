@@ -22,7 +22,7 @@ import { Restatements } from './restatements.ts'
 /** A group: its session, and the home slot of that. */
 export type GroupRef = SessionRef
 
-/** Part of the storage format. */
+/** The numbers of shards and buckets are part of the storage format. */
 export const shardCount = 64
 export const bucketsPerShard = 16
 export const bucketCount = shardCount * bucketsPerShard
@@ -57,18 +57,21 @@ export const blankInfo = (): InfoFields => ({
 export interface InfoRow extends Row, InfoFields {
   /** The shards of the roster that may have members, ascending. */
   shards: number[]
-  /** The roster is in buckets instead, whose keys have the number `area`. */
+  /** The roster is in buckets instead of shards. Their keys have the number `area`. */
   isLarge: boolean
   area: number
 }
 
-/** The first buckets of a roster that will replace the present one. */
+/**
+ * The buckets that have arrived so far with the pieces of a base. They are in an area of their own,
+ * and replace the present roster when the last piece has arrived.
+ */
 interface StagedRow extends Row {
-  /** Of the base that they belong to; 0 = there are none. */
+  /** The `first` of the base that the buckets belong to; 0 if nothing is staged. */
   first: number
   next: number
   area: number
-  /** Wall clock of the last piece. */
+  /** When the last piece has arrived, by the wall clock. */
   atMs: number
 }
 
@@ -91,7 +94,7 @@ interface ShardRow extends Row {
 export interface ActivityRow extends Row {
   /** The member's newest content message. */
   sentTo: number
-  /** The newest messages after it that mention the member, ascending. */
+  /** The newest messages after `sentTo` that mention the member, ascending. */
   mentions: number[]
   /** The time of the member's newest content message in slow mode; 0 = none. */
   pacedAtMs: number
@@ -107,9 +110,12 @@ export interface HomeRow extends Row {
 
 /** What the home remembers about a user who is not a member. */
 export interface OutsiderRow extends Row {
-  /** Wall clock. Until then only an admin can make the user a member; `endless` after a removal. */
+  /**
+   * Until this time of the wall clock, only an admin can make the user a member. It is `endless`
+   * after a removal.
+   */
   excludedUntilMs: number
-  /** Wall clock of the last request to join. */
+  /** The time of the user's last request to join, by the wall clock. */
   requestedAtMs: number
 }
 
@@ -123,7 +129,10 @@ const noRows: RowReader = { get: () => undefined }
 
 export const shardOf = (uid: string): number => crc32OfString(uid) % shardCount
 
-/** The buckets of a shard are neighbours, so a reader can continue when a group becomes large. */
+/**
+ * The bucket of a user. The 16 buckets of a shard are neighbours, so a reader who pages through the
+ * roster can continue when the group becomes large.
+ */
 export function bucketOf(uid: string): number {
   const hash = crc32OfString(uid) % bucketCount
   return (hash % shardCount) * bucketsPerShard + Math.floor(hash / shardCount)
@@ -133,7 +142,7 @@ export function bucketOf(uid: string): number {
  * The settings and the roster of groups. Each copy derives them from its timeline, so they always
  * match its newest message (ADR 82). The roster is divided by a hash of the uid, so that a change
  * writes a small row and a command can compute its key: into shards, or for a large group into
- * buckets, which stay encoded in memory (ADR 238).
+ * buckets, which stay encoded in memory. See docs/internals/large-groups.md.
  */
 export class Groups {
   readonly infos: SlotTable<InfoRow>
@@ -235,7 +244,10 @@ export class Groups {
     return this.outsiders.ofSlot(rows, slot, `${session}/${uid}`)
   }
 
-  /** Undefined for a user who has never been a member, or who is forgotten. */
+  /**
+   * The entry of a user in the roster; undefined for a user who has never been a member, or who is
+   * forgotten.
+   */
   member(rows: RowReader, group: GroupRef, uid: string): Member | undefined {
     return this.info(rows, group).isLarge
       ? findPacked(this.bucket(rows, group, bucketOf(uid)), uid)
@@ -247,7 +259,9 @@ export class Groups {
     return this.#shardRow(rows, group, shard).members
   }
 
-  /** The same for a bucket, packed. Empty unless the group is large. */
+  /**
+   * The present and former members in one bucket, packed. It is empty unless the group is large.
+   */
   bucket(rows: RowReader, group: GroupRef, bucket: number): Buffer {
     return this.#bucketRow(rows, group, this.info(rows, group).area, bucket).packed
   }
@@ -295,7 +309,8 @@ export class Groups {
   setLarge(rows: RowReader, group: GroupRef, isLarge: boolean): void {
     const info = this.info(rows, group)
     if (info.isLarge === isLarge) return
-    // Only a restatement goes back, and it replaces all members that are dropped here.
+    // Only a restatement makes a large roster small again. It then replaces all members, so a
+    // roster that is too large to convert in one entry is dropped.
     const isTooLarge = !isLarge && info.memberCount > 2 * groupLimits.listedMembers
     const members = isTooLarge ? [] : [...this.members(rows, group)]
     if (!isLarge) {
@@ -321,7 +336,7 @@ export class Groups {
     return this.#stagedRow(rows, group)
   }
 
-  /** Adds the next buckets to the staged ones. No reader sees them. */
+  /** Stores the buckets of the next piece of a base in the staged area. No reader sees them yet. */
   stage(
     rows: RowReader,
     group: GroupRef,
@@ -336,10 +351,14 @@ export class Groups {
     }
   }
 
-  /** Replaces the group by its staged buckets, without a look at any of them. */
+  /**
+   * Makes the staged area the roster of the group. Only the number of the area changes, so the cost
+   * does not depend on the number of members.
+   */
   installStaged(rows: RowReader, group: GroupRef, fields: InfoFields): void {
     const info = this.info(rows, group)
-    // The queue also indexes the new members.
+    // A small roster has no area to delete. The empty area 0 is queued anyway, because the queue
+    // also adds the new members to the indexes.
     if (!info.isLarge && isGroup(group.session)) this.#retire(rows, group, 0)
     this.clear(rows, group)
     const staged = this.#stagedRow(rows, group)
@@ -355,7 +374,7 @@ export class Groups {
     this.#staged.touch(Object.assign(staged, nothingStaged))
   }
 
-  /** The next bucket of `replaced`. Deletes its former row. */
+  /** Takes the next bucket from the queue `replaced`, and deletes its row in the former area. */
   takeReplaced(rows: RowReader): Replacement | undefined {
     const item = this.replaced.take(rows)
     if (!item?.area) return item
@@ -364,13 +383,17 @@ export class Groups {
     return { ...item, before }
   }
 
-  /** False if it was the same. The other rows of its members follow later: see `replaced`. */
+  /**
+   * Replaces one bucket. The other rows of its members follow later: see `replaced`.
+   * @returns false if the bucket is unchanged.
+   */
   replaceBucket(rows: RowReader, group: GroupRef, bucket: number, packed: Buffer): boolean {
     const { slot, session } = group
     const before = this.bucket(rows, group, bucket)
     if (before.equals(packed)) return false
     this.#setBucket(rows, group, this.info(rows, group).area, bucket, Buffer.from(packed))
-    // The members of a base are in no index.
+    // The members of a base are in no index, so a bucket of a base that was empty leaves nothing to
+    // correct.
     if (before.length > 0 || isGroup(session))
       this.replaced.add(rows, { slot, session, bucket, before })
     return true
@@ -390,7 +413,8 @@ export class Groups {
   /** Deletes the data about a user that is not in the roster. */
   forgetActivity(rows: RowReader, group: GroupRef, uid: string): void {
     const { area } = this.#stagedRow(rows, group)
-    // The rows came with the piece that has the user.
+    // If a staged bucket has the user, the same piece of the base has brought the user's activity
+    // and threads. These rows belong to the new roster, so they must stay.
     if (area > 0 && findPacked(this.#bucketRow(rows, group, area, bucketOf(uid)).packed, uid))
       return
     this.threads.forget(rows, group, uid)

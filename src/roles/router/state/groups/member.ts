@@ -16,15 +16,18 @@ export const endless = Number.MAX_SAFE_INTEGER
 export interface Member {
   readonly uid: string
   readonly role: GroupRole
-  /** Wall clock. */
+  /** The member may not write until this time of the wall clock. */
   readonly mutedUntilMs: number
   /** An admin has ended the last membership. */
   readonly removed: boolean
-  /** Time of the last join or leave. */
+  /** The time of the member's last join or leave. */
   readonly changedAtMs: number
   /** The member may also read all messages up to this one. */
   readonly historyTo: number
-  /** From the event of each join to that of the leave, ascending. Never empty. */
+  /**
+   * The periods of membership, each from the event of a join to that of the leave, ascending. There
+   * is at least one.
+   */
   readonly intervals: MsgidRange[]
 }
 

@@ -21,13 +21,15 @@ const endOf = (packed: Buffer, at: number): number => at + 1 + packed[at]!
 const decodeAt = (packed: Buffer, at: number): Member =>
   memberFields.read(new ByteReader(packed, at + 1, endOf(packed, at)))
 
-/** Compares from the end, because uids often begin alike. */
+/**
+ * Whether these bytes are at an offset. It compares from the end, because uids often begin alike.
+ */
 function hasAt(packed: Buffer, start: number, bytes: Buffer): boolean {
   for (let i = bytes.length - 1; i >= 0; i--) if (packed[start + i] !== bytes[i]) return false
   return true
 }
 
-/** The length of the buffer if the user is not in it. */
+/** The offset of a user's entry, or the length of the buffer if the user is not in it. */
 function offsetOf(packed: Buffer, uid: string): number {
   const bytes = Buffer.from(uid)
   let at = 0
@@ -56,14 +58,20 @@ export function findPacked(packed: Buffer, uid: string): Member | undefined {
   return at < packed.length ? decodeAt(packed, at) : undefined
 }
 
-/** @param member undefined: deletes the user. */
+/**
+ * A copy of the packed members with a new entry for a user.
+ * @param member undefined: the user is deleted.
+ */
 export function replacePacked(packed: Buffer, uid: string, member: Member | undefined): Buffer {
   const at = offsetOf(packed, uid)
   const rest = at < packed.length ? packed.subarray(endOf(packed, at)) : noMembers
   return Buffer.concat([packed.subarray(0, at), member ? pack([member]) : noMembers, rest])
 }
 
-/** @param filter most members who do not match it are skipped without being decoded. */
+/**
+ * Decodes the packed members.
+ * @param filter most members who do not match it are skipped without being decoded.
+ */
 export function unpack(
   packed: Buffer,
   { prefix = '', only }: Partial<MemberFilter> = {}

@@ -4,8 +4,9 @@ import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { GroupTable, type RowReader } from '../rows/row-table.ts'
 
 /**
- * `session` may name a base. `before`: the packed members that the bucket had. With `area`, the
- * item stands for all buckets up to this one, and their former members are still in that area.
+ * An item of the queue: a bucket whose members were replaced. `session` may name a base. `before`
+ * has the packed members that the bucket had. With `area`, the item stands for all buckets up to
+ * this one, and their former members are still in that area.
  */
 const replacement = struct({
   slot: u16(),
@@ -59,7 +60,10 @@ export class ReplacedBuckets {
     return added - taken
   }
 
-  /** A number for the rows of a roster. Earlier rosters of its group may still have rows. */
+  /**
+   * Assigns an area, which is the number in the keys of a roster's buckets. It is new, because
+   * earlier rosters of the same group may still have rows.
+   */
   newArea(rows: RowReader): number {
     const ends = this.#ends.ofGroup(rows)
     this.#ends.touch(ends)
@@ -72,7 +76,9 @@ export class ReplacedBuckets {
     this.#ends.touch(ends)
   }
 
-  /** Returns one bucket. */
+  /**
+   * Takes the next bucket. An item for a whole area stays in the queue until its bucket 0 is taken.
+   */
   take(rows: RowReader): Replacement | undefined {
     if (this.size(rows) === 0) return undefined
     const ends = this.#ends.ofGroup(rows)

@@ -4,14 +4,15 @@ import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { GroupTable, type RowReader } from '../rows/row-table.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 
-/** `next`: the first bucket that is not restated yet. */
+/** A restatement in progress. `next` is the first bucket that is not restated yet. */
 const restatement = struct({ slot: u16(), session, next: u16() })
 type Restatement = ValueOf<typeof restatement>
 const stored = list(restatement)
 
 /**
- * The large groups whose timelines have only the first parts of a roster. Each copy derives this,
- * so the home can move before it has written the others.
+ * The large groups whose restatement is in progress: their timelines have only the first parts of
+ * the roster. Each copy derives this list, so the home can move to another set before it has
+ * written the other parts.
  */
 export class Restatements {
   readonly #table: GroupTable<Row & { items: Restatement[] }>

@@ -24,7 +24,10 @@ export const journalCommands = {
     }
   }),
 
-  /** A sink has confirmed a batch. Slots that have left are skipped: their new set repeats it. */
+  /**
+   * Moves the cursors of a sink that has confirmed a batch. Slots that have left are skipped: their
+   * new set repeats the batch.
+   */
   advanceSink: command({
     number: 91,
     layout: struct({ sink: name, delivered: list(record(progressFields)) }),
@@ -80,7 +83,8 @@ export const journalCommands = {
         const rescan = isArchive && { scanAfter: '', generation: cursor.generation + 1 }
         journal.setCursor(rows, slot, { ...cursor, missed, ...rescan })
       }
-      // A sink that was removed from the configuration keeps its cursor while that is of use.
+      // A sink that was removed from the configuration keeps its cursor until the events after it
+      // are deleted.
       head.cursors = head.cursors.filter(
         ({ sink, position }) => position >= to || sinks.some(({ id }) => id === sink)
       )

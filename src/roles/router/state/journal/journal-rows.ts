@@ -41,10 +41,11 @@ export function encodeItems(items: readonly JournalItem[]): ByteWriter {
 
 /**
  * How far a sink has got in a slot.
+ *
  * - `position`: the sink has all events up to it.
  * - `scanAfter`, `scanEra`: an archive first gets all stored messages of the slot, and again in
  *   each era. The key is that of the last message that it has; none when the scan is complete.
- * - `missed`: events that were deleted, or whose messages were, before the sink got them.
+ * - `missed`: the events that were deleted, or whose messages were, before the sink got them.
  */
 const cursor = struct({
   sink: name,
@@ -57,6 +58,8 @@ const cursor = struct({
 export type SinkCursor = ValueOf<typeof cursor>
 
 /**
+ * The state of the journal of a slot.
+ *
  * - `deleted`, `latest`: the journal has the positions above the first, up to the second.
  * - `newestMs`: the time of the newest item.
  * - `skewMs`: how far the clock of a leader was behind `newestMs`, last at `skewPosition`.
@@ -99,7 +102,10 @@ export const headRows: CachedRowKind<HeadRow> & SlotRowKind = {
   }
 }
 
-/** `isArchive`: the sink keeps the messages, so it also gets those from before the journal. */
+/**
+ * The settings of the journal in the log. A sink with `isArchive` keeps the messages, so it also
+ * gets those from before the journal.
+ */
 export const journalSettings = struct({
   enabled: bool(),
   sinks: list(struct({ id: name, isArchive: bool() }))

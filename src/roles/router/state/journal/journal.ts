@@ -249,7 +249,7 @@ export class Journal {
     return scanAfter === undefined ? this.#timeAfter(rows, slot, position) : 0
   }
 
-  /** The same for the events of messages, and all sinks. */
+  /** Like `archivedBeforeMs`, for the events of messages and for all sinks. */
   exportedBeforeMs(rows: RowReader, slot: number): number {
     return this.#timeAfter(rows, slot, this.exportedTo(rows, slot))
   }

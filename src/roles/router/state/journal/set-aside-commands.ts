@@ -38,7 +38,10 @@ export const setAsideCommands = {
     }
   }),
 
-  /** Position 0 stands for all events of a slot. Returns the slots that are not here. */
+  /**
+   * Changes events that are set aside. Position 0 stands for all events of a slot. The result has
+   * the slots that are not here.
+   */
   changeSetAside: command({
     number: 172,
     layout: struct({
@@ -81,7 +84,10 @@ export const setAsideCommands = {
   })
 }
 
-/** A repetition has no effect. The cursor stops before a refused event that has no room. */
+/**
+ * Applies the outcomes of a batch. A repetition has no effect. The cursor stops before a refused
+ * event for which the list has no room.
+ */
 function settle(
   journal: Journal,
   rows: RowReader,
@@ -99,7 +105,7 @@ function settle(
       known ??
       journal.itemsAfter(rows, slot, position - 1).find(item => item.position === position) ??
       {}
-    // The deletion of the event has counted it.
+    // The event was deleted meanwhile, which has already counted it as missed.
     if (item === undefined) continue
     events.delete(position)
     if (outcome === 'missed') cursor.missed++

@@ -31,7 +31,7 @@ export class GroupParticipant implements Participant {
   readonly #rows: RowReader
   readonly #userSlot: number
 
-  /** Undefined for a user who is not in the roster. */
+  /** A user as a participant of a group; undefined for a user who is not in the roster. */
   static of(
     tables: GroupTables,
     rows: RowReader,
@@ -82,11 +82,14 @@ export class GroupParticipant implements Participant {
   }
 
   get sentTo(): number {
-    // A piece of a base may be ahead of the copy.
+    // A piece of a base may have brought a msgid that the copy does not have yet.
     return Math.min(this.#activity.sentTo, this.row.latest)
   }
 
-  /** A later join moves the cursor, although the member has not read the message. */
+  /**
+   * Whether the member has really read a message. A later join moves the cursor, although the
+   * member has not read the messages before it.
+   */
   hasRead(msgid: number): boolean {
     const isEarlier = msgid < lastInterval(this.member).from
     return msgid <= (isEarlier ? this.#listing.readTo : this.readTo)
@@ -119,7 +122,10 @@ export class GroupParticipant implements Participant {
     return preview > from ? { msgid: preview, atMs } : { msgid: from, atMs: changedAtMs }
   }
 
-  /** For a former member, the preview has the last title. */
+  /**
+   * What the conversation list shows of the group. A former member sees the title that the preview
+   * has.
+   */
   summary(preview: Message): GroupSummary {
     const own = { state: stateOf(this.member), role: this.member.role }
     if (this.isPresent) {

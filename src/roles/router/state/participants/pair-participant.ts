@@ -23,7 +23,7 @@ export class PairParticipant implements Participant {
   readonly #own: Member
   readonly #other: Member
 
-  /** @param position of the user in the session id. */
+  /** Opens the view of one member. @param position the place of the user in the session id. */
   constructor(row: SessionRow, position: number) {
     this.row = row
     this.latest = row.latest

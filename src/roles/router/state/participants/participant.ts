@@ -33,9 +33,12 @@ export interface Preview {
  */
 export interface Participant extends ReadProgress {
   readonly row: SessionRow
-  /** False after the user has left. */
+  /** Whether the user is a member now. */
   readonly isPresent: boolean
-  /** False while the user's set has the event of a join, but not yet the introduction. */
+  /**
+   * Whether the conversation is in the user's index. It is not while the user's set has the event
+   * of a join, but not yet the introduction.
+   */
   readonly isListed: boolean
   /** The role and the periods of membership, if the conversation has a roster. */
   readonly member: Member | undefined
@@ -47,7 +50,7 @@ export interface Participant extends ReadProgress {
   readonly isInformed: boolean
   /** The cursors of the other side, if the user may see any. */
   readonly peer: { readonly readTo: number; readonly deliveredTo: number } | undefined
-  /** Undefined if there is nothing to show. */
+  /** The message for the conversation list; undefined if there is nothing to show. */
   preview(rows: RowReader): Preview | undefined
   /** What the conversation list adds to the preview. */
   summary(preview: Message): GroupSummary | undefined

@@ -15,7 +15,7 @@ import type { RouterState } from '../router-state.ts'
 import { kindOf, type SessionRef } from '../sessions/timelines.ts'
 import type { RecordOwner } from './records.ts'
 
-/** A value leaves this much room for the fields that are added here. */
+/** The record of a file leaves this much room for the fields that are added here. */
 const addedBytes = 64
 
 /**
@@ -35,7 +35,9 @@ export class MessageFiles {
     this.#at = { slot, owner: parseSession(session).routingKey }
   }
 
-  /** Whether all are complete uploads of the user to this session that no message has. */
+  /**
+   * Whether all these files are complete uploads of the user to this session that no message has.
+   */
   areAttachable(ids: readonly string[], uid: string): boolean {
     return ids.every(id => {
       const file = this.#read(fileRecords.file, id)
@@ -61,7 +63,10 @@ export class MessageFiles {
     if (files !== undefined) this.#write(fileRecords.message, key, files, this.#entry.wallMs)
   }
 
-  /** Also those of messages in the archive. A command cannot list records, so a task does that. */
+  /**
+   * Schedules the deletion of the files of all messages before a msgid, also of those in the
+   * archive. A command cannot list records, so a task does that.
+   */
   releaseBefore(msgid: number): void {
     const { latest } = this.#read(fileRecords.session, this.#session) ?? {}
     if (latest === undefined) return

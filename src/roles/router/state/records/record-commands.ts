@@ -4,14 +4,14 @@ import { commandError, owned, ownerCommand } from '../commands/command.ts'
 import { recordQuotaLevel } from './record-counts.ts'
 
 export const recordCommands = {
-  /** See RECORDS_WRITE. */
+  /** Executes RECORDS_WRITE. */
   writeRecords: ownerCommand({
     number: 116,
     layout: struct({ ...owned, ...recordWrite }),
     apply: ({ records }, write, entry) => ({ isApplied: records.write(entry, write) })
   }),
 
-  /** The same, if the write stores a record of a collection with a quota. */
+  /** Like `writeRecords`, for a write that stores a record of a collection with a quota. */
   writeCountedRecords: ownerCommand({
     number: 250,
     level: recordQuotaLevel,

@@ -94,7 +94,7 @@ export class Records {
     })
   }
 
-  /** @param key a result of `recordKey`. */
+  /** Reads one record. @param key a result of `recordKey`. */
   get(rows: RowReader, at: RecordOwner, key: string): StoredRecord | undefined {
     const rowKey = recordRowPrefix(at, key) + recordSeparator
     const row = rows.get(rowKey)
@@ -174,7 +174,7 @@ export class Records {
     this.#listener.recordChanged?.(at, key, row !== undefined)
   }
 
-  /** Called before the row of a record is replaced. */
+  /** Keeps the indexes correct. It is called before the row of a record is replaced. */
   #reindex(rows: Rows, rowKey: string, row: Buffer | undefined): void {
     const [owner, key = ''] = slotRowName(rowKey).id.split(recordSeparator)
     if (isLocalKey(key)) {

@@ -18,7 +18,10 @@ const done = { done: true }
 
 /** The commands that keep routers and archive consistent: see docs/operate/archive.md. */
 export const archiveCommands = {
-  /** The archive is new to these slots, or lacks what their cursors of `generation` have passed. */
+  /**
+   * Starts a refill of these slots: the archive is new to them, or lacks what their cursors of
+   * `generation` have passed.
+   */
   refillArchive: command({
     number: 140,
     layout: struct({
@@ -42,7 +45,7 @@ export const archiveCommands = {
     }
   }),
 
-  /** Precedes the expiry of these messages. */
+  /** Stores the tombstones of these messages. It precedes their expiry. */
   keepTombstones: ownerCommand({
     number: 141,
     layout: struct({ ...owned, session, msgids: list(uint()) }),

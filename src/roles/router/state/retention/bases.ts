@@ -33,7 +33,7 @@ import { involvementsBefore, readInvolvements, writeInvolvements } from '../thre
  * The base of a session is what a copy would have derived from the deleted messages: the counts,
  * and the roster of a group. Each copy applies a message to its base when it deletes it (ADR 106).
  * The base of a large group is sent in pieces. Each has the form of a base, with some buckets as
- * its roster (ADR 238).
+ * its roster. See docs/internals/large-groups.md.
  */
 
 const sentBase = struct({
@@ -72,7 +72,8 @@ export function deleteExpired(
   const base = state.retention.base(rows, row)
   if (first <= base.first) return
   const group = isGroup(session) && !isReplaced ? baseGroup(state, rows, row) : undefined
-  // The copy has got the messages after all.
+  // The copy has got the expired messages after all, so the pieces of a base that it has staged are
+  // of no use.
   if (group && state.groups.staged(rows, row).first <= first) discardPieces(state, rows, row)
   const last = Math.min(first - 1, row.latest)
   for (let found = firstMessage(rows, slot, session, row.first, last); found !== undefined; ) {
@@ -144,7 +145,8 @@ function wholeOf(state: RouterState, rows: RowReader, row: SessionRow) {
   const { groups } = state
   const at = baseGroup(state, rows, row)
   const members = [...groups.members(rows, at.group)]
-  // Those who have joined since are involved only by messages that the copy gets.
+  // For a large group, only the members of the base are examined. Those who have joined since are
+  // involved in threads only by messages that the copy gets.
   const present = groups.info(rows, row).isLarge
     ? members
     : [...groups.members(rows, row)].filter(isPresent)
@@ -156,7 +158,7 @@ function wholeOf(state: RouterState, rows: RowReader, row: SessionRow) {
   }
 }
 
-/** At least one bucket. */
+/** Builds the piece of a base that begins at the bucket `from`. It has at least one bucket. */
 function pieceOf(
   state: RouterState,
   rows: RowReader,
@@ -202,8 +204,9 @@ export function isPiece(base: Buffer): boolean {
 export const firstAfter = (base: Buffer): number => new ByteReader(base).varint()
 
 /**
- * Replaces all messages of a copy by a base that is ahead of them. A piece is stored, and the last
- * one installs all. False if the copy is still the same.
+ * Replaces all messages of a copy by a base that is ahead of them. A piece is only staged, and the
+ * last piece installs all of them.
+ * @returns false if the copy is still the same.
  */
 export function installBase(
   state: RouterState,
@@ -296,7 +299,7 @@ function skipTo(
   countAsSeen(state, rows, row)
 }
 
-/** The copy is deleted. */
+/** Deletes the base and the staged pieces of a copy that is deleted. */
 export function dropBase(state: RouterState, rows: RowReader, row: SessionRow): void {
   if (isGroup(row.session)) discardPieces(state, rows, row)
   if (!state.retention.hasBase(rows, row)) return

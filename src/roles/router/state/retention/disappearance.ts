@@ -61,7 +61,8 @@ export function applyDisappearance(
     amendments.expire(rows, row, msgid)
     groups.threads.remove(rows, row, message)
     if (header?.withheld === true || countErased(erased, msgid, msgid) > 0) continue
-    // In a group, it was omitted from the count only until now.
+    // In a conversation of two, an uncounted notice was never unread. In a group, it was omitted
+    // from the count only until now, so it needs a stub in the runs.
     if (isUncounted(message) && !isGroup(row.session)) continue
     runs = withErased(runs, ordinalOf(message)!, recipientsOf(row.session, from))
   }

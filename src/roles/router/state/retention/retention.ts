@@ -16,7 +16,9 @@ type Policy = { -readonly [K in keyof RetentionPolicy]: RetentionPolicy[K] }
 
 /** The policy of the cluster or the tenant for the sessions of a slot. */
 export interface SlotPolicyRow extends Row, Policy {
-  /** Of the table with these settings. A leader with an older table does not change them. */
+  /**
+   * The epoch of the table with these settings. A leader with an older table does not change them.
+   */
   tableEpoch: number
   /** A session of the slot has had a policy of its own. */
   hasOwnPolicies: boolean
@@ -49,7 +51,7 @@ export const baseRows = { name: 'base', version: 1 } as const
 
 /** What a slot remembers about the archive. */
 interface ArchiveUseRow extends Row {
-  /** It stays true if the sink is removed. */
+  /** The slot has used an archive. This stays true if the sink is removed. */
   isUsed: boolean
   /** When the archive was last found to have lost rows; 0 = never. */
   behindAtMs: number
@@ -203,7 +205,7 @@ export class Retention {
     return { maxAgeMs, maxCount }
   }
 
-  /** The timers for which messages wait, ascending. */
+  /** The timers of a session for which messages wait, ascending. */
   runningTimers(rows: RowReader, row: SessionRow): readonly Timer[] {
     if (!this.ofSlot(rows, row.slot).hasOwnPolicies) return noTimers
     return this.timers.of(rows, row).filter(timer => hasMessages(timer, row))

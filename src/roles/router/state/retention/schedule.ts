@@ -18,8 +18,8 @@ import type { Timer } from './timers.ts'
 export const expirySlackMaxMs = 3_600_000
 
 /**
- * The messages from this one on stay. The conversation list does not read the archive, and neither
- * do timers.
+ * The msgid from which on the messages of a session stay. The conversation list does not read the
+ * archive, and neither do timers.
  */
 export function keptFrom(state: RouterState, rows: RowReader, row: SessionRow): number {
   const { preview } = row.state
@@ -48,7 +48,7 @@ function setDue(state: RouterState, { rows }: AppliedEntry, row: SessionRow, due
   if (dueMs > 0) state.listener.scheduled?.(dueMs)
 }
 
-/** A session has a new message. */
+/** Updates the schedule for a new message of a session. */
 export function scheduleNewest(state: RouterState, entry: AppliedEntry, row: SessionRow): void {
   const { rows, wallMs } = entry
   const policy = state.retention.ofSlot(rows, row.slot)
@@ -80,7 +80,8 @@ export function reschedule(
   const policy = state.retention.ofSlot(rows, row.slot)
   const latest = isLimited(policy) ? keptFrom(state, rows, row) - 1 : 0
   let oldest = firstMessage(rows, slot, session, row.first || 1, latest)
-  // The newest message is never deleted. It is of this kind after all others have expired.
+  // The newest message is never deleted, and is an `expiry` after all others have expired. So an
+  // `expiry` alone does not make the session due.
   if (oldest !== undefined && kindOf(oldest.row) === messageKinds.expiry) {
     oldest = firstMessage(rows, slot, session, oldest.msgid + 1, latest)
   }

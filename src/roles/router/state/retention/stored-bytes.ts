@@ -7,7 +7,7 @@ import type { Ownership } from '../ownership.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
 
-/** What a message costs in addition to its body. */
+/** The bytes that a message counts in addition to its body. */
 export const storedOverheadBytes = 64
 
 interface UsageRow extends Row {
@@ -52,7 +52,10 @@ export class StoredBytes {
     })
   }
 
-  /** Counting costs a row for each message, so it begins with the first quota. It never ends. */
+  /**
+   * Whether the stored bytes are counted. Counting costs a row for each message, so it begins with
+   * the first quota. It never ends.
+   */
   isCounting(rows: RowReader): boolean {
     return this.#switch.ofGroup(rows).isCounting
   }
@@ -73,7 +76,10 @@ export class StoredBytes {
     this.#usage.touch(row)
   }
 
-  /** @param sizeBytes default: the whole message. */
+  /**
+   * Subtracts a message from the usage of its sender.
+   * @param sizeBytes default: the whole message.
+   */
   free(
     at: Applying,
     message: Message,

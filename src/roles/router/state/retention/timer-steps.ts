@@ -63,7 +63,8 @@ function stepOf(rows: RowReader, row: SessionRow, before: Timer, wallMs: number)
       header?.kind === messageKinds.membership || header?.kind === messageKinds.retention
     if (isEvent || isBreak(message)) after.emptyFrom = msgid + 1
     else if (isContent(message)) {
-      // The inherited policy may have deleted the previous ones.
+      // The count is taken from the message, because the inherited policy may have deleted the
+      // previous ones.
       after.ordinal = ordinalOf(message)! - 1
       if (!hasExpired(before, row, message, wallMs)) return step
       step.expired.push(message)

@@ -20,7 +20,10 @@ const timer = struct({
   /** The oldest message that was not examined yet, and the number of content messages before it. */
   next: uint(),
   ordinal: uint(),
-  /** See `disappearance`. */
+  /**
+   * The field `emptyFrom` of the next `disappearance`: the msgid after the last event or break that
+   * was examined.
+   */
   emptyFrom: uint()
 })
 export type Timer = ValueOf<typeof timer>
@@ -75,7 +78,7 @@ export class Timers {
     })
   }
 
-  /** Ascending. */
+  /** The timers of a session, ascending. */
   of(rows: RowReader, { slot, session }: SessionRef): readonly Timer[] {
     return this.#timers.ofSlot(rows, slot, session).timers
   }

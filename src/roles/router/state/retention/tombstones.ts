@@ -17,7 +17,10 @@ export function erasesReactions({ header, deviceId, clientMsgId }: Message): boo
   return header?.kind === messageKinds.unreaction && deviceId === '' && clientMsgId === 0
 }
 
-/** Undefined if the message needs no tombstone. One that supersedes another has the same key. */
+/**
+ * The key of the tombstone of a message; undefined if it needs none. A tombstone that supersedes
+ * another has the same key.
+ */
 export function tombstoneKey({ slot, session }: SessionRef, message: Message): string | undefined {
   const key = (id: string): string => slotRowKey(slot, tombstoneRows.name, `${session}/${id}`)
   const timer = disappearanceIn(message)
@@ -31,8 +34,8 @@ export function tombstoneKey({ slot, session }: SessionRef, message: Message): s
 }
 
 /**
- * Erases all that a user has sent up to a time. It is in no timeline. An erasure leaves it if the
- * archive has gaps, whose messages may return with a copy of the database.
+ * A tombstone that erases all that a user has sent up to a time. It is in no timeline. An erasure
+ * leaves it if the archive has gaps, whose messages may return with a copy of the database.
  */
 export function senderTombstone(from: string, atMs: number): Message {
   return { msgid: 0, from, deviceId: '', clientMsgId: 0, type: 0, atMs, body: Buffer.alloc(0) }

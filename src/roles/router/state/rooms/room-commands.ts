@@ -12,7 +12,7 @@ import { commandError, owned, ownerCommand } from '../commands/command.ts'
 export interface Published {
   readonly id: number
   readonly atMs: number
-  /** False: an earlier attempt had succeeded. */
+  /** Whether this attempt has stored the message. Otherwise an earlier one has succeeded. */
   readonly isNew: boolean
 }
 
@@ -38,7 +38,7 @@ export const roomCommands = {
     }
   }),
 
-  /** Returns the settings. */
+  /** Changes the settings of a room, and returns them. */
   roomChange: ownerCommand({
     number: 73,
     layout: struct({ ...owned, ...roomChange }),

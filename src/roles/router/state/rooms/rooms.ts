@@ -11,7 +11,7 @@ import { newestWithin } from '../../../../protocol/room.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
-/** More ids than a slot can use. */
+/** The ids of each era begin at a multiple of this number, which is more than a slot can use. */
 const eraIds = 2 ** 40
 /** The requests of a slot are spread over this many rows, so that each row is small. */
 const requestRows = 64
@@ -23,7 +23,7 @@ const defaultSettings: RoomSettings = { id: 0, keep: 0, readOnly: false, banned:
 export interface RoomRequest {
   readonly slot: number
   readonly room: string
-  /** Empty for a change of the settings. */
+  /** The sender of a message; empty for a change of the settings. */
   readonly uid: string
   readonly nonce: number
 }
@@ -39,7 +39,7 @@ interface CounterRow extends Row {
 }
 
 interface RequestsRow extends Row {
-  /** Oldest first. */
+  /** The recent requests and their results, oldest first. */
   requests: (Accepted & { readonly hash: number })[]
 }
 
@@ -143,7 +143,10 @@ export class Rooms {
     return this.#settings.ofSlot(rows, slot, room).settings
   }
 
-  /** Also deletes the messages that the room no longer keeps. Returns the stored settings. */
+  /**
+   * Stores the settings of a room, and returns them. It also deletes the messages that the room no
+   * longer keeps.
+   */
   configure(rows: RowReader, slot: number, room: string, settings: RoomSettings): RoomSettings {
     const { keep, readOnly, banned } = settings
     const row = this.#settings.ofSlot(rows, slot, room)
@@ -159,7 +162,7 @@ export class Rooms {
     if (keep === 0) return
     const range = this.#trim(rows, slot, room, keep - 1)
     const row = this.#messageRow(rows, slot, room, range.end++)
-    // The body is a view of the whole log entry.
+    // The body is copied, because it is a view that would keep the whole log entry in memory.
     row.message = { ...message, body: Buffer.from(message.body) }
     this.#messages.touch(row)
   }
@@ -213,7 +216,10 @@ export class Rooms {
   }
 }
 
-/** 48 bits. Equal nonces of different users or rooms give different values. */
+/**
+ * A hash of 48 bits that identifies a request. Equal nonces of different users or rooms give
+ * different values.
+ */
 function hashOf({ room, uid, nonce }: RoomRequest): number {
   const salt = hashValue(extendHash(emptyHash, `${room}\n${uid}`))
   return nonce - (nonce % 2 ** 32) + ((nonce ^ salt) >>> 0)

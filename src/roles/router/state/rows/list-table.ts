@@ -38,12 +38,12 @@ export class ListTable<T> {
     return this.#table.ofSlot(rows, slot, `${session}/${id}`).items
   }
 
-  /** For scans: does not add the row to the cache. */
+  /** Reads a list without adding its row to the cache, for scans. */
   peek(rows: RowReader, { slot, session }: SessionRef, id: string | number): readonly T[] {
     return this.#table.peek(rows, slot, `${session}/${id}`).items
   }
 
-  /** Writes nothing if the list stays empty. @returns the new list. */
+  /** Changes a list. It writes nothing if the list stays empty. @returns the new list. */
   update(
     rows: RowReader,
     { slot, session }: SessionRef,

@@ -4,8 +4,8 @@ export const groupPrefix = 'group'
 const slotPrefixes: string[] = []
 
 /**
- * Four hex digits. All rows of a slot begin with them, so that one key range contains everything
- * that leaves with the slot.
+ * The four hex digits with which all rows of a slot begin, so that one key range contains
+ * everything that leaves with the slot.
  */
 export function slotPrefix(slot: number): string {
   const known = slotPrefixes[slot]

@@ -15,21 +15,22 @@ export interface CachedRow extends LiveRow {
 /** A decoded row. It is mutable: code that changes it calls `touch` in the same entry. */
 export interface Row {
   readonly key: string
-  /** Changed by the entry that is being applied. */
+  /** The entry that is being applied has changed the row. */
   dirty: boolean
-  /** Set by the table. */
+  /** What the table keeps about the row. Only the table sets it. */
   live?: CachedRow
 }
 
 /**
  * What happens to a row when its slot moves to another set; see docs/internals/slot-moves.md.
- * - `copied`: copied unchanged after the seal, and deleted in the old set.
- * - `appended`: the same, but new rows have higher keys, so most are copied before the seal.
- * - `discarded`: deleted in the old set, and not copied.
- * - `derived`: computed by each copy of a session from its messages. Never copied, and deleted with
- *   the copy.
- * - `session`, `message`: merged with the copy that the new set may have. The old set keeps them
- *   while one of its users is a member.
+ *
+ * - `copied`: it is copied unchanged after the seal, and deleted in the old set.
+ * - `appended`: like `copied`, but new rows have higher keys, so most are copied before the seal.
+ * - `discarded`: it is deleted in the old set, and not copied.
+ * - `derived`: each copy of a session computes it from its messages. It is never copied, and is
+ *   deleted with the copy.
+ * - `session`, `message`: it is merged with the copy that the new set may have. The old set keeps
+ *   it while one of its users is a member.
  */
 type Move =
   | { readonly move: 'copied' | 'appended' | 'discarded' | 'derived' }
@@ -43,7 +44,9 @@ export type SlotRowKind = RowFormat &
   Move & {
     /** The counter that has the number of these rows. Slot moves keep it correct. */
     readonly counter?: 'users'
-    /** Called before a slot move writes or deletes a row, to keep an index of the group correct. */
+    /**
+     * Keeps an index of the group correct. It is called before a slot move writes or deletes a row.
+     */
     onReplace?(rows: Rows, key: string, row: Buffer | undefined): void
   }
 
@@ -54,16 +57,19 @@ export type CachedRowKind<T extends Row> = RowFormat & {
    * have only a few numbers needs none.
    */
   extraBytes?(row: T): number
-  /** Its users go through all of it, so a use costs as much work as its decoding. */
+  /**
+   * Code that uses such a row goes through all of it, so each use costs as much work as its
+   * decoding.
+   */
   readonly isScanned?: boolean
   /** The value of a row that is not stored. */
   blank(key: string): T
   read(row: T, reader: ByteReader): void
-  /** If nothing is written, the row is deleted. */
+  /** Encodes a row. If this writes nothing, the row is deleted. */
   write(row: T, writer: ByteWriter): void
 }
 
-/** For rows that are stored as these fields. */
+/** The `read` and `write` of rows that are stored as these fields. */
 export function storedAs<T extends object>(
   fields: Codec<T>
 ): Pick<CachedRowKind<Row & T>, 'read' | 'write'> {
@@ -79,7 +85,9 @@ export interface RowCache {
   readonly reportsChanges?: boolean
   /** Puts the rows that the entry has changed. */
   flush(rows: Rows): void
-  /** Between entries: drops the rows that were not used since the previous call. */
+  /**
+   * Drops the rows that were not used since the previous call. It is called only between entries.
+   */
   rotate?(): void
   /** Drops everything, because all rows were replaced. */
   reset(): void
@@ -111,7 +119,7 @@ export class RowCatalog {
   readonly #groupNames = new Set<string>()
   readonly #slotRows = new Map<string, DeclaredSlotRows>()
 
-  /** @param cacheBytes memory for the decoded rows of all kinds. */
+  /** Begins without tables. @param cacheBytes the memory for the decoded rows of all kinds. */
   constructor(cacheBytes = defaultCacheBytes, work = new RowWork()) {
     this.work = work
     this.#cacheBytes = cacheBytes
@@ -168,13 +176,13 @@ export class RowCatalog {
   }
 
   flush(rows: Rows): void {
-    // These may change rows of tables.
+    // These caches are flushed first, because they may change rows of tables.
     for (let i = 0; i < this.#alwaysFlushed.length; i++) this.#alwaysFlushed[i]!.flush(rows)
     while (this.#changed.size > 0) this.#changed.shift()!.flush(rows)
     this.trim()
   }
 
-  /** Between entries: keeps the caches within their budget. */
+  /** Keeps the caches within their budget. It is called only between entries. */
   trim(): void {
     if (this.#youngBytes < this.#cacheBytes / 2) return
     this.#youngBytes = 0

@@ -15,7 +15,10 @@ import type { RowWork } from './row-work.ts'
 
 export type RowReader = Pick<Rows, 'get'>
 
-/** For a row that is about to be overwritten, so that its stored form is not read. */
+/**
+ * A reader that finds nothing. It is used for a row that is about to be overwritten, so that its
+ * stored form is not read.
+ */
 export const noRows: RowReader = { get: () => undefined }
 
 /** Memory of a row with a few numbers: its objects, its strings without text, and a map entry. */
@@ -32,7 +35,7 @@ abstract class RowTable<T extends Row> implements RowCache {
   protected readonly kind: CachedRowKind<T>
   readonly #catalog: RowCatalog
   readonly #work: RowWork
-  /** Of the memory of a row in the cache, for each use. */
+  /** The work that each use of a cached row counts, for each byte of its memory. */
   readonly #pricePerByte: number
   protected young = new Map<string, T>()
   #old = new Map<string, T>()
@@ -144,12 +147,15 @@ export class SlotTable<T extends Row> extends RowTable<T> {
     catalog.addSlotRows(kind, this)
   }
 
-  /** @param id unique among the rows of all slots. */
+  /**
+   * The row with this id, from the cache or the store.
+   * @param id must be unique among the rows of all slots.
+   */
   ofSlot(rows: RowReader, slot: number, id: string): T {
     return this.cached(id) ?? this.load(rows, id, slotRowKey(slot, this.kind.name, id))
   }
 
-  /** For scans: does not add the row to the cache. */
+  /** Reads a row without adding it to the cache, for scans. */
   peek(rows: RowReader, slot: number, id: string): Readonly<T> {
     return this.cached(id) ?? this.decode(rows, slotRowKey(slot, this.kind.name, id))
   }
@@ -162,12 +168,15 @@ export class GroupTable<T extends Row> extends RowTable<T> {
     catalog.addGroupRows(kind, this)
   }
 
-  /** @param id none for the only row of the table. */
+  /**
+   * The row with this id, from the cache or the store.
+   * @param id none for the only row of the table.
+   */
   ofGroup(rows: RowReader, id = ''): T {
     return this.cached(id) ?? this.load(rows, id, this.#keyOf(id))
   }
 
-  /** For scans: does not add the row to the cache. */
+  /** Reads a row without adding it to the cache, for scans. */
   peek(rows: RowReader, id: string): Readonly<T> {
     return this.cached(id) ?? this.decode(rows, this.#keyOf(id))
   }

@@ -28,7 +28,7 @@ export class RowWork implements WorkMeter {
     this.#zeroBytes = this.bytes - earlierBytes
   }
 
-  /** @returns the work of the request. */
+  /** Ends the present request. @returns its work. */
   end(): number {
     const bytes = this.ofRequest
     this.#zeroBytes = undefined

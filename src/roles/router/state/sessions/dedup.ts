@@ -41,14 +41,18 @@ export interface SenderRecord extends SenderState {
   readonly hasOwnRow: boolean
 }
 
-/** Never changed: decoding replaces the lists. */
+/** New records share this state. It never changes, because decoding replaces its lists. */
 const noState = blankState()
 const scratch = new ByteWriter()
 
 /**
- * Like the anti-replay window of IPsec, but it also stores the msgid of each id. A device counts
- * its clientMsgIds, so it used or gave up an id below a full window long ago. Keys have no order: a
- * full window drops the key that was used first, which would count as new if it came again.
+ * Remembers the recent message ids of each sender in each session, so that a retry is stored once
+ * (I-4).
+ *
+ * It works like the anti-replay window of IPsec, but it also stores the msgid of each id. A device
+ * counts its clientMsgIds, so it used or abandoned an id below a full window long ago. Keys have no
+ * order: a full window drops the key that was used first, which would count as new if it came
+ * again.
  *
  * The state of a sender is in the row of its session while it is small and recent, so that most
  * messages change only that row. Otherwise it has a row in this table (ADR 77).
@@ -71,7 +75,8 @@ export class Dedup extends SlotTable<DedupRow> {
   }
 
   /**
-   * @param sender the encoded (uid, deviceId) as latin1 text: unambiguous, and cheaper
+   * The state of a sender in a session.
+   * @param sender the encoded (uid, deviceId) as latin1 text, which is unambiguous, and cheaper
    * than two decoded strings. For keys the deviceId is empty, which no device can have. For the
    * stream of a back end the uid is empty, and the id of the stream follows.
    */
@@ -122,7 +127,10 @@ export class Dedup extends SlotTable<DedupRow> {
     if (isExpired) this.#overwrite(session, sender, blankState())
   }
 
-  /** The msgid of the id · 0 = new · −1 = below the window. */
+  /**
+   * The msgid under which an id is stored. The result is 0 for a new id, and −1 for one below the
+   * window.
+   */
   find(row: SenderRecord, clientMsgId: number): number {
     const ids = row.clientMsgIds
     const count = ids.length
@@ -236,8 +244,8 @@ function readDedup(row: SenderState, reader: ByteReader): void {
 }
 
 /**
- * Both columns as differences, msgids in zigzag encoding: an id that arrived late has the higher
- * msgid.
+ * Encodes the state of a sender. Ids and msgids are stored as differences. Those of msgids use the
+ * zigzag encoding, because an id that arrived late has the higher msgid.
  */
 function writeDedup(row: SenderState, writer: ByteWriter): void {
   if (isBlank(row)) return

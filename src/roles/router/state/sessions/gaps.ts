@@ -11,8 +11,8 @@ export interface Gap {
   wanted: number
   localMembers: number
   /**
-   * Above 0, the home may have further messages. This is the index of the log entry since which
-   * that is so: only a later pull can tell.
+   * If this is above 0, the home may have further messages than `wanted`. It is the index of the
+   * log entry since which that is so: only a later pull can tell.
    */
   renewal: number
 }
@@ -50,7 +50,7 @@ export class Gaps extends GroupTable<GapsRow> {
     return this.ofGroup(rows).gaps
   }
 
-  /** False: the limit is reached. */
+  /** Records that a copy lacks messages. @returns false if the limit `gapsMax` is reached. */
   open(
     rows: RowReader,
     slot: number,

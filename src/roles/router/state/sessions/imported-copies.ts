@@ -21,7 +21,7 @@ export function noteImportedCopy(
   { slot, move }: { readonly slot: number; readonly move: number },
   copy: SessionRef
 ): void {
-  // The rows of the slot's own sessions are found by their keys.
+  // Only copies need this row: the rows of the slot's own sessions are found by their keys.
   if (copy.slot === slot) return
   rows.put(slotRowKey(slot, importedCopyRows.name, copy.session), encodeRow(importedCopyRows, move))
 }

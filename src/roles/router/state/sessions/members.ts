@@ -23,8 +23,8 @@ export class Members {
   }
 
   /**
-   * Adds the session to the index of those `localMembers` that do not have it yet. False: all have
-   * it.
+   * Adds the session to the index of those `localMembers` that do not have it yet.
+   * @returns false if all have it.
    */
   index(rows: Rows, row: SessionRow, localMembers: number, space: SlotSpace): boolean {
     if ((localMembers & ~row.localMembers) === 0 || isGroup(row.session)) return false

@@ -10,17 +10,23 @@ import { ByteReader, type ByteWriter } from '../../../../base/bytes.ts'
  * message, and in a copy of a session.
  */
 
-/** Room for four devices with long ids. The newest sender is kept even if it needs more. */
+/**
+ * The text has room for four devices with long ids. The newest sender is kept even if it needs
+ * more.
+ */
 const sendersBytesMax = 320
 const allSendersHere = 0
 const someInOwnRows = 1
-/** Also has room for a newest sender whose two fields have 255 bytes each. */
+/**
+ * The next text is built here. This buffer also has room for a newest sender whose two fields have
+ * 255 bytes each.
+ */
 const scratch = Buffer.alloc(1_024)
 const reader = new ByteReader(scratch)
 
 export interface SenderEntry {
   readonly sender: string
-  /** In the earlier text. See `findSender`. */
+  /** The offset of the sender's state in the earlier text: see `findSender`. */
   readonly stateAt: number
 }
 

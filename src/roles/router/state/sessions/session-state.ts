@@ -11,7 +11,7 @@ import type { RowReader } from '../rows/row-table.ts'
 import { newState, type OwnState, type SessionRow } from './sessions.ts'
 import { getMessage } from './timelines.ts'
 
-/** A copy for a packet: packets never change. */
+/** A copy of the state for a packet, because a packet must never change. */
 export function copyOf(state: OwnState): SessionState {
   return { ...state, members: state.members.map(member => ({ ...member })) }
 }

@@ -29,7 +29,7 @@ export const newState = (): OwnState => ({
 })
 
 /**
- * A session in this group. In its home set this row assigns msgids, elsewhere it is a copy. The row
+ * A session in this set. In its home set this row assigns msgids, elsewhere it is a copy. The row
  * belongs to the home slot in both cases.
  */
 export interface SessionRow extends Row {
@@ -47,7 +47,10 @@ export interface SessionRow extends Row {
   state: OwnState
   /** Deduplication data, only in the home set: see recent-senders.ts. */
   senders: string
-  /** Not stored, and only for `isWarm`: the period of its last message. */
+  /**
+   * The period of the cache in which the session has had its last message. It is not stored, and
+   * only `isWarm` reads it.
+   */
   warmIn: number
 }
 
@@ -88,7 +91,7 @@ export class Sessions extends SlotTable<SessionRow> {
     return this.ofSlot(rows, slot, session)
   }
 
-  /** Undefined unless the row is in the cache. */
+  /** The row of a session; undefined unless it is in the cache. */
   ifCached(session: string): SessionRow | undefined {
     return this.cached(session)
   }
@@ -102,12 +105,15 @@ export class Sessions extends SlotTable<SessionRow> {
     return row?.warmIn === this.#period && !hasSenderRows(row.senders)
   }
 
-  /** A message of two users has been applied. Those of a group need rows of their senders. */
+  /**
+   * Notes that a message of two users has been applied. Groups are never warm, because each message
+   * needs rows of its sender.
+   */
   markWarm(row: SessionRow): void {
     row.warmIn = this.#period
   }
 
-  /** No session is warm any more. */
+  /** Makes the next message of each session need a read plan again. */
   coolDown(): void {
     this.#period++
   }
@@ -117,7 +123,7 @@ export class Sessions extends SlotTable<SessionRow> {
     this.coolDown()
   }
 
-  /** No member lives in this set any more. */
+  /** Empties the row of a session of which no member lives in this set any more. */
   clear(row: SessionRow): void {
     Object.assign(row, { latest: 0, first: 0, localMembers: 0, state: newState(), senders: '' })
     this.touch(row)
@@ -144,8 +150,8 @@ function writeSession(row: SessionRow, writer: ByteWriter): void {
 }
 
 /**
- * The layout of `sessionState`. The generic decoder would build objects of twice the size, and most
- * of the cache consists of them.
+ * Decodes the layout `sessionState` by hand. The generic decoder would build objects of twice the
+ * size, and most of the cache consists of them.
  */
 function readState(state: OwnState, reader: ByteReader): void {
   const rowEnd = reader.beginSized()

@@ -23,7 +23,7 @@ export const timelineKey = (slot: number, session: string, msgid: number): strin
 /** The row for an encoded message, in a new buffer. */
 export const timelineRow = (message: Buffer): Buffer => storedRow(timelineRows, message)
 
-/** @param row made by `timelineRow` or `layTimelineRow`. */
+/** Stores a message in its timeline. @param row a result of `timelineRow` or `layTimelineRow`. */
 export function putMessage(
   rows: Rows,
   slot: number,
@@ -75,7 +75,9 @@ export function kindOf(stored: Buffer): number {
   return kindInHeader(stored) ?? messageKinds.content
 }
 
-/** Undefined for a message whose header has nothing but its ordinal. */
+/**
+ * The kind in the header of a stored message; undefined if the header has nothing but the ordinal.
+ */
 export function kindInHeader(stored: Buffer): number | undefined {
   const reader = new ByteReader(stored)
   reader.varint()

@@ -18,7 +18,7 @@ export interface ThreadProgress extends Omit<ReadProgress, 'sentTo'> {
   readonly root: number
   readonly following: boolean
   readonly version: number
-  /** Empty unless the member follows the thread. */
+  /** The replies that the member has not read; empty unless the member follows the thread. */
   readonly unreadReplies: readonly Reply[]
   mentions(): readonly number[]
   /** The msgids of the unread replies that the main timeline counts too. */
@@ -59,7 +59,7 @@ export class FollowedThreads {
     this.#user = { slot: userSlot, uid: member.uid }
   }
 
-  /** See `ReadState.threadsVersion`. 0 for a member without threads. */
+  /** The value of `ReadState.threadsVersion`; 0 for a member without threads. */
   get version(): number {
     const { seenTo = 0, last = 0 } = this.#involvements.at(-1) ?? {}
     // The reply that has caused the involvement. The first one to a root follows `seenTo`.
@@ -78,7 +78,10 @@ export class FollowedThreads {
     return this.#progress(root, this.#repliedTo(root))
   }
 
-  /** @param repliedTo the member has read the thread up to this own reply, even if it is gone. */
+  /**
+   * How far the member has read a thread.
+   * @param repliedTo the member has read it up to this own reply, even if that is gone.
+   */
   #progress(root: number, repliedTo: number): ThreadProgress {
     const { groups, settings } = this.#state
     const rows = this.#rows
@@ -155,7 +158,10 @@ export class FollowedThreads {
     return { session: this.#row.session, root, latest, atMs, readTo, following, version, ...counts }
   }
 
-  /** Only a command may call it. False if nothing has changed. */
+  /**
+   * Stores what the member has set for a thread. Only a command may call this.
+   * @returns false if nothing has changed.
+   */
   mark({ root, readTo, version, following }: PayloadOf<'THREAD_MARK'>): boolean {
     const { latest } = this.#row
     // Replicas of all versions must store the same mark, so it ignores a reply that is gone.
@@ -199,7 +205,10 @@ export class FollowedThreads {
     return isOwnReply && isContent(message) ? seenTo : 0
   }
 
-  /** The mark of an involvement stays, or its replies would be unread again. */
+  /**
+   * Drops the oldest marks at the limit. The mark of an involvement stays, or its replies would be
+   * unread again.
+   */
   #withRoom(marks: ThreadMark[]): ThreadMark[] {
     if (marks.length < threadLimits.marks) return marks
     const involved = new Set(this.#involvements.map(({ root }) => root))

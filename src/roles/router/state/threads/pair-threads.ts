@@ -8,7 +8,7 @@ import type { SessionRow } from '../sessions/sessions.ts'
 
 export const pairThreadsLevel = 4
 
-/** Empty for a group. */
+/** The two users of a session; empty for a group. */
 export function pairOf(session: string): readonly string[] {
   const parts = parseSession(session)
   return parts.type === 'p2p' ? [...new Set(parts.members)] : []
@@ -19,7 +19,10 @@ export function involvedBy(session: string, { from, header }: Message): readonly
   return header?.withheld ? [from] : pairOf(session)
 }
 
-/** Each of the two is a member from the beginning, and never leaves. */
+/**
+ * One of two users in the form of a group's member: each is a member from the beginning, and never
+ * leaves.
+ */
 export function pairMember(uid: string): Member {
   const intervals = [{ from: 0, to: endless }]
   return {
@@ -34,8 +37,8 @@ export function pairMember(uid: string): Member {
 }
 
 /**
- * False spares most conversations of two a look-up: a reply has an ordinal, but does not count as
- * sent. After a break, ordinals may repeat.
+ * Whether a conversation of two may have replies. The result false spares most of them a look-up. A
+ * reply has an ordinal, but does not count as sent. After a break, ordinals may repeat.
  */
 export function mayHaveReplies({ state, latest }: SessionRow): boolean {
   return state.ordinal !== state.members[0]!.sent + state.members[1]!.sent || latest >= eraMessages

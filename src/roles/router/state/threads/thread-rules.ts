@@ -99,7 +99,10 @@ export function forgetPairThreads({ groups, rows, group }: GroupRows): void {
   for (const uid of [allMembers, ...pairOf(group.session)]) groups.threads.forget(rows, group, uid)
 }
 
-/** False if the reply changes nothing for this member. */
+/**
+ * Involves a member in the thread of a reply.
+ * @returns false if the reply changes nothing for this member.
+ */
 function involve(
   { groups, rows, group }: GroupRows,
   uid: string,
@@ -125,7 +128,10 @@ function involve(
 }
 
 const sentInvolvements = list(struct({ uid, items: list(involvement) }))
-/** Keeps a base or a piece far below the size of a frame. */
+/**
+ * A base or a piece has at most this many involvements, which keeps it far below the size of a
+ * frame.
+ */
 const sentInvolvementsMax = 65_536
 
 /** What a new copy cannot derive: the involvements of a user in threads before `first`. */
@@ -134,7 +140,7 @@ export function involvementsBefore({ groups, rows, group }: GroupRows, first: nu
   return all.length === 0 ? [] : [{ uid, items: all.filter(entry => entry.root < first) }]
 }
 
-/** Adds them to a base. */
+/** Appends the involvements of users to an encoded base. */
 export function writeInvolvements(
   members: ValueOf<typeof sentInvolvements>,
   writer: ByteWriter

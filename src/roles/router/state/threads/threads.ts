@@ -16,7 +16,9 @@ const reply = struct({ msgid: uint(), from: uid })
 export type Reply = ValueOf<typeof reply>
 
 /**
- * A member has written the root or a reply, or a reply has mentioned the member.
+ * A member is involved in a thread if the member has written the root or a reply, or a reply has
+ * mentioned the member.
+ *
  * - `seenTo`: the replies up to this msgid are not unread.
  * - `last`: the newest of these messages.
  * - `by`: the user whose mentions are the only cause; otherwise empty.
@@ -40,17 +42,22 @@ const mark = struct({
 export type ThreadMark = ValueOf<typeof mark>
 
 const mention = struct({ msgid: uint(), atMs: uint() })
-/** `count`: the replies of a block that the main timeline omits. */
+/**
+ * A block of msgids that has replies. `count` is the number of them that the main timeline omits.
+ */
 const block = struct({ number: uint(), count: uint() })
-/** Consecutive msgids of one block. Part of the storage format. */
+/** A block has this many consecutive msgids. The number is part of the storage format. */
 const blockSize = 2_048
 const blockOf = (msgid: number): number => Math.floor(msgid / blockSize)
 
-/** Only its sender has a withheld reply. */
+/**
+ * The list in which a reply is stored. A withheld reply is in a list of its sender, who alone sees
+ * it.
+ */
 const listOf = ({ from, header }: Message): string | number =>
   header!.withheld ? `${header!.thread!.root}/${from}` : header!.thread!.root
 
-/** In place of a uid: the entry concerns all members. */
+/** This stands in place of a uid in an entry that concerns all members. */
 export const allMembers = ''
 
 /**
@@ -58,17 +65,17 @@ export const allMembers = ''
  * timeline; only `marks` belongs to the slot of a user. A repeated message has no effect.
  */
 export class Threads {
-  /** By root, ascending. Without recalled ones. */
+  /** The replies to each root, ascending, without recalled ones. */
   readonly replies: ListTable<Reply>
-  /** By uid, the most recent last. */
+  /** The involvements of each user, the most recent last. */
   readonly involvements: ListTable<Involvement>
-  /** By uid, the most recently changed last. */
+  /** The marks of each user, the most recently changed last. */
   readonly marks: ListTable<ThreadMark>
-  /** By uid, ascending. Also those that were read. */
+  /** The mentions of each user, ascending, also those that were read. */
   readonly mentions: ListTable<ValueOf<typeof mention>>
   /** The blocks of a group. It is empty only while the group has had no reply. */
   readonly #blocks: ListTable<ValueOf<typeof block>>
-  /** By block: the msgids that `count` counts. */
+  /** For each block, the msgids that its `count` counts. */
   readonly #omitted: ListTable<number>
 
   constructor(catalog: RowCatalog) {
@@ -80,7 +87,7 @@ export class Threads {
     this.#omitted = new ListTable(catalog, 'thread-block', 'derived', uint())
   }
 
-  /** False spares a group without threads all other look-ups. */
+  /** Whether a group has had any reply. The result false spares it all other look-ups. */
   hasAny(rows: RowReader, group: SessionRef): boolean {
     return this.#blocks.get(rows, group, allMembers).length > 0
   }
@@ -128,7 +135,7 @@ export class Threads {
     return sum
   }
 
-  /** Those of the replies that the main timeline shows too. */
+  /** The replies among these that the main timeline shows too. */
   broadcastsAmong(rows: RowReader, group: SessionRef, replies: readonly Reply[]): Reply[] {
     const numbers = new Set(replies.map(({ msgid }) => blockOf(msgid)))
     const omitted = new Set([...numbers].flatMap(number => this.#omitted.get(rows, group, number)))
@@ -151,7 +158,8 @@ export class Threads {
   }
 
   /**
-   * A message of any kind was recalled. It keeps its ordinal, so it is still counted as omitted.
+   * Takes a recalled message of any kind out of its thread. It keeps its ordinal, so it is still
+   * counted as omitted.
    */
   withdraw(rows: RowReader, group: SessionRef, message: Message | undefined): void {
     if (message?.header?.thread === undefined) return
@@ -160,7 +168,10 @@ export class Threads {
     )
   }
 
-  /** A message of any kind has expired or disappeared, or is deleted with its copy. */
+  /**
+   * Takes a message of any kind out of the lists, because it has expired or disappeared, or is
+   * deleted with its copy.
+   */
   remove(rows: RowReader, group: SessionRef, message: Message | undefined): void {
     this.withdraw(rows, group, message)
     if (message === undefined || !isUncounted(message)) return

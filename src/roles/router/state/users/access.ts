@@ -13,7 +13,7 @@ import { type RowReader, SlotTable } from '../rows/row-table.ts'
 type Answer = PayloadOf<'USER_CHANGE_OK'>
 
 interface AccessRow extends Row {
-  /** 0 = not banned. */
+  /** When the user was banned; 0 for a user who is not. */
   sinceMs: number
   /** Tokens and renewal secrets that were issued earlier are revoked. Never decreases. */
   notBeforeMs: number
@@ -22,7 +22,7 @@ interface AccessRow extends Row {
   /** The latest change, and its answer, for repeated requests. */
   change: UserChange
   answer: Answer
-  /** Set by the user. */
+  /** Whether contacts see the user's presence. The user sets this. */
   visibility: Visibility
   /** Times of issue whose tokens are revoked: ascending, and none below `notBeforeMs`. */
   endedSignIns: readonly number[]
@@ -38,7 +38,7 @@ const stored = struct({
   visibility
 })
 
-/** Follows `stored` unless it is empty. */
+/** The ended sign-ins follow the fields of `stored` in a row, unless there are none. */
 const ended = list(uint(), signInLimits.ended)
 const noneEnded: readonly number[] = []
 
@@ -119,7 +119,10 @@ export class Access extends SlotTable<AccessRow> {
     return this.ofSlot(rows, slot, uid).visibility
   }
 
-  /** A late request has no effect, because it names an earlier number of changes. */
+  /**
+   * Changes the visibility of a user. A late request has no effect, because it names an earlier
+   * number of changes.
+   */
   setVisibility(
     rows: RowReader,
     slot: number,

@@ -6,14 +6,14 @@ import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { Transfers } from './transfers.ts'
 
-/** `signInId`: the time of issue of its token. */
+/** A route with its sign-in. `signInId` is the time of issue of the connection's token. */
 export type SignedInRoute = Route & { readonly signInId: number }
 
 interface PresenceRow extends Row {
   routes: SignedInRoute[]
   /**
-   * For each class: the connection that was last replaced by another device. Only while there are
-   * routes.
+   * For each class of devices, the connection that another device has replaced last. It is kept
+   * only while the user has routes.
    */
   lastReplaced: readonly Route[]
 }
@@ -58,7 +58,7 @@ export class Presence extends SlotTable<PresenceRow> {
     this.#onChange = onChange
   }
 
-  /** Routes through live gateway instances. */
+  /** The routes of a user whose gateway instances are alive. */
   routes(rows: RowReader, slot: number, uid: string): readonly SignedInRoute[] {
     const { routes } = this.ofSlot(rows, slot, uid)
     if (routes.length === 0) return noRoutes
@@ -101,7 +101,8 @@ export class Presence extends SlotTable<PresenceRow> {
         kept.push(other)
       }
     }
-    // In the order of their registration.
+    // The routes are in the order of their registration, so the oldest devices of the class come
+    // first.
     const ofClass = kept.filter(other => other.class === route.class)
     const oldest = ofClass.slice(0, Math.max(0, ofClass.length + 1 - devicesMax))
     if (oldest.length > 0) {
@@ -114,7 +115,10 @@ export class Presence extends SlotTable<PresenceRow> {
     return { replaced: [...replaced, ...oldest] }
   }
 
-  /** Compare-and-delete on all four ids. False: this exact connection is not registered. */
+  /**
+   * Deletes a route if all four of its ids match.
+   * @returns false if this exact connection is not registered.
+   */
   unregister(rows: RowReader, slot: number, uid: string, route: Route): boolean {
     const row = this.ofSlot(rows, slot, uid)
     const kept = row.routes.filter(

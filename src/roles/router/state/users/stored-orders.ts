@@ -55,7 +55,7 @@ interface FilterRow extends Row {
   hashes: Set<number>
 }
 
-/** Added to the time of a pinned conversation. */
+/** This is added to the time of a pinned conversation, so that it sorts before all others. */
 const pinnedMs = 2 ** 48
 /** Keys have the distance to this time, in 13 hex digits, so that the newest comes first. */
 const endMs = 2 ** 52 - 1
@@ -90,7 +90,7 @@ export function positionsAfter(user: UserRef, begin: ListPosition | undefined) {
   return { after: begin ? keyOf(user, begin) : prefixOf(user), before: `${prefixOf(user)}g` }
 }
 
-/** @param key in the range of `positionsAfter`. */
+/** The position that a stored key names. @param key must be in the range of `positionsAfter`. */
 export function positionIn(user: UserRef, key: string): ListPosition {
   const text = key.slice(prefixOf(user).length)
   const distance = Number.parseInt(text.slice(0, timeDigits), 16)
@@ -177,12 +177,15 @@ export class StoredOrders {
     attempt(() => this.#tables.settings.of(rows, user, session))
   }
 
-  /** The entry may have changed a position. @param uid undefined: for both members of two. */
+  /**
+   * Notes that the entry may have changed the position of a conversation.
+   * @param uid undefined: for both members of two.
+   */
   note(row: SessionRow, uid?: string): void {
     if (uid !== undefined || !isGroup(row.session)) this.#noted.push({ row, uid })
   }
 
-  /** At the end of an entry: corrects the noted positions. */
+  /** Corrects the noted positions, at the end of an entry. */
   update({ rows, space }: Entry): void {
     if (this.#noted.size === 0) return
     const { hashes } = this.#filter.ofGroup(rows)

@@ -18,7 +18,10 @@ const stored = list(struct({ transferId: name, transferBootId: id48(), alive: bo
 /** Maximum number of stored instances; those that died first are dropped first. */
 export const instancesMax = 2_048
 
-/** By boot id. Each delivery needs an id, and writing a number of 48 bits as text is slow. */
+/**
+ * The ids of instances, by boot id. Each delivery needs one, and writing a number of 48 bits as
+ * text is slow.
+ */
 const knownIds = new Map<number, { readonly transferId: string; readonly id: string }>()
 
 export function instanceId(transferId: string, transferBootId: number): string {
@@ -35,7 +38,10 @@ export function instanceId(transferId: string, transferBootId: number): string {
  * instance dead drops all its routes at once.
  */
 export class Transfers extends GroupTable<TransfersRow> {
-  /** The instances that this process has seen expire. Not a part of the state. */
+  /**
+   * The number of instances that this process has seen expire. It is not a part of the replicated
+   * state.
+   */
   expiries = 0
 
   constructor(catalog: RowCatalog) {
@@ -64,7 +70,10 @@ export class Transfers extends GroupTable<TransfersRow> {
     return this.ofGroup(rows).instances.values()
   }
 
-  /** Adds an instance. False: it is dead. Undefined: there is no room for another live instance. */
+  /**
+   * Adds an instance.
+   * @returns false if it is dead, and undefined if there is no room for another live instance.
+   */
   admit(rows: RowReader, transferId: string, transferBootId: number): boolean | undefined {
     const row = this.ofGroup(rows)
     const known = row.instances.get(instanceId(transferId, transferBootId))
@@ -79,7 +88,7 @@ export class Transfers extends GroupTable<TransfersRow> {
     return true
   }
 
-  /** Marks the instance dead permanently. False: it was not known to be alive. */
+  /** Marks an instance as dead permanently. @returns false if it was not known to be alive. */
   expire(rows: RowReader, transferId: string, transferBootId: number): boolean {
     const row = this.ofGroup(rows)
     const id = instanceId(transferId, transferBootId)
@@ -95,7 +104,10 @@ export class Transfers extends GroupTable<TransfersRow> {
   }
 }
 
-/** A route of a dropped instance counts as dead: only known live instances are alive. */
+/**
+ * Drops the instance that died first, at the limit. Its routes still count as dead, because only
+ * known live instances are alive.
+ */
 function makeRoom(row: TransfersRow): boolean {
   if (row.instances.size < instancesMax) return true
   for (const [id, instance] of row.instances) {

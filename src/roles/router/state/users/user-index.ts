@@ -10,7 +10,7 @@ export const userRows = 'user'
 const sessionsPerRow = 32
 
 interface UserRow extends Row {
-  /** Sessions of two users. */
+  /** The number of the user's sessions of two. */
   sessionCount: number
   groupCount: number
 }
@@ -26,7 +26,7 @@ interface LeftRunsRow extends Row {
   runs: { from: number; to: number }[]
 }
 
-/** Exists for each group in the runs. */
+/** This row exists for each group in the runs of `LeftRunsRow`. */
 interface LeftGroupRow extends Row {
   position: number | undefined
 }
@@ -39,7 +39,7 @@ const userPage = {
   codec: struct({ sessions: list(session) })
 } as const
 
-/** @param page a stored row with some of the sessions of a user. */
+/** The sessions in a stored page of the index of a user. */
 export function sessionsOfPage(page: Buffer): string[] {
   return decodeRow(userPage, page).sessions
 }
@@ -77,7 +77,7 @@ export class UserIndex {
         ...storedAs(userPage.codec)
       })
     this.#pages = { sessionCount: pages(userPage.name), groupCount: pages('user-group-page') }
-    // Both match the rosters in this set, so they do not move to another one.
+    // Both tables of left groups match the rosters in this set, so they do not move to another set.
     this.#leftRuns = new SlotTable<LeftRunsRow>(catalog, {
       name: 'user-left-runs',
       version: 1,
@@ -101,13 +101,14 @@ export class UserIndex {
     })
   }
 
-  /** Including the groups that the user has left. */
+  /** The numbers of a user's sessions and groups, including the groups that the user has left. */
   counts(rows: RowReader, slot: number, uid: string): Readonly<Record<Count, number>> {
     return this.#user(rows, slot, uid)
   }
 
   /**
-   * The caller knows that the session is not in the index yet. True when it is the user's first.
+   * Adds a session to the index of a user. The caller must know that it is not there yet.
+   * @returns true if it is the user's first.
    */
   add(rows: RowReader, slot: number, uid: string, session: string): boolean {
     const count = isGroup(session) ? 'groupCount' : 'sessionCount'
@@ -192,7 +193,10 @@ export class UserIndex {
     return true
   }
 
-  /** With their positions. Reads no page that has only groups that were left. */
+  /**
+   * The groups that are not marked as left, with their positions. It reads no page that has only
+   * groups that were left.
+   */
   *#unmarkedGroups(rows: RowReader, slot: number, uid: string): Generator<[number, string], void> {
     const { groupCount } = this.#user(rows, slot, uid)
     if (groupCount === 0) return
@@ -205,7 +209,7 @@ export class UserIndex {
     }
   }
 
-  /** Only the groups, or only the other sessions. Their positions never change. */
+  /** Lists only the groups of a user, or only the other sessions. Their positions never change. */
   ofType(rows: RowReader, slot: number, uid: string, groups: boolean, skip: number) {
     return this.#list(rows, slot, uid, groups ? 'groupCount' : 'sessionCount', skip)
   }
