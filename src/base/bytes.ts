@@ -53,28 +53,36 @@ const shortText = 48
  * call `reset()` after the bytes have been copied or sent.
  */
 export class ByteWriter {
-  /** The inner buffer; valid until the next write. Only the writer assigns it. */
-  target: Buffer
-  /** Number of written bytes. Only the writer assigns it. */
-  length = 0
+  #target: Buffer
+  #length = 0
 
   constructor(initialBytes = 256) {
-    this.target = platformBytes.allocate(initialBytes)
+    this.#target = platformBytes.allocate(initialBytes)
+  }
+
+  /** The inner buffer; valid until the next write. */
+  get target(): Buffer {
+    return this.#target
+  }
+
+  /** Number of written bytes. */
+  get length(): number {
+    return this.#length
   }
 
   reset(): void {
-    this.length = 0
+    this.#length = 0
   }
 
   /** Removes everything written after `length`. */
   truncate(length: number): void {
-    if (length < this.length) this.length = length
+    if (length < this.#length) this.#length = length
   }
 
   #grow(bytes: number): void {
-    const grown = platformBytes.allocate(Math.max(this.length + bytes, this.target.length * 2))
+    const grown = platformBytes.allocate(Math.max(this.#length + bytes, this.#target.length * 2))
     grown.set(this.finish())
-    this.target = grown
+    this.#target = grown
   }
 
   /**
@@ -82,52 +90,52 @@ export class ByteWriter {
    * immediately.
    */
   claim(bytes: number): number {
-    const at = this.length
-    if (at + bytes > this.target.length) this.#grow(bytes)
-    this.length = at + bytes
+    const at = this.#length
+    if (at + bytes > this.#target.length) this.#grow(bytes)
+    this.#length = at + bytes
     return at
   }
 
   u8(value: number): void {
-    if (this.length >= this.target.length) this.#grow(1)
-    this.target[this.length++] = value
+    if (this.#length >= this.#target.length) this.#grow(1)
+    this.#target[this.#length++] = value
   }
 
   u16(value: number): void {
     const at = this.claim(2)
-    putU16(this.target, at, value)
+    putU16(this.#target, at, value)
   }
 
   u32(value: number): void {
     const at = this.claim(4)
-    putU32(this.target, at, value)
+    putU32(this.#target, at, value)
   }
 
   /** 48-bit unsigned integer. */
   u48(value: number): void {
     const at = this.claim(6)
-    putU48(this.target, at, value)
+    putU48(this.#target, at, value)
   }
 
   /** Unsigned LEB128 of a safe integer: 7 bits a byte, low bits first. */
   varint(value: number): void {
-    if (this.length + varintBytesMax > this.target.length) this.#grow(varintBytesMax)
-    const { target } = this
-    let at = this.length
+    if (this.#length + varintBytesMax > this.#target.length) this.#grow(varintBytesMax)
+    const target = this.#target
+    let at = this.#length
     let rest = value
     while (rest >= 0x80) {
       target[at++] = rest | 0x80
       rest = rest > 0x3fff_ffff ? Math.floor(rest / 0x80) : rest >> 7
     }
     target[at] = rest
-    this.length = at + 1
+    this.#length = at + 1
   }
 
   /** Bytes without a length. */
   raw(bytes: Uint8Array): void {
-    if (this.length + bytes.length > this.target.length) this.#grow(bytes.length)
-    this.target.set(bytes, this.length)
-    this.length += bytes.length
+    if (this.#length + bytes.length > this.#target.length) this.#grow(bytes.length)
+    this.#target.set(bytes, this.#length)
+    this.#length += bytes.length
   }
 
   /** varint length, then the bytes. */
@@ -138,42 +146,43 @@ export class ByteWriter {
 
   /** Begins bytes whose varint length precedes them. Pass the result to `endSized`. */
   beginSized(): number {
-    if (this.length >= this.target.length) this.#grow(1)
-    return this.length++
+    if (this.#length >= this.#target.length) this.#grow(1)
+    return this.#length++
   }
 
   endSized(start: number): void {
-    const length = this.length - start - 1
+    const length = this.#length - start - 1
     let extraBytes = 0
     for (let rest = length >> 7; rest > 0; rest >>= 7) extraBytes++
     if (extraBytes > 0) {
       const end = this.claim(extraBytes)
-      this.target.copyWithin(start + 1 + extraBytes, start + 1, end)
+      this.#target.copyWithin(start + 1 + extraBytes, start + 1, end)
     }
-    for (let i = 0; i < extraBytes; i++) this.target[start + i] = (length >> (7 * i)) | 0x80
-    this.target[start + extraBytes] = length >> (7 * extraBytes)
+    for (let i = 0; i < extraBytes; i++) this.#target[start + i] = (length >> (7 * i)) | 0x80
+    this.#target[start + extraBytes] = length >> (7 * extraBytes)
   }
 
   /** varint byte length, then UTF-8. */
   string(text: string): void {
     // For short texts a loop is faster than a call into native code.
     if (text.length <= shortText) {
-      if (this.length + text.length >= this.target.length) this.#grow(text.length + 1)
-      const { target, length: start } = this
+      if (this.#length + text.length >= this.#target.length) this.#grow(text.length + 1)
+      const target = this.#target
+      const start = this.#length
       let i = 0
       for (; i < text.length && text.charCodeAt(i) < 0x80; i++) {
         target[start + 1 + i] = text.charCodeAt(i)
       }
       if (i === text.length) {
         target[start] = i
-        this.length = start + 1 + i
+        this.#length = start + 1 + i
         return
       }
     }
     const length = platformBytes.encodedLength(text)
     this.varint(length)
     const at = this.claim(length)
-    platformBytes.write(this.target, text, at, length)
+    platformBytes.write(this.#target, text, at, length)
   }
 
   /** One byte for each character, without a length. The codes must be below 256. */
@@ -185,19 +194,18 @@ export class ByteWriter {
 
   /** The written bytes, as a view: valid until the next write after `reset()`. */
   finish(): Buffer {
-    return platformBytes.slice(this.target, 0, this.length)
+    return platformBytes.slice(this.#target, 0, this.#length)
   }
 
   /** The written bytes, copied out. */
   copy(): Buffer {
-    return platformBytes.copyOf(this.target, 0, this.length)
+    return platformBytes.copyOf(this.#target, 0, this.#length)
   }
 }
 
 /** Bounds-checked big-endian reader; anything short or out of range throws BAD_PACKET. */
 export class ByteReader {
-  /** Offset of the next byte. Only the reader assigns it. */
-  position: number
+  #position: number
   #buffer: Buffer
   #end: number
   #copyBelowBytes: number
@@ -205,35 +213,40 @@ export class ByteReader {
   /** @param copyBelowBytes shorter byte fields are read as copies instead of views. */
   constructor(buffer: Buffer, start = 0, end = buffer.length, copyBelowBytes = 0) {
     this.#buffer = buffer
-    this.position = start
+    this.#position = start
     this.#end = end
     this.#copyBelowBytes = copyBelowBytes
+  }
+
+  /** Offset of the next byte. */
+  get position(): number {
+    return this.#position
   }
 
   /** Starts again with other bytes. For code that runs for each message and keeps one reader. */
   over(buffer: Buffer, start: number, end: number, copyBelowBytes = 0): this {
     this.#buffer = buffer
-    this.position = start
+    this.#position = start
     this.#end = end
     this.#copyBelowBytes = copyBelowBytes
     return this
   }
 
   get remaining(): number {
-    return this.#end - this.position
+    return this.#end - this.#position
   }
 
   /** Skips bytes, and returns the offset of the first. */
   skip(length: number): number {
-    const at = this.position
+    const at = this.#position
     if (length > this.#end - at) throw pastEnd()
-    this.position = at + length
+    this.#position = at + length
     return at
   }
 
   u8(): number {
-    if (this.position >= this.#end) throw pastEnd()
-    return this.#buffer[this.position++]!
+    if (this.#position >= this.#end) throw pastEnd()
+    return this.#buffer[this.#position++]!
   }
 
   u16(): number {
@@ -253,8 +266,8 @@ export class ByteReader {
     let low = 0
     let high = 0
     for (let shift = 0; shift < 7 * varintBytesMax; shift += 7) {
-      if (this.position >= this.#end) throw pastEnd()
-      const byte = this.#buffer[this.position++]!
+      if (this.#position >= this.#end) throw pastEnd()
+      const byte = this.#buffer[this.#position++]!
       if (shift < 28) low |= (byte & 0x7f) << shift
       else high |= (byte & 0x7f) << (shift - 28)
       if (byte >= 0x80) continue
@@ -269,22 +282,22 @@ export class ByteReader {
   beginSized(): number {
     const outerEnd = this.#end
     const length = this.varint()
-    if (length > outerEnd - this.position) throw pastEnd()
-    this.#end = this.position + length
+    if (length > outerEnd - this.#position) throw pastEnd()
+    this.#end = this.#position + length
     return outerEnd
   }
 
   /** Skips the bytes that were not read since `beginSized`. */
   endSized(outerEnd: number): void {
-    this.position = this.#end
+    this.#position = this.#end
     this.#end = outerEnd
   }
 
   /** Skips a varint length and that many bytes. */
   skipSized(): void {
     const length = this.varint()
-    if (length > this.#end - this.position) throw pastEnd()
-    this.position += length
+    if (length > this.#end - this.#position) throw pastEnd()
+    this.#position += length
   }
 
   /** A view of the next bytes; copy it before storing it. */
@@ -297,8 +310,8 @@ export class ByteReader {
 
   /** A view of the bytes read since `position` was `start`; copy it before storing it. */
   since(start: number): Buffer {
-    const length = this.position - start
-    this.position = start
+    const length = this.#position - start
+    this.#position = start
     return this.raw(length)
   }
 
@@ -321,9 +334,9 @@ export class ByteReader {
     if (length > limitBytes) {
       throw new RingsetError('BAD_PACKET', 'a string is over its limit', { length, limitBytes })
     }
-    const at = this.position
+    const at = this.#position
     if (length > this.#end - at) throw pastEnd()
-    this.position = at + length
+    this.#position = at + length
     const short = shortTextIn(this.#buffer, at, at + length)
     if (short !== undefined) return short
     const text = platformBytes.decode(this.#buffer, at, at + length)
@@ -336,7 +349,7 @@ export class ByteReader {
 
   /** Throws if bytes are left over. */
   end(): void {
-    if (this.position !== this.#end) throw new RingsetError('BAD_PACKET', 'bytes left over')
+    if (this.#position !== this.#end) throw new RingsetError('BAD_PACKET', 'bytes left over')
   }
 }
 

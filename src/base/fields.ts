@@ -177,7 +177,7 @@ export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<
     parts: noParts,
     write: (w, values) => {
       w.varint(values.length)
-      for (let i = 0; i < values.length; i++) item.write(w, values[i]!)
+      for (const value of values) item.write(w, value)
     },
     read: r => {
       const count = r.varint()

@@ -13,8 +13,7 @@ export interface PendingEntry extends WheelEntry {
  * and allocates nothing.
  */
 export class PendingTable<T extends PendingEntry> {
-  /** Number of entries. Only the table assigns it. */
-  size = 0
+  #size = 0
   readonly #firstMs: number
   /** Entries with their first timeout; they time out in the order of their sequences. */
   readonly #young = new Array<T | undefined>(ringSize).fill(undefined)
@@ -28,6 +27,11 @@ export class PendingTable<T extends PendingEntry> {
   constructor(nowMs: number, firstMs: number) {
     this.#firstMs = firstMs
     this.#wheel = new TimerWheel<T>(nowMs)
+  }
+
+  /** Number of entries. */
+  get size(): number {
+    return this.#size
   }
 
   get(sequence: number): T | undefined {
@@ -54,7 +58,7 @@ export class PendingTable<T extends PendingEntry> {
     entry.wakeAtMs = Number.POSITIVE_INFINITY
     this.#young[entry.sequence % ringSize] = entry
     this.#newest = entry.sequence
-    this.size++
+    this.#size++
   }
 
   /** Wakes the entry after the common timeout. */
@@ -80,7 +84,7 @@ export class PendingTable<T extends PendingEntry> {
       this.#wheel.cancel(entry)
       if (!this.#old.delete(entry.sequence)) return false
     }
-    this.size--
+    this.#size--
     return true
   }
 

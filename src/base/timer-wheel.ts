@@ -53,8 +53,7 @@ export class TimerWheel<T extends WheelEntry> {
       const bucket = this.#buckets[at]!
       if (bucket.length === 0) continue
       this.#buckets[at] = []
-      for (let j = 0; j < bucket.length; j++) {
-        const entry = bucket[j]!
+      for (const entry of bucket) {
         if (entry.wakeTick < 0 || entry.wakeTick % count !== at) continue
         entry.wakeTick = -1
         if (entry.wakeAtMs > nowMs) this.schedule(entry, entry.wakeAtMs)

@@ -266,8 +266,7 @@ export class RoleRunner {
   #tickRoles(): void {
     this.#eventMs = 'unread'
     const isWhole = this.#plan.isWhole(this.nowMs())
-    for (let i = 0; i < this.#roles.length; i++) {
-      const role = this.#roles[i]!
+    for (const role of this.#roles) {
       if (!isWhole && role.tickRaft === undefined) continue
       const hosted = this.#hosted.get(role)!
       try {

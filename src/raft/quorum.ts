@@ -8,11 +8,11 @@ import type { ReplicaId } from './types.ts'
 export function majorityValue<T>(members: readonly T[], read: (member: T) => number): number {
   const needed = (members.length >> 1) + 1
   let best = members.length === 0 ? Number.POSITIVE_INFINITY : 0
-  for (let i = 0; i < members.length; i++) {
-    const value = read(members[i]!)
+  for (const member of members) {
+    const value = read(member)
     if (value <= best) continue
     let reached = 0
-    for (let j = 0; j < members.length; j++) if (read(members[j]!) >= value) reached++
+    for (const other of members) if (read(other) >= value) reached++
     if (reached >= needed) best = value
   }
   return best

@@ -247,13 +247,13 @@ export class Raft implements RaftCore {
     if (state.role !== 'leader') return 'notLeader'
     if (state.handOverTo !== 0) return 'handingOver'
     let bytes = 0
-    for (let i = 0; i < data.length; i++) bytes += data[i]!.length
+    for (const item of data) bytes += item.length
     // One proposal of any size is always allowed, otherwise a large one could never pass.
     const total = state.uncommittedBytes + bytes
     if (state.uncommittedBytes > 0 && total > state.config.maxUncommittedBytes) return 'overloaded'
     state.uncommittedBytes = total
     const index = state.log.lastIndex + 1
-    for (let i = 0; i < data.length; i++) appendOwn(state, entryKinds.normal, data[i]!)
+    for (const item of data) appendOwn(state, entryKinds.normal, item)
     return { index, term: state.term }
   }
 

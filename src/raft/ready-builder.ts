@@ -158,7 +158,7 @@ export class ReadyBuilder {
     const entries = state.log.takeCommitted(maxCommittedBytes)
     if (state.uncommittedBytes > 0) {
       let bytes = 0
-      for (let i = 0; i < entries.length; i++) bytes += entries[i]!.data.length
+      for (const entry of entries) bytes += entry.data.length
       state.uncommittedBytes = Math.max(0, state.uncommittedBytes - bytes)
     }
     return entries

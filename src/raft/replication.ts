@@ -25,7 +25,7 @@ export function appendOwn(state: RaftState, kind: EntryKind, data: Buffer): numb
  */
 export function pump(state: RaftState): void {
   state.pumpDue = false
-  for (let i = 0; i < state.others.length; i++) pumpTo(state, state.others[i]!)
+  for (const member of state.others) pumpTo(state, member)
 }
 
 function pumpTo(state: RaftState, member: Progress): void {
@@ -100,7 +100,7 @@ function sendAppend(state: RaftState, member: Progress, full = true): boolean {
   member.sentCommit = Math.max(member.sentCommit, Math.min(log.commit, prevIndex + entries.length))
   if (entries.length > 0 && member.state === 'replicate') {
     let bytes = 0
-    for (let i = 0; i < entries.length; i++) bytes += entryBytes(entries[i]!)
+    for (const entry of entries) bytes += entryBytes(entry)
     member.next += entries.length
     member.inflight.add(member.next - 1, bytes)
   }
@@ -156,8 +156,7 @@ export function advanceCommit(state: RaftState): void {
   if (index < state.termStart || index > state.log.lastIndex) return
   if (!state.log.commitTo(index)) return
   state.pumpDue = true
-  for (let i = 0; i < state.others.length; i++) {
-    const member = state.others[i]!
+  for (const member of state.others) {
     member.spare = state.config.thrifty === true && member.match < index
     if (member.healToken !== 0 && member.healIndex <= index) answerAmnesiac(state, member)
   }

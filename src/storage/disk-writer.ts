@@ -79,11 +79,11 @@ export class DiskWriter {
   /** A process has few groups. */
   readonly #sources: SourceState[] = []
   #hasQueued = false
-  #callbacks: (() => void)[] | undefined
+  #callbacks: (() => void)[] = []
   #sync = false
   /** The batch that is being written, or the last one, and the fields that belong to it. */
   #batch: WriteBatch
-  #served: (() => void)[] | undefined
+  #served: (() => void)[] = []
   #isSynced = false
   #startMs = 0
   /** A ring of the durations of the last synced writes. */
@@ -131,8 +131,7 @@ export class DiskWriter {
    * after a failure.
    */
   enqueue(source: BatchSource, sync: boolean, done: () => void): void {
-    if (this.#callbacks === undefined) this.#callbacks = [done]
-    else this.#callbacks.push(done)
+    this.#callbacks.push(done)
     if (sync) this.#sync = true
     this.touch(source)
   }
@@ -157,10 +156,10 @@ export class DiskWriter {
   }
 
   #stateOf(source: BatchSource): SourceState {
-    const sources = this.#sources
-    for (let i = 0; i < sources.length; i++) if (sources[i]!.source === source) return sources[i]!
+    const known = this.#sources.find(state => state.source === source)
+    if (known !== undefined) return known
     const state = { source, stateChecksum: 0, isQueued: false, isWritten: false }
-    sources.push(state)
+    this.#sources.push(state)
     return state
   }
 
@@ -183,13 +182,12 @@ export class DiskWriter {
     this.#busy = true
     this.#hasQueued = false
     this.#served = this.#callbacks
-    this.#callbacks = undefined
+    this.#callbacks = []
     this.#isSynced = this.#sync
     this.#sync = false
     const batch = this.#nextBatch()
     this.#batch = batch
-    for (let i = 0; i < this.#sources.length; i++) {
-      const state = this.#sources[i]!
+    for (const state of this.#sources) {
       state.isWritten = state.isQueued
       if (!state.isQueued) continue
       state.isQueued = false
@@ -204,8 +202,7 @@ export class DiskWriter {
   }
 
   #nextBatch(): WriteBatch {
-    for (let i = 0; i < this.#sources.length; i++) {
-      const { source, isQueued } = this.#sources[i]!
+    for (const { source, isQueued } of this.#sources) {
       const prepared = isQueued ? source.takeBatch?.() : undefined
       if (prepared !== undefined) return prepared
     }
@@ -263,13 +260,11 @@ export class DiskWriter {
       this.#syncsMs[this.#syncs++ % recentSyncs] = nowMs - this.#startMs
       this.#syncedAtMs = nowMs
     }
-    for (let i = 0; i < this.#sources.length; i++) {
-      const { source, isWritten } = this.#sources[i]!
+    for (const { source, isWritten } of this.#sources) {
       if (isWritten) source.wrote()
     }
     this.#busy = false
-    const served = this.#served ?? []
-    for (let i = 0; i < served.length && !this.#failed; i++) served[i]!()
+    for (const done of this.#served) if (!this.#failed) done()
     if (this.#hasQueued) this.#schedule()
     else if (this.#idle.length > 0) for (const resolve of this.#idle.splice(0)) resolve()
   }

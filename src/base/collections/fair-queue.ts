@@ -31,10 +31,8 @@ class Flow<T> {
  * of cost, regardless of how much it has waiting. Items of one key keep their order.
  */
 export class FairQueue<T> {
-  /** Number of items. Only the queue assigns it. */
-  size = 0
-  /** Cost of all items. Only the queue assigns it. */
-  cost = 0
+  #size = 0
+  #cost = 0
   readonly #quantum: number
   readonly #flows = new SmallMap<string, Flow<T>>()
   /** The flow whose turn it is. */
@@ -43,6 +41,16 @@ export class FairQueue<T> {
   /** @param quantum cost that a key may take per turn; an item above it waits for several turns. */
   constructor(quantum: number) {
     this.#quantum = quantum
+  }
+
+  /** Number of items. */
+  get size(): number {
+    return this.#size
+  }
+
+  /** Cost of all items. */
+  get cost(): number {
+    return this.#cost
   }
 
   costOf(key: string): number {
@@ -61,8 +69,8 @@ export class FairQueue<T> {
     else flow.last.next = queued
     flow.last = queued
     flow.cost += cost
-    this.cost += cost
-    this.size++
+    this.#cost += cost
+    this.#size++
     return queued
   }
 
@@ -77,8 +85,8 @@ export class FairQueue<T> {
     // An item in the old generation would keep all later ones from the garbage collector (ADR 78).
     queued.flow = queued.previous = queued.next = undefined
     flow.cost -= cost
-    this.cost -= cost
-    this.size--
+    this.#cost -= cost
+    this.#size--
     if (flow.first === undefined) this.#removeFlow(flow)
     return true
   }

@@ -6,13 +6,17 @@ const keptPlaces = 4_096
  * allocates nothing once it has grown.
  */
 export class Queue<T extends {}> {
-  /** Number of items. Only the queue assigns it. */
-  size = 0
+  #size = 0
   #items: (T | undefined)[] = []
   #first = 0
 
+  /** Number of items. */
+  get size(): number {
+    return this.#size
+  }
+
   push(item: T): void {
-    this.#items[this.#first + this.size++] = item
+    this.#items[this.#first + this.#size++] = item
   }
 
   peek(): T | undefined {
@@ -20,12 +24,12 @@ export class Queue<T extends {}> {
   }
 
   shift(): T | undefined {
-    if (this.size === 0) return undefined
+    if (this.#size === 0) return undefined
     const item = this.#items[this.#first]
     this.#items[this.#first++] = undefined
-    if (--this.size === 0 || this.#first > keptPlaces + this.size) {
+    if (--this.#size === 0 || this.#first > keptPlaces + this.#size) {
       if (this.#first > keptPlaces)
-        this.#items = this.#items.slice(this.#first, this.#first + this.size)
+        this.#items = this.#items.slice(this.#first, this.#first + this.#size)
       this.#first = 0
     }
     return item

@@ -5,37 +5,41 @@
  * Entries are in the order of their insertion. Neither keys nor values may be undefined.
  */
 export class SmallMap<K extends {}, V extends {}> {
-  /** Number of entries. Only the map assigns it. */
-  size = 0
+  #size = 0
   #key: K | undefined
   #value: V | undefined
   #others: Map<K, V> | undefined
+
+  /** Number of entries. */
+  get size(): number {
+    return this.#size
+  }
 
   get(key: K): V | undefined {
     return key === this.#key ? this.#value : this.#others?.get(key)
   }
 
   set(key: K, value: V): void {
-    if (this.size === 0 || key === this.#key) {
+    if (this.#size === 0 || key === this.#key) {
       this.#key = key
       this.#value = value
     } else {
       this.#others ??= new Map()
       this.#others.set(key, value)
     }
-    this.size = (this.#key === undefined ? 0 : 1) + (this.#others?.size ?? 0)
+    this.#size = (this.#key === undefined ? 0 : 1) + (this.#others?.size ?? 0)
   }
 
   delete(key: K): void {
     if (key === this.#key) this.#key = this.#value = undefined
     else if (!this.#others?.delete(key)) return
     else if (this.#others.size === 0) this.#others = undefined
-    this.size--
+    this.#size--
   }
 
   clear(): void {
     this.#key = this.#value = this.#others = undefined
-    this.size = 0
+    this.#size = 0
   }
 
   /** A copy, so that the map may change during an iteration. */

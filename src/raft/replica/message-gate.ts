@@ -25,7 +25,7 @@ export class MessageGate {
   }
 
   sendAll(messages: readonly RaftMessage[]): void {
-    for (let i = 0; i < messages.length; i++) this.send(messages[i]!)
+    for (const message of messages) this.send(message)
   }
 
   send(message: RaftMessage): void {

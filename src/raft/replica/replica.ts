@@ -547,7 +547,7 @@ class Replica implements ReplicaApi {
     }
     if (ready.now.length > 0) this.#gate.sendAll(ready.now)
     if (ready.change !== undefined) this.#changed(ready.change)
-    for (let i = 0; i < ready.committed.length; i++) this.#applyQueue.push(ready.committed[i]!)
+    for (const entry of ready.committed) this.#applyQueue.push(entry)
     if (ready.reads.length + ready.droppedReads.length + ready.snapshotsWanted.length === 0) return
     for (const { token, index } of ready.reads) this.#reads.confirm(token, index, this.#applied)
     for (const token of ready.droppedReads) this.#reads.drop(token)

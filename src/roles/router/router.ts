@@ -237,12 +237,11 @@ export class Router implements Role {
     const { resume, flush } = this.#steps
     this.#submit()
     let hasCommands = this.#elections.hasWork && this.#handleWaiting()
-    for (let i = 0; i < resume.length && this.#ledTerm !== 0; i++) {
-      if (resume[i]!.hasWork && resume[i]!.resume()) hasCommands = true
+    for (const part of resume) {
+      if (this.#ledTerm !== 0 && part.hasWork && part.resume()) hasCommands = true
     }
     if (hasCommands) this.#submit()
-    for (let i = 0; i < flush.length; i++)
-      if (flush[i]!.hasWork) flush[i]!.flush(this.#ledTerm !== 0)
+    for (const part of flush) if (part.hasWork) part.flush(this.#ledTerm !== 0)
     // Reads between entries add rows to the caches too.
     this.#machine.catalog.trim()
     const { work } = this.#parts
@@ -254,7 +253,7 @@ export class Router implements Role {
     const { submit } = this.#steps
     const { requests } = this.#leader
     do {
-      for (let i = 0; i < submit.length; i++) if (submit[i]!.hasWork) submit[i]!.submit()
+      for (const part of submit) if (part.hasWork) part.submit()
       this.#replica.flush()
       this.#followLeadership()
     } while (requests.hasWork && requests.maySubmit)

@@ -442,15 +442,15 @@ export class Transfer implements TransferRole {
   #deliver(leader: EndpointId, { items, mark }: PayloadOf<'DELIVER'>): void {
     if (isRouterOf(leader, this.#options.setId)) this.#requests.pushes.mark = mark
     const dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
-    for (let i = 0; i < items.length; i++) {
-      const { connIds, page } = items[i]!
+    for (const item of items) {
+      const { connIds, page } = item
       if (isGroup(page.session)) {
-        this.#deliverToGroup(leader, items[i]!, dueAtMs)
+        this.#deliverToGroup(leader, item, dueAtMs)
         continue
       }
-      for (let j = 0; j < connIds.length; j++) {
-        const connection = this.#connections.get(connIds[j]!)
-        if (connection === undefined) this.#closer.closeAgain(connIds[j]!)
+      for (const connId of connIds) {
+        const connection = this.#connections.get(connId)
+        if (connection === undefined) this.#closer.closeAgain(connId)
         if (connection?.phase !== 'open') continue
         this.#requests.push(connection, page, dueAtMs)
         this.#watch(connection, dueAtMs)

@@ -112,8 +112,7 @@ export class GroupLog {
   }
 
   append(entries: readonly LogEntry[]): void {
-    for (let i = 0; i < entries.length; i++) {
-      const entry = entries[i]!
+    for (const entry of entries) {
       const { index } = entry
       if (index !== this.#last + 1) {
         assert(false, 'appended entries are contiguous', { index, last: this.#last })

@@ -37,7 +37,7 @@ export class RecentKeys {
       }
     }
     const run = runs.at(-1)!
-    for (let i = 0; i < hashes.length; i++) run.hashes!.add(hashes[i]! & hashMask)
+    for (const hash of hashes) run.hashes!.add(hash & hashMask)
     run.lastBatch = batch
     run.sizeBytes += sizeBytes
   }

@@ -30,8 +30,7 @@ interface OpenEntry {
    * then cannot hold commands for a slot.
    */
   readonly slotCount: number
-  /** Undefined before the first command: an empty array would grow to 17 places for it. */
-  commands: Waiting[] | undefined
+  readonly commands: Waiting[]
   /** The encoded entry; undefined until it is closed. */
   data: Buffer | undefined
 }
@@ -113,7 +112,7 @@ export class Proposals {
     const slotCount = env.table().table?.slotCount ?? 0
     if (open === undefined) {
       beginEntry(this.#writer, slotCount, this.#options.tenantsToTell())
-      this.#open = { slotCount, commands: undefined, data: undefined }
+      this.#open = { slotCount, commands: [], data: undefined }
       this.hasWork = true
     } else if (open.slotCount !== slotCount || this.#isFull(open)) {
       this.#close(open)
@@ -165,7 +164,7 @@ export class Proposals {
 
   #propose(entry: OpenEntry): Refusal | undefined {
     const { env, replica } = this.#options
-    this.#lastBatch = entry.commands?.length ?? 0
+    this.#lastBatch = entry.commands.length
     env.metrics.observe('router_entry_commands', this.#lastBatch)
     return replica.propose(entry.data!, outcome => this.#onOutcome(entry, outcome))
   }
@@ -183,7 +182,7 @@ export class Proposals {
 
   #isFull(open: OpenEntry): boolean {
     const { entryCommands, entryBytes } = this.#options.limits
-    return (open.commands?.length ?? 0) >= entryCommands || this.#writer.length >= entryBytes
+    return open.commands.length >= entryCommands || this.#writer.length >= entryBytes
   }
 
   /**
@@ -199,7 +198,7 @@ export class Proposals {
     if (this.#open === undefined || this.#isFull(this.#open)) return false
     const { env, limits, replica } = this.#options
     const nowMs = env.nowMs()
-    if ((this.#open.commands?.length ?? 0) >= this.#recentPeak(nowMs)) return false
+    if (this.#open.commands.length >= this.#recentPeak(nowMs)) return false
     const scarcity = Math.min(1, env.processorWait() / scarceShare)
     const waitMs = this.#proposedAtMs + limits.gatherMs * scarcity ** 2 - nowMs
     if (waitMs < shortestWaitMs || replica.status().membership.voters.length === 1) return false
@@ -228,8 +227,7 @@ export class Proposals {
       this.#disable(open, waiting)
       return
     }
-    if (open.commands === undefined) open.commands = [waiting]
-    else open.commands.push(waiting)
+    open.commands.push(waiting)
     this.#pendingCommands++
   }
 
@@ -239,7 +237,7 @@ export class Proposals {
    */
   #disable(open: OpenEntry, waiting: Waiting): void {
     this.#writer.truncate(this.#commandAt)
-    if (open.commands === undefined) this.#open = undefined
+    if (open.commands.length === 0) this.#open = undefined
     this.#disabled.push(waiting)
     this.hasWork = true
   }
@@ -252,14 +250,18 @@ export class Proposals {
 
   #close(open: OpenEntry): void {
     this.#open = undefined
-    open.data = finishEntry(this.#writer, open.commands?.length ?? 0, this.#options.env.wallMs())
+    open.data = finishEntry(this.#writer, open.commands.length, this.#options.env.wallMs())
     this.#pendingBytes += open.data.length
     this.#fullBytes += open.data.length
     this.#full.push(open)
   }
 
   #fail(entry: OpenEntry, code: ErrorCode): void {
-    this.#settleAll(entry, entry.commands?.map(() => commandError(code)) ?? [], [])
+    this.#settleAll(
+      entry,
+      entry.commands.map(() => commandError(code)),
+      []
+    )
   }
 
   /** Passes the results of an entry on. The replica calls this before it applies the next entry. */
@@ -270,7 +272,7 @@ export class Proposals {
 
   #settleAll(entry: OpenEntry, results: readonly unknown[], workBytes: readonly number[]): void {
     const { work } = this.#options
-    const { commands = [], data } = entry
+    const { commands, data } = entry
     this.#pendingCommands -= commands.length
     this.#pendingBytes -= data!.length
     for (let i = 0; i < commands.length; i++) {

@@ -17,8 +17,6 @@ export interface SessionRoute extends AppendRouting {
   readonly memberSlots: readonly number[]
 }
 
-const noSets: readonly string[] = []
-
 /**
  * Routes session ids by the current table. A message needs the route of its session at admission,
  * for its delivery and for its receipts, so the route of a session of two users is cached.
@@ -90,14 +88,14 @@ export class SessionRoutes {
 
   #routeOf(routingKey: string, members: readonly string[]): SessionRoute {
     const table = this.#parts.env.table()
-    const memberSlots = new Array<number>(members.length)
-    let targetSets = noSets
+    const memberSlots = members.map(uid => table.slotOf(uid))
+    let targetSets: readonly string[] = []
     let localMembers = 0
-    for (let i = 0; i < members.length; i++) {
-      memberSlots[i] = table.slotOf(members[i]!)
-      const setId = table.owner(memberSlots[i]!)?.setId
+    for (const [i, memberSlot] of memberSlots.entries()) {
+      const setId = table.owner(memberSlot)?.setId
       if (setId === this.#parts.setId) localMembers |= 1 << i
-      else if (setId !== undefined && setId !== targetSets[0]) targetSets = targetSets.concat(setId)
+      else if (setId !== undefined && !targetSets.includes(setId))
+        targetSets = [...targetSets, setId]
     }
     const slot = memberSlots[members.indexOf(routingKey)] ?? table.slotOf(routingKey)
     return { epoch: table.epoch, slot, members, memberSlots, localMembers, targetSets }

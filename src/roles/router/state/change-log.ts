@@ -92,8 +92,7 @@ export class ChangeLog implements RowCache {
     const counted = this.#count.ofGroup(rows)
     let block: BlockRow | undefined
     const changes = this.#adding.values()
-    for (let i = 0; i < changes.length; i++) {
-      const change = changes[i]!
+    for (const change of changes) {
       const isFirst = counted.count % changesPerBlock === 0
       if (block === undefined || isFirst) {
         // The first change of a block replaces those of the last pass through the ring.
@@ -130,8 +129,7 @@ function readBlock(row: BlockRow, reader: ByteReader): void {
 
 function writeBlock({ changes }: BlockRow, writer: ByteWriter): void {
   let previous = 0
-  for (let i = 0; i < changes.length; i++) {
-    const { index, session, members } = changes[i]!
+  for (const { index, session, members } of changes) {
     writer.varint(index - previous)
     writer.string(session)
     writer.u8(members)

@@ -21,10 +21,10 @@ export class RouterMachine extends RouterState implements StateMachine {
     const reader = new ByteReader(data)
     const { wallMs, slotCount, count, tenants } = readEntryHeader(reader)
     const entry = { data, rows, wallMs, space: this.ownership.space(rows, slotCount, tenants) }
-    const results = new Array<unknown>(count)
+    const results: unknown[] = []
     for (let i = 0; i < count; i++) {
       const startBytes = work.bytes
-      results[i] = handlerOf(reader.u8()).execute(this, reader, entry)
+      results.push(handlerOf(reader.u8()).execute(this, reader, entry))
       work.ofCommands[i] = work.bytes - startBytes
     }
     reader.end()

@@ -214,8 +214,7 @@ export class RouterState {
     message: Buffer,
     targetSets: readonly string[]
   ): void {
-    for (let i = 0; i < targetSets.length; i++) {
-      const targetSet = targetSets[i]!
+    for (const targetSet of targetSets) {
       const position = this.channels.push(rows, targetSet, { slot, session, msgid })
       this.listener.queued(targetSet, position, session, message)
     }

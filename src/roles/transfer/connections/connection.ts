@@ -123,8 +123,7 @@ export class Connection implements WheelEntry {
     const upTo = messages.at(-1)?.msgid
     if (from === undefined || upTo === undefined) return undefined
     this.unacked ??= []
-    let isOwn = true
-    for (let i = 0; i < messages.length; i++) isOwn &&= messages[i]!.from === this.uid
+    const isOwn = messages.every(({ from }) => from === this.uid)
     const known = this.unackedOf(session)
     if (known) {
       known.upTo = Math.max(known.upTo, upTo)

@@ -53,7 +53,7 @@ export class Pushes {
       this.#pushes = pushes
     }
     let whole = true
-    for (let i = 0; i < pushes.length; i++) whole = this.send(connection, pushes[i]!) && whole
+    for (const push of pushes) whole = this.send(connection, push) && whole
     return whole
   }
 
@@ -93,9 +93,9 @@ export class Pushes {
     if (sent) {
       let messages = 0
       const { pages } = push.payload
-      for (let i = 0; i < pages.length; i++) {
-        messages += pages[i]!.messages.length
-        connection.recentPushes?.add(pages[i]!)
+      for (const page of pages) {
+        messages += page.messages.length
+        connection.recentPushes?.add(page)
       }
       this.#metrics.count('transfer_pushed_messages_total', messages)
     }
@@ -110,8 +110,7 @@ export function pushSizeBytes({ payload }: Packet<'PUSH'>): number {
 
 export function pageBytes({ session, messages }: Page): number {
   let bytes = session.length + 24
-  for (let i = 0; i < messages.length; i++)
-    bytes += messageBytes(messages[i]!) + messageOverheadBytes
+  for (const message of messages) bytes += messageBytes(message) + messageOverheadBytes
   return bytes
 }
 

@@ -166,8 +166,7 @@ export class ClientRequests {
 
   #acked(connection: Connection, { cursors }: PayloadOf<'PUSH_ACK'>): void {
     const dueAtMs = connection.heardAtMs + repeatAfterMs[0]
-    for (let i = 0; i < cursors.length; i++) {
-      const { session, msgid } = cursors[i]!
+    for (const { session, msgid } of cursors) {
       const isReceipt = connection.acked(session, msgid, dueAtMs)
       if (isReceipt && !isGroup(session)) this.#receipts.add(connection.uid, session, msgid)
     }

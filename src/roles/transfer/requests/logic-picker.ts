@@ -76,8 +76,7 @@ export class LogicPicker {
   }
 
   answered(endpoint: EndpointId): void {
-    for (let i = 0; i < this.#candidates.length; i++) {
-      const candidate = this.#candidates[i]!
+    for (const candidate of this.#candidates) {
       if (candidate.endpoint === endpoint) candidate.suspectUntilMs = 0
     }
   }

@@ -41,10 +41,7 @@ export function blocksAtHome(
 }
 
 export function hasDeactivated({ machine, rows }: RouterParts, uids: readonly string[]): boolean {
-  for (let i = 0; i < uids.length; i++) {
-    if (machine.records.deactivated.includes(rows, uids[i]!)) return true
-  }
-  return false
+  return uids.some(uid => machine.records.deactivated.includes(rows, uid))
 }
 
 /** What the command `append` would decide now about a message of a user, apart from its order. */

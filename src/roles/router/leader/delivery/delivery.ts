@@ -39,7 +39,7 @@ type Item = PayloadOf<'DELIVER'>['items'][number]
 interface Outgoing {
   readonly transferId: string
   readonly transferBootId: number
-  items: Item[] | undefined
+  items: Item[]
   bytes: number
 }
 
@@ -105,11 +105,11 @@ export class Delivery {
     if (this.#unsent.isWaiting) this.#prepend(this.#unsent.takeDue())
     const arrivals = this.#arrivals.values()
     this.#arrivals.clear()
-    for (let i = 0; i < arrivals.length; i++) this.#route(arrivals[i]!)
+    for (const ofSession of arrivals) this.#route(ofSession)
     if (leading && this.groups.isWaiting) this.groups.flush()
     const outgoing = this.#outgoing.values()
     this.#outgoing.clear()
-    for (let i = 0; i < outgoing.length; i++) this.#send(outgoing[i]!)
+    for (const toGateway of outgoing) this.#send(toGateway)
     this.hasWork = this.#unsent.isWaiting || this.groups.isWaiting
   }
 
@@ -150,7 +150,7 @@ export class Delivery {
       const next = messages[end]
       bytes += messageBytes(last) + messageOverheadBytes
       if (next?.msgid === last.msgid + 1 && bytes + messageBytes(next) <= deliverBytes) continue
-      const run = end - start === messages.length ? messages : messages.slice(start, end)
+      const run = messages.slice(start, end)
       this.#routePage(row, { session, first, latest, messages: run }, bytes)
       start = end
       bytes = 0
@@ -167,7 +167,7 @@ export class Delivery {
       if ((localMembers & (1 << i)) === 0 || (i > 0 && uid === members[0])) continue
       const routes = this.#unsent.routes(memberSlots[i]!, uid, ref)
       const shown = isShared ? page : pageFor(uid, page)
-      for (let j = 0; j < routes.length; j++) this.#addPage(routes[j]!, shown, bytes)
+      for (const route of routes) this.#addPage(route, shown, bytes)
     }
   }
 
@@ -175,32 +175,28 @@ export class Delivery {
     const id = instanceId(transferId, transferBootId)
     const known = this.#outgoing.get(id)
     if (known !== undefined) return known
-    const outgoing = { transferId, transferBootId, items: undefined, bytes: 0 }
+    const outgoing = { transferId, transferBootId, items: [], bytes: 0 }
     this.#outgoing.set(id, outgoing)
     return outgoing
   }
 
   #addPage(route: Route, page: Page, bytes: number): void {
     const outgoing = this.#outgoingTo(route)
-    const last = outgoing.items?.at(-1)
+    const last = outgoing.items.at(-1)
     if (last?.page !== page) this.#addItem(outgoing, { connIds: [route.connId], page }, bytes)
-    // `push` would make room for 17 more.
-    else last.connIds = last.connIds.concat(route.connId)
+    else last.connIds.push(route.connId)
   }
 
   #addItem(outgoing: Outgoing, item: Item, bytes: number): void {
-    const { items } = outgoing
-    if (items && (items.length >= deliverItems || outgoing.bytes + bytes > deliverBytes)) {
-      this.#send(outgoing)
-    }
-    if (outgoing.items === undefined) outgoing.items = [item]
-    else outgoing.items.push(item)
+    const isFull = outgoing.items.length >= deliverItems || outgoing.bytes + bytes > deliverBytes
+    if (isFull) this.#send(outgoing)
+    outgoing.items.push(item)
     outgoing.bytes += bytes
   }
 
   #send(outgoing: Outgoing): void {
     const { transferBootId, items } = outgoing
-    if (items === undefined) return
+    if (items.length === 0) return
     const { env, machine, rows } = this.#parts
     const branch = machine.branches.current(rows)
     const mark = branch === undefined ? undefined : { index: machine.index, branch }
@@ -209,7 +205,7 @@ export class Delivery {
       packet('DELIVER', { transferBootId, items, mark })
     )
     env.metrics.count(sent ? 'router_deliveries_total' : 'router_deliveries_dropped_total')
-    outgoing.items = undefined
+    outgoing.items = []
     outgoing.bytes = 0
   }
 }

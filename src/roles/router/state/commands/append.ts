@@ -126,7 +126,7 @@ export function writeAppend(
   writer.varint(slotEpoch)
   writer.varint(localMembers)
   writer.u8(targetSets.length)
-  for (let i = 0; i < targetSets.length; i++) writer.string(targetSets[i]!)
+  for (const targetSet of targetSets) writer.string(targetSet)
   writer.string(payload.session)
   writer.string(payload.uid)
   writer.string(payload.deviceId)

@@ -177,7 +177,7 @@ export class RowCatalog {
 
   flush(rows: Rows): void {
     // These caches are flushed first, because they may change rows of tables.
-    for (let i = 0; i < this.#alwaysFlushed.length; i++) this.#alwaysFlushed[i]!.flush(rows)
+    for (const cache of this.#alwaysFlushed) cache.flush(rows)
     while (this.#changed.size > 0) this.#changed.shift()!.flush(rows)
     this.trim()
   }

@@ -212,13 +212,9 @@ function decodeState<T extends SenderState>(senders: string, stateAt: number, st
   return state
 }
 
-/** The last items of a list, and a further one. `splice` would make room for 16 more. */
-function endingWith(items: readonly number[], kept: number, last: number): number[] {
-  const result = new Array<number>(kept + 1)
-  for (let i = 0; i < kept; i++) result[i] = items[items.length - kept + i]!
-  result[kept] = last
-  return result
-}
+/** The last `kept` items of a list, and a further one. */
+const endingWith = (items: readonly number[], kept: number, last: number): number[] =>
+  items.slice(items.length - kept).concat(last)
 
 function lowest(msgids: readonly number[]): number {
   let at = 0

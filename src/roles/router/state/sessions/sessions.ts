@@ -178,8 +178,7 @@ function writeState(state: OwnState, writer: ByteWriter): void {
   writer.varint(state.atMs)
   writer.varint(state.ordinal)
   writer.varint(state.members.length)
-  for (let i = 0; i < state.members.length; i++) {
-    const member = state.members[i]!
+  for (const member of state.members) {
     const memberStart = writer.beginSized()
     writer.varint(member.sent)
     writer.varint(member.newest)

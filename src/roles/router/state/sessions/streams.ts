@@ -31,10 +31,7 @@ export function orderRefusal(
   { stream, position, after, connSeq }: AppendOrder,
   wallMs: number
 ): ErrorCode | undefined {
-  let stored = 0
-  for (let i = 0; i < row.streams.length; i++) {
-    if (row.streams[i]!.id === stream) stored = row.streams[i]!.position
-  }
+  const stored = row.streams.findLast(({ id }) => id === stream)?.position ?? 0
   if (position <= stored) return 'DUPLICATE_EXPIRED'
   const isFenced = connSeq < row.connSeq && Math.abs(wallMs - row.connSinceMs) < fenceMs
   return isFenced || after > stored ? 'OUT_OF_ORDER' : undefined
@@ -74,8 +71,8 @@ export function writeStreams({ streams, connSeq, connSinceMs }: Streams, writer:
   if (streams.length === 0) return
   writer.varint(connSeq)
   writer.varint(connSinceMs)
-  for (let i = 0; i < streams.length; i++) {
-    writer.u48(streams[i]!.id)
-    writer.varint(streams[i]!.position)
+  for (const stream of streams) {
+    writer.u48(stream.id)
+    writer.varint(stream.position)
   }
 }

@@ -62,8 +62,8 @@ export class Presence extends SlotTable<PresenceRow> {
   routes(rows: RowReader, slot: number, uid: string): readonly SignedInRoute[] {
     const { routes } = this.ofSlot(rows, slot, uid)
     if (routes.length === 0) return noRoutes
-    for (let i = 0; i < routes.length; i++) {
-      if (!this.#alive(rows, routes[i]!)) return this.#onlyAlive(rows, routes)
+    for (const route of routes) {
+      if (!this.#alive(rows, route)) return this.#onlyAlive(rows, routes)
     }
     return routes
   }

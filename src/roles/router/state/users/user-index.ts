@@ -236,6 +236,6 @@ export class UserIndex {
 
 function memoryOf(sessions: readonly string[]): number {
   let bytes = 40 * sessions.length
-  for (let i = 0; i < sessions.length; i++) bytes += sessions[i]!.length
+  for (const session of sessions) bytes += session.length
   return bytes
 }
