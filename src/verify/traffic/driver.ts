@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
+import { createToken } from '@ringset/net/clients/token.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import pMap from 'p-map'
-import { createToken } from '../../net/clients/token.ts'
-import type { BasicClient } from '../../sdk/client/api.ts'
 
 /* What the scripted users of drills, checks, `roll` and benchmarks have in common (ADR 281). */
 

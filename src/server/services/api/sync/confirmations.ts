@@ -1,0 +1,83 @@
+import { createHash, randomBytes } from 'node:crypto'
+import type { ConnectedCluster } from '@ringset/sdk/client/core-env.ts'
+import type { StoredSession } from '../../foundation/devices/stored-session.ts'
+import type { Position, Revision } from './position.ts'
+
+/*
+ * A position has only the cursors that one answer has moved, so it is valid only together with the
+ * state of the stored session on which that answer was based. The *revision* of a session names
+ * this state: it is a hash over all positions that were confirmed (ADR 247).
+ */
+
+/** The position that a call presents. It is `unknown` if this stored session has not signed it. */
+export type Presented = Position | 'nothing' | 'unknown'
+
+const firstRevision: Revision = { count: 0, digest: '' }
+const hashBytes = 9
+
+export function revisionOf(stored: StoredSession): Revision {
+  return stored.history.revision ?? firstRevision
+}
+
+/**
+ * Adds the cursors of a position to the stored session, if the position is the next one or is the
+ * last one again. Otherwise the client or the session has gone back in time, or a copy of the
+ * client has confirmed other events: the result is then false, and nothing changes.
+ */
+export function confirm(stored: StoredSession, position: Position, clusterId: number): boolean {
+  const before = position.basis?.revision ?? firstRevision
+  const after = revisionAfter(position)
+  // A server of version 2.0.0 removes the revision when it writes the session. The field with the
+  // hash keeps the name that is stored.
+  const { digest } = stored.history.revision ?? before
+  if (digest !== before.digest && digest !== after.digest) return false
+  stored.setHistory({ clusterId, revision: after })
+  stored.advance([...position.cursors].map(([session, msgid]) => ({ session, msgid })))
+  return true
+}
+
+/**
+ * Brings a stored session to the position of a call. Returns false if the session cannot continue
+ * exactly there. The client then needs the event `reset`.
+ * @param cluster the answer to a CONNECT with the mark of that position.
+ */
+export function resume(
+  stored: StoredSession,
+  presented: Presented,
+  cluster: ConnectedCluster
+): boolean {
+  const { clusterId, isRolledBack = false, serverTimeMs } = cluster
+  const isRestored = stored.isRestored(cluster)
+  if (typeof presented === 'string') {
+    // After a restore, the session keeps the id of the original cluster until the client has
+    // confirmed the reset.
+    stored.setHistory({ revision: revisionOf(stored), ...(!isRestored && { clusterId }) })
+    return presented === 'nothing' && !isRestored
+  }
+  const { basis } = presented
+  const isOtherHistory = isRolledBack || (basis ? basis.clusterId !== clusterId : isRestored)
+  if (!isOtherHistory && confirm(stored, presented, clusterId)) return true
+  // If the position follows the session in the backup, the backup has all that the client has
+  // confirmed before. The client gets a reset, but no backlog is skipped.
+  const isOfOriginal = basis !== undefined && basis.clusterId === stored.history.clusterId
+  if (isOfOriginal && !isRolledBack && confirm(stored, presented, basis.clusterId)) return false
+  const { count } = revisionOf(stored)
+  if (!isOtherHistory && revisionAfter(presented).count < count) return false
+  // The session lacks the confirmation of events that the client has processed. These events were
+  // stored before the mark of the position, so the messages up to its time are skipped.
+  const markMs = Math.min(basis?.mark?.atMs ?? 0, serverTimeMs)
+  stored.setHistory({
+    skipToMs: Math.max(markMs, stored.history.skipToMs ?? 0),
+    // The revision gets a random hash, so that every other copy of the client gets a reset too, and
+    // learns that events are skipped.
+    revision: { count: count + 1, digest: randomBytes(hashBytes).toString('base64url') }
+  })
+  return false
+}
+
+function revisionAfter({ basis, cursors }: Position): Revision {
+  const before = basis?.revision ?? firstRevision
+  if (cursors.size === 0) return before
+  const hash = createHash('sha256').update(JSON.stringify([before.digest, [...cursors]]))
+  return { count: before.count + 1, digest: hash.digest().toString('base64url', 0, hashBytes) }
+}

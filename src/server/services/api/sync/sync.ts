@@ -1,0 +1,342 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Random } from '@ringset/core/base/ports.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { currentWork } from '../../foundation/budgets/call-work.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import type { Forwarder } from '../../foundation/devices/forwarder.ts'
+import {
+  httpPrefix,
+  SessionStore,
+  sessionSecondsMax
+} from '../../foundation/devices/stored-session.ts'
+import type { EventStream } from './event-stream.ts'
+import type { SyncEvent } from './events.ts'
+import { checkPosition, decodePosition } from './position.ts'
+import { SyncDevice } from './sync-device.ts'
+
+/** A device stays connected for this time after a call. */
+const lingerMs = 15_000
+/** A call fails if its device has no connection or no answer of its set for this time. */
+const connectMs = 10_000
+/** An answer takes no further event when its bodies have this size. */
+const answerBytes = 256 * 1024
+/** A stream has an id at least this often. Proxies close a silent one after a minute. */
+const keepAliveMs = 45_000
+/** A stream ends after this time, because only the client's next request confirms its events. */
+const streamMs = 600_000
+/**
+ * A device gets frequent ticks for `activeMs` after a message. Otherwise it gets only the rare tick
+ * of all devices.
+ */
+const tickMs = { active: 100, idle: 5_000 }
+const activeMs = 1_000
+
+/** The connection of a call. */
+export interface SyncConnection {
+  /** Keeps the connection open for a call that waits for up to this time. */
+  hold(forMs: number): void
+  onClose(listener: () => void): void
+  /** If the call asks for Server-Sent Events, they are written here instead of into the answer. */
+  readonly stream?: EventStream
+}
+
+export interface SyncCall {
+  readonly uid: string
+  readonly device: string
+  readonly since: string | undefined
+  readonly waitMs: number
+  readonly limit: number
+  /** The token or the key of the call. */
+  readonly secret: string
+  /**
+   * A call with a key has this. `issue` makes a connect token, and `verify` rejects when the key
+   * has ended.
+   */
+  readonly key?: { issue(): string; verify(): Promise<unknown> }
+  readonly connection: SyncConnection
+}
+
+export interface SyncAnswer {
+  readonly events: SyncEvent[]
+  readonly next: string
+}
+
+export interface SyncOptions {
+  readonly forwarder: Forwarder
+  readonly bootId: number
+  /** The limit of the devices at this node. */
+  devicesMax(): number
+}
+
+/** A call in progress, which sleeps until something changes. */
+class Turn {
+  #error: RingsetError | undefined
+  #isWoken = false
+  #resume: (() => void) | undefined
+
+  readonly wake = (): void => {
+    this.#isWoken = true
+    this.#resume?.()
+  }
+
+  interrupt(error: RingsetError): void {
+    this.#error ??= error
+    this.wake()
+  }
+
+  check(): void {
+    if (this.#error !== undefined) throw this.#error
+  }
+
+  /**
+   * Waits until the call is woken, or the time has passed. It returns at once if the call was woken
+   * since its last sleep. Rejects like `check`.
+   */
+  async sleep(forMs: number): Promise<void> {
+    if (!this.#isWoken) {
+      const timer = setTimeout(this.wake, Math.ceil(forMs))
+      await new Promise<void>(resolve => {
+        this.#resume = resolve
+      })
+      clearTimeout(timer)
+    }
+    this.#isWoken = false
+    this.check()
+  }
+}
+
+/**
+ * An HTTP client, which is a device name of a user. Its calls run one after the other, and a new
+ * call interrupts the one that waits.
+ */
+interface Client {
+  readonly key: string
+  device: SyncDevice | undefined
+  /** The client's newest call; undefined between calls. */
+  turn: Turn | undefined
+  finished: Promise<unknown>
+  idleSinceMs: number
+  activeUntilMs: number
+}
+
+/** Serves `Sync` and its stream for the API servers of a node: see docs/build/http-client.md. */
+export class SyncDevices {
+  readonly #context: ServiceContext
+  readonly #options: SyncOptions
+  readonly #store: SessionStore
+  readonly #random: Random
+  readonly #clients = new Map<string, Client>()
+  /** The newest device of each token. */
+  readonly #bySecret = new Map<string, SyncDevice>()
+  readonly #active = new Set<Client>()
+  #idleTimer: NodeJS.Timeout | undefined
+  #activeTimer: NodeJS.Timeout | undefined
+  #isClosed = false
+
+  constructor(context: ServiceContext, options: SyncOptions) {
+    this.#context = context
+    this.#options = options
+    this.#store = new SessionStore(context.records, context.clock.wallMs)
+    this.#random = new Prng(options.bootId, 'sync')
+  }
+
+  /**
+   * Serves one call of `Sync`. Rejects with BAD_REQUEST, OVERLOADED, SYNC_INTERRUPTED, and the
+   * errors of a connection.
+   */
+  async serve(call: SyncCall): Promise<SyncAnswer> {
+    if (call.since !== undefined) checkPosition(call.since)
+    const client = this.#clientOf(`${call.device} ${call.uid}`)
+    const turn = new Turn()
+    client.turn?.interrupt(new RingsetError('SYNC_INTERRUPTED'))
+    client.turn = turn
+    call.connection.onClose(() => {
+      if (client.turn === turn) turn.interrupt(new RingsetError('SYNC_INTERRUPTED'))
+    })
+    const answer = client.finished.then(() => this.#run(client, turn, call))
+    client.finished = answer.then(noResult, noResult)
+    try {
+      return await answer
+    } catch (error) {
+      const isReplaced = error instanceof RingsetError && error.code === 'DEVICE_REPLACED'
+      if (!isReplaced) throw error
+      client.device?.close()
+      throw new RingsetError('SYNC_INTERRUPTED')
+    } finally {
+      if (client.turn === turn) {
+        client.turn = undefined
+        client.idleSinceMs = this.#context.clock.nowMs()
+        if (!client.device?.isConnected) this.#remove(client)
+      }
+    }
+  }
+
+  /** Whether a gateway has accepted this token, and has not ended its connection since. */
+  isConnectedWith(token: string): boolean {
+    return this.#bySecret.get(token)?.isConnected === true
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const client of this.#clients.values()) {
+      client.turn?.interrupt(new RingsetError('UNREACHABLE'))
+      this.#remove(client)
+    }
+  }
+
+  #clientOf(key: string): Client {
+    let client = this.#clients.get(key)
+    if (client !== undefined) return client
+    if (this.#isClosed) throw new RingsetError('UNREACHABLE')
+    if (this.#clients.size >= this.#options.devicesMax()) throw new RingsetError('OVERLOADED')
+    const finished = Promise.resolve()
+    client = { key, device: undefined, turn: undefined, finished, idleSinceMs: 0, activeUntilMs: 0 }
+    this.#clients.set(key, client)
+    const idleMs = Math.min(tickMs.idle, this.#context.config.presence.heartbeatMinMs / 2)
+    this.#idleTimer ??= setInterval(() => this.#tickAll(), idleMs).unref()
+    return client
+  }
+
+  #closeDevice({ device }: Client): void {
+    device?.close()
+    if (device && this.#bySecret.get(device.secret) === device) this.#bySecret.delete(device.secret)
+  }
+
+  #remove(client: Client): void {
+    this.#closeDevice(client)
+    this.#clients.delete(client.key)
+    this.#active.delete(client)
+  }
+
+  async #run(client: Client, turn: Turn, call: SyncCall): Promise<SyncAnswer> {
+    const { clock } = this.#context
+    const { stream, hold } = call.connection
+    turn.check()
+    const continues = client.device?.continues(call.secret, call.since) === true
+    if (!continues) await this.#open(client, turn, call)
+    const device = client.device!
+    if (stream === undefined) {
+      hold(call.waitMs)
+      const events = await this.#collect(device, turn, call)
+      return { events, next: device.position }
+    }
+    stream.onDrain(turn.wake)
+    const endMs = clock.nowMs() + streamMs
+    // The first id shows the client that its device exists.
+    for (let waitMs = 0; clock.nowMs() < endMs && !device.isFull; waitMs = keepAliveMs) {
+      hold(waitMs)
+      const [event] = await this.#collect(device, turn, { ...call, waitMs, limit: 1 })
+      stream.write(device.position, event)
+      // If the client never reads, the deadline of the connection ends this wait.
+      while (stream.isFull) await turn.sleep(keepAliveMs)
+    }
+    return { events: [], next: device.position }
+  }
+
+  /** Replaces the device by one at the position of the call. */
+  async #open(client: Client, turn: Turn, call: SyncCall): Promise<void> {
+    const { uid, secret, since } = call
+    const deviceId = httpPrefix + call.device
+    this.#closeDevice(client)
+    this.#context.metrics.count('sync_opened_total')
+    const lifetime = { cleanStart: false, sessionSeconds: sessionSecondsMax }
+    const stored = (await this.#store.open(uid, deviceId, lifetime))!
+    turn.check()
+    client.device = new SyncDevice({
+      context: this.#context,
+      forwarder: this.#options.forwarder,
+      random: this.#random,
+      uid,
+      deviceId,
+      stored,
+      presented:
+        since === undefined ? 'nothing' : (decodePosition(stored.secret, since) ?? 'unknown'),
+      secret,
+      issue: call.key?.issue,
+      onChange: () => client.turn?.wake(),
+      onActivity: () => this.#activate(client)
+    })
+    this.#bySecret.set(secret, client.device)
+    client.device.start()
+  }
+
+  /** Waits until there are events, or until the time has passed and there are certainly none. */
+  async #collect(
+    device: SyncDevice,
+    turn: Turn,
+    { waitMs, limit, key }: SyncCall
+  ): Promise<SyncEvent[]> {
+    const { clock, metrics } = this.#context
+    const events: SyncEvent[] = []
+    const endMs = clock.nowMs() + waitMs
+    let failAtMs = Number.POSITIVE_INFINITY
+    for (;;) {
+      turn.check()
+      if (device.hasEnded) throw device.error ?? new RingsetError('SYNC_INTERRUPTED')
+      const { isStarted } = device
+      if (isStarted) {
+        await device.save()
+        await fill(events, device, limit)
+      }
+      const nowMs = clock.nowMs()
+      if (isStarted && (events.length > 0 || (device.isCurrent && nowMs >= endMs))) break
+      failAtMs = device.isCurrent ? Number.POSITIVE_INFINITY : Math.min(failAtMs, nowMs + connectMs)
+      if (nowMs >= failAtMs) throw device.error ?? new RingsetError('TIMEOUT')
+      await turn.sleep((device.isCurrent ? endMs : failAtMs) - nowMs)
+    }
+    await key?.verify()
+    metrics.count('sync_events_total', events.length)
+    return events
+  }
+
+  #activate(client: Client): void {
+    client.activeUntilMs = this.#context.clock.nowMs() + activeMs
+    this.#active.add(client)
+    this.#activeTimer ??= setInterval(() => this.#tickActive(), tickMs.active).unref()
+  }
+
+  #tickActive(): void {
+    const nowMs = this.#context.clock.nowMs()
+    for (const client of this.#active) {
+      const isBusy = client.turn !== undefined && client.device?.isCurrent === false
+      if (nowMs > client.activeUntilMs && !isBusy) this.#active.delete(client)
+      client.device?.tick()
+    }
+    if (this.#active.size > 0) return
+    clearInterval(this.#activeTimer)
+    this.#activeTimer = undefined
+  }
+
+  #tickAll(): void {
+    const { clock, metrics } = this.#context
+    const unusedMs = clock.nowMs() - lingerMs
+    for (const client of this.#clients.values()) {
+      // An idle device without a connection is removed at once. If it connected again, it could
+      // replace the device that the client's next call has opened at another node.
+      const isOver =
+        client.turn === undefined && (client.idleSinceMs < unusedMs || !client.device?.isConnected)
+      if (isOver) this.#remove(client)
+      else client.device?.tick()
+    }
+    metrics.gauge('sync_devices', this.#clients.size)
+    if (this.#clients.size > 0) return
+    clearInterval(this.#idleTimer)
+    this.#idleTimer = undefined
+  }
+}
+
+const noResult = (): void => {}
+
+async function fill(events: SyncEvent[], device: SyncDevice, limit: number): Promise<void> {
+  for (let bytes = 0; events.length < limit && bytes < answerBytes; ) {
+    await currentWork()?.pace()
+    const taken = await device.take().catch(error => {
+      // The events that were already taken must be returned, so the error is left for the next
+      // call, which meets it again.
+      if (events.length === 0) throw error
+    })
+    if (!taken) return
+    events.push(taken.event)
+    bytes += taken.sizeBytes
+  }
+}
