@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { createToken } from '@ringset/net/clients/token.ts'
+import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import pMap from 'p-map'
 
