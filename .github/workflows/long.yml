@@ -10,24 +10,37 @@ permissions:
 
 jobs:
   long:
-    name: Part ${{ matrix.part }} of 8
+    name: Node ${{ matrix.node }}, ${{ matrix.part }}
     runs-on: ubuntu-latest
     timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
-        part: [1, 2, 3, 4, 5, 6, 7, 8]
+        node: [24]
+        part:
+          - --shard=1/8
+          - --shard=2/8
+          - --shard=3/8
+          - --shard=4/8
+          - --shard=5/8
+          - --shard=6/8
+          - --shard=7/8
+          - --shard=8/8
+        include:
+          # Its counts were recorded with this version, and other versions skip it.
+          - node: 20
+            part: test/long/work-counts.test.ts
     # The tests use Debian's packages, and create network namespaces.
     container:
-      image: node:24-bookworm
+      image: node:${{ matrix.node }}-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
-          # The tests of upgrades build earlier releases.
+          # `.ci/run long` builds the previous release for the test of upgrades.
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
-      - run: .ci/run long --shard=${{ matrix.part }}/8
+      - run: .ci/run long ${{ matrix.part }}

@@ -15,7 +15,7 @@ interface Program {
   readonly aptPackage?: string
   /** Package of conda-forge, if Debian has none. `.ci/run` installs it too. */
   readonly condaPackage?: string
-  /** `.ci/run` does not install it. */
+  /** Only `.ci/run long` installs it. */
   readonly isForLongTests?: boolean
   /** Undefined if the test needs Linux. */
   readonly macInstall?: string
@@ -319,9 +319,11 @@ export function programPath(name: keyof typeof programs, env = process.env): str
   )
 }
 
+/** Includes the programs of the long tests if `env` is that of a long run. */
 export function missingPackages(kind: 'aptPackage' | 'condaPackage', env = process.env): string[] {
+  const isLongRun = env.RINGSET_LONG !== undefined
   return Object.values<Program>(programs)
-    .filter(program => !program.isForLongTests && find(program, env) === undefined)
+    .filter(program => (isLongRun || !program.isForLongTests) && find(program, env) === undefined)
     .flatMap(program => program[kind] ?? [])
 }
 

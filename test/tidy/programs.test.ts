@@ -7,6 +7,8 @@ describe('programs other than Node', () => {
     expect(() => programPath('Chromium', { PATH: '' })).toThrow('apt-get install chromium')
     expect(() => programPath('Chromium', { RINGSET_BROWSER: '/none' })).toThrow('is /none, which')
     expect(missingPackages('aptPackage', { PATH: '' })).toContain('chromium')
+    expect(missingPackages('aptPackage', { PATH: '' })).not.toContain('ffmpeg')
+    expect(missingPackages('aptPackage', { PATH: '', RINGSET_LONG: '1' })).toContain('ffmpeg')
     expect(programPath('Chromium', { RINGSET_BROWSER: process.execPath })).toBe(process.execPath)
   })
 
