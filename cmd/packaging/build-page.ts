@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { brotliCompressSync, gzipSync } from 'node:zlib'
 import type { InlineConfig } from 'vite'
+import { writeContents } from './contents/contents.ts'
+import { librariesOf, recordSources } from './contents/libraries.ts'
 
 const root = join(import.meta.dirname, '../..')
 const page = join(root, 'src/web/chat')
@@ -17,31 +19,41 @@ export const fontFile = join(
 export const sdk = join(root, 'src/sdk/client/browser/browser.ts')
 
 /**
- * Builds the page into `outDir`, which is emptied first.
+ * Builds the page into `outDir`, which is emptied first. Returns the folders of its libraries.
  *
  * @param client module that replaces the SDK in tests
  */
-export async function buildPage(outDir: string, client = sdk): Promise<void> {
+export async function buildPage(outDir: string, client = sdk): Promise<string[]> {
+  const sources = new Set([fontFile])
   const folder = mkdtempSync(join(tmpdir(), 'ringset-font-'))
   try {
     const font = join(folder, 'font-subset.woff2')
     writeFileSync(font, await fontSubset())
-    await bundle(page, outDir, { 'ringset/client': client, 'font-subset.woff2': font })
+    await bundle(page, outDir, { 'ringset/client': client, 'font-subset.woff2': font }, sources)
   } finally {
     rmSync(folder, { recursive: true })
   }
-  await bundleWorker(outDir)
-  compressAssets(join(outDir, 'assets'))
+  await bundleWorker(outDir, sources)
+  return finish(outDir, 'ringset-chat-page', sources)
 }
 
 /** Builds the web console into `outDir`. It shares no file with the chat page. */
-export async function buildConsole(outDir: string): Promise<void> {
-  await bundle(join(root, 'src/web/console'), outDir, { 'ringset/client': sdk })
+export async function buildConsole(outDir: string): Promise<string[]> {
+  const sources = new Set<string>()
+  await bundle(join(root, 'src/web/console'), outDir, { 'ringset/client': sdk }, sources)
+  return finish(outDir, 'ringset-console', sources)
+}
+
+/** Compresses a built page, writes its contents, and returns the folders of its libraries. */
+function finish(outDir: string, name: string, sources: Set<string>): string[] {
   compressAssets(join(outDir, 'assets'))
+  const libraries = librariesOf(sources)
+  writeContents(outDir, { name, libraries })
+  return libraries
 }
 
 /** One classic script, which names the files that it keeps for a start without a network. */
-async function bundleWorker(outDir: string): Promise<void> {
+async function bundleWorker(outDir: string, sources: Set<string>): Promise<void> {
   const { build } = await import('vite')
   // Without the emoji, and the fonts of other alphabets.
   const assets = readdirSync(join(outDir, 'assets')).filter(name =>
@@ -55,6 +67,7 @@ async function bundleWorker(outDir: string): Promise<void> {
     configFile: false,
     root: page,
     publicDir: false,
+    plugins: [recordSources(sources, page)],
     logLevel: 'warn',
     resolve: { alias: { 'ringset/client': sdk } },
     define: { RELEASE: JSON.stringify({ id: hash.digest('hex').slice(0, 16), script, files }) },
@@ -87,12 +100,15 @@ export function viteOptions(source: string, alias: Record<string, string>): Inli
 async function bundle(
   source: string,
   outDir: string,
-  alias: Record<string, string>
+  alias: Record<string, string>,
+  sources: Set<string>
 ): Promise<void> {
   const { build } = await import('vite')
   await build({
     ...viteOptions(source, alias),
     base: './',
+    plugins: [recordSources(sources, source)],
+    worker: { plugins: () => [recordSources(sources, source)] },
     build: {
       outDir,
       emptyOutDir: true,

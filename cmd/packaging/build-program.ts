@@ -1,7 +1,9 @@
-import { readdirSync, readFileSync } from 'node:fs'
-import { chmod, writeFile } from 'node:fs/promises'
+import { readFileSync } from 'node:fs'
+import { chmod } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
+import { writeContents } from './contents/contents.ts'
+import { librariesOf, recordSources } from './contents/libraries.ts'
 import { selfContained } from './self-contained.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -47,25 +49,12 @@ const plainExports: Plugin = {
   }
 }
 
-/** The bundled libraries are not installed with the program, so it brings their licenses. */
-function licensesOf(modules: readonly string[]): string {
-  const folders = modules.flatMap(id => /^\/.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? [])
-  const texts = [...new Set(folders)].sort().map(folder => {
-    const read = (file: string) => readFileSync(join(folder, file), 'utf8')
-    const { name, license } = JSON.parse(read('package.json'))
-    const files = readdirSync(folder).filter(file =>
-      /^(licen[cs]e|notice)(-\w+)?(\.md|\.txt)?$/i.test(file)
-    )
-    return [`==== ${name} (${license})`, ...files.map(read)].join('\n\n')
-  })
-  return texts.join('\n\n')
-}
-
 /**
  * Joins the modules of the program, and those of its libraries, into files that are loaded on
  * demand (ADR 58). They have the CommonJS format, for which Node 20 can cache code (ADR 166).
+ * Returns the folders of the libraries.
  */
-export async function buildProgram(dir: string): Promise<void> {
+export async function buildProgram(dir: string): Promise<string[]> {
   const { build } = await import('rolldown')
   const shared = {
     cwd: root,
@@ -76,13 +65,17 @@ export async function buildProgram(dir: string): Promise<void> {
   const fileNames = '[name]-[hash].cjs'
   const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const installed = Object.keys(dependencies)
-  const modules: string[] = []
+  const sources = new Set<string>()
   const bundle = async (input: Record<string, string>, define = {}): Promise<string> => {
     const { output } = await build({
       ...shared,
       input,
       external,
-      plugins: [plainExports, selfContained({ installed, unused, searching })],
+      plugins: [
+        plainExports,
+        selfContained({ installed, unused, searching }),
+        recordSources(sources, root)
+      ],
       transform: { target, define },
       output: {
         dir,
@@ -94,7 +87,6 @@ export async function buildProgram(dir: string): Promise<void> {
         chunkFileNames: fileNames
       }
     })
-    modules.push(...output.flatMap(chunk => (chunk.type === 'chunk' ? chunk.moduleIds : [])))
     return JSON.stringify(output[0].fileName)
   }
   const PARSER_WORKER_FILE = await bundle({ parsers: 'src/services/foundation/parsing/parsers.ts' })
@@ -107,5 +99,7 @@ export async function buildProgram(dir: string): Promise<void> {
     output: { file }
   })
   await chmod(file, 0o755)
-  await writeFile(join(dir, 'licenses.txt'), licensesOf(modules))
+  const libraries = librariesOf(sources)
+  writeContents(dir, { name: 'ringset-program', libraries })
+  return libraries
 }

@@ -1,17 +1,31 @@
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { build } from 'esbuild'
+import { writeContents } from './contents/contents.ts'
+import { librariesOf, sourcesOf } from './contents/libraries.ts'
+
+const root = join(import.meta.dirname, '../..')
 
 /** The code of `ringset/react-native`: one CommonJS module, in a syntax that Hermes compiles. */
-export async function reactNativeBundle(): Promise<string> {
-  const { outputFiles } = await build({
-    absWorkingDir: join(import.meta.dirname, '../..'),
+export async function reactNativeBundle(): Promise<{ code: string; libraries: string[] }> {
+  const { outputFiles, metafile } = await build({
+    absWorkingDir: root,
     entryPoints: ['src/sdk/client/react-native/react-native.ts'],
     bundle: true,
     format: 'cjs',
     platform: 'browser',
     target: 'es2020',
     supported: { 'async-generator': false, 'for-await': false },
+    metafile: true,
     write: false
   })
-  return outputFiles[0]!.text
+  return { code: outputFiles[0]!.text, libraries: librariesOf(sourcesOf(metafile, root)) }
+}
+
+/** Writes `react-native.cjs` and its contents into `folder`, and returns its libraries. */
+export async function buildReactNative(folder: string): Promise<string[]> {
+  const { code, libraries } = await reactNativeBundle()
+  await writeFile(join(folder, 'react-native.cjs'), code)
+  writeContents(folder, { name: 'ringset-react-native', libraries }, 'react-native.')
+  return libraries
 }

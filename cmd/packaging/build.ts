@@ -1,12 +1,13 @@
 /** `npm run build`: builds the program, the SDK and the web pages into `dist/` (ADR 63). */
 
 import { execFile, spawnSync } from 'node:child_process'
-import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { buildConsole, buildPage } from './build-page.ts'
 import { buildProgram } from './build-program.ts'
-import { reactNativeBundle } from './build-react-native.ts'
+import { buildReactNative } from './build-react-native.ts'
+import { writeContents } from './contents/contents.ts'
+import { installedLibraries } from './contents/libraries.ts'
 import { updateDist } from './update-dist.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -39,15 +40,14 @@ await updateDist({
   mayBeRunning,
   build: async folder => {
     const parts = [
-      buildSdk(folder).then(async () =>
-        writeFile(join(folder, 'src/sdk/react-native.cjs'), await reactNativeBundle())
-      ),
+      buildSdk(folder).then(() => buildReactNative(join(folder, 'src/sdk'))),
       buildProgram(join(folder, 'bin')),
       buildPage(join(folder, 'page')),
       buildConsole(join(folder, 'console'))
     ]
     // After a failure, the folder is deleted only when no other part writes to it.
     await Promise.allSettled(parts)
-    await Promise.all(parts)
+    const libraries = (await Promise.all(parts)).flat()
+    writeContents(folder, { name: 'ringset', libraries, installed: installedLibraries(root) })
   }
 })

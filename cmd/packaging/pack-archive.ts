@@ -17,8 +17,12 @@ import {
   writeFileSync
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, join, resolve } from 'node:path'
+import { basename, join, relative, resolve } from 'node:path'
 import { version } from '../../src/base/version.ts'
+import { type Component, nodeComponent } from './contents/components.ts'
+import { listedLibraries, writeContents } from './contents/contents.ts'
+import { neededGlibc } from './contents/glibc.ts'
+import { installedLibraries } from './contents/libraries.ts'
 
 const root = join(import.meta.dirname, '../..')
 const readJson = (path: string) => JSON.parse(readFileSync(join(root, path), 'utf8'))
@@ -29,26 +33,24 @@ folder=$(dirname "$(readlink -f "$0")")
 exec "$folder/node" "$folder/dist/bin/ringset.js" "$@"
 `
 
-function copyProgram(folder: string): void {
+/** Returns the folders of the libraries that the copy contains. */
+function copyProgram(folder: string): string[] {
   const built: string[] = readJson('dist/build.json').files
-  const packages = Object.entries<{ dev?: true; devOptional?: true }>(
-    readJson('package-lock.json').packages
-  )
+  const parts = ['bin', 'page', 'console']
+  const installed = installedLibraries(root)
   const paths = [
     ...['package.json', 'LICENSE', 'cluster-configs', 'docs/openapi.json'],
-    ...built.filter(path => !path.startsWith('src/')).map(path => `dist/${path}`),
-    // Optional packages for other platforms are not installed.
-    ...packages.flatMap(([path, { dev, devOptional }]) =>
-      path && !dev && !devOptional && existsSync(join(root, path)) ? path : []
-    )
+    ...built.filter(path => parts.includes(path.split('/')[0]!)).map(path => `dist/${path}`),
+    ...installed.map(library => relative(root, library))
   ]
   for (const path of paths) {
     const filter = (source: string) => basename(source) !== 'node_modules'
     cpSync(join(root, path), join(folder, path), { recursive: true, filter })
   }
+  return [...parts.flatMap(part => listedLibraries(join(root, 'dist', part))), ...installed]
 }
 
-function copyNode(folder: string): void {
+function copyNode(folder: string): Component {
   const node = realpathSync(process.execPath)
   const license = ['../../LICENSE', '../../share/doc/nodejs/LICENSE']
     .map(path => join(node, path))
@@ -64,7 +66,17 @@ function copyNode(folder: string): void {
       `${node} needs libraries of this computer, or has no license beside it: use a build of nodejs.org`
     )
   }
-  cpSync(license, join(folder, 'LICENSE-node'))
+  return nodeComponent(license)
+}
+
+/**
+ * The options of tar that make root the owner of all files. When root unpacks an archive, tar keeps
+ * the owners, and a user with the id of the builder could then replace the program.
+ */
+function ownedByRoot(): string[] {
+  const isGnu = execFileSync('tar', ['--version'], { encoding: 'utf8' }).includes('GNU tar')
+  const owners = isGnu ? ['--owner=0', '--group=0'] : ['--uid', '0', '--gid', '0']
+  return [...owners, '--numeric-owner']
 }
 
 function hashOf(folder: string): string {
@@ -81,14 +93,24 @@ const target = resolve(process.argv[2] ?? '.')
 const staging = mkdtempSync(join(tmpdir(), 'ringset-archive-'))
 try {
   const folder = join(staging, name)
-  copyProgram(folder)
-  copyNode(folder)
+  const libraries = copyProgram(folder)
+  writeContents(folder, {
+    name: `ringset-${process.platform}-${process.arch}`,
+    libraries,
+    others: [copyNode(folder)]
+  })
+  execFileSync('chmod', ['-R', 'u=rwX,go=rX', folder])
   const platform = execFileSync('uname', ['-sm'], { encoding: 'utf8' }).trim()
-  const manifest = { version, platform, id: `${version}-${hashOf(folder)}` }
+  const manifest = {
+    version,
+    platform,
+    glibc: neededGlibc(folder),
+    id: `${version}-${hashOf(folder)}`
+  }
   writeFileSync(join(folder, 'archive.json'), JSON.stringify(manifest))
   mkdirSync(target, { recursive: true })
   const file = join(target, `${name}.tar.gz`)
-  execFileSync('tar', ['-c', '-z', '-f', file, '-C', staging, name], {
+  execFileSync('tar', ['-c', '-z', ...ownedByRoot(), '-f', file, '-C', staging, name], {
     env: { ...process.env, COPYFILE_DISABLE: '1' }
   })
   console.log(file)

@@ -5,9 +5,11 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, dirname, join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
+import { listedLibraries, writeContents } from './contents/contents.ts'
+import { librariesOf, sourcesOf } from './contents/libraries.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const dist = join(root, 'dist')
@@ -38,15 +40,34 @@ function declarations(path: string, found = new Set<string>()): Set<string> {
 }
 
 async function bundle(folder: string): Promise<void> {
-  const common = { absWorkingDir: dist, bundle: true, format: 'esm', outdir: folder } as const
+  const common = {
+    absWorkingDir: dist,
+    bundle: true,
+    format: 'esm',
+    outdir: folder,
+    metafile: true
+  } as const
   const [backend, client, browser, calls] = Object.values(entries).map(path => `./${path}.js`)
   // Both parts share the class of their errors.
   const node = { backend: backend!, client: client! }
   // The library for WebSocket loads the modules of Node with `require`.
   const js =
     "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);"
-  await build({ ...common, entryPoints: node, platform: 'node', splitting: true, banner: { js } })
-  await build({ ...common, entryPoints: { browser: browser!, calls: calls! }, platform: 'browser' })
+  const forNode = await build({
+    ...common,
+    entryPoints: node,
+    platform: 'node',
+    splitting: true,
+    banner: { js }
+  })
+  const forBrowsers = await build({
+    ...common,
+    entryPoints: { browser: browser!, calls: calls! },
+    platform: 'browser'
+  })
+  const sources = [forNode, forBrowsers].flatMap(({ metafile }) => sourcesOf(metafile, dist))
+  const native = listedLibraries(join(dist, 'src/sdk'), 'react-native.')
+  writeContents(folder, { name: 'ringset-sdk', libraries: [...librariesOf(sources), ...native] })
 }
 
 /** The documentation of the SDK, without links to pages that the package does not contain. */
@@ -83,13 +104,6 @@ function write(folder: string): void {
   writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest, undefined, 2))
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))
   cpSync(join(dist, 'src/sdk/react-native.cjs'), join(folder, 'react-native.cjs'))
-  cpSync(
-    join(root, 'node_modules/@kayahr/text-encoding/LICENSE.md'),
-    join(folder, 'LICENSE-text-encoding')
-  )
-  for (const name of ['msgpackr', '@noble/hashes', 'ws', 'zod']) {
-    cpSync(join(root, 'node_modules', name, 'LICENSE'), join(folder, `LICENSE-${basename(name)}`))
-  }
   writeFileSync(join(folder, 'README.md'), readme())
   const needed = [entries.backend, entries.client, entries.calls, entries.native].flatMap(entry => [
     ...declarations(join(dist, `${entry}.d.ts`))

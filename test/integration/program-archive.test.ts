@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { checkedContents, librariesNamedIn } from '../support/contents.ts'
 import { isLongRun } from '../support/sample.ts'
 import { type Installation, runListings, takeTour } from '../support/tour.ts'
 import { readText, root } from '../tidy/files.ts'
@@ -50,10 +51,13 @@ async function installedPackage(): Promise<Installation> {
   return { home, program: [process.execPath, join(home, 'dist/bin/ringset.js')] }
 }
 
+let archiveFile: string
+
 async function installedArchive(): Promise<Installation> {
   const pack = ['--import', 'tsx', 'cmd/packaging/pack-archive.ts', folder]
   const fast = { cwd: root, env: { ...process.env, GZIP: '-1' } }
-  const home = await unpacked((await run(process.execPath, pack, fast)).stdout.trim())
+  archiveFile = (await run(process.execPath, pack, fast)).stdout.trim()
+  const home = await unpacked(archiveFile)
   return { home, program: [join(home, 'ringset')] }
 }
 
@@ -78,9 +82,61 @@ it.runIf(canPack)('the archive runs without Node.js, and has the libraries', asy
   expect(init.stdout).toContain(`Next: ${home}/ringset deploy install`)
   const loads = "for (const name of ['level', 'msgpackr', 'pg', 'acme-client']) require(name)"
   await run(join(home, 'node'), ['-e', loads], { ...options, cwd: join(home, 'dist/bin') })
-  expect(readFileSync(join(home, 'dist/bin/licenses.txt'), 'utf8')).toContain('==== fastify (MIT)')
   expect(readdirSync(join(home, 'node_modules'))).not.toContain('fastify')
 })
+
+it('the npm package and each of its parts list their contents, with the notices', async () => {
+  const dist = join(installations.at(-1)!.home, 'dist')
+  const program = await checkedContents(join(dist, 'bin'))
+  const chunks = readdirSync(join(dist, 'bin')).filter(name => name.endsWith('.cjs'))
+  const current: string[] = JSON.parse(readText('dist/build.json')).files
+  const bundled = librariesNamedIn(
+    ...chunks.filter(name => current.includes(`bin/${name}`)).map(name => join(dist, 'bin', name))
+  )
+  expect(bundled).toContain('fastify')
+  expect(program).toEqual(expect.arrayContaining(bundled))
+
+  const font = '@fontsource-variable/hanken-grotesk'
+  const page = await checkedContents(join(dist, 'page'))
+  // Only a worker has highlight.js, and the emoji are files of data.
+  const ofPage = ['preact', 'markdown-it', 'highlight.js', 'emoji-picker-element-data', font]
+  expect(page).toEqual(expect.arrayContaining(ofPage))
+  const webConsole = await checkedContents(join(dist, 'console'))
+  expect(webConsole).toEqual(expect.arrayContaining(['preact', 'uplot', font]))
+
+  const nativeFile = join(dist, current.find(path => path.endsWith('/react-native.cjs'))!)
+  const native = await checkedContents(dirname(nativeFile), 'react-native.')
+  expect(native.toSorted()).toEqual(librariesNamedIn(nativeFile).sort())
+
+  const all = new Set([...program, ...page, ...webConsole, ...native])
+  expect(new Set(await checkedContents(dist))).toEqual(all)
+})
+
+it.runIf(canPack)(
+  'the archive lists its contents, belongs to root, and fits the guide',
+  async () => {
+    const { home } = installations[0]!
+    const entries = (await run('tar', ['-tvz', '--numeric-owner', '-f', archiveFile])).stdout
+    const ofRoot = /^[d-]...[r-]-.[r-]-. +(0\/0|\d+ 0 +0) /
+    expect(
+      entries
+        .trimEnd()
+        .split('\n')
+        .filter(line => !ofRoot.test(line))
+    ).toEqual([])
+
+    const installed = entries.match(/(?<=node_modules\/)(@[^/]+\/)?[^/]+(?=\/package\.json$)/gm)!
+    const parts = ['bin', 'page', 'console'].map(part => checkedContents(join(home, 'dist', part)))
+    const bundled = (await Promise.all(parts)).flat()
+    const all = new Set([...installed, ...bundled, 'node', 'leveldb', 'snappy'])
+    expect(new Set(await checkedContents(home))).toEqual(all)
+
+    if (process.platform !== 'linux') return
+    const { glibc } = JSON.parse(readFileSync(join(home, 'archive.json'), 'utf8'))
+    const [, named] = /glibc ([\d.]+) or newer/.exec(readText('docs/operate/one-server.md'))!
+    expect(glibc.localeCompare(named, 'en', { numeric: true }), glibc).toBeLessThanOrEqual(0)
+  }
+)
 
 it('the archive and the npm package print all listings, with names in several scripts', async () => {
   for (const team of teams()) await runListings(team)

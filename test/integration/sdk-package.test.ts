@@ -1,10 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { dataFolder } from '../../src/config/data-folder.ts'
+import { checkedContents, librariesNamedIn } from '../support/contents.ts'
 import { isLongRun } from '../support/sample.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
@@ -94,6 +95,13 @@ it('the package of the SDK needs no other package', async () => {
   })
   expect(done.stderr).toBe('')
   expect(done.stdout).toBe('shop hello true\n')
+})
+
+it('the package lists the libraries that it bundles, with their notices', async () => {
+  const home = join(folder, 'node_modules/ringset-sdk')
+  const code = readdirSync(home).filter(name => /\.c?js$/.test(name))
+  const bundled = librariesNamedIn(...code.map(name => join(home, name)))
+  expect(new Set(await checkedContents(home))).toEqual(new Set(bundled))
 })
 
 it.each([

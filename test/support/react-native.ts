@@ -103,7 +103,7 @@ let loaded: Promise<{ sdk: Sdk; AbortController: typeof AbortController }> | und
  * of the application. `AbortController` is the library that React Native uses.
  */
 export function loadReactNative() {
-  loaded ??= reactNativeBundle().then(code => {
+  loaded ??= reactNativeBundle().then(({ code }) => {
     const timers = { setTimeout, clearTimeout, setInterval, clearInterval, queueMicrotask }
     const network = {
       WebSocket: NativeWebSocket,

@@ -1,0 +1,94 @@
+/**
+ * Writes what an artefact contains (ADR 284): `licenses.txt` has the notices, and `sbom.cdx.json`
+ * is the list in the format CycloneDX 1.6. Equal contents give equal files.
+ */
+import { createHash } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { type Component, componentsOf } from './components.ts'
+import { manifestOf } from './libraries.ts'
+
+const root = join(import.meta.dirname, '../../..')
+/** CycloneDX reserves this property for the folder in which npm has installed a package. */
+const folderProperty = 'cdx:npm:package:path'
+
+export interface Artefact {
+  readonly name: string
+  /** The folders of the libraries that it contains. */
+  readonly libraries: readonly string[]
+  /** What it contains that is not from npm. */
+  readonly others?: readonly Component[]
+  /** The folders of the libraries that npm installs beside it. They get only a notice. */
+  readonly installed?: readonly string[]
+}
+
+/**
+ * Writes both files into `folder`.
+ *
+ * @param prefix begins their names, if the artefact shares its folder with others
+ */
+export function writeContents(folder: string, artefact: Artefact, prefix = ''): void {
+  const { name, libraries, others = [], installed = [] } = artefact
+  const contained = distinct([...libraries.flatMap(componentsOf), ...others])
+  const noticed = distinct([...contained, ...installed.flatMap(componentsOf)])
+  writeFileSync(join(folder, `${prefix}licenses.txt`), notices(name, noticed))
+  writeFileSync(join(folder, `${prefix}sbom.cdx.json`), billOfMaterials(name, contained))
+}
+
+/** The folders of the libraries that `writeContents` has listed for a part of an artefact. */
+export function listedLibraries(folder: string, prefix = ''): string[] {
+  const list: { components: { properties?: { name: string; value: string }[] }[] } = JSON.parse(
+    readFileSync(join(folder, `${prefix}sbom.cdx.json`), 'utf8')
+  )
+  return list.components
+    .flatMap(component => component.properties ?? [])
+    .flatMap(({ name, value }) => (name === folderProperty ? join(root, value) : []))
+}
+
+/** npm may install one version of a library in several folders. */
+function distinct(components: readonly Component[]): Component[] {
+  const byPurl = new Map(components.map(component => [component.purl, component]))
+  return [...byPurl.keys()].sort().map(purl => byPurl.get(purl)!)
+}
+
+function notices(artefact: string, components: readonly Component[]): string {
+  const { version, license } = manifestOf(root)
+  const head = `${artefact} ${version} is under the licence ${license}. It uses these works of others.`
+  const entries = components.map(
+    ({ name, version, license, notice }) => `==== ${name} ${version} (${license})\n\n${notice}`
+  )
+  // Browsers may get the file without a charset, and then need the byte order mark.
+  return `\uFEFF${[head, ...entries].join('\n\n')}\n`
+}
+
+function billOfMaterials(name: string, contained: readonly Component[]): string {
+  const { version, license } = manifestOf(root)
+  const licenses = [{ expression: license }]
+  const metadata = { component: { type: 'application', 'bom-ref': name, name, version, licenses } }
+  const components = contained.map(({ name, version, license, purl, cpe, folder }) => ({
+    type: 'library',
+    'bom-ref': purl,
+    name,
+    version,
+    licenses: [{ expression: license }],
+    purl,
+    cpe,
+    properties: folder && [{ name: folderProperty, value: relative(root, folder) }]
+  }))
+  const list = {
+    bomFormat: 'CycloneDX',
+    specVersion: '1.6',
+    serialNumber: `urn:uuid:${uuidOf(JSON.stringify([metadata, components]))}`,
+    version: 1,
+    metadata,
+    components,
+    dependencies: [{ ref: name, dependsOn: contained.map(({ purl }) => purl) }]
+  }
+  return `${JSON.stringify(list, undefined, 2)}\n`
+}
+
+/** A UUID of version 8 from the hash of a text (RFC 9562, appendix B.2). */
+function uuidOf(text: string): string {
+  const hash = createHash('sha256').update(text).digest('hex')
+  return hash.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, '$1-$2-8$3-8$4-$5')
+}
