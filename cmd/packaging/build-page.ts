@@ -15,21 +15,19 @@ export const fontFile = join(
   'node_modules/@fontsource-variable/hanken-grotesk/files/hanken-grotesk-latin-wght-normal.woff2'
 )
 
-/** `ringset/client` in the page: the sources of the SDK, so that it need not be built first. */
-export const sdk = join(root, 'src/sdk/client/browser/browser.ts')
-
 /**
  * Builds the page into `outDir`, which is emptied first. Returns the folders of its libraries.
  *
  * @param client module that replaces the SDK in tests
  */
-export async function buildPage(outDir: string, client = sdk): Promise<string[]> {
+export async function buildPage(outDir: string, client?: string): Promise<string[]> {
   const sources = new Set([fontFile])
   const folder = mkdtempSync(join(tmpdir(), 'ringset-font-'))
   try {
     const font = join(folder, 'font-subset.woff2')
     writeFileSync(font, await fontSubset())
-    await bundle(page, outDir, { 'ringset/client': client, 'font-subset.woff2': font }, sources)
+    const alias = { 'font-subset.woff2': font, ...(client && { '@ringset/sdk/client': client }) }
+    await bundle(page, outDir, alias, sources)
   } finally {
     rmSync(folder, { recursive: true })
   }
@@ -40,7 +38,7 @@ export async function buildPage(outDir: string, client = sdk): Promise<string[]>
 /** Builds the web console into `outDir`. It shares no file with the chat page. */
 export async function buildConsole(outDir: string): Promise<string[]> {
   const sources = new Set<string>()
-  await bundle(join(root, 'src/web/console'), outDir, { 'ringset/client': sdk }, sources)
+  await bundle(join(root, 'src/web/console'), outDir, {}, sources)
   return finish(outDir, 'ringset-console', sources)
 }
 
@@ -69,7 +67,6 @@ async function bundleWorker(outDir: string, sources: Set<string>): Promise<void>
     publicDir: false,
     plugins: [recordSources(sources, page)],
     logLevel: 'warn',
-    resolve: { alias: { 'ringset/client': sdk } },
     define: { RELEASE: JSON.stringify({ id: hash.digest('hex').slice(0, 16), script, files }) },
     build: {
       outDir,
@@ -92,7 +89,7 @@ export function viteOptions(source: string, alias: Record<string, string>): Inli
     configFile: false,
     root: source,
     logLevel: 'warn',
-    resolve: { alias: { ...alias, 'ringset/calls': join(root, 'src/sdk/calls/calls.ts') } },
+    resolve: { alias },
     oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } }
   }
 }

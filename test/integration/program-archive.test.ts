@@ -1,9 +1,11 @@
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { listedLibraries } from '../../cmd/packaging/contents/contents.ts'
+import { installedLibraries } from '../../cmd/packaging/contents/libraries.ts'
 import { checkedContents, librariesNamedIn } from '../support/contents.ts'
 import { isLongRun } from '../support/sample.ts'
 import { type Installation, runListings, takeTour } from '../support/tour.ts'
@@ -24,8 +26,14 @@ it('the npm package installs the libraries that the SDK imports, and few others'
     )
   expect(imported).toContain('ws')
   expect(imported.filter(name => !(name in dependencies))).toEqual([])
+  expect(installedLibraries(root).length).toBeLessThan(110)
+})
+
+it('the lock file marks no bundled library as `dev`, so that an audit covers them', () => {
   const { packages } = JSON.parse(readText('package-lock.json'))
-  expect(Object.values<{ dev?: true }>(packages).filter(({ dev }) => !dev).length).toBeLessThan(110)
+  const bundled = listedLibraries(join(root, 'dist')).map(library => relative(root, library))
+  expect(bundled).toContain('node_modules/fastify')
+  expect(bundled.filter(path => packages[path].dev)).toEqual([])
 })
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-shipped-'))
