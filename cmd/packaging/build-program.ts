@@ -8,7 +8,7 @@ import { selfContained } from './self-contained.ts'
 
 const root = join(import.meta.dirname, '../..')
 
-const unused = ['@grpc/proto-loader', 'bufferutil', 'kerberos', 'utf-8-validate']
+const unused = ['@grpc/proto-loader', 'bufferutil', 'kerberos', 'supports-color', 'utf-8-validate']
 const external = [
   // They find native code by their own location.
   'level',
