@@ -19,10 +19,10 @@ import { clean } from '../../cmd/output/terminal.ts'
 import { wrapLines } from '../../cmd/output/wrap.ts'
 import { encodedOf } from '../../src/server/services/adapters/mqtt/payloads.ts'
 import { TopicFilter, targetOf } from '../../src/server/services/adapters/mqtt/topics.ts'
-import { checkVisibleUid } from '../../src/server/services/entry/visible-uid.ts'
-import { payloadOf } from '../../src/server/services/features/push/payload.ts'
 import { checkPassword } from '../../src/server/services/foundation/accounts/passwords.ts'
 import * as names from '../../src/server/services/foundation/directory/names.ts'
+import { payloadOf } from '../../src/server/services/foundation/events/push-payload.ts'
+import { checkVisibleUid } from '../../src/server/services/foundation/sign-in/visible-uid.ts'
 
 const limitMs = 20
 const rounds = 3

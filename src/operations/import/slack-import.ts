@@ -3,8 +3,12 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import { slackEmoji } from '@ringset/server/services/adapters/slack/emoji.ts'
-import { cutToBytes, slackMessageText } from '@ringset/server/services/adapters/slack/slack-text.ts'
+import { slackEmoji } from '@ringset/server/services/foundation/slack/emoji.ts'
+import {
+  cutToBytes,
+  slackMessageText
+} from '@ringset/server/services/foundation/slack/slack-text.ts'
+import pRetry from 'p-retry'
 import { retried } from './retried.ts'
 import {
   ConversationImport,
@@ -207,19 +211,22 @@ class SlackImport {
         retried(() => api.importMessages({ ...request, source: 'slack', prefix }), signal)
     }
     await this.#eachConversation(onLoss, async conversation => {
-      for (let restarts = 0; ; restarts++) {
-        try {
-          const target = await this.#prepare(conversation, false)
-          return await new ConversationImport(run, conversation, target).run()
-        } catch (error) {
-          const { code } = error as RingsetError
-          if (code !== 'CONVERSATION_IN_USE' || restarts === restartsMax) throw error
+      const attempt = async () => {
+        const target = await this.#prepare(conversation, false)
+        return await new ConversationImport(run, conversation, target).run()
+      }
+      return await pRetry(attempt, {
+        retries: restartsMax,
+        minTimeout: 0,
+        shouldRetry({ error }) {
+          if ((error as RingsetError).code !== 'CONVERSATION_IN_USE') return false
           onLoss(
             'conversations that came into use; the rest is in an archived group',
             conversation.name
           )
+          return true
         }
-      }
+      })
     })
     return run.counts
   }

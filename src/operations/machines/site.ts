@@ -1,10 +1,10 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { hostPort } from '@ringset/core/base/host-port.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { readCredential } from '@ringset/server/config/secrets.ts'
 import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import pRetry from 'p-retry'
 import { readDeployment } from '../deploy/deploy.ts'
 import type { Archive } from './archive.ts'
 import type { Shell } from './shell.ts'
@@ -31,17 +31,17 @@ export type Access = Pick<Site, 'directory' | 'shell' | 'onProgress' | 'onWarnin
 const pollMs = 500
 
 /** Repeats an attempt that throws a `RingsetError`. After the time limit, throws the last one. */
-export async function persist<T>(site: Site, attempt: () => Promise<T>): Promise<T> {
-  const endMs = performance.now() + site.timeoutMs
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (!(error instanceof RingsetError) || performance.now() > endMs) throw error
-      site.onProgress(`waiting: ${error.message}`)
+export function persist<T>(site: Site, attempt: () => Promise<T>): Promise<T> {
+  return pRetry(attempt, {
+    retries: Number.POSITIVE_INFINITY,
+    maxRetryTime: site.timeoutMs,
+    minTimeout: pollMs,
+    factor: 1,
+    shouldRetry({ error }) {
+      if (error instanceof RingsetError) site.onProgress(`waiting: ${error.message}`)
+      return error instanceof RingsetError
     }
-    await sleep(pollMs)
-  }
+  })
 }
 
 /**

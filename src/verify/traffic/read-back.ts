@@ -1,5 +1,5 @@
 import type { Random } from '@ringset/core/base/ports.ts'
-import { Patience, pause } from '@ringset/core/base/wait.ts'
+import { Patience, waitUntil } from '@ringset/core/base/wait.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import pMap from 'p-map'
 import type { Devices } from './devices.ts'
@@ -48,10 +48,9 @@ export class ReadBack {
     const patience = new Patience(patienceMs)
     return this.#forUsers(async uid => {
       for (const { failure, read } of this.#readsOf(uid, isSettled)) {
-        while (!(await read())) {
-          if (patience.isOver || this.#devices.isClosed) return [failure]
-          await pause(retryMs)
-        }
+        const look = async () =>
+          (await read()) ? 'read' : (patience.isOver || this.#devices.isClosed) && 'failed'
+        if ((await waitUntil(look, { intervalMs: retryMs })) === 'failed') return [failure]
         patience.renew()
       }
       return []

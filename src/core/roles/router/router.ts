@@ -55,7 +55,7 @@ export class Router implements Role {
   readonly #elections: ElectionQueue
   readonly #replies: Replies
   readonly #leader: LeaderParts
-  /** The same parts, in the order in which they are called. */
+  /** The parts of `#leader`, in the order in which they are called. */
   readonly #leaderParts: readonly LeaderPart[]
   readonly #steps: TurnSteps
   readonly #announcer: Announcer
@@ -237,12 +237,11 @@ export class Router implements Role {
     const { resume, flush } = this.#steps
     this.#submit()
     let hasCommands = this.#elections.hasWork && this.#handleWaiting()
-    for (let i = 0; i < resume.length && this.#ledTerm !== 0; i++) {
-      if (resume[i]!.hasWork && resume[i]!.resume()) hasCommands = true
+    for (const part of resume) {
+      if (this.#ledTerm !== 0 && part.hasWork && part.resume()) hasCommands = true
     }
     if (hasCommands) this.#submit()
-    for (let i = 0; i < flush.length; i++)
-      if (flush[i]!.hasWork) flush[i]!.flush(this.#ledTerm !== 0)
+    for (const part of flush) if (part.hasWork) part.flush(this.#ledTerm !== 0)
     // Reads between entries add rows to the caches too.
     this.#machine.catalog.trim()
     const { work } = this.#parts
@@ -254,7 +253,7 @@ export class Router implements Role {
     const { submit } = this.#steps
     const { requests } = this.#leader
     do {
-      for (let i = 0; i < submit.length; i++) if (submit[i]!.hasWork) submit[i]!.submit()
+      for (const part of submit) if (part.hasWork) part.submit()
       this.#replica.flush()
       this.#followLeadership()
     } while (requests.hasWork && requests.maySubmit)
@@ -286,12 +285,12 @@ export class Router implements Role {
     return this.#machine.ownership.unsettled({ get: key => this.#replica.getRow(key) })
   }
 
-  /** Empty unless this replica leads. */
+  /** The state of the sinks; empty unless this replica leads. */
   sinks(): SinkStatus[] {
     return this.#ledTerm === 0 ? [] : this.#leader.events.status()
   }
 
-  /** What delays deletions. Nothing unless this replica leads. */
+  /** What delays deletions; nothing unless this replica leads. */
   deletions(): { pendingDeletions: PendingDeletion[]; clockAheadMs: number } {
     const { clock, journalLimits, policies } = this.#leader
     const pendingDeletions = [...policies.grace.pending, ...journalLimits.grace.pending]
@@ -302,7 +301,7 @@ export class Router implements Role {
     measureDeletion(this.#parts, limits, done)
   }
 
-  /** Undefined unless this replica leads, and the set has an archive. */
+  /** The health of the archive; undefined unless this replica leads, and the set has an archive. */
   archive(): ArchiveHealth | undefined {
     return this.#ledTerm === 0 ? undefined : this.#leader.archiveWatch.health()
   }
@@ -415,7 +414,10 @@ export class Router implements Role {
     this.#env.send(to, packet('RAFT', { data: encodeRaftMessage(message) }, { priority }))
   }
 
-  /** State in a leader's memory begins and ends with a term of leadership. */
+  /**
+   * Tells the parts when a term of leadership has begun or ended, because their state in memory
+   * belongs to one term.
+   */
   #followLeadership(): void {
     const replica = this.#replica
     if (replica === undefined) return
@@ -430,7 +432,10 @@ export class Router implements Role {
     this.#steps.ticks.wake()
   }
 
-  /** True also before it serves, while entries of earlier terms are being applied. */
+  /**
+   * Whether Raft regards this replica as the leader. That is also so before it serves, while
+   * entries of earlier terms are being applied.
+   */
   #isLeader(): boolean {
     return this.#replica.leader() === this.#options.replicaId
   }

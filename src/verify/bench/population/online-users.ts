@@ -4,11 +4,10 @@ import { Prng } from '@ringset/core/base/prng.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { gatewaySockets } from '@ringset/net/clients/gateway-sockets.ts'
-import { createToken } from '@ringset/net/clients/token.ts'
 import { webSockets } from '@ringset/sdk/client/node/node-web-sockets.ts'
 import type { SendResult } from '@ringset/sdk/client/sending/outbox.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
-import { Driver, signInAll } from '../../traffic/driver.ts'
+import { Driver, lastingToken, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 import { LatencyRecorder, type LatencySummary } from '../latency.ts'
 import { type ClientHost, LightClient } from '../light-client.ts'
@@ -22,7 +21,6 @@ const bodyBytes = 128
 /** Each body begins with the number of its message, which identifies it on arrival. */
 const idBytes = 6
 const untrackedBody = Buffer.alloc(bodyBytes, 'x').fill(0, 0, idBytes)
-const oneDayMs = 86_400_000
 const messageTimeoutMs = 30_000
 /** A wait for clients fails if none of them has caught up in this time. */
 const stallTimeoutMs = 120_000
@@ -98,7 +96,7 @@ export class OnlineUsers {
       random: this.#random,
       token: uid => {
         this.attempts++
-        return getOrInsert(tokens, uid, () => createToken(secret, uid, Date.now() + oneDayMs))
+        return getOrInsert(tokens, uid, () => lastingToken(secret, uid))
       },
       onMessage: body => this.#delivered(body.readUIntBE(0, idBytes)),
       onCaughtUp: client => {

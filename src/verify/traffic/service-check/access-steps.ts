@@ -3,11 +3,11 @@ import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import { isConnected } from '../driver.ts'
 import {
   type CheckUser,
   type CheckUsers,
   endOf,
-  isConnected,
   promptMs,
   refused,
   tokenMs

@@ -1,10 +1,10 @@
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { isConnected } from '../driver.ts'
 import {
   type CheckUser,
   type CheckUsers,
-  isConnected,
   type Pair,
   promptMs,
   refused,

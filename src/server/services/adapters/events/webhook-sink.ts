@@ -4,7 +4,7 @@ import type { JournalEvent } from '@ringset/core/protocol/packets/event-kinds.ts
 import { type HttpAnswer, HttpClient, retryAfterMsOf } from '@ringset/net/http-client.ts'
 import type { SinkConfig } from '#config/schema/events-schema.ts'
 import { addressOf, parseWebhookSecrets, readKeyFile, webhookHeaders } from '#config/secrets.ts'
-import { encodeEvent, type PublicEvent } from './event-format.ts'
+import { encodeEvent, type PublicEvent } from '../../foundation/events/event-format.ts'
 import { type Delivery, deliveryOf, type Sink, selected, testEvent } from './sink.ts'
 
 /** The pause after status 410, by which a receiver says that it wants no more requests. */

@@ -7,7 +7,7 @@ import type {
 import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
 import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
-import { payloadOf } from './payload.ts'
+import { payloadOf } from '../../foundation/events/push-payload.ts'
 import type { Delivery, PushClients } from './push-client.ts'
 import { type Outcome, SendQueue } from './send-queue.ts'
 import type { Subscriptions } from './subscriptions.ts'
