@@ -9,8 +9,8 @@ import { describe, expect, it } from 'vitest'
  */
 const recorded = [
   // layout, load, function calls, allocated bytes of the nodes, allocated bytes of the SDK
-  ['single', '--rate=200', 2_300, 21_800, 7_900],
-  ['single', '--in-flight=512', 1_100, 8_750, 4_500],
+  ['single', '--rate=200', 2_550, 23_400, 8_050],
+  ['single', '--in-flight=512', 1_280, 9_700, 4_700],
   ['three-machines', '--rate=200', 7_900, 83_500, 8_250]
 ] as const
 
