@@ -4,16 +4,22 @@ const foldersIn = parent =>
   readdirSync(`${__dirname}/src/${parent}`).map(name => `${parent}/${name}`)
 const foundation = foldersIn('server/services/foundation')
 const features = foldersIn('server/services/features')
-/** A feature does not import another one. */
+/** Of the services, a feature imports only the foundation. */
 const forFeatures = [
   'core/base',
   'core/protocol/table',
   'core/protocol',
   'net',
   'server/config',
-  'server/services/entry',
-  'server/services/adapters/events',
   ...foundation
+]
+
+/** What a part of the foundation needs in order to have routes at the entry point. */
+const forRoutes = [
+  'server/services/foundation/callers',
+  'server/services/foundation/records',
+  'server/services/foundation/routes',
+  'server/services/foundation/sign-in'
 ]
 
 /**
@@ -72,14 +78,39 @@ const layers = {
     'server/services/foundation/budgets',
     'server/services/foundation/records'
   ],
+  'server/services/foundation/callers': [
+    'core/base',
+    'core/protocol',
+    'net',
+    'server/config',
+    'server/services/foundation/budgets'
+  ],
+  'server/services/foundation/sign-in': [
+    'core/base',
+    'core/protocol/table',
+    'core/protocol',
+    'net',
+    'server/config',
+    'server/services/foundation/callers',
+    'server/services/foundation/records'
+  ],
+  'server/services/foundation/routes': [
+    'core/base',
+    'core/protocol',
+    'net',
+    'server/services/foundation/budgets',
+    'server/services/foundation/callers',
+    'server/services/foundation/records',
+    'server/services/foundation/sign-in'
+  ],
+  'server/services/foundation/events': ['core/base', 'core/protocol', 'server/config'],
   'server/services/entry': [
     'core/base',
     'core/protocol/table',
     'core/protocol',
     'net',
     'server/config',
-    'server/services/foundation/budgets',
-    'server/services/foundation/records'
+    ...forRoutes
   ],
   'server/services/foundation/directory': [
     'core/base',
@@ -87,16 +118,14 @@ const layers = {
     'core/protocol',
     'net',
     'server/config',
-    'server/services/foundation/records',
-    'server/services/entry'
+    ...forRoutes
   ],
   'server/services/foundation/accounts': [
     'core/base',
     'core/protocol',
     'net',
     'server/config',
-    'server/services/foundation/records',
-    'server/services/entry'
+    ...forRoutes
   ],
   'server/services/adapters/sms': [
     'core/base',
@@ -106,7 +135,6 @@ const layers = {
     'server/services/foundation/records'
   ],
   'server/services/api': [
-    'server/services/entry',
     'server/services/adapters/sms',
     'core/base',
     'core/protocol/table',
@@ -125,7 +153,7 @@ const layers = {
     'server/config',
     'core/roles/router'
   ],
-  'server/services/foundation/parsing': ['core/base', 'net', 'server/services/adapters/slack'],
+  'server/services/foundation/parsing': ['core/base', 'net', 'server/services/foundation/slack'],
   'server/services/adapters/events': [
     'core/roles/router',
     'core/base',
@@ -134,10 +162,10 @@ const layers = {
     'net',
     'server/config',
     'server/services/adapters/archive',
-    'server/services/features/push'
+    'server/services/foundation/events'
   ],
-  'server/services/adapters/slack': ['core/base'],
-  'operations/import': ['core/base', 'core/protocol', 'net', 'server/services/adapters/slack'],
+  'server/services/foundation/slack': ['core/base'],
+  'operations/import': ['core/base', 'core/protocol', 'net', 'server/services/foundation/slack'],
   'server/services/adapters/hooks': ['core/base', 'core/protocol', 'net', 'server/config'],
   'server/services/adapters/mqtt': [
     'core/base',
@@ -227,7 +255,7 @@ const layers = {
     'core/protocol',
     'server/config',
     'net',
-    'server/services/entry',
+    'server/services/foundation/sign-in',
     'server/services/control',
     'server/services/pki',
     'operations/deploy',
@@ -266,6 +294,8 @@ const layers = {
     'server/services/foundation/records',
     'server/services/foundation/audit',
     'server/services/foundation/directory',
+    'server/services/foundation/callers',
+    'server/services/foundation/routes',
     'server/services/entry',
     'server/node',
     'server/services/control',
@@ -384,13 +414,20 @@ const homes = {
     'server/services/foundation/directory',
     'server/services/adapters/mqtt',
     'server/services/entry',
+    'server/services/foundation/routes',
+    'server/services/foundation/sign-in',
     'verify/check',
     'verify/chaos',
     ...features
   ],
-  fastify: ['operations/console', 'server/services/features/files', 'server/services/entry'],
+  fastify: [
+    'operations/console',
+    'server/services/features/files',
+    'server/services/entry',
+    'server/services/foundation/routes'
+  ],
   '@fastify': ['operations/console', 'server/services/features/files', 'server/services/entry'],
-  aws4fetch: ['server/services/features/files', 'operations/backup'],
+  aws4fetch: ['net'],
   nodemailer: ['server/services/foundation/accounts'],
   'file-type': ['server/services/features/files'],
   yaml: [
@@ -406,7 +443,7 @@ const homes = {
   pino: ['server/node/observe'],
   hashring: ['core/protocol/table'],
   'linkify-it': ['web/chat'],
-  'emoji-picker-element-data': ['web/chat', 'server/services/adapters/slack'],
+  'emoji-picker-element-data': ['web/chat', 'server/services/foundation/slack'],
   uplot: ['web/console'],
   preact: ['web/chat', 'web/console'],
   '@preact/signals': ['web/chat', 'web/console'],
@@ -454,6 +491,22 @@ module.exports = {
       from: { path: filesOf([folder]), pathNot: tests },
       to: { path: '^(src|cmd|test)/', pathNot: filesOf([folder, ...allowed]) }
     })),
+    // These two rules hold whatever the table of layers allows.
+    {
+      name: 'features-import-only-the-foundation',
+      severity: 'error',
+      from: { path: '^src/server/services/features/([^/]+)/', pathNot: tests },
+      to: {
+        path: '^src/server/services/(?!foundation/)',
+        pathNot: '^src/server/services/features/$1/'
+      }
+    },
+    {
+      name: 'the-foundation-imports-no-other-service',
+      severity: 'error',
+      from: { path: '^src/server/services/foundation/', pathNot: tests },
+      to: { path: '^src/server/services/(?!foundation/)' }
+    },
     ...Object.entries(homes).map(([name, folders]) => ({
       name: `home-of-${name}`,
       severity: 'error',

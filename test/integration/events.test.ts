@@ -1,6 +1,6 @@
 import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
 import { events as eventsSchema } from '@ringset/server/config/schema/events-schema.ts'
-import type { PublicEvent } from '@ringset/server/services/adapters/events/event-format.ts'
+import type { PublicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Archive } from '../../src/server/services/adapters/archive/archive.ts'
 import { NatsSink } from '../../src/server/services/adapters/events/nats-sink.ts'

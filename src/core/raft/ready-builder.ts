@@ -32,7 +32,10 @@ export class ReadyBuilder {
     this.#reported = { role: 'follower', leader: 0, term: hardState.term }
   }
 
-  /** This write and all earlier ones are durable. @returns the latest such write. */
+  /**
+   * Records that this write and all earlier ones are durable.
+   * @returns the sequence number of the latest durable write.
+   */
   acknowledge(sequence: number): number {
     if (sequence > this.#acknowledged) this.#acknowledged = sequence
     return this.#acknowledged
@@ -155,14 +158,14 @@ export class ReadyBuilder {
     const entries = state.log.takeCommitted(maxCommittedBytes)
     if (state.uncommittedBytes > 0) {
       let bytes = 0
-      for (let i = 0; i < entries.length; i++) bytes += entries[i]!.data.length
+      for (const entry of entries) bytes += entry.data.length
       state.uncommittedBytes = Math.max(0, state.uncommittedBytes - bytes)
     }
     return entries
   }
 }
 
-/** Empties the list. It keeps its memory for the next turn. */
+/** Returns the items of a list, and empties it. */
 function take<T>(list: T[]): readonly T[] {
   if (list.length === 0) return nothing
   return list.length === 1 ? [list.pop()!] : list.splice(0)

@@ -5,7 +5,7 @@ import { Certificate } from '@ringset/net/certificate.ts'
 import type { ClusterConfig, RoleConfig } from '@ringset/server/config/schema/schema.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { relayViews } from '@ringset/server/services/control/cluster-status.ts'
-import { userVerifier } from '@ringset/server/services/entry/sign-in.ts'
+import { userVerifier } from '@ringset/server/services/foundation/sign-in/sign-in.ts'
 import { type Finding, fail, ok, orOk, warn } from './finding.ts'
 import { isHere } from './port-checks.ts'
 

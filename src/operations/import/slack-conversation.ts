@@ -3,7 +3,7 @@ import type { Attachment } from '@ringset/core/protocol/content/content-types.ts
 import { fileLimits } from '@ringset/core/protocol/files.ts'
 import { headerLimits } from '@ringset/core/protocol/packets/message-header.ts'
 import type { ApiRequest, ApiResponse } from '@ringset/net/rpc/api-calls.ts'
-import type { EmojiOf } from '@ringset/server/services/adapters/slack/emoji.ts'
+import type { EmojiOf } from '@ringset/server/services/foundation/slack/emoji.ts'
 import {
   asFields,
   asList,
@@ -11,7 +11,7 @@ import {
   cutToBytes,
   type JsonFields,
   slackMessageText
-} from '@ringset/server/services/adapters/slack/slack-text.ts'
+} from '@ringset/server/services/foundation/slack/slack-text.ts'
 import {
   type OnLoss,
   positionOfTs,

@@ -9,28 +9,35 @@ import type { RouterParts } from './admission.ts'
  * and no target sets: see `GroupRequests`.
  */
 export interface SessionRoute extends AppendRouting {
-  /** Of the table. */
+  /** The epoch of the table from which the route was derived. */
   readonly epoch: number
-  /** Home slot. */
+  /** The home slot of the session. */
   readonly slot: number
   readonly members: readonly string[]
   readonly memberSlots: readonly number[]
 }
 
-const noSets: readonly string[] = []
-
 /**
  * Routes session ids by the current table. A message needs the route of its session at admission,
- * for its delivery and for its receipts, so the cached row of a session of two users keeps it.
+ * for its delivery and for its receipts, so the route of a session of two users is cached.
  */
 export class SessionRoutes {
   readonly #parts: RouterParts
+  /**
+   * The key is the cached row of the session, so the limit of the row cache bounds this cache too.
+   * Routes are not in the rows, because they depend on the table of this node, which a command
+   * must not read.
+   */
+  readonly #cache = new WeakMap<SessionRow, SessionRoute>()
 
   constructor(parts: RouterParts) {
     this.#parts = parts
   }
 
-  /** Throws BAD_SESSION, or NO_TABLE while no table is known. @param row spares a look-up. */
+  /**
+   * The route of a session. Throws BAD_SESSION, or NO_TABLE while no table is known.
+   * @param row spares a look-up.
+   */
   route(session: string, row?: SessionRow): SessionRoute {
     const known = this.#ofPair(session, row)
     if (known !== undefined) return known
@@ -58,36 +65,37 @@ export class SessionRoutes {
   }
 
   /**
-   * Undefined when the id is malformed or the user is not one of its two members. Throws NO_TABLE.
+   * The route of a session of two; undefined if the id is malformed, or the user is not one of its
+   * members. Throws NO_TABLE.
    */
   ofMember(session: string, uid: string, row?: SessionRow): SessionRoute | undefined {
     const route = this.#ofPair(session, row)
     return route?.members.includes(uid) ? route : undefined
   }
 
-  /** Undefined for a group, and for a malformed id. */
+  /** The route of a session of two; undefined for a group, and for a malformed id. */
   #ofPair(session: string, given: SessionRow | undefined): SessionRoute | undefined {
     const { env, machine } = this.#parts
     const row = given ?? machine.sessions.ifCached(session)
-    const kept = row?.route as SessionRoute | undefined
+    const kept = row && this.#cache.get(row)
     if (kept !== undefined && kept.epoch === env.table().epoch) return kept
     const parts = isGroup(session) ? undefined : readSession(session)
     if (parts?.type !== 'p2p') return undefined
     const route = this.#routeOf(parts.routingKey, parts.members)
-    if (row !== undefined) row.route = route
+    if (row !== undefined) this.#cache.set(row, route)
     return route
   }
 
   #routeOf(routingKey: string, members: readonly string[]): SessionRoute {
     const table = this.#parts.env.table()
-    const memberSlots = new Array<number>(members.length)
-    let targetSets = noSets
+    const memberSlots = members.map(uid => table.slotOf(uid))
+    let targetSets: readonly string[] = []
     let localMembers = 0
-    for (let i = 0; i < members.length; i++) {
-      memberSlots[i] = table.slotOf(members[i]!)
-      const setId = table.owner(memberSlots[i]!)?.setId
+    for (const [i, memberSlot] of memberSlots.entries()) {
+      const setId = table.owner(memberSlot)?.setId
       if (setId === this.#parts.setId) localMembers |= 1 << i
-      else if (setId !== undefined && setId !== targetSets[0]) targetSets = targetSets.concat(setId)
+      else if (setId !== undefined && !targetSets.includes(setId))
+        targetSets = [...targetSets, setId]
     }
     const slot = memberSlots[members.indexOf(routingKey)] ?? table.slotOf(routingKey)
     return { epoch: table.epoch, slot, members, memberSlots, localMembers, targetSets }

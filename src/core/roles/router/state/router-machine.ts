@@ -9,7 +9,10 @@ import { CountedRows } from './rows/row-work.ts'
 export class RouterMachine extends RouterState implements StateMachine {
   #counted: CountedRows | undefined
 
-  /** Returns one result per command, a plain object or a `CommandError`. */
+  /**
+   * Applies the commands of one entry.
+   * @returns one result per command: a plain object or a `CommandError`.
+   */
   apply(index: number, data: Buffer, stored: Rows): unknown[] {
     const { work } = this.catalog
     if (this.#counted?.rows !== stored) this.#counted = new CountedRows(stored, work)
@@ -18,10 +21,10 @@ export class RouterMachine extends RouterState implements StateMachine {
     const reader = new ByteReader(data)
     const { wallMs, slotCount, count, tenants } = readEntryHeader(reader)
     const entry = { data, rows, wallMs, space: this.ownership.space(rows, slotCount, tenants) }
-    const results = new Array<unknown>(count)
+    const results: unknown[] = []
     for (let i = 0; i < count; i++) {
       const startBytes = work.bytes
-      results[i] = handlerOf(reader.u8()).execute(this, reader, entry)
+      results.push(handlerOf(reader.u8()).execute(this, reader, entry))
       work.ofCommands[i] = work.bytes - startBytes
     }
     reader.end()
@@ -30,7 +33,10 @@ export class RouterMachine extends RouterState implements StateMachine {
     return results
   }
 
-  /** Commands have no length, so this ends at the first one without a plan. */
+  /**
+   * Attempts the reads of an entry. Commands have no length, so this ends at the first one without
+   * a plan.
+   */
   plan(data: Buffer, rows: RowReader, attempt: Attempt): void {
     const reader = new ByteReader(data)
     const { slotCount, count } = readEntryHeader(reader)

@@ -14,8 +14,12 @@ import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
 import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
-import { encodeEvent, messageEvent, type PublicEvent } from '../../adapters/events/event-format.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
+import {
+  encodeEvent,
+  messageEvent,
+  type PublicEvent
+} from '../../foundation/events/event-format.ts'
 import type { Collection, Item } from '../../foundation/records/collection.ts'
 import { conversationsOf } from '../../foundation/users/known-users.ts'
 import { Bots } from './bots.ts'

@@ -7,7 +7,7 @@ import type {
   SignallingChunk
 } from '@ringset/core/protocol/calls/call-types.ts'
 import type { StoredCall } from '@ringset/core/protocol/records/call-records.ts'
-import type { Caller } from '../../entry/service/callers.ts'
+import type { Caller } from '../../foundation/callers/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { ActiveCalls } from './active-calls.ts'
 import { callTargetOf } from './call-access.ts'

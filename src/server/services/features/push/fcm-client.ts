@@ -8,7 +8,7 @@ import { type HttpAnswer, HttpClient } from '@ringset/net/http-client.ts'
 import { z } from 'zod'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { readKeyFile } from '#config/secrets.ts'
-import { collapseKeyOf, fittedAlert, lifetimeMsOf } from './payload.ts'
+import { collapseKeyOf, fittedAlert, lifetimeMsOf } from '../../foundation/events/push-payload.ts'
 import {
   BearerToken,
   type Delivery,

@@ -6,7 +6,7 @@ import { createRemoteJWKSet, customFetch, jwtVerify } from 'jose'
 import * as oidc from 'openid-client'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { readKeyFile } from '#config/secrets.ts'
-import { userClaims, type VerifiedUser } from '../../entry/user-verifier.ts'
+import { userClaims, type VerifiedUser } from '../sign-in/user-verifier.ts'
 
 type Settings = ClusterConfig['entry']['oidc']
 type Claims = Readonly<Record<string, unknown>>

@@ -51,7 +51,10 @@ export function privacyOf(parts: RouterParts, uid: string): Privacy {
   return { version, firstMessage, groupAdds, blocked, ...(userLevel && { userLevel }) }
 }
 
-/** Works in the set of the user, and in the home of the session. */
+/**
+ * A user as a participant of a session. It works in the set of the user, and in the home of the
+ * session.
+ */
 export function participantOf(
   parts: RouterParts,
   row: SessionRow,
@@ -90,7 +93,10 @@ export function latestForReader(
   return participant?.latest ?? (isVisitor(parts, row, uid) ? row.latest : undefined)
 }
 
-/** A user of this set in one of the user's conversations. Keeps the row of the session uncached. */
+/**
+ * A user of this set in one of the user's conversations. The row of the session is not added to the
+ * cache.
+ */
 export function listedParticipant(
   parts: RouterParts,
   uid: string,
@@ -107,7 +113,7 @@ export function listedParticipant(
   return participant?.isListed ? participant : undefined
 }
 
-/** Of a user of this set. Undefined for a conversation of two that has had no reply. */
+/** The threads of a user of this set; undefined for a conversation of two that has had no reply. */
 export function threadsOf(
   parts: RouterParts,
   { row, member }: Participant,
@@ -174,7 +180,8 @@ function withoutErased(
   state: ReadState
 ): ReadState {
   const { machine, rows } = parts
-  // A recall and a `disappearance` each take a msgid without an ordinal.
+  // A recall and a `disappearance` each take a msgid without an ordinal. So if both numbers are
+  // equal, the session has had neither.
   if (row.latest === row.state.ordinal) return state
   const { readTo, latest } = state
   const isOwn = ({ viewers }: ErasedRun): boolean => (viewers & viewerBit(row.session, uid)) !== 0
@@ -221,8 +228,9 @@ function isUnanswered(
 }
 
 /**
- * Works in the set of the user, and in the home of the session. It does not check that the user may
- * read: a user outside a group gets the view of a visitor.
+ * The messages of a session as a user sees them. It works in the set of the user, and in the home
+ * of the session.
+ * It does not check that the user may read: a user outside a group gets the view of a visitor.
  * @param visitor replaces the user's entry in the roster.
  */
 export function messageViewOf(

@@ -1,8 +1,8 @@
 import { userRoles } from '@ringset/core/protocol/records/account-records.ts'
 import { z } from 'zod'
-import { refusalOf, type UserAccess } from '../service/callers.ts'
-import type { EntryContext } from '../service/service.ts'
-import { deviceSchema } from './devices.ts'
+import { refusalOf, type UserAccess } from '../foundation/callers/connect-tokens.ts'
+import type { EntryContext } from '../foundation/routes/service.ts'
+import { deviceSchema } from '../foundation/sign-in/devices.ts'
 
 const signedOut = z.object({ devices: z.int().describe('Number of devices that were signed out.') })
 

@@ -23,7 +23,7 @@ import {
   matchesType,
   type SinkConfig
 } from '#config/schema/events-schema.ts'
-import { payloadOf } from '../../features/push/payload.ts'
+import { payloadOf } from './push-payload.ts'
 
 /** An event as receivers get it: see docs/build/events.md. */
 export interface PublicEvent {
