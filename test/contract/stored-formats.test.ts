@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { ByteWriter } from '@ringset/core/base/bytes.ts'
 import { added, list, struct, uint, variant } from '@ringset/core/base/fields.ts'
 import { decodeMessage, encodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
@@ -35,6 +35,7 @@ import { emptyState } from '../../src/core/roles/router/state/sessions/session-s
 import { MapRows } from '../support/map-rows.ts'
 import { type CommandWriter, entryWallMs, message, route } from '../support/router-entries.ts'
 import { twoSetTable } from '../support/router-table.ts'
+import { expectRecorded } from './recorded.ts'
 
 /*
  * Logs and rows outlive the release that wrote them. These scripts fix their bytes: see "A change
@@ -532,6 +533,7 @@ routerScript.push(
     quotas: [2]
   })
 )
+// The slot of `home` is sealed from here on. Later steps use that of `club`, in its epoch 51.
 routerScript.push(slotStep('seal', 60, 0, home.slot))
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
@@ -631,10 +633,7 @@ function expectBytes(file: string, machine: StateMachine, entries: [string, Buff
     }
     if (name !== 'level') expect(lines.length, `${i}: ${name} has effect`).not.toBe(linesBefore)
   }
-  const path = new URL(`stored-formats/${file}`, import.meta.url)
-  const text = `${lines.join('\n')}\n`
-  if (process.env.UPDATE_STORED_FORMATS === '1') writeFileSync(path, text)
-  expect(text, 'released bytes never change').toBe(readFileSync(path, 'utf8'))
+  expectRecorded(file, lines, 'released bytes never change')
   return [...keys]
 }
 

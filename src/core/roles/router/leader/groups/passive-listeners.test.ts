@@ -5,9 +5,12 @@ import { groupLimits, type Interest } from '#protocol/packets/group-layouts.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
 import { bucketOf, shardOf } from '../../state/groups/groups.ts'
+import { delaysMs } from './passive-listeners.ts'
 
 const [owner, local] = near
 const [bob, cid, dan] = far
+/** After this time, no digest is pending. */
+const untilSentMs = delaysMs.hidden + 1_000
 
 /** A large group of four, in which `bob` has this interest. `news` returns what he gets next. */
 function groupWith(interest: Interest) {
@@ -15,7 +18,7 @@ function groupWith(interest: Interest) {
   made.change(owner, 'create', { uids: [local, bob, cid] })
   for (const uid of [bob, cid]) made.connect(uid)
   const start = made.send(owner, 'start') as number
-  made.pass(4_000)
+  made.pass(untilSentMs)
   made.report(bob, interest)
   let seen = made.pushed(bob).length
   const news = (afterMs = 0): Message[] => {
@@ -39,7 +42,7 @@ it('the example in the documentation', () => {
   made.change(ann, 'create', { uids: [eve, ...readers] })
   for (const uid of readers) made.connect(uid)
   const start = made.send(ann) as number
-  made.pass(4_000)
+  made.pass(untilSentMs)
   made.report(cid, 'shown')
   for (const uid of [bob, other]) made.report(uid, 'hidden')
   const seen = readers.map(uid => made.pushed(uid).length)

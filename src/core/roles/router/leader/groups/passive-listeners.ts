@@ -8,7 +8,7 @@ import { type Listener, PageViews, pausePerConnectionMs } from './page-views.ts'
 import { digestPage } from './summary-pages.ts'
 
 /** How long a digest waits for further messages. */
-const delaysMs = { shown: 1_000, hidden: 3_000 } as const
+export const delaysMs = { shown: 1_000, hidden: 3_000 } as const
 /** Listeners that one turn serves. */
 const listenersPerTurn = 2_048
 

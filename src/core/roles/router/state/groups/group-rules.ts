@@ -1,3 +1,7 @@
+/**
+ * The rules of groups. Every replica evaluates them when it applies a command, also one of the
+ * previous release. So a changed rule needs a feature level: see docs/internals/extending.md.
+ */
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { GroupSettings } from '#protocol/group-settings.ts'
 import { defaultGroupSettings, slowModeSeconds } from '#protocol/group-settings.ts'
