@@ -11,7 +11,7 @@ import { readText } from '../tidy/files.ts'
 
 /** The cluster is installed at the first. */
 const roundTripsMs = (process.env.RINGSET_ROUND_TRIPS ?? '150,30,2').split(',').map(Number)
-const runSeconds = 900
+const runSeconds = 300 + 300 * roundTripsMs.length
 /** As in sites.sh. */
 const outageMinMs = 25_000
 const sets = ['s1', 's2', 's3']
@@ -81,11 +81,13 @@ it(
     for (const roundTripMs of roundTripsMs) {
       const measured = measurement(folder, roundTripMs)
       const { texts, mark, paths, lostUsers, otherUsers, slowestMs } = measured
+      const afterLossMs = (name: string) => mark(name).atMs - mark('lost').atMs
       const lines = [
         `${roundTripMs} ms between the sites, load average ${mark('load').text}, ${mark('lags').text} starved leaders`,
         ...paths.map(row => pathCells(row, roundTripMs).join(' | ')),
         `users of the lost site were served after ${lostUsers.p50Ms} ms, the last after ${lostUsers.maxMs} ms`,
         `messages among the others took ${otherUsers.p50Ms} ms, at most ${otherUsers.maxMs} ms`,
+        `both other sites had served an old file after ${afterLossMs('download')} ms, and stored a new one after ${afterLossMs('upload')} ms`,
         `leaders were at home ${mark('home').atMs - mark('repaired').atMs} ms after the repair`,
         `the slowest of ${texts('sent').length} messages took ${slowestMs} ms`
       ]

@@ -107,7 +107,7 @@ function nginxFile(
   const acme = { ...common, thumbprint, origin: url.origin, listen: listenLines(80) }
   return render('nginx.conf', {
     ...common,
-    servers: (thumbprint ? render('nginx-acme.conf', acme) : '') + nginxStore(options),
+    servers: (thumbprint ? render('nginx-acme.conf', acme) : '') + nginxStore(nodes, options, site),
     downloads: options.seaweedfs ? render('store/nginx-location.conf', { bucket }) : '',
     mqtt: nginxMqtt(nodes, url.hostname, common),
     entries: entries.join('\n'),
@@ -143,10 +143,16 @@ function nginxMqtt(nodes: readonly NodeConfig[], publicName: string, common: obj
   })
 }
 
-/** The own machine is preferred, so that a node reads what it has written. */
-function nginxStore({ seaweedfs, host: own }: ProxyOptions): string {
+/** One machine is preferred, so that a node reads what it has written: the nearest. */
+function nginxStore(
+  nodes: readonly NodeConfig[],
+  { seaweedfs, host: own }: ProxyOptions,
+  site: string | undefined
+): string {
   if (seaweedfs === undefined) return ''
-  const preferred = seaweedfs.includes(own) ? own : seaweedfs[0]
+  const isNear = (host: string) =>
+    site !== undefined && nodes.some(node => node.host === host && node.zone === site)
+  const preferred = seaweedfs.includes(own) ? own : (seaweedfs.find(isNear) ?? seaweedfs[0])
   const servers = seaweedfs.map(host => {
     const address = hostPort(host === own ? '127.0.0.1' : host, storePorts.s3)
     // One failed request must not exclude the last machine that works.

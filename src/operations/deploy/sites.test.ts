@@ -122,3 +122,12 @@ it.each([
   const text = clusterFile({ name: 'c', publicUrl: 'https://c.test', proxies: [], hosts, sets })
   expect(checkConfigText(text).config!.cluster.slotCount).toBe(slotCount)
 })
+
+it('a machine without SeaweedFS prefers the store in its own site', async () => {
+  const { read } = await testDeployment(5, { zones: ['a', 'b', 'c', 'a', 'b'], store })
+  const preferredBy = (host: string) =>
+    read(`machines/${host}/proxy/nginx.conf`).match(/[\d.]+(?=:7064 max_fails)/g)
+  expect(preferredBy('10.0.0.2')).toEqual(['127.0.0.1'])
+  expect(preferredBy('10.0.0.4')).toEqual(['10.0.0.1'])
+  expect(preferredBy('10.0.0.5')).toEqual(['10.0.0.2'])
+})

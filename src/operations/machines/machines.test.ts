@@ -6,7 +6,8 @@ import { edited } from '../deploy/edits.ts'
 import { openChange } from './machines.ts'
 import { replicasOf } from './placement.ts'
 import { planChange, type Request } from './plan.ts'
-import { copiesFault } from './store.ts'
+import type { Site } from './site.ts'
+import { awaitStore, copiesFault, eraseFault } from './store.ts'
 
 const at = (...numbers: number[]) => numbers.map(number => `10.0.0.${number}`)
 const store = { kind: 'seaweedfs' } as const
@@ -89,4 +90,26 @@ it('a copy on a lost machine does not count, although SeaweedFS still lists it',
   expect(copiesFault(listing, ['a', 'b', 'c'])).toBeUndefined()
   expect(copiesFault(listing, ['a', 'b'])).toContain('1 volume')
   expect(copiesFault(listing, ['a', 'd'])).toContain('does not run')
+})
+
+it('a former member of the store keeps a volume that no other machine has', () => {
+  const listing =
+    '  DataNode a:7062 hdd\n    volume Id:1, Size:8\n    volume Id:12, Size:8\ntotal size'
+  const names = '1.dat\n1.idx\nnames\nringset-files_12.dat\n'
+  expect(eraseFault(listing, 'b', names)).toBeUndefined()
+  expect(eraseFault(listing, 'b', `${names}ringset-files_2.dat\n`)).toContain(
+    'only b has ringset-files_2.dat:'
+  )
+  expect(eraseFault('error', 'b', names)).toContain('has not listed')
+})
+
+it('each filer writes the entry of the bucket, also if it has it from another one', async () => {
+  const hosts = ['a', 'b', 'c']
+  const writers: string[] = []
+  const shell = async (host: string, _script: string, commands = '') => {
+    if (commands.startsWith('s3.bucket.create')) writers.push(host)
+    return 'a:7062 b:7062 c:7062 created bucket ringset-files'
+  }
+  await awaitStore({ shell, onProgress: () => {}, timeoutMs: 1_000 } as unknown as Site, hosts)
+  expect(writers).toEqual(hosts)
 })

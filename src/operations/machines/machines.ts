@@ -23,7 +23,7 @@ import { type Plan, planChange, planSetNodes, type Request, type Step } from './
 import { runOnMachine } from './repositories.ts'
 import { asNodeUser } from './shell.ts'
 import { persist, type Site, withNodes } from './site.ts'
-import { replicate } from './store.ts'
+import { eraseStore, replicate } from './store.ts'
 import { mustBeFit, mustKeepDomain, surveyOwn } from './survey.ts'
 
 /** A plan and its progress. It is in change.json from the first step to the last (ADR 183). */
@@ -205,10 +205,7 @@ async function runStep(run: Run, step: Step): Promise<void> {
       if (await hasWholeStore(run, step.host)) await replicate(run, readSetup(directory).seaweedfs!)
       return void (await run.shell(step.host, `systemctl stop ${storeUnits}`))
     case 'erase-store':
-      return void (await run.shell(
-        step.host,
-        `rm -rf ${installed.store}; find /var/lib/ringset-store -mindepth 1 -delete`
-      ))
+      return eraseStore(run, step.host)
     case 'backup':
       return backUp(run)
     case 'stop':

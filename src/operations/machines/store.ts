@@ -8,6 +8,7 @@ import { bucket, storePorts } from '../deploy/seaweedfs.ts'
 import { persist, type Site } from './site.ts'
 
 const querySeconds = 20
+const dataFolder = '/var/lib/ringset-store'
 
 /** The shell of SeaweedFS also succeeds after an error, so callers must check the result. */
 function weed(
@@ -22,7 +23,12 @@ function weed(
   return site.shell(host, script, `${commands.join('\n')}\n`)
 }
 
-/** Returns when each machine has joined the store and knows the bucket, which it creates. */
+/**
+ * Returns when each machine has joined the store and knows the bucket, which it creates.
+ *
+ * An S3 server remembers for 15 minutes that the bucket was missing, and may receive only the
+ * changes of its own filer. So each filer writes the entry of the bucket again (ADR 286).
+ */
 export async function awaitStore(site: Site, hosts: readonly string[]): Promise<void> {
   for (const host of hosts) {
     site.onProgress(`checking SeaweedFS on ${host}`)
@@ -37,8 +43,10 @@ export async function awaitStore(site: Site, hosts: readonly string[]): Promise<
         host,
         `ss -Hltn sport = :${storePorts.s3} | grep . || { echo no S3 server >&2; exit 1; }`
       )
-      if ((await weed(site, host, ['s3.bucket.list'])).includes(bucket)) return
-      if (host === hosts[0]) await weed(site, host, [`s3.bucket.create -name ${bucket}`])
+      const create = () => weed(site, host, [`s3.bucket.create -name ${bucket}`])
+      if (!(await weed(site, host, ['s3.bucket.list'])).includes(bucket)) {
+        if (host === hosts[0]) await create()
+      } else if ((await create()).includes('created bucket')) return
       throw new RingsetError('FILE_STORE_FAILED', `SeaweedFS on ${host} has no bucket yet`)
     })
   }
@@ -68,6 +76,38 @@ export async function replicate(site: Site, hosts: readonly string[]): Promise<v
 }
 
 /**
+ * Deletes the data of a former member. Throws FILE_STORE_FAILED if it has a volume that the store
+ * does not know: `replicate` cannot count the volumes of a server that was already down.
+ */
+export async function eraseStore(site: Site, host: string): Promise<void> {
+  const [member] = readDeployment(site.directory).setup.seaweedfs!
+  const names = await site.shell(host, `ls ${dataFolder}`)
+  await persist(site, async () => {
+    const fault = eraseFault(await weed(site, member!, ['volume.list']), host, names)
+    if (fault !== undefined) throw new RingsetError('FILE_STORE_FAILED', fault)
+  })
+  await site.shell(host, `rm -rf ${installed.store}; find ${dataFolder} -mindepth 1 -delete`)
+}
+
+/**
+ * @param listing the output of `volume.list`.
+ * @param names the files in the data folder on `host`, one in each line.
+ */
+export function eraseFault(listing: string, host: string, names: string): string | undefined {
+  if (!isComplete(listing)) return notListed
+  const known = idsIn(listing)
+  const sole = [...names.matchAll(/^(?:.*_)?(\d+)\.dat$/gm)]
+    .filter(([, id]) => !known.includes(id!))
+    .map(([name]) => name)
+  if (sole.length === 0) return undefined
+  return `only ${host} has ${sole.join(', ')}: copy each with its .idx and .vif file to ${dataFolder} on a machine of the store, keeping the owner, and restart ringset-store-volume there`
+}
+
+const notListed = 'SeaweedFS has not listed its volumes'
+const isComplete = (listing: string): boolean => listing.includes('total size')
+const idsIn = (listing: string): string[] => listing.match(/(?<=volume id:)\d+/gi) ?? []
+
+/**
  * @param listing the output of `cluster.ps`, and of `volume.list`, which omits empty servers.
  * @param centres the data centre of each host.
  */
@@ -76,9 +116,8 @@ export function copiesFault(
   hosts: readonly string[],
   centres = hosts
 ): string | undefined {
-  if (!listing.includes('total size')) return 'SeaweedFS has not listed its volumes'
+  if (!isComplete(listing)) return notListed
   const servers = listing.split(/^ *DataNode /m).slice(1)
-  const idsIn = (text: string): string[] => text.match(/(?<=volume id:)\d+/gi) ?? []
   const copies = new Map(idsIn(listing).map(id => [id, new Set<string>()]))
   for (const [i, host] of hosts.entries()) {
     const address = hostPort(host, storePorts.volume)

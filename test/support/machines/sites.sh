@@ -1,5 +1,6 @@
 # Three sites as in docs/operate/sites.md, for world.sh with the spare machines d and e. At each
 # round trip of the file `round-trips`, users write for a time, and then Frankfurt is cut off.
+# Each other site must then serve an old file, and accept a new one.
 source /mnt/ringset/test/support/machines/helpers.sh
 read -ra round_trips <round-trips
 
@@ -20,7 +21,23 @@ healthy
 ringset doctor
 head -c 1000000 /dev/urandom >file
 upload() { ringset send --as ann --to ann --file file; }
-upload
+old_file=$(upload | grep -oP '#\K\d+')
+download() {
+  rm -rf saved
+  ringset message download "$old_file" --as ann --with ann -o saved && cmp file saved/file
+}
+# in_each_site COMMAND SECONDS: repeats it until it succeeds, at most for this time since the loss.
+in_each_site() {
+  for number in 2 3; do
+    publish $number
+    until RINGSET_CONNECT=10.99.0.$number:7011 "$1"; do
+      ((SECONDS - lost_at < $2))
+      sleep 1
+    done
+  done
+  mark "$1"
+  ((SECONDS - lost_at < $2))
+}
 
 # Prints the leader and the term of each set, then those of the arbiters.
 leaders() {
@@ -61,11 +78,12 @@ for round_trip in "${round_trips[@]}"; do
   echo "$round_trip frankfurt" >distance
   for name in a d; do ip link set "port-$name" down; done
   mark lost
-  sleep 20
-  publish 2 3
-  until RINGSET_CONNECT=10.99.0.2:7011 upload; do sleep 1; done
+  lost_at=$SECONDS
+  in_each_site download 90
+  # As in docs/operate/files.md.
+  in_each_site upload 180
   publish 1 2 3
-  sleep 5
+  while ((SECONDS - lost_at <= 25)); do sleep 1; done
 
   echo "$round_trip" >distance
   for name in a d; do ip link set "port-$name" up; done

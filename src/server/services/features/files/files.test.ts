@@ -22,6 +22,7 @@ import { fileService } from './file-routes.ts'
 import { markerName } from './file-store.ts'
 import { Files, type FilesOptions } from './files.ts'
 import { paced } from './paced-stream.ts'
+import { S3Store } from './s3-store.ts'
 
 const hourMs = 3_600_000
 const closers: (() => unknown)[] = []
@@ -285,9 +286,13 @@ it.each([{ downloadsPerMinute: 1 }, { downloadBytesPerMinute: 1_024 }])(
 /** An S3 store that gives these answers in turn, and then succeeds. 0 resets the connection. */
 async function unreliableStore(statuses: number[]) {
   const requests: string[] = []
-  const marker = JSON.stringify({ family: [new UserWorld().view.table!.clusterId], term: 0 })
+  const text = JSON.stringify({ family: [new UserWorld().view.table!.clusterId], term: 0 })
+  const marker = { text, etag: 1, methods: [] as string[] }
   const server = createServer((request, response) => {
-    if (request.url!.endsWith(markerName)) return void response.end(marker)
+    if (request.url!.endsWith(markerName)) {
+      marker.methods.push(request.method!)
+      return void response.setHeader('etag', `"${marker.etag}"`).end(marker.text)
+    }
     const status = statuses.shift() ?? 200
     requests.push(`${request.headers['x-amz-copy-source'] ? 'COPY' : request.method} ${status}`)
     if (status === 0) request.socket.destroy()
@@ -303,8 +308,17 @@ async function unreliableStore(statuses: number[]) {
     rmSync(directory, { recursive: true })
   })
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/files`
-  return { s3: { url, credentialsFile }, requests }
+  return { s3: { url, credentialsFile }, requests, marker }
 }
+
+it('the bytes of the marker are read again only after it has changed', async () => {
+  const { s3, marker } = await unreliableStore([])
+  const store = new S3Store(schema.parse({ s3 }).s3)
+  expect([await store.readMarker(), await store.readMarker()]).toEqual([marker.text, marker.text])
+  Object.assign(marker, { text: 'another owner', etag: 2 })
+  expect(await store.readMarker()).toBe('another owner')
+  expect(marker.methods).toEqual(['GET', 'HEAD', 'HEAD', 'GET'])
+})
 
 it('requests are repeated after a temporary failure of S3, and not after a refusal', async () => {
   const { s3, requests } = await unreliableStore([500, 503, 200, 200, 0, 200, 403])

@@ -22,6 +22,7 @@ interface Answer {
   readonly body: Buffer
   /** Its Content-Length. */
   readonly sizeBytes: number
+  readonly etag: string | undefined
 }
 
 /** A request ends if the store is silent for this time. */
@@ -53,6 +54,8 @@ export class S3Store implements RawStore {
   readonly #connections = new HttpConnections()
   /** The derived signing keys, one for each day. */
   readonly #keys = new Map<string, ArrayBuffer>()
+  /** The last answer that had the marker. */
+  #marker: Answer | undefined
 
   constructor(settings: S3Settings) {
     this.#settings = settings
@@ -96,8 +99,14 @@ export class S3Store implements RawStore {
     throw new RingsetError('FILE_STORE_FAILED', 'the store has ignored the range of a request')
   }
 
+  /** A store can confirm the ETag without the machines that have the bytes (ADR 286). */
   async readMarker(): Promise<string | undefined> {
-    const answer = await this.#requestWithRetries(markerName, { method: 'GET' }).catch(unlessAbsent)
+    const ask = (method: string) =>
+      this.#requestWithRetries(markerName, { method }).catch(unlessAbsent)
+    const known = this.#marker
+    const isSame = known?.etag !== undefined && (await ask('HEAD'))?.etag === known.etag
+    const answer = isSame ? known : await ask('GET')
+    this.#marker = answer
     return answer?.body.toString()
   }
 
@@ -178,7 +187,7 @@ async function readAnswer(method: string, response: IncomingMessage): Promise<An
   const text = method === 'GET' && status < 300 ? '' : body.toString('utf8', 0, 4_096)
   const code = /<Error>.*?<Code>(\w+)</s.exec(text)?.[1] ?? ''
   const sizeBytes = Number(response.headers['content-length'])
-  if (status < 300 && code === '') return { body, sizeBytes }
+  if (status < 300 && code === '') return { body, sizeBytes, etag: response.headers.etag }
   // AWS denies the read of a missing object to a key that may not list the bucket.
   const isAbsent =
     code === 'NoSuchKey' ||
