@@ -75,9 +75,10 @@ renew() {
   until issued "$1"; do sleep 0.2; done
 }
 
+# start_traffic [ENTRY]
 start_traffic() {
   (cd /mnt/ringset && exec node --import tsx test/support/machines/traffic.ts \
-    /mnt/operator/{deploy,history.jsonl}) >traffic.txt &
+    /mnt/operator/{deploy,history.jsonl} "$@") >traffic.txt &
   traffic=$!
   until grep -qs running traffic.txt; do kill -0 $traffic; sleep 1; done
   mkdir sent

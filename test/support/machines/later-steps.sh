@@ -6,7 +6,8 @@ ringset deploy init --public-url https://chat.example.com --seaweedfs --sets 1 \
 sed -i 's/slotCount: .*/slotCount: 64/' deploy/cluster.yaml
 ringset deploy install
 healthy
-start_traffic
+# All gateways of the first set will be gone.
+start_traffic https://chat.example.com
 
 echo '== A third site'
 ringset machine add 10.99.0.4 --site warsaw --yes

@@ -20,12 +20,16 @@ export RINGSET_DATA=deploy
 healthy
 ringset doctor
 head -c 1000000 /dev/urandom >file
-upload() { ringset send --as ann --to ann --file file; }
-old_file=$(upload | grep -oP '#\K\d+')
+upload() { ringset send --as ann --to ann --file file "$@"; }
+old_file=$(upload --json | node -p 'JSON.parse(fs.readFileSync(0, "utf8")).files[0].id')
+token=$(ringset token ann)
+# As an app does it. The CLI would first wait for the nodes that are lost.
 download() {
-  rm -rf saved
-  ringset message download "$old_file" --as ann --with ann -o saved && cmp file saved/file
+  url=$(curl --fail --silent --show-error --max-time 20 --oauth2-bearer "$token" \
+    "https://chat.example.com/v1/files/$old_file?session=p2p/ann/ann" | grep -oP '"url":"\K[^"]+') &&
+    curl --fail --silent --show-error --max-time 20 "$url" | cmp - file
 }
+download
 # in_each_site COMMAND SECONDS: repeats it until it succeeds, at most for this time since the loss.
 in_each_site() {
   for number in 2 3; do
@@ -79,7 +83,7 @@ for round_trip in "${round_trips[@]}"; do
   for name in a d; do ip link set "port-$name" down; done
   mark lost
   lost_at=$SECONDS
-  in_each_site download 90
+  in_each_site download 60
   # As in docs/operate/files.md.
   in_each_site upload 180
   publish 1 2 3

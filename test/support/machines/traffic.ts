@@ -1,7 +1,10 @@
 /**
- * Users and a back end of a deployed cluster: `traffic.ts DEPLOY HISTORY`. Prints `running` when
- * all are connected. After SIGTERM it waits for the last messages, reads them back, writes the
- * history and prints a summary. The exit code is 1 if a message is missing or cannot be read.
+ * Users and a back end of a deployed cluster: `traffic.ts DEPLOY HISTORY [ENTRY]`. Without an entry
+ * point, new devices know only the gateways that exist at the start.
+ *
+ * Prints `running` when all are connected. After SIGTERM it waits for the last messages, reads them
+ * back, writes the history and prints a summary. The exit code is 1 if a message is missing or
+ * cannot be read.
  */
 
 import { once } from 'node:events'
@@ -15,7 +18,7 @@ import { ClusterControl } from '@ringset/server/services/control/cluster-control
 import { HistoryRecorder } from '../../../src/verify/traffic/history-recorder.ts'
 import { Workload } from '../../../src/verify/traffic/workload.ts'
 
-const [folder, historyFile] = process.argv.slice(2) as [string, string]
+const [folder, historyFile, entry] = process.argv.slice(2) as [string, string, string?]
 const config = loadConfig(join(folder, 'cluster.yaml'))
 const secrets = readSecrets(folder)
 const control = await ClusterControl.discover(
@@ -48,6 +51,7 @@ const workload = new Workload({
   history,
   seed: 1,
   plan,
+  entry,
   prefix: probePrefix
 })
 await workload.connect()
