@@ -1,7 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import type { Command } from 'commander'
-import type { TargetOptions } from './options.ts'
 
 /** An argument or an option that names users. */
 interface UserValue {
@@ -31,8 +30,9 @@ export async function resolveHandles(command: Command): Promise<void> {
     }
   }
   if (!names.some(isHandle)) return await replaceAll(undefined)
+  const { targetOf } = await import('./options.ts')
   const { withApi } = await import('./target.ts')
-  await withApi(command.opts<TargetOptions>(), replaceAll)
+  await withApi(targetOf(command), replaceAll)
 }
 
 async function holderOf(api: ApiCalls, handle: string, actor: string | undefined): Promise<string> {

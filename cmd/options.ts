@@ -40,21 +40,23 @@ export function withData(command: Command): Command {
 
 /** `--data` for commands that also work on a deployment, which they find without it. */
 export function withFoundData(command: Command): Command {
-  return withData(command).hook('preAction', (_, acting) => {
-    const { connect, to } = acting.opts()
-    // Secrets of this machine's deployment are not meant for another cluster or repository.
-    const isOther = connect !== undefined || to !== undefined
-    if (acting.getOptionValueSource('data') !== 'default') return
-    const found = foundDataDirectory()
-    if (found === installed.data && isOther) return
-    acting.setOptionValueWithSource('data', found, 'implied')
-    try {
-      if (found === installed.data) accessSync(found, constants.R_OK)
-    } catch {
-      const text = `this machine has a deployment, and only root may read ${found}: use sudo`
-      throw new RingsetError('DATA_INACCESSIBLE', text, { path: found })
-    }
-  })
+  return withData(command).hook('preAction', (_, acting) => findData(acting))
+}
+
+function findData(command: Command): void {
+  const { connect, to } = command.opts()
+  // Secrets of this machine's deployment are not meant for another cluster or repository.
+  const isOther = connect !== undefined || to !== undefined
+  if (command.getOptionValueSource('data') !== 'default') return
+  const found = foundDataDirectory()
+  if (found === installed.data && isOther) return
+  command.setOptionValueWithSource('data', found, 'implied')
+  try {
+    if (found === installed.data) accessSync(found, constants.R_OK)
+  } catch {
+    const text = `this machine has a deployment, and only root may read ${found}: use sudo`
+    throw new RingsetError('DATA_INACCESSIBLE', text, { path: found })
+  }
 }
 
 /** `--secrets`: for secrets that are mounted, as in a container. */
@@ -81,6 +83,13 @@ export function withTarget(command: Command): Command {
         'credential file for --connect (default: the one in --data)'
       ).env('RINGSET_CREDENTIAL')
     )
+}
+
+/** The target of a command of `withTarget`, also before its hooks have run. */
+export function targetOf(command: Command): TargetOptions {
+  findData(command)
+  oneTarget(command)
+  return command.opts<TargetOptions>()
 }
 
 /**

@@ -1,5 +1,8 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { Command } from 'commander'
-import { describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { completions } from './completion.ts'
 import { createProgram } from './program.ts'
 
@@ -29,6 +32,16 @@ describe('help', () => {
     expect(groups[0]).toMatch(/^Start and observe:\n {2}up /)
     for (const group of groups) expect(group.match(/^ {2}\w/gm)!.length, group).toBeLessThan(13)
   })
+})
+
+it('a handle is looked up in the deployment that the command works on', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'ringset-handle-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'connect'), '127.0.0.1:1\n')
+  const own = await createProgram(name => name === 'profile')
+  const run = own.parseAsync(['profile', 'show', '@ann', '--data', folder], { from: 'user' })
+  // Only a folder without the file `connect` is searched for local nodes, with NOT_RUNNING.
+  await expect(run).rejects.toMatchObject({ code: 'SECRET_MISSING' })
 })
 
 describe('completion', () => {

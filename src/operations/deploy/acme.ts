@@ -55,11 +55,17 @@ export function isDue(pem: string | undefined, name: string, nowMs: number): boo
   return untilMs - nowMs < (untilMs - fromMs) / 3
 }
 
-/** Runs on a machine. After a failure the old certificate stays. Throws ACME_FAILED. */
+/** Runs on a machine. After a failure the old certificate stays. Throws ACME_FAILED and USAGE. */
 export async function renewCertificate(
   force: boolean
 ): Promise<{ renewed: boolean; expires: string }> {
-  const account: Account = JSON.parse(readCredential(join(installed.proxy, 'acme.json')))
+  const path = join(installed.proxy, 'acme.json')
+  if (!existsSync(path)) {
+    const text =
+      'this machine has no certificate from ACME: run this command as root on a machine of a deployment with `--acme`. To replace your own certificate, put it into the folder `public` of the deployment, and run `ringset deploy install`'
+    throw new RingsetError('USAGE', text)
+  }
+  const account: Account = JSON.parse(readCredential(path))
   const renewed = force || isDue(textOf(installed.issued), account.name, Date.now())
   if (renewed) {
     const { name, formerName = name } = account
