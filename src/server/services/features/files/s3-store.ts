@@ -24,6 +24,8 @@ export class S3Store implements RawStore {
   readonly location: string
   readonly #settings: S3Settings
   readonly #client: S3Client
+  /** The last answer that had the marker. */
+  #marker: HttpAnswer | undefined
 
   constructor(settings: S3Settings) {
     this.#settings = settings
@@ -76,8 +78,14 @@ export class S3Store implements RawStore {
     throw new RingsetError('FILE_STORE_FAILED', 'the store has ignored the range of a request')
   }
 
+  /** A store can confirm the ETag without the machines that have the bytes (ADR 286). */
   async readMarker(): Promise<string | undefined> {
-    const answer = await this.#request(markerName, { method: 'GET' }).catch(unlessAbsent)
+    const ask = (method: string) => this.#request(markerName, { method }).catch(unlessAbsent)
+    const known = this.#marker
+    const isSame =
+      known?.headers.etag !== undefined && (await ask('HEAD'))?.headers.etag === known.headers.etag
+    const answer = isSame ? known : await ask('GET')
+    this.#marker = answer
     return answer?.body.toString()
   }
 
