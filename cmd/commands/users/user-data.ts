@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { visibleJson } from '@ringset/core/base/visible-json.ts'
-import { pause } from '@ringset/core/base/wait.ts'
+import { pause, waitUntil } from '@ringset/core/base/wait.ts'
 import { isFileId } from '@ringset/core/protocol/files.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
@@ -114,18 +114,19 @@ async function fetchFile(
   session: string,
   id: string
 ): Promise<ReadableStream | undefined> {
-  for (;;) {
+  // The answer 429 means that the budget of downloads is used up for the moment.
+  const look = async (): Promise<{ content?: ReadableStream } | false> => {
     const address = await api.getFileAddress({ session, id }).catch(error => {
       if (error?.code !== 'FILE_NOT_FOUND') throw error
     })
-    if (!address) return undefined
+    if (!address) return {}
     const answer = await fetch(address.url).catch(() => undefined)
-    if (answer?.ok) return answer.body!
+    if (answer?.ok) return { content: answer.body! }
     await answer?.body?.cancel()
-    if (answer?.status !== 429)
-      throw new RingsetError('UNREACHABLE', `the download of the file ${id} has failed`)
-    await pause(progressMs)
+    if (answer?.status === 429) return false
+    throw new RingsetError('UNREACHABLE', `the download of the file ${id} has failed`)
   }
+  return (await waitUntil(look, { intervalMs: progressMs }))?.content
 }
 
 async function erase(uid: string, options: EraseOptions): Promise<void> {

@@ -7,7 +7,7 @@ import {
   asText,
   cutToBytes,
   type JsonFields
-} from '@ringset/server/services/adapters/slack/slack-text.ts'
+} from '@ringset/server/services/foundation/slack/slack-text.ts'
 import { retried } from './retried.ts'
 import type { SlackExport } from './slack-export.ts'
 

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pause, waitUntil } from '@ringset/core/base/wait.ts'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
 import { pinName } from '@ringset/core/protocol/table/pins.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
@@ -192,20 +192,16 @@ export class SetOperator {
    * when aborted.
    */
   async remove(id: string, { signal, onWait }: SetWork = {}): Promise<boolean> {
-    while (!signal?.aborted) {
-      try {
-        const change = { set: id, change: 'remove', zone: '', weightHundredths: 0, routers: [] }
-        await this.#change(change)
-        return true
-      } catch (error) {
-        if (!(error instanceof RingsetError) || error.code !== 'SET_NOT_EMPTY') throw error
-      }
+    const change = { set: id, change: 'remove', zone: '', weightHundredths: 0, routers: [] }
+    const look = async (isAborted: boolean): Promise<boolean> => {
+      if (isAborted) return false
+      if (await this.#change(change).then(() => true, ignoring('SET_NOT_EMPTY'))) return true
       const { status } = await this.#arbiters.look()
       const view = status.sets.find(set => set.id === id)
       onWait?.(view === undefined ? `${id} does not respond` : whatIsLeft(view))
-      await pause(pollMs, signal)
+      return false
     }
-    return false
+    return (await waitUntil(look, { intervalMs: pollMs, signal })) ?? false
   }
 
   async #carry(plan: () => Promise<PlannedMove[]>, work: SetWork): Promise<CarriedSlots> {

@@ -18,8 +18,8 @@ export interface BatchSource {
   stage(batch: WriteBatch): void
   /** The data of the last `stage` is in the database. */
   wrote(): void
-  /** CRC-32 of the staged state. The database's digest is the XOR over all sources. */
-  digest(): number
+  /** CRC-32 of the staged state. The database's state checksum is the XOR over all sources. */
+  stateChecksum(): number
 }
 
 export interface DiskWriterParts {
@@ -57,7 +57,7 @@ const resolved = Promise.resolve()
 
 interface SourceState {
   readonly source: BatchSource
-  digest: number
+  stateChecksum: number
   isQueued: boolean
   /** It is part of the batch that is being written. */
   isWritten: boolean
@@ -75,15 +75,15 @@ export class DiskWriter {
   #floor: number
   #sweptTo: number
   #chain = 0
-  #digest = 0
+  #stateChecksum = 0
   /** A process has few groups. */
   readonly #sources: SourceState[] = []
   #hasQueued = false
-  #callbacks: (() => void)[] | undefined
+  #callbacks: (() => void)[] = []
   #sync = false
   /** The batch that is being written, or the last one, and the fields that belong to it. */
   #batch: WriteBatch
-  #served: (() => void)[] | undefined
+  #served: (() => void)[] = []
   #isSynced = false
   #startMs = 0
   /** A ring of the durations of the last synced writes. */
@@ -121,9 +121,9 @@ export class DiskWriter {
     }
   }
 
-  /** Includes a source in the digest that has nothing to write. */
+  /** Includes a source in the state checksum that has nothing to write. */
   adopt(source: BatchSource): void {
-    this.#updateDigest(this.#stateOf(source))
+    this.#updateChecksum(this.#stateOf(source))
   }
 
   /**
@@ -131,8 +131,7 @@ export class DiskWriter {
    * after a failure.
    */
   enqueue(source: BatchSource, sync: boolean, done: () => void): void {
-    if (this.#callbacks === undefined) this.#callbacks = [done]
-    else this.#callbacks.push(done)
+    this.#callbacks.push(done)
     if (sync) this.#sync = true
     this.touch(source)
   }
@@ -157,17 +156,17 @@ export class DiskWriter {
   }
 
   #stateOf(source: BatchSource): SourceState {
-    const sources = this.#sources
-    for (let i = 0; i < sources.length; i++) if (sources[i]!.source === source) return sources[i]!
-    const state = { source, digest: 0, isQueued: false, isWritten: false }
-    sources.push(state)
+    const known = this.#sources.find(state => state.source === source)
+    if (known !== undefined) return known
+    const state = { source, stateChecksum: 0, isQueued: false, isWritten: false }
+    this.#sources.push(state)
     return state
   }
 
-  #updateDigest(state: SourceState): void {
-    const digest = state.source.digest() | 0
-    this.#digest ^= state.digest ^ digest
-    state.digest = digest
+  #updateChecksum(state: SourceState): void {
+    const stateChecksum = state.source.stateChecksum() | 0
+    this.#stateChecksum ^= state.stateChecksum ^ stateChecksum
+    state.stateChecksum = stateChecksum
   }
 
   /** The batch starts after the current code has queued all its writes. */
@@ -183,18 +182,17 @@ export class DiskWriter {
     this.#busy = true
     this.#hasQueued = false
     this.#served = this.#callbacks
-    this.#callbacks = undefined
+    this.#callbacks = []
     this.#isSynced = this.#sync
     this.#sync = false
     const batch = this.#nextBatch()
     this.#batch = batch
-    for (let i = 0; i < this.#sources.length; i++) {
-      const state = this.#sources[i]!
+    for (const state of this.#sources) {
       state.isWritten = state.isQueued
       if (!state.isQueued) continue
       state.isQueued = false
       state.source.stage(batch)
-      this.#updateDigest(state)
+      this.#updateChecksum(state)
     }
     this.#stageSuper(batch)
     this.#parts.reads.willWrite(this.#sequence, batch.rowHashes, batch.sizeBytes)
@@ -204,8 +202,7 @@ export class DiskWriter {
   }
 
   #nextBatch(): WriteBatch {
-    for (let i = 0; i < this.#sources.length; i++) {
-      const { source, isQueued } = this.#sources[i]!
+    for (const { source, isQueued } of this.#sources) {
       const prepared = isQueued ? source.takeBatch?.() : undefined
       if (prepared !== undefined) return prepared
     }
@@ -223,7 +220,12 @@ export class DiskWriter {
       if (this.#floorMarks.length > floorSteps + 1) this.#raiseFloor(this.#floorMarks.shift()!)
     }
     const sequence = this.#sequence
-    const record = { sequence, floor: this.#floor, digest: this.#digest, chainBefore: this.#chain }
+    const record = {
+      sequence,
+      floor: this.#floor,
+      stateChecksum: this.#stateChecksum,
+      chainBefore: this.#chain
+    }
     this.#chain = putSuper(batch, record)
   }
 
@@ -258,13 +260,11 @@ export class DiskWriter {
       this.#syncsMs[this.#syncs++ % recentSyncs] = nowMs - this.#startMs
       this.#syncedAtMs = nowMs
     }
-    for (let i = 0; i < this.#sources.length; i++) {
-      const { source, isWritten } = this.#sources[i]!
+    for (const { source, isWritten } of this.#sources) {
       if (isWritten) source.wrote()
     }
     this.#busy = false
-    const served = this.#served ?? []
-    for (let i = 0; i < served.length && !this.#failed; i++) served[i]!()
+    for (const done of this.#served) if (!this.#failed) done()
     if (this.#hasQueued) this.#schedule()
     else if (this.#idle.length > 0) for (const resolve of this.#idle.splice(0)) resolve()
   }

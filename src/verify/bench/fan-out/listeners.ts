@@ -12,15 +12,13 @@ import {
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { wholeShare } from '@ringset/core/protocol/share.ts'
-import { createToken } from '@ringset/net/clients/token.ts'
 import { WebSocket } from 'ws'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
-import { Driver, signInAll } from '../../traffic/driver.ts'
+import { Driver, lastingToken, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 import type { BenchTransport } from '../population/online-users.ts'
 
 const signInTimeoutMs = 60_000
-const oneDayMs = 86_400_000
 const heartbeatMs = 30_000
 /** Offset of the kind in a frame. */
 export const kindAt = 5
@@ -143,7 +141,7 @@ export class Listeners {
       }
       const wire = dial(address, {
         onOpen: () => {
-          const token = createToken(this.#secret, listenerUid(index), Date.now() + oneDayMs)
+          const token = lastingToken(this.#secret, listenerUid(index))
           const device = { deviceId: 'bench', class: 'mobile', sdkVersion: '1' } as const
           listener.send(packet('CONNECT', { token, ...device, connSeq: Date.now() }))
         },

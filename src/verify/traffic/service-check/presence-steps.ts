@@ -1,13 +1,8 @@
 import { pause } from '@ringset/core/base/wait.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import {
-  type CheckUser,
-  type CheckUsers,
-  isConnected,
-  type Pair,
-  sessionOf
-} from './check-users.ts'
+import { isConnected } from '../driver.ts'
+import { type CheckUser, type CheckUsers, type Pair, sessionOf } from './check-users.ts'
 
 /** One signal per key. The cluster forwards two a second, and does not repeat lost ones. */
 const signalEveryMs = 100

@@ -25,11 +25,13 @@ type Done = (result: unknown) => void
 
 /** The commands of one entry, and for each command the request to answer or the callback to run. */
 interface OpenEntry {
-  /** 0: the entry was begun before a table was known, and cannot hold commands for a slot. */
+  /**
+   * The number of slots of the cluster. It is 0 if the entry was begun before a table was known; it
+   * then cannot hold commands for a slot.
+   */
   readonly slotCount: number
-  /** Undefined before the first command: an empty array would grow to 17 places for it. */
-  commands: Waiting[] | undefined
-  /** Defined when the entry is closed. */
+  readonly commands: Waiting[]
+  /** The encoded entry; undefined until it is closed. */
   data: Buffer | undefined
 }
 
@@ -110,7 +112,7 @@ export class Proposals {
     const slotCount = env.table().table?.slotCount ?? 0
     if (open === undefined) {
       beginEntry(this.#writer, slotCount, this.#options.tenantsToTell())
-      this.#open = { slotCount, commands: undefined, data: undefined }
+      this.#open = { slotCount, commands: [], data: undefined }
       this.hasWork = true
     } else if (open.slotCount !== slotCount || this.#isFull(open)) {
       this.#close(open)
@@ -134,8 +136,8 @@ export class Proposals {
   }
 
   /**
-   * While the disk writes the last entry, the next one grows: under load the size of entries
-   * follows the speed of the disk.
+   * Proposes the collected commands, unless the disk is still writing the last entry. The next
+   * entry grows meanwhile, so under load the size of entries follows the speed of the disk.
    */
   submit(): void {
     if (this.#disabled.length > 0) this.#refuseDisabled()
@@ -162,14 +164,15 @@ export class Proposals {
 
   #propose(entry: OpenEntry): Refusal | undefined {
     const { env, replica } = this.#options
-    this.#lastBatch = entry.commands?.length ?? 0
+    this.#lastBatch = entry.commands.length
     env.metrics.observe('router_entry_commands', this.#lastBatch)
     return replica.propose(entry.data!, outcome => this.#onOutcome(entry, outcome))
   }
 
   /**
-   * Commands written during one term of leadership are never logged in another: they may depend on
-   * state of that term. They had no effect yet, so callers may safely retry.
+   * Refuses the commands that are not proposed yet. Commands of one term of leadership are never
+   * logged in another, because they may depend on state of that term. They have had no effect, so
+   * callers may safely retry.
    */
   onLeadership(): void {
     this.#refuseDisabled()
@@ -179,21 +182,23 @@ export class Proposals {
 
   #isFull(open: OpenEntry): boolean {
     const { entryCommands, entryBytes } = this.#options.limits
-    return (open.commands?.length ?? 0) >= entryCommands || this.#writer.length >= entryBytes
+    return open.commands.length >= entryCommands || this.#writer.length >= entryBytes
   }
 
   /**
+   * Whether the open entry should wait for further commands.
+   *
    * Each entry costs processor time on all replicas. When that is scarce, fewer and larger entries
-   * are faster. The value is squared, because short waits for a processor are normal even when
-   * there is enough processor time. Without followers an entry costs too little to wait. Neither
-   * does an entry wait that has as many commands as were recently pending at once: all callers then
-   * wait for it, and no further command would arrive.
+   * are faster. The measure of scarcity is squared, because short waits for a processor are normal
+   * even when there is enough processor time. Without followers an entry costs too little to wait.
+   * Neither does an entry wait that has as many commands as were recently pending at once: all
+   * callers then wait for it, and no further command would arrive.
    */
   #gathers(): boolean {
     if (this.#open === undefined || this.#isFull(this.#open)) return false
     const { env, limits, replica } = this.#options
     const nowMs = env.nowMs()
-    if ((this.#open.commands?.length ?? 0) >= this.#recentPeak(nowMs)) return false
+    if (this.#open.commands.length >= this.#recentPeak(nowMs)) return false
     const scarcity = Math.min(1, env.processorWait() / scarceShare)
     const waitMs = this.#proposedAtMs + limits.gatherMs * scarcity ** 2 - nowMs
     if (waitMs < shortestWaitMs || replica.status().membership.voters.length === 1) return false
@@ -222,15 +227,17 @@ export class Proposals {
       this.#disable(open, waiting)
       return
     }
-    if (open.commands === undefined) open.commands = [waiting]
-    else open.commands.push(waiting)
+    open.commands.push(waiting)
     this.#pendingCommands++
   }
 
-  /** A replica of an older version would stop at this command. */
+  /**
+   * Takes back a command above the feature level of the cluster. A replica of an older version
+   * would stop at it.
+   */
   #disable(open: OpenEntry, waiting: Waiting): void {
     this.#writer.truncate(this.#commandAt)
-    if (open.commands === undefined) this.#open = undefined
+    if (open.commands.length === 0) this.#open = undefined
     this.#disabled.push(waiting)
     this.hasWork = true
   }
@@ -243,17 +250,21 @@ export class Proposals {
 
   #close(open: OpenEntry): void {
     this.#open = undefined
-    open.data = finishEntry(this.#writer, open.commands?.length ?? 0, this.#options.env.wallMs())
+    open.data = finishEntry(this.#writer, open.commands.length, this.#options.env.wallMs())
     this.#pendingBytes += open.data.length
     this.#fullBytes += open.data.length
     this.#full.push(open)
   }
 
   #fail(entry: OpenEntry, code: ErrorCode): void {
-    this.#settleAll(entry, entry.commands?.map(() => commandError(code)) ?? [], [])
+    this.#settleAll(
+      entry,
+      entry.commands.map(() => commandError(code)),
+      []
+    )
   }
 
-  /** The replica calls this before it applies the next entry. */
+  /** Passes the results of an entry on. The replica calls this before it applies the next entry. */
   #onOutcome(entry: OpenEntry, outcome: ProposeOutcome): void {
     if (outcome === 'lost') this.#fail(entry, 'PROPOSAL_DROPPED')
     else this.#settleAll(entry, outcome.results, this.#options.work.ofCommands)
@@ -261,7 +272,7 @@ export class Proposals {
 
   #settleAll(entry: OpenEntry, results: readonly unknown[], workBytes: readonly number[]): void {
     const { work } = this.#options
-    const { commands = [], data } = entry
+    const { commands, data } = entry
     this.#pendingCommands -= commands.length
     this.#pendingBytes -= data!.length
     for (let i = 0; i < commands.length; i++) {

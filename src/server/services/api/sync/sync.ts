@@ -22,18 +22,21 @@ const connectMs = 10_000
 const answerBytes = 256 * 1024
 /** A stream has an id at least this often. Proxies close a silent one after a minute. */
 const keepAliveMs = 45_000
-/** A stream ends after this time, because only the next one confirms its events. */
+/** A stream ends after this time, because only the client's next request confirms its events. */
 const streamMs = 600_000
-/** Ticks are frequent for `activeMs` after a message. All devices are visited rarely. */
+/**
+ * A device gets frequent ticks for `activeMs` after a message. Otherwise it gets only the rare tick
+ * of all devices.
+ */
 const tickMs = { active: 100, idle: 5_000 }
 const activeMs = 1_000
 
 /** The connection of a call. */
 export interface SyncConnection {
-  /** The call waits for up to this time. */
+  /** Keeps the connection open for a call that waits for up to this time. */
   hold(forMs: number): void
   onClose(listener: () => void): void
-  /** Takes the events instead of the answer. */
+  /** If the call asks for Server-Sent Events, they are written here instead of into the answer. */
   readonly stream?: EventStream
 }
 
@@ -45,7 +48,10 @@ export interface SyncCall {
   readonly limit: number
   /** The token or the key of the call. */
   readonly secret: string
-  /** For a key: `issue` makes a connect token, and `verify` rejects when the key has ended. */
+  /**
+   * A call with a key has this. `issue` makes a connect token, and `verify` rejects when the key
+   * has ended.
+   */
   readonly key?: { issue(): string; verify(): Promise<unknown> }
   readonly connection: SyncConnection
 }
@@ -58,7 +64,7 @@ export interface SyncAnswer {
 export interface SyncOptions {
   readonly forwarder: Forwarder
   readonly bootId: number
-  /** Limit of the devices at this node. */
+  /** The limit of the devices at this node. */
   devicesMax(): number
 }
 
@@ -82,7 +88,10 @@ class Turn {
     if (this.#error !== undefined) throw this.#error
   }
 
-  /** Returns at once if it was woken since the last call. Rejects like `check`. */
+  /**
+   * Waits until the call is woken, or the time has passed. It returns at once if the call was woken
+   * since its last sleep. Rejects like `check`.
+   */
   async sleep(forMs: number): Promise<void> {
     if (!this.#isWoken) {
       const timer = setTimeout(this.wake, Math.ceil(forMs))
@@ -96,11 +105,14 @@ class Turn {
   }
 }
 
-/** A device name of a user. Its calls run one after the other. */
-interface Slot {
+/**
+ * An HTTP client, which is a device name of a user. Its calls run one after the other, and a new
+ * call interrupts the one that waits.
+ */
+interface Client {
   readonly key: string
   device: SyncDevice | undefined
-  /** The newest call; undefined between calls. */
+  /** The client's newest call; undefined between calls. */
   turn: Turn | undefined
   finished: Promise<unknown>
   idleSinceMs: number
@@ -113,10 +125,10 @@ export class SyncDevices {
   readonly #options: SyncOptions
   readonly #store: SessionStore
   readonly #random: Random
-  readonly #slots = new Map<string, Slot>()
+  readonly #clients = new Map<string, Client>()
   /** The newest device of each token. */
   readonly #bySecret = new Map<string, SyncDevice>()
-  readonly #active = new Set<Slot>()
+  readonly #active = new Set<Client>()
   #idleTimer: NodeJS.Timeout | undefined
   #activeTimer: NodeJS.Timeout | undefined
   #isClosed = false
@@ -128,30 +140,33 @@ export class SyncDevices {
     this.#random = new Prng(options.bootId, 'sync')
   }
 
-  /** Rejects with BAD_REQUEST, OVERLOADED, SYNC_INTERRUPTED, and the errors of a connection. */
+  /**
+   * Serves one call of `Sync`. Rejects with BAD_REQUEST, OVERLOADED, SYNC_INTERRUPTED, and the
+   * errors of a connection.
+   */
   async serve(call: SyncCall): Promise<SyncAnswer> {
     if (call.since !== undefined) checkPosition(call.since)
-    const slot = this.#slotOf(`${call.device} ${call.uid}`)
+    const client = this.#clientOf(`${call.device} ${call.uid}`)
     const turn = new Turn()
-    slot.turn?.interrupt(new RingsetError('SYNC_INTERRUPTED'))
-    slot.turn = turn
+    client.turn?.interrupt(new RingsetError('SYNC_INTERRUPTED'))
+    client.turn = turn
     call.connection.onClose(() => {
-      if (slot.turn === turn) turn.interrupt(new RingsetError('SYNC_INTERRUPTED'))
+      if (client.turn === turn) turn.interrupt(new RingsetError('SYNC_INTERRUPTED'))
     })
-    const answer = slot.finished.then(() => this.#run(slot, turn, call))
-    slot.finished = answer.then(noResult, noResult)
+    const answer = client.finished.then(() => this.#run(client, turn, call))
+    client.finished = answer.then(noResult, noResult)
     try {
       return await answer
     } catch (error) {
       const isReplaced = error instanceof RingsetError && error.code === 'DEVICE_REPLACED'
       if (!isReplaced) throw error
-      slot.device?.close()
+      client.device?.close()
       throw new RingsetError('SYNC_INTERRUPTED')
     } finally {
-      if (slot.turn === turn) {
-        slot.turn = undefined
-        slot.idleSinceMs = this.#context.clock.nowMs()
-        if (!slot.device?.isConnected) this.#remove(slot)
+      if (client.turn === turn) {
+        client.turn = undefined
+        client.idleSinceMs = this.#context.clock.nowMs()
+        if (!client.device?.isConnected) this.#remove(client)
       }
     }
   }
@@ -163,43 +178,43 @@ export class SyncDevices {
 
   close(): void {
     this.#isClosed = true
-    for (const slot of this.#slots.values()) {
-      slot.turn?.interrupt(new RingsetError('UNREACHABLE'))
-      this.#remove(slot)
+    for (const client of this.#clients.values()) {
+      client.turn?.interrupt(new RingsetError('UNREACHABLE'))
+      this.#remove(client)
     }
   }
 
-  #slotOf(key: string): Slot {
-    let slot = this.#slots.get(key)
-    if (slot !== undefined) return slot
+  #clientOf(key: string): Client {
+    let client = this.#clients.get(key)
+    if (client !== undefined) return client
     if (this.#isClosed) throw new RingsetError('UNREACHABLE')
-    if (this.#slots.size >= this.#options.devicesMax()) throw new RingsetError('OVERLOADED')
+    if (this.#clients.size >= this.#options.devicesMax()) throw new RingsetError('OVERLOADED')
     const finished = Promise.resolve()
-    slot = { key, device: undefined, turn: undefined, finished, idleSinceMs: 0, activeUntilMs: 0 }
-    this.#slots.set(key, slot)
+    client = { key, device: undefined, turn: undefined, finished, idleSinceMs: 0, activeUntilMs: 0 }
+    this.#clients.set(key, client)
     const idleMs = Math.min(tickMs.idle, this.#context.config.presence.heartbeatMinMs / 2)
     this.#idleTimer ??= setInterval(() => this.#tickAll(), idleMs).unref()
-    return slot
+    return client
   }
 
-  #closeDevice({ device }: Slot): void {
+  #closeDevice({ device }: Client): void {
     device?.close()
     if (device && this.#bySecret.get(device.secret) === device) this.#bySecret.delete(device.secret)
   }
 
-  #remove(slot: Slot): void {
-    this.#closeDevice(slot)
-    this.#slots.delete(slot.key)
-    this.#active.delete(slot)
+  #remove(client: Client): void {
+    this.#closeDevice(client)
+    this.#clients.delete(client.key)
+    this.#active.delete(client)
   }
 
-  async #run(slot: Slot, turn: Turn, call: SyncCall): Promise<SyncAnswer> {
+  async #run(client: Client, turn: Turn, call: SyncCall): Promise<SyncAnswer> {
     const { clock } = this.#context
     const { stream, hold } = call.connection
     turn.check()
-    const continues = slot.device?.continues(call.secret, call.since) === true
-    if (!continues) await this.#open(slot, turn, call)
-    const device = slot.device!
+    const continues = client.device?.continues(call.secret, call.since) === true
+    if (!continues) await this.#open(client, turn, call)
+    const device = client.device!
     if (stream === undefined) {
       hold(call.waitMs)
       const events = await this.#collect(device, turn, call)
@@ -212,22 +227,22 @@ export class SyncDevices {
       hold(waitMs)
       const [event] = await this.#collect(device, turn, { ...call, waitMs, limit: 1 })
       stream.write(device.position, event)
-      // The deadline of the connection ends this.
+      // If the client never reads, the deadline of the connection ends this wait.
       while (stream.isFull) await turn.sleep(keepAliveMs)
     }
     return { events: [], next: device.position }
   }
 
   /** Replaces the device by one at the position of the call. */
-  async #open(slot: Slot, turn: Turn, call: SyncCall): Promise<void> {
+  async #open(client: Client, turn: Turn, call: SyncCall): Promise<void> {
     const { uid, secret, since } = call
     const deviceId = httpPrefix + call.device
-    this.#closeDevice(slot)
+    this.#closeDevice(client)
     this.#context.metrics.count('sync_opened_total')
     const lifetime = { cleanStart: false, sessionSeconds: sessionSecondsMax }
     const stored = (await this.#store.open(uid, deviceId, lifetime))!
     turn.check()
-    slot.device = new SyncDevice({
+    client.device = new SyncDevice({
       context: this.#context,
       forwarder: this.#options.forwarder,
       random: this.#random,
@@ -238,11 +253,11 @@ export class SyncDevices {
         since === undefined ? 'nothing' : (decodePosition(stored.secret, since) ?? 'unknown'),
       secret,
       issue: call.key?.issue,
-      onChange: () => slot.turn?.wake(),
-      onActivity: () => this.#activate(slot)
+      onChange: () => client.turn?.wake(),
+      onActivity: () => this.#activate(client)
     })
-    this.#bySecret.set(secret, slot.device)
-    slot.device.start()
+    this.#bySecret.set(secret, client.device)
+    client.device.start()
   }
 
   /** Waits until there are events, or until the time has passed and there are certainly none. */
@@ -274,18 +289,18 @@ export class SyncDevices {
     return events
   }
 
-  #activate(slot: Slot): void {
-    slot.activeUntilMs = this.#context.clock.nowMs() + activeMs
-    this.#active.add(slot)
+  #activate(client: Client): void {
+    client.activeUntilMs = this.#context.clock.nowMs() + activeMs
+    this.#active.add(client)
     this.#activeTimer ??= setInterval(() => this.#tickActive(), tickMs.active).unref()
   }
 
   #tickActive(): void {
     const nowMs = this.#context.clock.nowMs()
-    for (const slot of this.#active) {
-      const isBusy = slot.turn !== undefined && slot.device?.isCurrent === false
-      if (nowMs > slot.activeUntilMs && !isBusy) this.#active.delete(slot)
-      slot.device?.tick()
+    for (const client of this.#active) {
+      const isBusy = client.turn !== undefined && client.device?.isCurrent === false
+      if (nowMs > client.activeUntilMs && !isBusy) this.#active.delete(client)
+      client.device?.tick()
     }
     if (this.#active.size > 0) return
     clearInterval(this.#activeTimer)
@@ -295,15 +310,16 @@ export class SyncDevices {
   #tickAll(): void {
     const { clock, metrics } = this.#context
     const unusedMs = clock.nowMs() - lingerMs
-    for (const slot of this.#slots.values()) {
-      // A device that connects again would replace that of the client's next call elsewhere.
+    for (const client of this.#clients.values()) {
+      // An idle device without a connection is removed at once. If it connected again, it could
+      // replace the device that the client's next call has opened at another node.
       const isOver =
-        slot.turn === undefined && (slot.idleSinceMs < unusedMs || !slot.device?.isConnected)
-      if (isOver) this.#remove(slot)
-      else slot.device?.tick()
+        client.turn === undefined && (client.idleSinceMs < unusedMs || !client.device?.isConnected)
+      if (isOver) this.#remove(client)
+      else client.device?.tick()
     }
-    metrics.gauge('sync_devices', this.#slots.size)
-    if (this.#slots.size > 0) return
+    metrics.gauge('sync_devices', this.#clients.size)
+    if (this.#clients.size > 0) return
     clearInterval(this.#idleTimer)
     this.#idleTimer = undefined
   }
@@ -315,7 +331,8 @@ async function fill(events: SyncEvent[], device: SyncDevice, limit: number): Pro
   for (let bytes = 0; events.length < limit && bytes < answerBytes; ) {
     await currentWork()?.pace()
     const taken = await device.take().catch(error => {
-      // The next call meets the error again.
+      // The events that were already taken must be returned, so the error is left for the next
+      // call, which meets it again.
       if (events.length === 0) throw error
     })
     if (!taken) return

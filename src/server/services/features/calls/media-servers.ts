@@ -5,7 +5,7 @@ import { FailureLog } from '@ringset/net/failure-log.ts'
 import { HttpClient } from '@ringset/net/http-client.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { readKeyFile } from '#config/secrets.ts'
-import { RecentAnswers } from '../../entry/service/recent-answers.ts'
+import { RecentAnswers } from '../../foundation/callers/recent-answers.ts'
 import { Janus } from './janus.ts'
 import type { MediaServer } from './media-server.ts'
 

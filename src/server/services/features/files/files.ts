@@ -8,7 +8,7 @@ import { parseSession } from '@ringset/core/protocol/session.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import { missingFileStore } from '#config/rules/file-rules.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
-import type { ExamineField } from '../../entry/service/examine-field.ts'
+import type { ExamineField } from '../../foundation/routes/examine-field.ts'
 import { FileCatalog, type FileRef } from './file-catalog.ts'
 import {
   checkType,

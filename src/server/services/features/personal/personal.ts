@@ -7,7 +7,7 @@ import {
 } from '@ringset/core/protocol/records/personal-records.ts'
 import { readSession } from '@ringset/core/protocol/session.ts'
 import { z } from 'zod'
-import type { EntryContext, EntryService } from '../../entry/service/service.ts'
+import type { EntryContext, EntryService } from '../../foundation/routes/service.ts'
 import type { LinkPreviews } from './link-previews.ts'
 
 /** Saved messages, quiet hours and link previews: see docs/reference/rules.md. */

@@ -11,7 +11,7 @@ import type { HttpAnswer } from '@ringset/net/http-client.ts'
 import { proxyFor, TunnelAgent } from '@ringset/net/http-proxy.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { readKeyFile } from '#config/secrets.ts'
-import { collapseKeyOf, fittedAlert, lifetimeMsOf } from './payload.ts'
+import { collapseKeyOf, fittedAlert, lifetimeMsOf } from '../../foundation/events/push-payload.ts'
 import {
   BearerToken,
   type Delivery,

@@ -1,7 +1,7 @@
 import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
 import type { FactorSecrets } from '@ringset/core/protocol/records/account-records.ts'
 import { Secret, TOTP } from 'otpauth'
-import { hashOf } from '#services/entry/guesses/known-sources.ts'
+import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 
 const stepMs = 30_000
 /** Wrong codes in a row before the first pause. Each further one doubles the pause. */

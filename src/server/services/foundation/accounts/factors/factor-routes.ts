@@ -1,6 +1,6 @@
 import { factor } from '@ringset/core/protocol/records/account-records.ts'
 import { z } from 'zod'
-import type { ServiceRoutes } from '#services/entry/service/service-routes.ts'
+import type { ServiceRoutes } from '../../routes/service-routes.ts'
 import { plainCode } from './codes.ts'
 import type { Factors, Step } from './factors.ts'
 
