@@ -82,8 +82,8 @@ export class S3Store implements RawStore {
   async readMarker(): Promise<string | undefined> {
     const ask = (method: string) => this.#request(markerName, { method }).catch(unlessAbsent)
     const known = this.#marker
-    const isSame =
-      known?.headers.etag !== undefined && (await ask('HEAD'))?.headers.etag === known.headers.etag
+    const etag = known?.headers.etag
+    const isSame = etag !== undefined && (await ask('HEAD'))?.headers.etag === etag
     const answer = isSame ? known : await ask('GET')
     this.#marker = answer
     return answer?.body.toString()
