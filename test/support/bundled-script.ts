@@ -1,8 +1,17 @@
 import { renameSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { build } from 'esbuild'
+import { build, type Plugin } from 'esbuild'
 
 const root = join(import.meta.dirname, '../..')
+
+/** Like `packages: 'external'`, but the workspace packages are bundled: they are TypeScript. */
+const externalLibraries: Plugin = {
+  name: 'external-libraries',
+  setup: bundler =>
+    bundler.onResolve({ filter: /^[@\w]/ }, ({ path }) =>
+      path.startsWith('@ringset/') ? undefined : { external: true }
+    )
+}
 
 /**
  * Compiles a script that a test starts many times. With `tsx`, each start takes a second longer.
@@ -16,7 +25,7 @@ export async function bundledScript(path: string): Promise<string> {
     entryPoints: [join(root, path)],
     outfile,
     bundle: true,
-    packages: 'external',
+    plugins: [externalLibraries],
     platform: 'node',
     format: 'esm',
     target: 'node20.19'
