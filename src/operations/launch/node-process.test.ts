@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { isRunning, signalNode, spawnNode, waitGone } from './node-process.ts'
+import { freePorts, isFree } from './free-ports.ts'
+import { isRunning, logTail, signalNode, spawnNode, waitGone } from './node-process.ts'
 
 const idle = ['-e', 'setInterval(() => {}, 1000)']
 let folder: DataFolder
@@ -41,5 +42,20 @@ describe('a process of a node', () => {
     const untilMs = performance.now() + 10_000
     while (isRunning(node, folder) && performance.now() < untilMs);
     expect(isRunning(node, folder)).toBe(false)
+  })
+
+  it('counts as running until it has released its ports', async () => {
+    const [port] = (await freePorts(1)) as [number]
+    // The kernel frees the memory of a process before it closes the files.
+    const script = `globalThis.kept = Buffer.alloc(2 ** 28, 1); net.createServer().listen(${port}, '127.0.0.1', () => console.log('ready'))`
+    const node = spawnNode('n1', folder, ['-e', script], () => {})
+    try {
+      await expect.poll(() => logTail('n1', folder)).toEqual(['ready'])
+    } finally {
+      signalNode(node, folder, 'SIGKILL')
+    }
+    const untilMs = performance.now() + 10_000
+    while (isRunning(node, folder) && performance.now() < untilMs);
+    expect(await isFree(port)).toBe(true)
   })
 })

@@ -1,13 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process'
-import {
-  closeSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  readlinkSync,
-  readSync,
-  statSync
-} from 'node:fs'
+import { closeSync, mkdirSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import { launchedVariable } from './supervised.ts'
@@ -26,6 +18,8 @@ export interface Ending {
 }
 
 const pollMs = 20
+/** `PF_KTHREAD`. A thread of the kernel has no command line, and may get the id of an ended node. */
+const kernelThreadFlag = 0x20_0000
 
 /**
  * Starts one node in a separate session, so that it survives Ctrl-C and the end of this process.
@@ -127,14 +121,12 @@ function exists(pid: number): boolean {
   }
 }
 
-/**
- * Undefined where the system does not provide it, and while the process executes another program.
- */
+/** Undefined where the system does not provide it, and while the process is in exec or exit. */
 function commandLine(pid: number): string[] | undefined {
   if (process.platform === 'linux') {
     try {
       const line = readFileSync(`/proc/${pid}/cmdline`, 'utf8')
-      return line === '' && hasProgram(pid) ? undefined : line.split('\0')
+      return line === '' && hasResources(pid) ? undefined : line.split('\0')
     } catch (error) {
       return (error as NodeJS.ErrnoException).code === 'EACCES' ? undefined : []
     }
@@ -151,14 +143,11 @@ function commandLine(pid: number): string[] | undefined {
 }
 
 /**
- * Distinguishes a zombie process from a process in the middle of exec: both have an empty command
- * line.
+ * Whether a process with an empty command line still has its ports and the lock of its database: it
+ * is in the middle of exec, or some of its threads have not ended yet. See proc_pid_stat(5).
  */
-function hasProgram(pid: number): boolean {
-  try {
-    readlinkSync(`/proc/${pid}/exe`)
-    return true
-  } catch {
-    return false
-  }
+function hasResources(pid: number): boolean {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ')
+  const [state, flags, threads] = [fields[0], Number(fields[6]), Number(fields[17])]
+  return (flags & kernelThreadFlag) === 0 && (state !== 'Z' || threads > 1)
 }
