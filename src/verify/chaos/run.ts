@@ -36,7 +36,6 @@ import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
 import { sinkBacklog } from './observe/sink-backlog.ts'
 import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
 import { Program } from './program/program.ts'
-import { unjudgedProgram } from './program/program-checks.ts'
 import { programFaults } from './program/program-faults.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
 import { isTemporary, type ReportCheck, type RunFacts } from './report/report-checks.ts'
@@ -371,7 +370,6 @@ class ChaosRun {
       reportDirectory,
       signal
     })
-    this.#programChecks = [unjudgedProgram]
     await this.#program.start()
     this.#throwIfStopped()
   }
@@ -630,7 +628,7 @@ class ChaosRun {
         ...droppedEarly(outages, faults, this.#healedMs),
         ...cutWhileIdle(idle?.cuts ?? [], faults, gatewaysOf)
       ],
-      programChecks: this.#programChecks,
+      programChecks: this.#programChecks ?? this.#program?.checksSoFar(),
       ...judged,
       unread: this.#unread,
       failedBaseline: this.#failedBaseline,

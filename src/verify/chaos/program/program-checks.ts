@@ -11,16 +11,19 @@ interface Ending {
   /** False: the drill had to send a signal. */
   readonly hasEnded: boolean
   readonly lastErrors: readonly string[]
+  readonly uncaught: string | undefined
   /** By `performance.now`; undefined: the drill had no fault. */
   readonly firstFaultMs: number | undefined
 }
 
-export function exitCheck({ exit, hasEnded, lastErrors, firstFaultMs }: Ending): ReportCheck {
+export function exitCheck(ending: Ending): ReportCheck {
+  const { exit, hasEnded, lastErrors, uncaught, firstFaultMs } = ending
   const name = 'program'
   const { status, atMs } = exit
   const how = typeof status === 'number' ? `exited with code ${status}` : `ended with ${status}`
   const late = hasEnded ? '' : 'did not exit at the end of its input, and '
   const detail = `the program ${late}${how}`
+  const reason = uncaught ?? lastErrors.at(-1)
   if (status !== 0)
     return {
       name,
@@ -28,11 +31,20 @@ export function exitCheck({ exit, hasEnded, lastErrors, firstFaultMs }: Ending):
       timeLimit: !hasEnded,
       detail,
       examples:
-        lastErrors.length > 0 ? [`${detail}: ${lastErrors.at(-1)}`, ...lastErrors.slice(0, -1)] : []
+        reason === undefined
+          ? []
+          : [`${detail}: ${reason}`, ...lastErrors.filter(line => line !== reason)]
     }
   if (firstFaultMs === undefined || atMs > firstFaultMs)
     return { name, ok: true, detail, examples: [] }
   return { name, ok: 'unknown', detail: `${detail} before the first fault`, examples: [] }
+}
+
+/** The messages that a crashed program has left unfinished are not late: they are undecided. */
+export function afterCrash(check: ReportCheck): ReportCheck {
+  if (!check.timeLimit) return check
+  const detail = 'the program crashed before it had finished its messages'
+  return { name: check.name, ok: 'unknown', detail, examples: [] }
 }
 
 /** No check if the program has written no history. Checks for which it has no data are omitted. */

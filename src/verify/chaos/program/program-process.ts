@@ -34,12 +34,16 @@ const terminateMs = 5_000
 /** A process that has left the group may keep the output open. */
 const outputEndMs = 1_000
 const lastLinesKept = 4
+/** How Node, Python, Java and Go name an uncaught error. A stack trace may follow this line. */
+const errorLine = /^(?:[\w.$]*(?:Error|Exception)\b|panic:)/
 
 /** The user's program, in a process group of its own so that its children end with it. */
 export class ProgramProcess {
   exit: ProgramExit | undefined
   /** The end of its standard error. */
   readonly lastErrors: string[] = []
+  /** The last line of its standard error that names an uncaught error. */
+  uncaught: string | undefined
   readonly #exited: Promise<void>
   readonly #child: ChildProcess
   readonly #closed: Promise<unknown>
@@ -71,6 +75,7 @@ export class ProgramProcess {
     // The exit code shows why the program no longer reads.
     child.stdin!.on('error', () => {})
     const errors = this.#lines(line => {
+      if (errorLine.test(line)) this.uncaught = line
       if (line.trim() !== '' && this.lastErrors.push(line) > lastLinesKept) this.lastErrors.shift()
     })
     child.stderr!.on('data', errors.take).on('end', errors.flush)

@@ -27,6 +27,19 @@ describe('the line protocol', () => {
   }
   const right = ['sent m1 1', 'sent m2 2', 'received m1 1 bob', 'received m2 2 ann']
 
+  it('shows a duplicate also if the drill ends before it reads the stored messages', () => {
+    const lines = new UserLines(['ann', 'bob'], () => {}, 5)
+    lines.take('ready send')
+    lines.step(true)
+    lines.take('sent m10 1')
+    lines.step(false)
+    expect(lines.checkSoFar()).toEqual([])
+    lines.take('sent m10 2')
+    expect(lines.checkSoFar()).toMatchObject([
+      { ok: false, examples: [expect.stringContaining('used a new idempotency key')] }
+    ])
+  })
+
   it('accepts own messages and other output', () => {
     expect(judged([...right, 'received m1 1 ann', 'a log line']).ok).toBe(true)
   })
@@ -153,8 +166,8 @@ describe('the process of a program', () => {
     const child = new ProgramProcess({ command, env: process.env, logFile, pipeFile, onLine })
     await waitUntil(() => lines.length > 0, { intervalMs: 5 })
     const hasEnded = await child.end(graceMs)
-    const { exit, lastErrors } = child
-    return { lines, ...exitCheck({ exit: exit!, hasEnded, lastErrors, firstFaultMs }) }
+    const { exit, lastErrors, uncaught } = child
+    return { lines, ...exitCheck({ exit: exit!, hasEnded, lastErrors, uncaught, firstFaultMs }) }
   }
 
   it('ends with its input, and is judged by its exit code', async () => {
@@ -168,6 +181,11 @@ describe('the process of a program', () => {
       examples: ['the program exited with code 7: broken']
     })
     expect(readFileSync(join(folder, 'log'), 'utf8')).toContain('broken')
+  })
+
+  it('is reported with its uncaught error, not with the end of the stack trace', async () => {
+    const { examples } = await ended(`echo a; ${process.execPath} missing.mjs`, 60_000)
+    expect(examples[0]).toContain('code 1: Error: Cannot find module')
   })
 
   it('cannot finish a write once its output is blocked', async () => {

@@ -18,7 +18,7 @@ import { failureText } from '../failure-text.ts'
 import type { ReportCheck } from '../report/report-checks.ts'
 import { programFiles } from '../report/report-folder.ts'
 import { FaultyNetwork } from './faulty-network.ts'
-import { exitCheck, historyChecks } from './program-checks.ts'
+import { afterCrash, exitCheck, historyChecks, unjudgedProgram } from './program-checks.ts'
 import type { ProgramFault } from './program-faults.ts'
 import { ProgramProcess } from './program-process.ts'
 import { type StoredMessage, UserLines } from './user-lines.ts'
@@ -104,9 +104,11 @@ export class Program {
     if (faults.includes('kill')) this.#killing = this.#killRepeatedly()
     const hasStarted = (): boolean => this.#hasPrinted || child.exit !== undefined
     await waitUntil(hasStarted, { timeoutMs: programStartMs, intervalMs: 50, signal })
-    if (!notExecutedCodes.includes(child.exit?.status)) return
+    const status = child.exit?.status ?? 0
+    if (status === 0 || (this.#hasPrinted && !notExecutedCodes.includes(status))) return
     await this.#end(0)
-    throw new RingsetError('USAGE', `--with cannot be run: ${child.lastErrors.at(-1) ?? command}`)
+    const reason = child.uncaught ?? child.lastErrors.at(-1) ?? `${command} ended with ${status}`
+    throw new RingsetError('USAGE', `--with cannot be run: ${reason}`)
   }
 
   #spawn(): ProgramProcess {
@@ -186,16 +188,23 @@ export class Program {
   /** Call after `finish`. */
   async checks(firstFaultMs: number | undefined): Promise<ReportCheck[]> {
     const hasEnded = await this.#end(0)
-    const { exit, lastErrors } = this.#process!
-    const ofExit = exitCheck({ exit: exit!, hasEnded, lastErrors, firstFaultMs })
+    const { exit, lastErrors, uncaught } = this.#process!
+    const ofExit = exitCheck({ exit: exit!, hasEnded, lastErrors, uncaught, firstFaultMs })
     const others = [
       ...(this.#lines!.isUsed ? [await this.#usersCheck(this.#lines!)] : []),
       ...historyChecks(this.#files.history)
     ]
+    const hasCrashed = ofExit.ok === false && hasEnded
+    if (hasCrashed) return [ofExit, ...others.map(afterCrash)]
     if (others.length > 0) return [ofExit, ...others]
     const output = this.#hasPrinted ? 'no `ready send`' : 'nothing (is the output flushed?)'
     const note = `It printed ${output} and wrote no history, so its messages were not checked`
     return [{ ...ofExit, detail: `${ofExit.detail}. ${note}` }]
+  }
+
+  /** For a drill that ends early: only the mistakes that the output of the program has shown. */
+  checksSoFar(): ReportCheck[] {
+    return [unjudgedProgram, ...(this.#lines?.checkSoFar() ?? [])]
   }
 
   async close(): Promise<void> {

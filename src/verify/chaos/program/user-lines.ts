@@ -182,6 +182,20 @@ export class UserLines {
     }
   }
 
+  /** A failed check if the lines alone show a mistake, without the stored messages. */
+  checkSoFar(): ReportCheck[] {
+    const duplicates = [...this.#orders.values()].flatMap(order => {
+      const msgids = [...new Set(order.msgids)]
+      const problem = msgids.length > 1 ? this.#sendingProblem(order, msgids) : undefined
+      return problem ? `${order.id} from ${order.from} to ${order.to} ${problem.text}` : []
+    })
+    const count = duplicates.length + this.#mistakeCount
+    if (count === 0) return []
+    const detail = `${counted(count, 'problem')} in ${counted(this.#orders.size, 'message')}`
+    const examples = differentFirst([...duplicates, ...this.#mistakes]).slice(0, examplesMax)
+    return [{ name: 'program-users', ok: false, detail, examples }]
+  }
+
   *#problems(stored: ReadonlyMap<string, readonly StoredMessage[]>): Generator<Problem> {
     const msgidsOf = new Map<string, number[]>()
     for (const [session, messages] of stored) {

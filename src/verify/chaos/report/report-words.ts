@@ -157,6 +157,19 @@ function machineText({ processors }: ChaosReport): string {
 
 /** What the reader should do next. Empty if the verdict says it. */
 export function adviceText(report: ChaosReport): string {
+  const ofProgram = report.checks.filter(({ name }) => name.startsWith('program'))
+  const [only] = ofProgram.length === 1 ? ofProgram : []
+  if (only?.ok === 'unknown' && report.verdict === 'inconclusive') {
+    return 'Your program must run until its standard input is closed.'
+  }
+  const scope =
+    only?.ok === true
+      ? 'Of your program, only the exit code was checked: it printed no `ready send`, and wrote no history. '
+      : ''
+  return `${scope}${adviceOnVerdict(report)}`.trim()
+}
+
+function adviceOnVerdict(report: ChaosReport): string {
   const { verdict } = report
   if (verdict === 'pass') {
     const slow = report.conditions.saturated
