@@ -40,7 +40,11 @@ export class LiveGroup {
   refresh(): Promise<void> {
     return this.read.run(async () => {
       const changes = this.#membershipChanges
-      const info = await this.#group.info({ signal: this.#signal })
+      const info = await this.#group.info({ signal: this.#signal }).catch(error => {
+        // The group was closed while the user looked at it from outside.
+        if (error.code === 'NOT_MEMBER' && this.info?.state === 'none') this.info = undefined
+        throw error
+      })
       // The change has queued another read.
       if (changes !== this.#membershipChanges) return
       // A user outside the group gets no version, and the answer is newer than all events.

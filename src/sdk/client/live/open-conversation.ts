@@ -262,6 +262,7 @@ export class OpenConversation {
       this.#polling = this.#readRange(read => this.#reread(read).catch(() => {}))
       await this.#polling
     }
+    if (this.isVisitor && this.range.error?.code === 'NOT_MEMBER') void this.group!.refresh()
     this.#polling = this.#pollTimer = undefined
     const maxMs = this.isVisitor ? visitorPollMaxMs : pollMaxMs
     this.#pollDelayMs = Math.min(2 * this.#pollDelayMs, maxMs)

@@ -245,6 +245,7 @@ export const chinese: Texts = {
   },
 
   composer: {
+    outside: '不在此群组中',
     commands: '命令',
     notifiesAll: '通知所有成员',
     emoji: '表情',
@@ -370,7 +371,8 @@ export const chinese: Texts = {
     until: '结束日期',
     onlyFiles: '仅文件',
     files: '文件',
-    found: n => (n === 0 ? '没有找到消息。' : `${number(n)} 条消息`),
+    found: (n, hasMore) =>
+      n === 0 ? '没有找到消息。' : `${hasMore ? '目前 ' : ''}${number(n)} 条消息`,
     partial: '部分消息暂时无法搜索。',
     older: '搜索更早的消息',
     date: '跳转到日期',

@@ -267,6 +267,7 @@ export const english = {
   },
 
   composer: {
+    outside: 'not in this group',
     commands: 'Commands',
     notifiesAll: 'Notify all members',
     emoji: 'Emoji',
@@ -399,7 +400,8 @@ export const english = {
     until: 'Last day',
     onlyFiles: 'Only files',
     files: 'Files',
-    found: (n: number) => (n === 0 ? 'No messages found.' : count(n, 'message')),
+    found: (n: number, hasMore: boolean) =>
+      n === 0 ? 'No messages found.' : `${count(n, 'message')}${hasMore ? ' so far' : ''}`,
     partial: 'Some messages cannot be searched at the moment.',
     older: 'Search older messages',
     date: 'Jump to a date',

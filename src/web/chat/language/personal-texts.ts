@@ -21,7 +21,12 @@ const english = {
     `${people} ${count === 1 ? 'is' : 'are'} not in this group.`,
   adminAdds: 'Only admins can add people.',
   addOutsiders: 'Add to the group',
-  repeats: 'If you add them, your message is sent again to notify them.',
+  notifies: {
+    repeat: 'If you add them, your message is sent again to notify them.',
+    mention: 'If you add them, a new message mentions them.',
+    direct:
+      'If you add them, they get a direct message from you, because the group is in slow mode.'
+  },
   slowMode: (pause: string) => `Slow mode: ${pause} between your messages.`,
   slowWait: (clock: string) => `Slow mode: you can send again in ${clock}.`,
   largeGroup: 'In a group of this size, your default includes only mentions.',
@@ -76,7 +81,11 @@ const chinese: typeof english = {
   outside: people => `${people} 不在此群组中。`,
   adminAdds: '仅管理员可以添加成员。',
   addOutsiders: '添加到群组',
-  repeats: '添加后，你的消息会再次发送以通知对方。',
+  notifies: {
+    repeat: '添加后，你的消息会再次发送以通知对方。',
+    mention: '添加后，一条新消息会提及对方。',
+    direct: '群组处于慢速模式，添加后对方会收到你的私信。'
+  },
   slowMode: pause => `慢速模式：每 ${pause}可发送一条消息。`,
   slowWait: clock => `慢速模式：${clock} 后可再次发送。`,
   largeGroup: '在这种规模的群组中，默认只通知提及。',

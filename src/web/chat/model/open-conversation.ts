@@ -401,6 +401,7 @@ export class OpenConversation {
     // The messages may arrive before the state of the group.
     const group = this.#stored?.group
     if (snapshot.loaded) this.#stored = group && !snapshot.group ? { items: [], group } : undefined
+    if (group?.state === 'none' && snapshot.error?.code === 'NOT_MEMBER') this.#stored = undefined
     this.snapshot.value = this.#stored ? withStored(snapshot, this.#stored) : snapshot
     void this.#seek()
   }

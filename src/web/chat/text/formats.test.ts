@@ -25,6 +25,9 @@ test.for<[string, Format, string]>([
 test.for<[string, Format, string]>([
   ['[word ]x', 'bold', '**[word]** x'],
   ['**word[]**', 'bold', '**word**[]'],
+  ['**Note: []**', 'bold', '**Note:** []'],
+  ['un[believ]able x', 'italic', '*[unbelievable]* x'],
+  ['这是[重点]吗', 'italic', '这是*[重点]*吗'],
   ['see [a\nb]', 'code', 'see \n```\n[a\nb]\n```'],
   ['x\na[]b', 'quote', 'x\n> ab[]']
 ])('%j with %s is %j', ([before, format, after]) => {

@@ -1,3 +1,5 @@
+import { wordCharacter } from './markdown.ts'
+
 /** The signs around a text, or before each of its lines. */
 const signs = { bold: '**', italic: '*', strike: '~~', code: '`', quote: '> ', list: '- ' } as const
 
@@ -22,13 +24,15 @@ export function toggleFormat(
   format: Format
 ): Replacement {
   if (format === 'quote' || format === 'list') return togglePrefix(text, start, end, signs[format])
-  // A style cannot begin or end with a space, which a double click often selects.
-  const selected = text.slice(start, end)
-  const inner = selected.trim()
-  const from = inner === '' ? end : start + selected.indexOf(inner)
-  const to = from + inner.length
   const sign = signs[format]
   const { length } = sign
+  // Two asterisks are bold, and three are bold and italic.
+  const has = (run: number): boolean => (format === 'italic' ? run % 2 === 1 : run >= length)
+  if (start === end && has(runOf(text, end, 1, sign)) && !has(runOf(text, end - 1, -1, sign))) {
+    return leaveStyle(text, end, sign)
+  }
+  const [from, to] = styledRange(text, start, end, format)
+  const inner = text.slice(from, to)
   const around = (before: string, after: string): Replacement => ({
     start: from,
     end: to,
@@ -41,8 +45,6 @@ export function toggleFormat(
   }
   if (inner.includes('\n')) return toggleLines(inner, from, sign)
   const [before, after] = [runOf(text, from - 1, -1, sign), runOf(text, to, 1, sign)]
-  // Two asterisks are bold, and three are bold and italic.
-  const has = (run: number): boolean => (format === 'italic' ? run % 2 === 1 : run >= length)
   if (has(before) && has(after)) {
     return {
       start: from - length,
@@ -51,10 +53,30 @@ export function toggleFormat(
       selection: [from - length, to - length]
     }
   }
-  // At the end of a styled text, the same key continues without the style.
-  if (inner === '' && has(after))
-    return { start: to, end: to, text: '', selection: [to + length, to + length] }
   return around(sign, sign)
+}
+
+/**
+ * A style cannot begin or end with a space, which a double click often selects, or inside a word.
+ */
+function styledRange(text: string, start: number, end: number, format: Format): [number, number] {
+  const selected = text.slice(start, end)
+  const inner = selected.trim()
+  let from = inner === '' ? end : start + selected.indexOf(inner)
+  let to = from + inner.length
+  if (format === 'code') return [from, to]
+  while (wordCharacter.test(text[from - 1] ?? '')) from--
+  while (wordCharacter.test(text[to] ?? '')) to++
+  return [from, to]
+}
+
+/** At the end of a styled text, the same key continues without the style, behind any spaces. */
+function leaveStyle(text: string, at: number, sign: string): Replacement {
+  let start = at
+  while (text[start - 1] === ' ') start--
+  const caret = at + sign.length
+  if (start === at) return { start, end: at, text: '', selection: [caret, caret] }
+  return { start, end: caret, text: sign + text.slice(start, at), selection: [caret, caret] }
 }
 
 /** How often the character of a sign is repeated from a position on. */

@@ -75,7 +75,7 @@ const marks = new RegExp(
 )
 const label = /\[([^[\]\n\p{Bidi_Control}]{1,200})\]\(/uy
 /** A character of a script whose words have spaces between them. */
-const wordCharacter =
+export const wordCharacter =
   /[[\p{L}\p{M}\p{N}]--[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}]]/v
 /** A word, a file name or a path goes on with this. */
 const continuation = new RegExp(`^[._@\\-]?${wordCharacter.source}`, 'v')

@@ -6,7 +6,7 @@ import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { Draft } from '../../model/draft.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
-import { mentionOf, namesOfAll, searchedNames } from '../../model/people/names.ts'
+import { mentionOf, nameOf, namesOfAll, searchedNames } from '../../model/people/names.ts'
 import { endsInCodeBlock } from '../../text/code-blocks.ts'
 import { bestMatches, completionAt, groupNameAt, shortcodeAt } from '../../text/completion.ts'
 import { Avatar, Name } from '../avatar.tsx'
@@ -14,7 +14,7 @@ import { EmojiButton } from '../emoji/emoji-button.tsx'
 import { shortcodes } from '../emoji/shortcodes.ts'
 import { SendIcon } from '../icons.tsx'
 import { hasKeyboard } from '../page-state.ts'
-import { useMemberSearch } from '../use-people-search.ts'
+import { useMemberSearch, usePeopleSearch } from '../use-people-search.ts'
 import { FormatButtons, takeFormatKey } from './format-buttons.tsx'
 
 const maxCompletions = 6
@@ -213,6 +213,22 @@ function useSigns({ chat, draft }: ComposerProps, caret: number) {
   return { start: group.start, label: t.composer.groups, choices: isComplete ? [] : choices }
 }
 
+/** The people of the directory outside the group who match the beginning of a mention. */
+function useOutsiders({ chat, open, names }: ComposerProps, typed: string): Choice[] {
+  const isSought =
+    names !== undefined &&
+    !open?.lacksMembers.value &&
+    /^\S+$/.test(typed) &&
+    !namesOfAll.includes(typed)
+  const found = usePeopleSearch(chat, isSought ? typed : '')
+  const outside = isSought ? found.filter(uid => !names.includes(uid)) : []
+  return bestMatches(outside, searchedNames, typed).map(uid => ({
+    uid,
+    text: `@${mentionOf(uid)}`,
+    description: `${nameOf(uid)} · ${t.composer.outside}`
+  }))
+}
+
 function ChoiceLabel({ text, uid, description }: Choice) {
   if (description === undefined) return <Name uid={uid} />
   return (
@@ -232,6 +248,7 @@ function useCompletion(props: ComposerProps, insert: (text: string, start: numbe
   const typing = completionAt(text, caret.value)
   useMemberSearch(chat, props.open, typing?.typed ?? '')
   const matches = typing ? bestMatches(names, searchedNames, typing.typed) : []
+  const outsiders = useOutsiders(props, typing && matches.length === 0 ? typing.typed : '')
   const commands = useCommands(props, text.slice(0, caret.value))
   const signs = useSigns(props, caret.value)
   const shown: Choice[] = signs
@@ -239,6 +256,7 @@ function useCompletion(props: ComposerProps, insert: (text: string, start: numbe
     : typing
       ? [
           ...matches.slice(0, maxCompletions).map(uid => ({ uid, text: `@${mentionOf(uid)}` })),
+          ...outsiders.slice(0, maxCompletions),
           ...(props.offersAll ? choicesOfAll(typing.typed) : [])
         ]
       : commands.slice(0, maxCompletions)

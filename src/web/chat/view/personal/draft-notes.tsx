@@ -74,7 +74,8 @@ function UnreachedNote({ chat, open }: ConversationProps) {
         {t.notNotified(`@${names.join(', @')}`)}
         {reason && ` · ${reason}`}
         {outsiders.length > 0 && ` · ${texts.outside(people, outsiders.length)}`}
-        {outsiders.length > 0 && ` ${mayAdd ? texts.repeats : texts.adminAdds}`}
+        {outsiders.length > 0 &&
+          ` ${mayAdd ? texts.notifies[wayToNotify(open, unreached)] : texts.adminAdds}`}
       </p>
       {outsiders.length > 0 && mayAdd && (
         <button type="button" class="text-button" onClick={add}>
@@ -86,25 +87,41 @@ function UnreachedNote({ chat, open }: ConversationProps) {
   )
 }
 
+/** The message, unless it was deleted or changed meanwhile. */
+function itemOf({ snapshot }: OpenConversation, { text }: Unreached): MessageItem | undefined {
+  return snapshot.value.items.findLast(
+    (item): item is MessageItem => item.kind === 'message' && item.own && item.text === text
+  )
+}
+
+function wayToNotify(open: OpenConversation, unreached: Unreached) {
+  const isSlow = !open.isAdmin.value && (open.snapshot.value.group?.slowMode ?? 'off') !== 'off'
+  return isSlow ? 'direct' : itemOf(open, unreached) ? 'repeat' : 'mention'
+}
+
 /**
  * A message from before a join is no mention of the new member, who may not even read it. So it is
  * sent again, and mentions only the added people (ADR 278).
  */
 async function addAndNotify(
   { client }: Chat,
-  { live }: OpenConversation,
-  { outsiders, text }: Unreached
+  open: OpenConversation,
+  unreached: Unreached
 ): Promise<void> {
-  const item = live.snapshot.items.findLast(
-    (item): item is MessageItem => item.kind === 'message' && item.own && item.text === text
-  )
+  const { live } = open
+  const { outsiders } = unreached
+  const item = itemOf(open, unreached)
+  const isDirect = wayToNotify(open, unreached) === 'direct'
+  const text = item?.text ?? outsiders.map(uid => `@${mentionOf(uid)}`).join(' ')
   await live.group!.add(outsiders)
+  if (isDirect) {
+    await Promise.all(outsiders.map(to => client.send({ to }, `#${live.group!.name}\n${text}`)))
+    return
+  }
   const { files: attached } = item?.content ?? {}
   const files = attached && (await new Files(client).copy(live.session, attached, live.session))
-  // A message that was deleted or changed meanwhile is not repeated.
-  const repeated = item ? text : outsiders.map(uid => `@${mentionOf(uid)}`).join(' ')
   // The item of the message shows a later failure.
-  live.send({ text: repeated, files, mentions: [...outsiders] }).catch(() => {})
+  live.send({ text, files, mentions: [...outsiders] }).catch(() => {})
 }
 
 /** In slow mode: its pause, or the time until the user may send again. */

@@ -47,7 +47,7 @@ export function SearchView({ chat, words, range = {} }: SearchProps) {
   const shown = state.messages.filter(
     ({ from, session }) => !blocked.has(from) || placeOfSession(chat.uid, session).kind === 'user'
   )
-  const summary = t.search.found(shown.length)
+  const summary = t.search.found(shown.length, state.next !== undefined)
   return (
     <div class="view-body search-view">
       <form onSubmit={onSubmit}>
