@@ -17,6 +17,22 @@ copy() {
   mv "$target/$2.new" "$target/$2"
 }
 
+# note_files FOLDER... Adds the files that this run installs to those of earlier runs.
+note_files() {
+  # Version 2.0.0 has kept no list, but its copy of the deployment names the operator's secrets.
+  [ -f "$target/installed-files" ] || [ ! -f "$target/sources.json" ] ||
+    grep -o '"secrets/[^"]*"' "$target/sources.json" | tr -d '"' >"$target/installed-files"
+  for folder; do [ ! -d "$folder" ] || find "$folder" -type f; done >>"$target/installed-files"
+}
+
+# Deletes the files that an earlier run has installed and this folder lacks, and no others.
+remove_former_files() {
+  sort -u "$target/installed-files" | while IFS= read -r path; do
+    if [ -f "$path" ]; then printf '%s\n' "$path"; elif [ -f "$target/$path" ]; then rm "$target/$path"; fi
+  done >"$target/installed-files.new"
+  mv "$target/installed-files.new" "$target/installed-files"
+}
+
 is_valid() {
   node=$(dirname "$(readlink -f "$(command -v ringset)")")/node
   [ -x "$node" ] || node=node

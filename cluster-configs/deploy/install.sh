@@ -56,6 +56,7 @@ copy_folder() {
   done
 }
 install -d -m 755 $target
+note_files secrets proxy turn store
 for name in sources.json revisions; do
   install -m 600 $name $target/$name.new
   mv $target/$name.new $target/$name
@@ -97,6 +98,8 @@ for name in $(cat $target/units 2>/dev/null); do
   rm "$units/$name"
 done
 echo {{units}} >$target/units
+# A unit that was removed above may have needed its files to stop.
+remove_former_files
 
 # After a failure, the units that this run has started must not restart for ever.
 started=

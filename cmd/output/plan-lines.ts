@@ -4,6 +4,9 @@ import { clean, tableLines } from './terminal.ts'
 
 export const nothingToMove = 'nothing to move: every slot is in its target set'
 
+/** Captures the ranges that fit into a line. */
+const longList = /^(?=.{60})(.{1,36}),.*/
+
 /** The planned moves as text. */
 export function planLines(plan: readonly PlannedMove[]): string[] {
   if (plan.length === 0) return [nothingToMove]
@@ -16,7 +19,7 @@ export function planLines(plan: readonly PlannedMove[]): string[] {
     moves[0]!.from,
     moves[0]!.to,
     moves.length,
-    slotsText(moves.map(({ slot }) => slot))
+    slotsText(moves.map(({ slot }) => slot)).replace(longList, '$1,... (all with --json)')
   ])
   return tableLines(['from', 'to', 'slots', 'which'], rows)
 }

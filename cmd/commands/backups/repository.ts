@@ -3,7 +3,10 @@ import { join } from 'node:path'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
-import { checkBackup } from '@ringset/operations/backup/repository/check-backup.ts'
+import {
+  type CheckOptions,
+  checkBackup
+} from '@ringset/operations/backup/repository/check-backup.ts'
 import { fetchBackup } from '@ringset/operations/backup/repository/fetch-backup.ts'
 import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
 import { Repository } from '@ringset/operations/backup/repository/repository.ts'
@@ -108,7 +111,10 @@ export function addRepositoryCommands(command: Command): void {
   const list = add('list', 'list the backups of the repository')
   finish(withSsh(list), 'ringset backup list --to /mnt/backups').action(runList)
   const check = add('check', 'check that the newest backup of the repository can be restored')
-  check.option('--cluster-id <hex>', 'only backups of this cluster count')
+  check
+    .option('--cluster-id <hex>', 'only backups of this cluster count')
+    .option('--quick', 'read only about 64 MiB of the messages, and three files')
+    .option('--suspect <part>', 'with --quick: read this part first')
   finish(withSsh(check), 'ringset backup check').action(runCheck)
   const fetch = add('fetch', 'copy a backup from the repository into a folder, for a restore')
     .argument('<name>', 'from `backup list`, or `latest`')
@@ -280,18 +286,23 @@ async function runList(options: RepositoryOptions): Promise<void> {
   }
 }
 
-async function runCheck(options: RepositoryOptions & { clusterId?: string }): Promise<void> {
+async function runCheck(options: RepositoryOptions & CheckOptions): Promise<void> {
   const machines = machinesOf(options)
   const checkHere = () => {
     const { repository, config } = openRepository(options)
     return checkBackup(repository, { ...options, setIds: config?.sets.map(({ id }) => id) })
   }
   const words = options.clusterId === undefined ? [] : [`--cluster-id=${options.clusterId}`]
+  if (options.quick) words.push('--quick')
+  if (options.suspect) words.push(`--suspect=${options.suspect}`)
   const { name, clusterId, atMs } = await (machines
     ? checkOnMachines(machines, words)
     : checkHere())
   if (options.json) printJson({ name, clusterId, atMs })
-  else print(`${clean(name)} has all its parts, and fits the configuration`)
+  else {
+    const state = options.quick ? 'has all its parts, those that were read are intact' : 'is intact'
+    print(`${clean(name)} ${state}, and it fits the configuration`)
+  }
 }
 
 const keyOf = ({ identity, acceptLoss }: FetchOptions) => ({

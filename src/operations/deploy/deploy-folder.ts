@@ -13,6 +13,7 @@ export const pathsOf = (directory: string) => ({
   config: join(directory, 'cluster.yaml'),
   setup: join(directory, 'setup.yaml'),
   revisions: join(directory, 'revisions'),
+  uninstalled: join(directory, 'uninstalled'),
   change: join(directory, 'change.json'),
   certificate: join(directory, 'public', 'certificate.pem'),
   key: join(directory, 'public', 'key.pem'),

@@ -140,6 +140,8 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     machines.push({ host, nodes: nodes.map(({ id }) => id), folder })
   }
   const revision = recordRevision(directory)
+  // An operator who copies these folders by hand has no other way to clear it.
+  rmSync(paths.uninstalled, { force: true })
   rmSync(paths.machines, { recursive: true, force: true })
   for (const [folder, files] of folders) {
     for (const [name, text] of Object.entries({ ...files, ...revision }))

@@ -51,6 +51,36 @@ export function generatedSources(directory: string): Sources | undefined {
     : parseSources(textOf(join(machines, host, 'sources.json')) ?? '')
 }
 
+/** The changed files that the machines get, except the configuration. */
+function changedFiles(before: Sources, after: Sources): string[] {
+  const isForMachines = (name: string): boolean =>
+    // A certificate of a node comes and goes with a change of the configuration.
+    name.startsWith('pki/node-')
+      ? name in before && name in after
+      : /^(secret|credential|setup\.yaml|secrets\/.*|(pki\/ca|public\/(certificate|key))\.pem)$/.test(
+          name
+        )
+  return Object.keys({ ...before, ...after }).filter(
+    name => isForMachines(name) && before[name] !== after[name]
+  )
+}
+
+/** Notes which files differ on the machines, for the case that no installation follows. */
+export function noteUninstalled(directory: string, installed: readonly Sources[]): void {
+  const now = readSources(directory)
+  const names = installed.flatMap(sources => changedFiles(sources, now))
+  if (names.length > 0) write(pathsOf(directory).uninstalled, names.join('\n'))
+}
+
+/** The keys, certificates and secrets whose present content the machines are known to lack. */
+export function uninstalledNames(directory: string): string[] {
+  const generated = generatedSources(directory)
+  const noted = textOf(pathsOf(directory).uninstalled)?.split('\n') ?? []
+  return [
+    ...new Set([...noted, ...(generated ? changedFiles(generated, readSources(directory)) : [])])
+  ]
+}
+
 export const readRevisions = (directory: string): string =>
   textOf(pathsOf(directory).revisions) ?? ''
 

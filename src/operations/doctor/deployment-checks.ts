@@ -5,6 +5,7 @@ import { textOf } from '@ringset/server/config/text-of.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'
+import { uninstalledNames } from '../deploy/revisions.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { type Finding, fail, warn } from './finding.ts'
 import { adviceFor, nodeList } from './promise-checks.ts'
@@ -14,7 +15,16 @@ export function deploymentChecks(folder: DataFolder, sample: ClusterSample): Fin
   if (folder.changeFile === installed.change) return unfinishedChange(folder)
   if (!existsSync(folder.connectFile)) return []
   const unfinished = unfinishedChange(folder)
-  return unfinished.length > 0 ? unfinished : uninstalledEdits(folder, sample)
+  if (unfinished.length > 0) return unfinished
+  return [...uninstalledEdits(folder, sample), ...uninstalledFiles(folder, sample)]
+}
+
+/** The nodes do not report their keys, certificates and secrets, so the folder has to tell. */
+function uninstalledFiles({ root }: DataFolder, sample: ClusterSample): Finding[] {
+  const changed = uninstalledNames(root)
+  if (changed.length === 0) return []
+  const text = `changes in ${root} are not installed: ${changed.join(', ')}`
+  return [fail('configuration', text, adviceFor(sample).install)]
 }
 
 /** Only this computer knows the file of the operator. */

@@ -18,7 +18,7 @@ export interface Ending {
 }
 
 const pollMs = 20
-/** `PF_KTHREAD`. A thread of the kernel has no command line, and may get the id of an ended node. */
+/** `PF_KTHREAD`. A kernel thread has no command line, and may get the id of an ended node. */
 const kernelThreadFlag = 0x20_0000
 
 /**

@@ -4,12 +4,16 @@ import { programArguments } from './entry.ts'
 
 const timeoutMs = 25_000
 
+/** The last part that was damaged. The next sample might miss it, and report a good backup. */
+let suspect: string | undefined
+
 /**
  * Runs `ringset backup check` for a node, and resolves with the time of the backup. A repository in
  * a network folder can block the process that reads it, so that must not be the node.
  */
 export function checkRepository(configFile: string, clusterId: string): Promise<number> {
   const words = ['backup', 'check', '--json', '--config', configFile, '--cluster-id', clusterId]
+  words.push('--quick', ...(suspect === undefined ? [] : ['--suspect', suspect]))
   return new Promise((resolve, reject) => {
     const child = execFile(
       process.execPath,
@@ -20,6 +24,7 @@ export function checkRepository(configFile: string, clusterId: string): Promise<
         const { error } = (parseJson(errors.trim().split('\n').at(-1)!) ?? {}) as {
           error?: { text: string }
         }
+        suspect = /^backups\/\S+/.exec(error?.text ?? '')?.[0] ?? suspect
         if (atMs === undefined)
           reject(new Error(error?.text ?? '`ringset backup check` has failed'))
         else resolve(atMs)

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { checkConfigText } from '@ringset/server/config/config.ts'
+import { installed } from '@ringset/server/config/data-folder.ts'
 import {
   changedFields,
   differenceText,
@@ -11,9 +12,12 @@ import {
   foundationOf,
   idleChanges
 } from '@ringset/server/config/promises/configuration.ts'
+import { groupName } from '@ringset/server/config/promises/losses.ts'
 import { plannedVerdicts, weakenings } from '@ringset/server/config/promises/promises.ts'
-import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
+import { missingFileStore } from '@ringset/server/config/rules/file-rules.ts'
+import { type ClusterConfig, setOfRole } from '@ringset/server/config/schema/schema.ts'
 import { valueIn } from '@ringset/server/config/settings.ts'
+import { proxyLockout } from '@ringset/server/services/control/proxy-lockout.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { parseSetup, pathsOf } from '../deploy/deploy-folder.ts'
 import { withPublicAddresses } from '../deploy/edits.ts'
@@ -44,8 +48,8 @@ export function installedSources(surveys: readonly Survey[]): Former | undefined
 }
 
 /**
- * Examines the edits in the folder. Throws CHANGE_WITHOUT_EFFECT, and like `mustConsent`.
- * The edits of an unfinished change have had their consent.
+ * Examines the edits in the folder. Throws CHANGE_WITHOUT_EFFECT, CONFIG_INVALID, and like
+ * `mustConsent`. The edits of an unfinished change have had their consent.
  */
 export async function mustKeepPromises(
   site: Consenting,
@@ -56,17 +60,57 @@ export async function mustKeepPromises(
   const before = checkConfigText(withPublicAddresses(textOf('cluster.yaml'))).config
   if (before === undefined) return
   const { config, setup } = readDeployment(site.directory)
+  const { seaweedfs } = textOf('setup.yaml') === '' ? setup : parseSetup(textOf('setup.yaml'))
+  if (seaweedfs && !setup.seaweedfs && storeOf(before) === storeOf(config)) {
+    const text =
+      '`files.s3` names SeaweedFS, which would stop without `seaweedfs` in setup.yaml: put that back. For `ringset files move` and other ways to change the store, see docs/operate/files.md'
+    throw new RingsetError('CONFIG_INVALID', text)
+  }
+  const lockout = proxyLockout(before, config)
+  if (lockout !== undefined) throw new RingsetError('CONFIG_INVALID', lockout)
+  const risks = weakenings(
+    plannedVerdicts(before, seaweedfs),
+    plannedVerdicts(config, setup.seaweedfs)
+  )
+  const gone = setup.seaweedfs ? seaweedfs?.filter(host => !setup.seaweedfs!.includes(host)) : []
+  if (former.hasData && gone?.length) {
+    risks.push(`the files on ${gone.join(', ')} are not copied: use \`ringset machine replace\``)
+  }
   if (!isDeepStrictEqual(before, config)) {
     const table = await withNodes(site, [], async control => (await control.sample()).table)
     const foundation = table ?? (former.hasData ? foundationOf(before) : undefined)
     const faults = idleEdits(before, config, foundation, table?.settings)
     if (faults.length > 0) throw new RingsetError('CHANGE_WITHOUT_EFFECT', faults.join('\n'))
+    if (foundation) risks.push(...abandonedFiles(before, config), ...renumbered(before, config))
   }
-  const { seaweedfs } = textOf('setup.yaml') === '' ? setup : parseSetup(textOf('setup.yaml'))
-  mustConsent(
-    site,
-    weakenings(plannedVerdicts(before, seaweedfs), plannedVerdicts(config, setup.seaweedfs))
-  )
+  mustConsent(site, risks)
+}
+
+const storeOf = ({ files }: ClusterConfig): string =>
+  (files.s3.url ?? files.folder ?? `${installed.data}/files`).replace(/\/+$/, '')
+
+/** An edit moves no files. The operator may have copied them, so consent is enough. */
+function abandonedFiles(before: ClusterConfig, after: ClusterConfig): string[] {
+  if (missingFileStore(before) !== undefined || storeOf(before) === storeOf(after)) return []
+  return [
+    `the files stay in ${storeOf(before)}, where users can no longer read them: undo the edit and run \`ringset files move\`, unless you have copied them (docs/operate/files.md#change-the-store)`
+  ]
+}
+
+/** The data and the vote of a replica belong to its number. One with `join` is meant to be new. */
+function renumbered(before: ClusterConfig, after: ClusterConfig): string[] {
+  const replicasOf = ({ nodes }: ClusterConfig) =>
+    nodes.flatMap(({ id, roles }) =>
+      roles.flatMap(role =>
+        'replica' in role ? { ...role, node: id, group: groupName(setOfRole(role)) } : []
+      )
+    )
+  const formers = replicasOf(before)
+  return replicasOf(after).flatMap(({ node, group, replica, join }) => {
+    const old = formers.find(other => other.node === node && other.group === group)
+    if (join || old === undefined || old.replica === replica) return []
+    return `${group} loses replica ${old.replica} on node ${node}, and ${replica} is not a member: a replica keeps its number`
+  })
 }
 
 /** Throws PROMISE_WEAKENED unless the operator accepts these, or there are none. */

@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { testDeployment } from '@ringset/test/support/deployment.ts'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { updateDeployment } from '../deploy/deploy.ts'
 import { write } from '../deploy/deploy-folder.ts'
 import { readSources } from '../deploy/revisions.ts'
@@ -21,6 +21,7 @@ async function world(edit: (write: (name: string, text: string) => void, yaml: s
   edit((name, text) => write(join(forged, name), text), read('cluster.yaml'))
   await updateDeployment(forged)
   const directory = join(parent, 'pulled')
+  const onWarning = vi.fn()
   /** @param folders the folder from which each machine that responds was installed. */
   const pull = (folders: Record<string, string>, from: string, acceptedId?: string) => {
     const shell: Shell = async (host, script) => {
@@ -34,9 +35,9 @@ async function world(edit: (write: (name: string, text: string) => void, yaml: s
         .map(([, name]) => `=${name} ${known[name!] ?? ''}`)
         .join('\n')
     }
-    return pullDeployment({ directory, shell, onProgress() {}, onWarning() {} }, from, acceptedId)
+    return pullDeployment({ directory, shell, onProgress() {}, onWarning }, from, acceptedId)
   }
-  return { honest, forged, directory, pull }
+  return { honest, forged, directory, pull, onWarning }
 }
 
 it('one machine with a further revision decides nothing, and the operator names a copy', async () => {
@@ -63,8 +64,19 @@ it('other changes of an existing folder need a second machine', async () => {
   const { honest, forged, directory, pull } = await world((write, yaml) =>
     write('cluster.yaml', `${yaml}log: { level: debug }\n`)
   )
-  await pull({ [a]: honest }, a)
+  await pull({ [a]: honest, [b]: honest }, a)
   await expect(pull({ [c]: forged }, c)).rejects.toThrow('too few')
   await pull({ [b]: forged, [c]: forged }, c)
   expect(readSources(directory)).toEqual(readSources(forged))
+})
+
+it('a new folder needs a second machine too, and a damaged copy is reported', async () => {
+  const { honest, forged, directory, pull, onWarning } = await world(() => {})
+  write(join(forged, 'machines', c, 'sources.json'), 'garbage')
+  const machines = { [a]: honest, [c]: forged }
+  const { code, facts } = await pull(machines, a).catch(error => error)
+  expect(code).toBe('COPY_UNCONFIRMED')
+  expect(onWarning).toHaveBeenCalledWith(expect.stringMatching(/^10.0.0.3 .* damaged/))
+  await pull(machines, a, facts.copies)
+  expect(readSources(directory)).toEqual(readSources(honest))
 })

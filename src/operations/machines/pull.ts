@@ -60,13 +60,15 @@ export async function pullDeployment(
 async function readCopies({ shell, onWarning }: Access, host: string): Promise<Copy[]> {
   const first = copyOf(await survey(shell, host))
   if (first === undefined) {
-    const text = `${host} has no copy of a deployment; \`ringset deploy install\` of version 1.1.0 left none`
+    const text = `${host} has no copy of a deployment, or a damaged one; \`ringset deploy install\` of version 1.1.0 left none`
     throw new RingsetError('USAGE', text)
   }
   const copies = [first]
   for (const name of hostsIn(first.sources).filter(name => name !== host)) {
     const found = await survey(shell, name).catch(({ message }: Error) => onWarning(message))
     const copy = found ? copyOf(found) : undefined
+    if (found && copy === undefined)
+      onWarning(`${name} has no copy of the deployment, or a damaged one`)
     if (copy === undefined) continue
     const same = copies.find(({ id }) => id === copy.id)
     if (same === undefined) copies.push(copy)
@@ -131,7 +133,10 @@ function compare(first: Copy, other: Copy): string[] {
 function doubtAbout(copies: readonly Copy[], own: Sources | undefined): string | undefined {
   if (copies.length > 1) return 'the machines have different copies of the deployment'
   const { sources, hosts, change } = copies[0]!
-  if (own === undefined) return undefined
+  if (own === undefined) {
+    const isAlone = hosts.length < 2 && hostsIn(sources).length > 1
+    return isAlone ? `no other machine confirms the copy on ${hosts[0]}` : undefined
+  }
   if (!isDeepStrictEqual(trustedParts(own), trustedParts(sources))) {
     return 'this would replace the authority, the secret, or code that the nodes run'
   }

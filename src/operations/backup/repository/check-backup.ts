@@ -4,16 +4,28 @@ import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repo
 
 /** Of the files of messages. A run has checked all of them, and the next one repairs them. */
 const sampledFiles = 3
+/** A quick check stops reading the messages at the first of these limits. */
+const quick = { bytes: 64 * 1024 * 1024, ms: 8_000 }
+
+export interface CheckOptions {
+  /** Default: any. */
+  readonly clusterId?: string | undefined
+  /** Of the configuration, if there is one. */
+  readonly setIds?: readonly string[] | undefined
+  /** Reads only a few files, and of a large backup a random sample of the parts. */
+  readonly quick?: boolean | undefined
+  /** A part that belongs to the sample, because an earlier check has found it damaged. */
+  readonly suspect?: string | undefined
+}
 
 /**
- * Finds the newest backup, and checks that it could be restored: its objects exist, its index and a
- * few files are intact, and the configuration has all its sets. Needs no private key. Throws
+ * Finds the newest backup, and checks that it could be restored: its objects exist and match their
+ * checksums, and the configuration has all its sets. Needs no private key. Throws
  * BACKUP_INCOMPLETE, BACKUP_DAMAGED, CONFIG_INVALID, and like `Repository`.
- * @param wanted `clusterId`: default: any. `setIds`: of the configuration, if there is one.
  */
 export async function checkBackup(
   repository: Repository,
-  wanted: { clusterId?: string | undefined; setIds?: readonly string[] | undefined }
+  wanted: CheckOptions
 ): Promise<StoredBackup> {
   const backup = (await repository.backups()).find(
     ({ isComplete, clusterId }) => isComplete && clusterId === (wanted.clusterId ?? clusterId)
@@ -26,19 +38,39 @@ export async function checkBackup(
   }
   const { name, clusterId, objects } = backup
   const { entries, files, recipients } = await repository.index(name)
-  const lost = entries
-    .flatMap(([, sizeBytes], i) => partsOf(`backups/${name}/${i}`, sizeBytes))
-    .filter(part => !objects.includes(part))
-  for (let i = 0; i < Math.min(sampledFiles, files.length); i++) {
-    const [id, sizeBytes] = files[Math.floor((i * (files.length - 1)) / (sampledFiles - 1))]!
-    const part = partsOf(filesPrefix(clusterId, recipients) + id, sizeBytes).at(-1)
-    if (part !== undefined && !(await repository.isIntact(part))) lost.push(part)
+  const parts = entries.flatMap(([, sizeBytes], i) => partsOf(`backups/${name}/${i}`, sizeBytes))
+  const lost = parts.find(part => !objects.includes(part))
+  if (lost) throw new RingsetError('BACKUP_DAMAGED', `the repository has lost ${lost}`)
+  const partsOfFile = ([id, sizeBytes]: (typeof files)[number]) =>
+    partsOf(filesPrefix(clusterId, recipients) + id, sizeBytes)
+  if (wanted.quick) {
+    for (let i = 0; i < Math.min(sampledFiles, files.length); i++) {
+      const file = files[Math.floor((i * (files.length - 1)) / (sampledFiles - 1))]!
+      for (const part of partsOfFile(file).slice(-1)) await repository.verify(part)
+    }
+    await verifySample(repository, parts, wanted.suspect)
+  } else {
+    for (const part of [...parts, ...files.flatMap(partsOfFile)]) await repository.verify(part)
   }
-  if (lost.length > 0)
-    throw new RingsetError('BACKUP_DAMAGED', `the repository has lost ${lost[0]}`)
   const known = wanted.setIds?.map(groupFileName)
   if (known && entries.some(([entry]) => entry.startsWith('set-') && !known.includes(entry))) {
     throw new RingsetError('CONFIG_INVALID', `${name} has a set that the configuration lacks`)
   }
   return backup
+}
+
+async function verifySample(
+  repository: Repository,
+  parts: readonly string[],
+  suspect: string | undefined
+): Promise<void> {
+  const order = parts
+    .map(part => ({ part, rank: part === suspect ? -1 : Math.random() }))
+    .sort((a, b) => a.rank - b.rank)
+  const endMs = performance.now() + quick.ms
+  let readBytes = 0
+  for (const { part } of order) {
+    readBytes += await repository.verify(part)
+    if (readBytes >= quick.bytes || performance.now() >= endMs) return
+  }
 }

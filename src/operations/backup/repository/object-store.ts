@@ -39,9 +39,9 @@ function exists(path: string): boolean {
     return statSync(path, { throwIfNoEntry: false }) !== undefined
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
-    throw new RingsetError('DATA_INACCESSIBLE', `this user may not read ${path}: use sudo`, {
-      path
-    })
+    // The reader is often a service, which cannot use sudo.
+    const text = `the user with the id ${process.getuid?.()} may not read ${path}: its owner must be the user of the nodes, and the reader that user or root`
+    throw new RingsetError('DATA_INACCESSIBLE', text, { path })
   }
 }
 

@@ -154,6 +154,11 @@ export class Repository {
     return (await this.#contentOf(object)) !== undefined
   }
 
+  /** Returns the size of its content in bytes. Throws BACKUP_DAMAGED. */
+  async verify(object: string): Promise<number> {
+    return (await this.#read(object)).length
+  }
+
   /** Also reads the object back. */
   async #write(name: string, content: Uint8Array): Promise<void> {
     await this.store.put(name, Buffer.concat([content, sumOf(name, content)]))

@@ -52,7 +52,8 @@ export async function runBackup(
   const atMs = Date.now()
   // A backup that has lost a part must not prevent the next one.
   const newest =
-    unlessWithinMs > 0 && (await checkBackup(repository, { clusterId }).catch(() => undefined))
+    unlessWithinMs > 0 &&
+    (await checkBackup(repository, { clusterId, quick: true }).catch(() => undefined))
   if (newest && Math.abs(atMs - newest.atMs) < unlessWithinMs) return newest.name
   const upload = new Upload(repository, backupName(atMs, clusterId), clusterId, options)
   const folder = scratchFolder(options.spareDirectory)

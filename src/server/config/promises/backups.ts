@@ -31,16 +31,22 @@ export interface BackupFacts {
 
 /** A day, and time for a late start and for the backup itself. */
 const ageMaxMs = 26 * 3_600_000
-const strengths = { none: 0, machine: 1, folder: 2, remote: 2 }
+/** A plan cannot see whether a folder is mounted, so it counts less than a bucket. */
+const strengths = { none: 0, machine: 1, folder: 2, remote: 3 }
 const placeRemedy =
   'set `backup.to` to an S3 bucket or a network folder; see docs/operate/promises.md#backups'
 
-export function backupPlaceOf({ backup: { to, isOffMachine } }: ClusterConfig): BackupPlace {
+export function backupPlaceOf({ backup, nodes, entry }: ClusterConfig): BackupPlace {
+  const { to, isOffMachine } = backup
   if (to === undefined) return 'none'
   if (isOffMachine) return 'remote'
   if (to.startsWith('/')) return `${to}/`.startsWith(`${installed.data}/`) ? 'machine' : 'folder'
-  return isLoopback(new URL(to).hostname.replace(/^\[|\]$/g, '')) ? 'machine' : 'remote'
+  const own = nodes.map(({ host }) => host.toLowerCase())
+  if (entry.publicUrl !== undefined) own.push(hostOf(entry.publicUrl))
+  return isLoopback(hostOf(to)) || own.includes(hostOf(to)) ? 'machine' : 'remote'
 }
+
+const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, '')
 
 export function judgeBackups({ place, history }: BackupFacts): Judgement[] {
   const strength = strengths[place]
@@ -56,7 +62,10 @@ export function judgeBackups({ place, history }: BackupFacts): Judgement[] {
     const text = `the daily backups stay on the machines, and are lost with them${last}`
     return [lacking(text, placeRemedy, strength)]
   }
-  const where = place === 'folder' ? 'outside the data folder' : 'off the machines'
+  const where =
+    place === 'folder'
+      ? 'in a folder, which is off the machines only if it is mounted'
+      : 'off the machines'
   return [kept(`the daily backups are kept ${where}${last}`, strength)]
 }
 

@@ -101,6 +101,8 @@ interface Dependency {
   readonly field: string
   /** An operator would rely on a protection or a limit that does not exist. */
   readonly isSerious?: true
+  /** Default: `settableFields`. */
+  readonly among?: readonly string[]
   /** What is missing, if anything. */
   missing(config: ClusterConfig, tenants: readonly string[]): string | false | undefined
 }
@@ -139,6 +141,11 @@ const dependencies: readonly Dependency[] = [
       )
   },
   {
+    field: 'entry.oidc.',
+    among: fieldNames,
+    missing: ({ entry }) => entry.signIn !== 'oidc' && `\`entry.signIn\` is ${entry.signIn}`
+  },
+  {
     field: 'events.paused',
     missing: config =>
       unknown(
@@ -173,10 +180,10 @@ const dependencies: readonly Dependency[] = [
  */
 export function idleSettings(config: ClusterConfig, foundation: Foundation = foundationOf(config)) {
   const tenants = foundation.tenants.map(({ id }) => id)
-  return dependencies.flatMap(({ field: start, isSerious, missing }) => {
+  return dependencies.flatMap(({ field: start, isSerious, among = settableFields, missing }) => {
     const reason = missing(config, tenants)
     if (!reason) return []
-    return settableFields
+    return among
       .filter(name => name.startsWith(start))
       .filter(name => !isDeepStrictEqual(valueIn(config, name), defaultOf(name)))
       .map(field => ({ field, isSerious, text: `\`${field}\` has no effect: ${reason}` }))

@@ -1,4 +1,5 @@
 import { counted } from '@ringset/core/base/counted.ts'
+import { isLoopback } from '@ringset/core/base/host-port.ts'
 import { missingFileStore } from '../rules/file-rules.ts'
 import { hasSites } from '../rules/zone-rules.ts'
 import { type ClusterConfig, setOfRole } from '../schema/schema.ts'
@@ -74,7 +75,9 @@ export function filesOf(
   const reason = missingFileStore(config)
   if (reason !== undefined)
     return { machines, store: enabled ? { kind: 'missing', reason } : { kind: 'off' } }
-  if (storeHosts !== undefined) {
+  // The nodes reach SeaweedFS through the proxy of their own machine.
+  const isLocal = s3.url !== undefined && isLoopback(new URL(s3.url).hostname)
+  if (storeHosts !== undefined && isLocal) {
     const members = storeHosts.map(host => ({ host, downParts: [], volumes: [] }))
     return { machines, store: { kind: 'bundled', members } }
   }

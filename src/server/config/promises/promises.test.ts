@@ -117,6 +117,23 @@ it('a plan is weaker with fewer machines, or with backups nearer to them', () =>
   expect(weakenings(usual!, two!)).toEqual([expect.stringContaining('afterwards messages do not')])
 })
 
+it.each(['/mnt/backups', 'https://b:9000/x', 'https://c.test:9000/x'])(
+  'backups in %s count less than those in a foreign bucket',
+  place => {
+    const [bucket, other] = ['https://s3.test/b', place].map(to =>
+      plannedVerdicts(
+        configOf(text => text.replace(/to: \/var.*/, `to: ${to}\n  credentialsFile: /key`))
+      )
+    )
+    expect(weakenings(bucket!, other!)).toHaveLength(1)
+  }
+)
+
+it('SeaweedFS promises nothing for the files in a folder', () => {
+  const config = configOf(text => `${text}files: { folder: /mnt/files }\n`)
+  expect(plannedVerdicts(config, ['a', 'b', 'c'])[1]!.text).toContain('/mnt/files')
+})
+
 describe('the configuration', () => {
   const before = configOf()
   const inCluster = (line: string) =>

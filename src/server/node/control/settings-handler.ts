@@ -14,6 +14,7 @@ import {
   withOverrides
 } from '#config/settings.ts'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
+import { proxyLockout } from '#services/control/proxy-lockout.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { refuseDeletion } from './deleting-settings.ts'
 
@@ -87,10 +88,12 @@ export class SettingsHandler {
 /** The nginx of a deployment has these limits from the file, and would still apply them. */
 const proxyLimits = ['limits.connectionsPerAddress', 'presence.heartbeatMaxMs']
 
-/** Throws SETTING_INVALID for a change that would have no effect. */
+/** Throws SETTING_INVALID for a change that would have no effect, or lock the users out. */
 function mustTakeEffect({ settings, keeper }: NodeParts, next: ClusterConfig): void {
   const { config, file } = settings
   const faults = idleChanges(config, next, keeper.view().table)
+  const lockout = isDeployment(file) && proxyLockout(config, next)
+  if (lockout) faults.push(lockout)
   for (const name of isDeployment(file) ? changedFields(config, next) : []) {
     if (name === 'entry.publicUrl' && next.entry.publicUrl !== file.entry.publicUrl) {
       faults.push(
