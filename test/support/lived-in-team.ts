@@ -1,5 +1,6 @@
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import pMap from 'p-map'
+import pRetry from 'p-retry'
 import type { TestCluster } from './test-cluster.ts'
 
 /** Pass it as the section `directory` of the configuration. */
@@ -71,7 +72,9 @@ async function writeYear(api: ApiCalls, at: number, members: string[], name?: st
     atMs: startMs + Math.floor(((i + 0.98) * yearMs) / count),
     text: sentences[(at + i) % sentences.length]!
   }))
-  await api.importMessages({ source, id, session, messages, last: true })
+  // The last part is refused until each copy has its messages.
+  const finish = () => api.importMessages({ source, id, session, messages, last: true })
+  await pRetry(finish, { minTimeout: 50 })
 }
 
 /**
