@@ -259,14 +259,20 @@ export class OpenConversation {
   /** Other reads have priority. A failure changes nothing, and the next poll follows. */
   async #poll(): Promise<void> {
     if (!this.range.running && !this.range.error) {
-      this.#polling = this.#readRange(read => this.#reread(read).catch(() => {}))
+      this.#polling = this.#readRange(read => this.#reread(read).catch(this.#endVisitIfRefused))
       await this.#polling
     }
-    if (this.isVisitor && this.range.error?.code === 'NOT_MEMBER') void this.group!.refresh()
     this.#polling = this.#pollTimer = undefined
     const maxMs = this.isVisitor ? visitorPollMaxMs : pollMaxMs
     this.#pollDelayMs = Math.min(2 * this.#pollDelayMs, maxMs)
     this.#schedulePoll()
+  }
+
+  /** The group was closed, or has hidden its history. A visitor gets no event about that. */
+  readonly #endVisitIfRefused = (error: RingsetError): void => {
+    if (!this.isVisitor || error.code !== 'NOT_MEMBER') return
+    void this.group!.refresh()
+    throw error
   }
 
   /** Unlike `#renew`, it keeps named messages visible, and extends only the range of a visitor. */
