@@ -48,6 +48,7 @@ export interface Listener {
 export const exemptSources: Readonly<Record<string, string>> = {
   'src/net/address.ts': 'opens the ports of others',
   'src/net/clients/http-server.ts': 'the users of `HttpServer` are in the table',
+  'src/net/clients/polling-server.ts': 'has no port; the gateway passes connections to it',
   'src/net/transports/web-socket-acceptor.ts': 'has no port; the gateway passes connections to it',
   'cmd/packaging/dev.ts': 'serves the sources to a developer, on loopback',
   'src/operations/doctor/turn-probe.ts': 'a UDP client that ends within five seconds',
@@ -113,8 +114,13 @@ const tcpRequests: Listener['requests'] = {
   'a session': [{ signsIn: connect }, ping, garbage]
 }
 
+const pollingOpen = Buffer.alloc(25).fill(1, 0, 1)
+const pollingHead = http('POST /', ['content-length: 25'])
+
 const webSocketRequests: Listener['requests'] = {
   ...httpRequests,
+  'a connection by long polling': [pollingHead, pollingOpen],
+  'an upgrade behind long polling': [pollingHead, pollingOpen, upgrade()],
   'an upgrade behind another request': [http('GET /') + upgrade()],
   'a refusal in a frame': [upgrade('origin: https://evil.example').replace('/', '/?refusal=frame')],
   'a text message': [upgrade(), webSocketFrame(1, Buffer.from('text'))],

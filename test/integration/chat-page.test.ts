@@ -263,12 +263,17 @@ describe('the chat page', () => {
   async function interruptible(name: string) {
     const sockets: WebSocketRoute[] = []
     let isCut = false
-    const page = await signIn(name, page =>
-      page.routeWebSocket(/./, socket => {
+    const page = await signIn(name, async page => {
+      await page.routeWebSocket(/./, socket => {
         if (isCut) void socket.close()
         else sockets.push(socket, socket.connectToServer())
       })
-    )
+      // The page would use long polling instead.
+      await page.route(
+        ({ origin }) => origin !== new URL(url).origin,
+        route => route.abort()
+      )
+    })
     const whileDisconnected = async (action: () => Promise<unknown>): Promise<void> => {
       isCut = true
       for (const socket of sockets.splice(0)) await socket.close()

@@ -62,7 +62,10 @@ export class ModelCluster {
       start: () => {},
       close: () => {}
     }
-    const platform = { ...nodePlatform(undefined as never), open: () => ({ network, store }) }
+    const platform = {
+      ...nodePlatform(undefined as never, undefined as never),
+      open: () => ({ network, store })
+    }
     const options = { uid: 'ann', token: 'good', addresses: ['tcp://model:1'], log: silentLog }
     return new MessengerClient(options, platform)
   }

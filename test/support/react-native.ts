@@ -60,8 +60,9 @@ async function nativeFetch(url: string, { signal, ...init }: RequestInit) {
   signal?.addEventListener('abort', () => controller.abort())
   const response = await fetch(url, { ...init, signal: controller.signal })
   const { ok, status, headers } = response
-  const text = await response.text()
-  return { ok, status, headers, text: async () => text }
+  const bytes = await response.arrayBuffer()
+  const text = async () => Buffer.from(bytes).toString()
+  return { ok, status, headers, text, arrayBuffer: async () => bytes }
 }
 
 /** The part of `XMLHttpRequest` that uploads a file. */

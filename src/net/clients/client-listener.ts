@@ -36,6 +36,7 @@ import { type ClientLimits, defaultClientLimits } from './client-limits.ts'
 import { ClientLink, type ClientLinkHost } from './client-link.ts'
 import { type ClientOrigin, ClientOrigins } from './client-origins.ts'
 import { ClientPacer } from './client-pacer.ts'
+import { PollingServer } from './polling-server.ts'
 import { ClientAddresses } from './proxy-protocol.ts'
 import { RelayShares } from './relay-shares.ts'
 
@@ -55,6 +56,8 @@ export interface ClientListenerOptions extends Instruments {
  * @param charge charges data that does not become a frame to the budget of the user.
  */
 export type Translate = (stream: Duplex, charge: (sizeBytes: number) => void) => Transport
+
+type OpenTransport = (charge: (sizeBytes: number) => void) => Transport
 
 /** A port for clients. */
 export interface ClientPort extends HostPort {
@@ -83,6 +86,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   readonly #limits: ClientLimits
   readonly #servers: Server[] = []
   readonly #webSockets: WebSocketAcceptor
+  readonly #polling: PollingServer
   readonly #pacer: ClientPacer
   readonly #addresses: ClientAddresses
   readonly #origins: ClientOrigins
@@ -117,6 +121,13 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       pages: options.pages ?? { origins: [], loopback: false, entryPoints: [] },
       log: options.log,
       metrics: options.metrics
+    })
+    this.#polling = new PollingServer({
+      limits: this.#limits,
+      clock: options.clock,
+      metrics: options.metrics,
+      admit: ({ scheme, address }, open) => this.#admitFrom(address, scheme, open),
+      refusalOf: request => this.#webSockets.refusalOf(request)
     })
     const schedule = options.turnEnd ?? turnEnd
     this.turn = new WriteTurn(schedule)
@@ -273,6 +284,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     )
     this.#addresses.closeWaiting()
     for (const link of this.#links.values()) this.#close(link)
+    this.#polling.stop()
     await Promise.all(closed)
     this.#sweeper.stop()
     this.#pacer.stop()
@@ -301,7 +313,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       this.#refuseAtOnce(socket, at.scheme)
       return
     }
-    this.#admit(at.scheme, origin, charge => this.#transport(socket, at, charge))
+    this.#admit(at.scheme, origin, charge => this.#transport(socket, at, address, charge))
   }
 
   /**
@@ -317,14 +329,19 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     address: string,
     relay: string
   ): boolean {
-    if (!this.#isAccepting) return false
     if (!this.#relays.hasRoom(relay, this.#links.size)) {
       this.#limitedRelays.warn(relay, { relay })
       this.#options.metrics.count('client_connections_refused_total')
       return false
     }
+    return this.#admitFrom(address, scheme, () => transport, relay)
+  }
+
+  /** For a connection without a socket of its own. False if it exceeds a limit. */
+  #admitFrom(address: string, scheme: ClientScheme, open: OpenTransport, relay?: string): boolean {
+    if (!this.#isAccepting) return false
     const origin = this.#origins.enter(address)
-    if (origin !== undefined) this.#admit(scheme, origin, () => transport, relay)
+    if (origin !== undefined) this.#admit(scheme, origin, open, relay)
     else {
       this.#limitedAddresses.warn('', { address })
       this.#options.metrics.count('client_connections_refused_total')
@@ -339,7 +356,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   #admit(
     scheme: ClientScheme,
     origin: ClientOrigin | undefined,
-    open: (charge: (sizeBytes: number) => void) => Transport,
+    open: OpenTransport,
     relay?: string
   ): void {
     const { connections, greetings, greetingFrameBytes } = this.#limits
@@ -371,12 +388,13 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   #transport(
     socket: Socket,
     { scheme, certificate, translate }: ClientPort,
+    address: string,
     charge: (sizeBytes: number) => void
   ): Transport {
     const stream = certificate?.secure(socket) ?? socket
     if (translate !== undefined) return translate(stream, charge)
-    const isWebSocket = scheme === 'ws' || scheme === 'wss'
-    return isWebSocket ? this.#webSockets.accept(stream) : new SocketTransport(stream)
+    if (scheme !== 'ws' && scheme !== 'wss') return new SocketTransport(stream)
+    return this.#webSockets.accept(stream, () => this.#polling.accept(stream, { scheme, address }))
   }
 
   #warnOfScarcity(): void {
@@ -484,6 +502,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#backlogs.sweep(this.#links, nowMs)
     this.#pacer.sweep(nowMs, this.#limits.userBytesPerSecond)
     this.#options.metrics.gauge('client_connections', this.#links.size)
+    this.#options.metrics.gauge('client_polling_connections', this.#polling.connections)
   }
 }
 

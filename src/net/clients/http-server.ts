@@ -71,6 +71,7 @@ export class HttpServer {
   readonly #options: HttpServerOptions
   readonly #timeouts: HttpTimeouts
   readonly #origins: ClientOrigins
+  readonly #parse: (socket: Socket) => void
   readonly #pacer = new SocketPacer()
   /** The one whose last request began longest ago is first. */
   readonly #connections = new Map<Socket, Connection>()
@@ -91,11 +92,22 @@ export class HttpServer {
     }
     this.server = createServer(settings, this.#oneAtATime(handler))
     // A refused connection must cost neither a parser nor a TLS handshake.
-    const [parse] = this.server.listeners('connection')
+    this.#parse = this.server.listeners('connection')[0]!.bind(this.server)
     this.server.removeAllListeners('connection').on('connection', (socket: Socket) => {
-      const accepted = this.#accept(socket)
-      if (accepted !== undefined) parse!.call(this.server, accepted)
+      this.adopt(socket, socket.remoteAddress ?? '')
     })
+  }
+
+  /**
+   * Serves a connection, also one of another port. Returns the socket of its requests, or undefined
+   * if it was refused.
+   *
+   * @param address IP address of the client.
+   */
+  adopt(socket: Socket, address: string): Socket | undefined {
+    const accepted = this.#accept(socket, address)
+    if (accepted !== undefined) this.#parse(accepted)
+    return accepted
   }
 
   /** Closes all connections, also those with a request in progress. */
@@ -139,9 +151,9 @@ export class HttpServer {
   }
 
   /** Returns the socket that carries HTTP, or undefined if the connection was refused. */
-  #accept(plain: Socket): Socket | undefined {
+  #accept(plain: Socket, address: string): Socket | undefined {
     const { certificate, limits } = this.#options
-    const origin = this.#origins.enter(plain.remoteAddress ?? '')
+    const origin = this.#origins.enter(address)
     if (origin === undefined) {
       this.#refuse(plain)
       return undefined

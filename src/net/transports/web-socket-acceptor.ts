@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { WebSocketServer } from 'ws'
 import { type AllowedPages, isAllowedAtGateway, originRefusal } from '../clients/allowed-pages.ts'
@@ -10,6 +11,8 @@ import { WebSocketTransport } from './web-socket-transport.ts'
 /** Limit of the frames of one message: as many as it has pieces of this size, and some more. */
 const fragmentBytes = 16 * 1024
 const fragmentsMin = 16
+/** The first letters of POST and OPTIONS. An upgrade is a GET. */
+const pollingInitials = 'PO'
 
 export interface WebSocketOptions {
   /** Largest message from a client. */
@@ -51,23 +54,43 @@ export class WebSocketAcceptor {
     })
   }
 
-  /** @param socket a new connection, over TCP or TLS. */
-  accept(socket: Socket): WebSocketTransport {
+  /**
+   * @param socket a new connection, over TCP or TLS.
+   * @param onPolling takes the socket if its first request is for long polling. The transport has
+   * then reported that it is closed.
+   */
+  accept(socket: Socket, onPolling?: () => void): WebSocketTransport {
     const transport = new WebSocketTransport(socket, this.#options.unauthenticatedBytes)
-    this.#http.emit('connection', socket)
+    const read = (): void => {
+      const first: Buffer | null = socket.read()
+      if (first === null) return
+      socket.off('readable', read).unshift(first)
+      if (onPolling !== undefined && pollingInitials.includes(first.toString('latin1', 0, 1))) {
+        transport.release()
+        onPolling()
+      } else this.#http.emit('connection', socket)
+    }
+    socket.on('readable', read)
     return transport
   }
 
+  /** ORIGIN_REFUSED, if the request comes from a page that may not connect. */
+  refusalOf({ headers: { origin, host } }: IncomingMessage): RingsetError | undefined {
+    const { pages, metrics } = this.#options
+    if (origin === undefined || pages === undefined) return undefined
+    if (isAllowedAtGateway(origin, host, pages)) return undefined
+    const error = originRefusal(origin)
+    metrics.count('client_origins_refused_total')
+    this.#refused.warn('', error.facts)
+    return error
+  }
+
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
-    const { origin, host } = request.headers
     const query = new URLSearchParams(request.url!.split('?')[1])
     const transport = WebSocketTransport.of(socket)
-    const { pages } = this.#options
-    transport.origin = pages === undefined ? origin : undefined
-    if (origin !== undefined && pages !== undefined && !isAllowedAtGateway(origin, host, pages)) {
-      const error = originRefusal(origin)
-      this.#options.metrics.count('client_origins_refused_total')
-      this.#refused.warn('', error.facts)
+    transport.origin = this.#options.pages === undefined ? request.headers.origin : undefined
+    const error = this.refusalOf(request)
+    if (error !== undefined) {
       if (query.get('refusal') !== 'frame') {
         socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')
         socket.destroySoon()

@@ -79,6 +79,12 @@ export class WebSocketTransport implements Transport {
     if (this.#ending) webSocket.close(1000)
   }
 
+  /** Closes the transport, but not its socket, which has not become a WebSocket. */
+  release(): void {
+    this.#socket.off('close', onClose)
+    this.owner.closed()
+  }
+
   get reading(): boolean {
     return !this.#socket.isPaused()
   }

@@ -9,6 +9,9 @@ import { userVerifier } from '@ringset/server/services/foundation/sign-in/sign-i
 import { type Finding, fail, ok, orOk, warn } from './finding.ts'
 import { isHere } from './port-checks.ts'
 
+/** Fewer clients by long polling may all be in networks that block WebSocket. */
+const pollingClientsMin = 5
+
 const connectMs = 2_000
 /** Addresses in one finding. */
 const shownMax = 3
@@ -45,6 +48,12 @@ export function clientPorts({ nodes }: ClusterSample): Finding[] {
       const remedy =
         'if `origin_refused` in the log names your own pages, add their origins to cluster.origins'
       findings.push(warn('origins', text, remedy))
+    }
+    const polling = metric('client_polling_connections')
+    if (polling >= pollingClientsMin && polling > metric('client_connections') / 2) {
+      const text = `${polling} clients of node ${id}, more than half, use long polling, which costs more than WebSocket`
+      const remedy = 'if a proxy in front of the gateways is yours, let it pass the header Upgrade'
+      findings.push(warn('proxies', text, remedy))
     }
     const headers = metric('client_proxy_headers_refused_total')
     if (headers > 0) {

@@ -222,6 +222,9 @@ export interface ConversationPage {
 /** A connect token, or a function that fetches a new one. */
 export type TokenSource = string | (() => string | Promise<string>)
 
+/** `fallback`: only while WebSocket does not work. */
+export type PollingMode = 'fallback' | 'always' | 'never'
+
 /**
  * Sign-in at the entry point, or a token of the application's own service. Without a password or a
  * credential, the session of an earlier run continues.
@@ -260,6 +263,8 @@ export interface ClientSettings {
   readonly addresses?: readonly string[] | undefined
   /** Addresses of relays to connect through, best first. Default: those that `entry` assigns. */
   readonly relays?: readonly string[] | undefined
+  /** When a `ws://` or `wss://` address is reached by HTTP long polling. Default: `fallback`. */
+  readonly polling?: PollingMode | undefined
   /** Default: `web` in browsers, else `bot`. */
   readonly class?: DeviceClass | undefined
   /** Name of this installation. Default: the name in the store, or else a random one. */
@@ -348,6 +353,8 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   readonly gateway: string | undefined
   /** Address of the relay between this client and that gateway, if there is one. */
   readonly relay: string | undefined
+  /** Whether the connection uses HTTP long polling. False in a tab that uses that of another. */
+  readonly isPolling: boolean
   /**
    * Size of the largest body that the cluster accepts (`limits.bodyBytes`). Before the first
    * connection, the largest size that any cluster accepts.

@@ -66,6 +66,7 @@ const optionFields = (platform: Platform) =>
     entry: optional(entryUrls(platform.pageUrl)),
     addresses: optional(rules.addresses(platform.addressForm, platform.checkAddress), []),
     relays: optional(rules.addresses(platform.addressForm, platform.checkAddress), []),
+    polling: optional(oneOf(['fallback', 'always', 'never'] as const), 'fallback' as const),
     class: optional(oneOf(deviceClasses), platform.class),
     deviceId: optional(deviceId),
     store: optional(store),

@@ -96,6 +96,11 @@ export class ClientCore {
     return this.#state === 'connected' ? this.#address : undefined
   }
 
+  /** Whether the client is connected by HTTP long polling. */
+  get isPolling(): boolean {
+    return this.#state === 'connected' && this.#link?.isPolling === true
+  }
+
   /** Whether the device has, or is processing, all that its set had at the last heartbeat. */
   get isCurrent(): boolean {
     return this.#state === 'connected' && this.#catchUp.isCompared && !this.#inbox.hasGaps

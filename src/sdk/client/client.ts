@@ -146,9 +146,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     const owner = `${entry?.[0] ?? ''} ${user ?? uid}`
     const clock = this.#clock
     this.#options = options
-    const place = platform.open(store, owner, () => {
+    const onSignOut = (): void => {
       this.#signOut(new RingsetError('SIGNED_OUT')).catch(error => this.#onStoreError(error))
-    })
+    }
+    const place = platform.open(store, owner, onSignOut, options.polling)
     this.#place = place
     this.#network = place.network
     const isShared = place.database !== undefined
@@ -234,6 +235,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
 
   get relay(): string | undefined {
     return this.gateway && this.#relays.current
+  }
+
+  get isPolling(): boolean {
+    return this.#core?.isPolling ?? false
   }
 
   get bodyLimitBytes(): number {

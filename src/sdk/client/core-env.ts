@@ -17,6 +17,8 @@ export interface ClientLink {
   readonly address?: string
   /** Address of the relay, if the connection uses one. */
   readonly relay?: string
+  /** Whether it uses HTTP long polling. */
+  readonly isPolling?: boolean
   /** False when the packet was dropped. */
   send(packet: Packet): boolean
   close(): void

@@ -1,5 +1,6 @@
 import type { Log } from '@ringset/core/base/ports.ts'
 import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
+import type { PollingMode } from './api.ts'
 import type { DialEvents, Route } from './core-env.ts'
 import type { ClientStore, StoredValues } from './store/store.ts'
 
@@ -25,11 +26,13 @@ export interface Platform {
    * @param store option of the application.
    * @param user identifies the user and the cluster.
    * @param onSignOut called when the user has signed out in another tab.
+   * @param polling option of the application.
    */
   open(
     store: string | false | ClientStore | undefined,
     user: string,
-    onSignOut: () => void
+    onSignOut: () => void,
+    polling: PollingMode
   ): DeviceEnv
 }
 

@@ -21,6 +21,8 @@ export interface Setup {
   readonly credentialFile: string
   /** `tcp://host:port` of gateways. */
   readonly gateways: readonly string[]
+  /** `ws://host:port` of gateways. */
+  readonly webGateways: readonly string[]
   /** `host:port` of the peer ports of nodes. */
   readonly peers: readonly string[]
   /** The ports of load balancers on loopback, for clients that have one address. */
@@ -42,6 +44,8 @@ export interface Client {
 export interface Adapter {
   /** The heading of its column. */
   readonly name: string
+  /** For messages, if another adapter has the same column. */
+  readonly variant?: string
   /** Where the position of a device is kept. `none`: the client only sends. */
   readonly position: 'client' | 'server' | 'none'
   /** A new device. It reports the messages of other users. */

@@ -6,11 +6,12 @@ import { type Cast, Life } from './life.ts'
 import { mqttAdapter } from './mqtt-adapter.ts'
 import { pythonAdapter } from './python-adapter.ts'
 import { type Play, scenarios } from './scenarios.ts'
-import { logicAdapter, sdkAdapter } from './sdk-adapters.ts'
+import { logicAdapter, pollingAdapter, sdkAdapter } from './sdk-adapters.ts'
 import { Stage } from './stage.ts'
 
 const adapters = [
   sdkAdapter,
+  pollingAdapter,
   syncAdapter,
   eventSourceAdapter,
   mqttAdapter,
@@ -50,7 +51,7 @@ async function castOf({ cluster }: Stage, name: string): Promise<Cast> {
 }
 
 it('the table has a row for each scenario, and a column for each client', () => {
-  expect(columns).toEqual(adapters.map(({ name }) => name))
+  expect(columns).toEqual([...new Set(adapters.map(({ name }) => name))])
   expect(rows.map(([name]) => name)).toEqual(scenarios.map(({ name }) => name))
 })
 
@@ -80,7 +81,8 @@ describe.for(['three servers', 'one server'] as const)('on %s', layout => {
 
     for (const { adapter, outcomes } of lives) {
       const { isComplete, certain, possible } = promiseOf(name, adapter.name)
-      const check = <T>(value: T, what: string) => expect.soft(value, `${adapter.name}: ${what}`)
+      const check = <T>(value: T, what: string) =>
+        expect.soft(value, `${adapter.variant ?? adapter.name}: ${what}`)
       for (const { missed, repeated, misstored, signals } of outcomes) {
         const isReported = !isComplete && signals.some(signal => signal !== 'DUP')
         check(isReported ? [] : missed, 'missed').toEqual([])

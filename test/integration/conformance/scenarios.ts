@@ -126,6 +126,7 @@ export const scenarios: readonly Scenario[] = [
         life.begin(setup => ({
           ...setup,
           gateways: [...useless.map(address => `tcp://${address}`), ...setup.gateways],
+          webGateways: [...useless.map(address => `ws://${address}`), ...setup.webGateways],
           peers: [...useless, ...setup.peers],
           httpPort: balancers[0]!.port,
           mqttPort: balancers[1]!.port

@@ -1,14 +1,15 @@
 import { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
-import { createClient, MemoryStore } from '@ringset/sdk/client/node/node.ts'
+import { createClient, MemoryStore, type PollingMode } from '@ringset/sdk/client/node/node.ts'
 import { cursorKey } from '../../../src/sdk/client/store/device-state.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { Adapter, Setup, Start } from './adapter.ts'
 
-function startSdk(setup: Setup, store: MemoryStore): Start {
+function startSdk(setup: Setup, store: MemoryStore, polling: PollingMode): Start {
   return async report => {
-    const { uid, token, gateways: addresses } = setup
+    const { uid, token } = setup
+    const addresses = polling === 'always' ? setup.webGateways : setup.gateways
     const log = { debug() {}, info() {}, warn() {}, error() {} }
-    const client = createClient({ uid, token, addresses, store, startAt: 'newest', log })
+    const client = createClient({ uid, token, addresses, polling, store, startAt: 'newest', log })
     await client.connect()
     // As in a program that uses `connect`, the listeners come after the first connection.
     const reached = new Map<string, number>()
@@ -37,7 +38,7 @@ function startSdk(setup: Setup, store: MemoryStore): Start {
         })
         const copy = new MemoryStore()
         await copy.save(values)
-        return startSdk(setup, copy)
+        return startSdk(setup, copy, polling)
       },
       stop: () => client.close()
     }
@@ -47,7 +48,13 @@ function startSdk(setup: Setup, store: MemoryStore): Start {
 export const sdkAdapter: Adapter = {
   name: 'SDK',
   position: 'client',
-  create: setup => startSdk(setup, new MemoryStore())
+  create: setup => startSdk(setup, new MemoryStore(), 'never')
+}
+
+export const pollingAdapter: Adapter = {
+  ...sdkAdapter,
+  variant: 'SDK by long polling',
+  create: setup => startSdk(setup, new MemoryStore(), 'always')
 }
 
 export const logicAdapter: Adapter = {

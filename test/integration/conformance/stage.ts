@@ -81,7 +81,7 @@ export class Stage {
   }
 
   static async start(layout: Layout): Promise<Stage> {
-    const free = await freePorts(20)
+    const free = await freePorts(24)
     const port = (): number => free.pop()!
     const ports = { http: [] as number[], mqtt: [] as number[] }
     const rolesOf = (set: string, replica: number): RoleInput[] => {
@@ -90,7 +90,14 @@ export class Stage {
       return [
         { role: 'router', set, replica },
         { role: 'logic', set, id: `${set}-l${replica}` },
-        { role: 'transfer', set, id: `${set}-t${replica}`, tcpPort: port(), mqttPort }
+        {
+          role: 'transfer',
+          set,
+          id: `${set}-t${replica}`,
+          tcpPort: port(),
+          wsPort: port(),
+          mqttPort
+        }
       ]
     }
     const nodes = (layout === 'one server' ? [1] : [1, 2, 3]).map((replica): NodeInput => {
@@ -131,6 +138,7 @@ export class Stage {
       token: () => cluster.token(uid),
       credentialFile: dataFolder(cluster.directory).credentialFile,
       gateways: cluster.gateways().filter(address => address.startsWith('tcp:')),
+      webGateways: cluster.gateways(undefined, true),
       peers: this.nodeIds.map(id => cluster.peerAddress(id)),
       httpPort: http!.port,
       mqttPort: mqtt!.port

@@ -1,11 +1,10 @@
+import { fetchPost } from '../connection/long-polling.ts'
 import { webSocketAddresses, webSocketDialer } from '../connection/web-socket-dialer.ts'
 import type { DeviceEnv, Platform } from '../platform.ts'
 import { warningLog } from '../safe-log.ts'
 import { IndexedDbStore } from './indexed-db-store.ts'
 import { openChannel, TabNetwork } from './tab-network.ts'
 import { TabStore } from './tab-store.ts'
-
-const dial = webSocketDialer(url => new WebSocket(url))
 
 export const browserPlatform: Platform = {
   class: 'web',
@@ -17,7 +16,8 @@ export const browserPlatform: Platform = {
   // A page that was loaded by HTTPS may not open other connections.
   schemes: globalThis.location?.origin.startsWith('https:') ? ['wss'] : ['ws', 'wss'],
   ...webSocketAddresses,
-  open(store, user, onSignOut): DeviceEnv {
+  open(store, user, onSignOut, polling): DeviceEnv {
+    const dial = webSocketDialer(url => new WebSocket(url), fetchPost(), polling)
     const name = `ringset ${typeof store === 'string' ? store : user}`
     // Independent of the connection and of the store, so that it reaches every tab.
     const signOutName = `${name} sign-out`

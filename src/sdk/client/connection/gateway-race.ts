@@ -58,7 +58,7 @@ export function connectFirst(
 }
 
 /** See `StallPorts.compare`. */
-function probe(
+export function probe(
   transports: ClientTransports,
   routes: readonly Route[],
   onAnswer: (address: string) => void

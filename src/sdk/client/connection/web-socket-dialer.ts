@@ -1,7 +1,9 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { WriteTurn } from '@ringset/net/packet-stream.ts'
+import type { PollingMode } from '../api.ts'
 import type { Network, Platform } from '../platform.ts'
-import { connectFirst } from './gateway-race.ts'
+import type { Post } from './long-polling.ts'
+import { PollingFallback } from './polling-fallback.ts'
 import { type CreateWebSocket, openWebSocket } from './web-sockets.ts'
 
 /** For platforms that have no other sockets. */
@@ -13,9 +15,12 @@ export const webSocketAddresses: Pick<Platform, 'addressForm' | 'checkAddress'> 
 }
 
 /** `Network.dial` for these platforms. */
-export function webSocketDialer(create: CreateWebSocket): Network['dial'] {
+export function webSocketDialer(
+  create: CreateWebSocket,
+  post: Post,
+  polling: PollingMode
+): Network['dial'] {
   const turn = new WriteTurn(run => queueMicrotask(run))
-  return (routes, events) => {
-    connectFirst({ turn, open: address => openWebSocket(create, address) }, routes, events)
-  }
+  const sockets = { turn, open: (address: string) => openWebSocket(create, address) }
+  return new PollingFallback(sockets, post, polling).dial
 }

@@ -4,6 +4,7 @@ import type { Transport } from '@ringset/net/transports/transport.ts'
 import type { BasicClient, ClientOptions } from '../api.ts'
 import { MessengerClient } from '../client.ts'
 import { nodePlatform, nodeTransports } from './node-platform.ts'
+import { nodePost } from './node-polling.ts'
 
 /** A client, and the network between it and the gateways. For drills. Not part of the SDK. */
 export class MeteredClient {
@@ -26,7 +27,9 @@ export class MeteredClient {
         return transport
       }
     }
-    this.client = new MessengerClient(options, nodePlatform(metered))
+    // Polling would avoid the faults.
+    const platform = nodePlatform(metered, nodePost())
+    this.client = new MessengerClient({ ...options, polling: 'never' }, platform)
   }
 
   /** Bytes that the client has received over all its connections. */

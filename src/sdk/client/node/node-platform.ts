@@ -2,7 +2,8 @@ import { isWebSocket } from '@ringset/core/base/host-port.ts'
 import { parseAddress } from '@ringset/net/address.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import { gatewaySockets } from '@ringset/net/clients/gateway-sockets.ts'
-import { connectFirst } from '../connection/gateway-race.ts'
+import type { Post } from '../connection/long-polling.ts'
+import { PollingFallback } from '../connection/polling-fallback.ts'
 import type { Platform } from '../platform.ts'
 import { FileStore } from './file-store.ts'
 import { processWarnings } from './process-warnings.ts'
@@ -21,7 +22,8 @@ export function nodeTransports(ca?: string): ClientTransports {
   }
 }
 
-export function nodePlatform(sockets: ClientTransports): Platform {
+/** @param post for long polling. */
+export function nodePlatform(sockets: ClientTransports, post: Post): Platform {
   return {
     class: 'bot',
     startAt: 'oldest',
@@ -35,13 +37,11 @@ export function nodePlatform(sockets: ClientTransports): Platform {
       void (isWebSocket(address)
         ? new URL(address)
         : parseAddress(address.replace(/^tls:\/\//, ''))),
-    open: store => ({
+    open: (store, _user, _onSignOut, polling) => ({
       store: typeof store === 'string' ? new FileStore(store) : store || undefined,
       network: {
         primary: true,
-        dial: (routes, events) => {
-          connectFirst(sockets, routes, events)
-        },
+        dial: new PollingFallback(sockets, post, polling).dial,
         start: () => {},
         close: () => {}
       }

@@ -1,7 +1,9 @@
 /** `ringset/client` in Node. */
 import type { BasicClient, CallOptions, ClientOptions } from '../api.ts'
 import { connectOn, MessengerClient } from '../client.ts'
+import type { Platform } from '../platform.ts'
 import { nodePlatform, nodeTransports } from './node-platform.ts'
+import { nodePost } from './node-polling.ts'
 
 export * from '../sdk.ts'
 
@@ -27,7 +29,7 @@ export interface NodeSettings {
  */
 export function connect(options: ClientOptions & CallOptions & NodeSettings): Promise<BasicClient> {
   const { ca, ...given } = options ?? {}
-  return connectOn(nodePlatform(nodeTransports(ca)), given as ClientOptions & CallOptions)
+  return connectOn(platformOf(ca), given as ClientOptions & CallOptions)
 }
 
 /**
@@ -36,5 +38,9 @@ export function connect(options: ClientOptions & CallOptions & NodeSettings): Pr
  */
 export function createClient(options: ClientOptions & NodeSettings): BasicClient {
   const { ca, ...given } = options ?? {}
-  return new MessengerClient(given as ClientOptions, nodePlatform(nodeTransports(ca)))
+  return new MessengerClient(given as ClientOptions, platformOf(ca))
+}
+
+function platformOf(ca: string | undefined): Platform {
+  return nodePlatform(nodeTransports(ca), nodePost(undefined, ca))
 }

@@ -2,11 +2,12 @@ import type { BasicClient, ClientOptions } from '../api.ts'
 import { MessengerClient } from '../client.ts'
 import type { Platform } from '../platform.ts'
 import { nodePlatform } from './node-platform.ts'
+import { nodePost } from './node-polling.ts'
 import { type OriginFor, webSockets } from './node-web-sockets.ts'
 
 function webPlatform(originFor: OriginFor): Platform {
   return {
-    ...nodePlatform(webSockets(originFor)),
+    ...nodePlatform(webSockets(originFor), nodePost(originFor)),
     schemes: ['ws', 'wss'],
     addressForm: 'ws://host:port or wss://host:port',
     checkAddress: address => void new URL(address)
@@ -21,5 +22,5 @@ export function createWebClient(
   options: ClientOptions,
   originFor: OriginFor = () => undefined
 ): BasicClient {
-  return new MessengerClient(options, webPlatform(originFor))
+  return new MessengerClient({ polling: 'never', ...options }, webPlatform(originFor))
 }

@@ -1,8 +1,9 @@
 /** `ringset/react-native`. It has the exports of `ringset/client`. */
 import './globals.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { BasicClient, CallOptions, ClientOptions } from '../api.ts'
+import type { BasicClient, CallOptions, ClientOptions, PollingMode } from '../api.ts'
 import { connectOn, MessengerClient } from '../client.ts'
+import { fetchPost } from '../connection/long-polling.ts'
 import { webSocketAddresses, webSocketDialer } from '../connection/web-socket-dialer.ts'
 import type { StandardWebSocket } from '../connection/web-sockets.ts'
 import type { Network, Platform } from '../platform.ts'
@@ -57,8 +58,8 @@ function platformOf(options: Options): Platform {
     pageUrl: undefined,
     schemes: ['ws', 'wss'],
     ...webSocketAddresses,
-    open(store, user) {
-      const network = networkOf(options)
+    open(store, user, _onSignOut, polling) {
+      const network = networkOf(options, polling)
       if (store === false || typeof store === 'object')
         return { network, store: store || undefined }
       if (!options.storage) throw missing('the option `storage`, or `store: false`')
@@ -67,14 +68,18 @@ function platformOf(options: Options): Platform {
   }
 }
 
-function networkOf({ appState, entry }: Options): Network {
+function networkOf({ appState, entry }: Options, polling: PollingMode): Network {
   const [first] = [entry].flat()
   // By default React Native sends the origin of the gateway, which the cluster may not allow.
-  const headers = first ? { origin: new URL(first).origin } : {}
+  const headers: Record<string, string> = first ? { origin: new URL(first).origin } : {}
   let subscription: { remove(): void } | undefined
   return {
     primary: true,
-    dial: webSocketDialer(url => new WebSocket(url, undefined, { headers })),
+    dial: webSocketDialer(
+      url => new WebSocket(url, undefined, { headers }),
+      fetchPost(headers),
+      polling
+    ),
     start({ wake, ticksRarely, setVisible }) {
       setVisible(appState.currentState !== 'background')
       subscription ??= appState.addEventListener('change', state => {

@@ -21,7 +21,7 @@ it('allows pictures and recordings from the store of the files', () => {
 
 it('the page may connect to the hosts of the gateways, on any port', () => {
   expect(connectSources('tcp://a:1', 'ws://b:2/path', 'wss://a', 'ws://b:3')).toBe(
-    "'self' ws://b:* wss://a:*"
+    "'self' ws://b:* wss://a:* http://b:* https://a:*"
   )
 })
 
@@ -30,6 +30,6 @@ it('the page may connect to the relays', () => {
 })
 
 it('the page may connect to any gateway when the policy cannot name them', () => {
-  expect(connectSources('ws://[::1]:2')).toBe("'self' ws: wss:")
+  expect(connectSources('ws://[::1]:2')).toBe("'self' ws: wss: http: https:")
   expect(contentPolicy(emptyTableView)).toContain("connect-src 'self' ws: wss:")
 })

@@ -1,7 +1,7 @@
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 
 /** Beyond this number of hosts, the header would be too large. */
-const hostsMax = 100
+const hostsMax = 50
 
 /**
  * The Content-Security-Policy of the chat page: its own files, and connections to the gateways on
@@ -25,7 +25,9 @@ export function contentPolicy(
   // A policy cannot name an IPv6 address.
   const nameable = hosts.size <= hostsMax && ![...hosts].some(host => host.includes('['))
   const known = hosts.size > 0 && nameable
-  const sources = known ? [...hosts].sort().map(host => `${host}:*`) : ['ws:', 'wss:']
+  const sockets = known ? [...hosts].sort().map(host => `${host}:*`) : ['ws:', 'wss:']
+  // Long polling uses the same addresses by HTTP.
+  const sources = [...sockets, ...sockets.map(source => source.replace(/^ws/, 'http'))]
   const store = fileStoreUrl === undefined ? '' : ` ${originSource(fileStoreUrl)}`
   return [
     "default-src 'none'",

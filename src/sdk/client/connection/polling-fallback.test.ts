@@ -1,0 +1,157 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
+import { startListener } from '@ringset/test/support/client-listener-harness.ts'
+import { until } from '@ringset/test/support/until.ts'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import type { PollingMode } from '../api.ts'
+import type { ClientLink } from '../core-env.ts'
+import { nodePost } from '../node/node-polling.ts'
+import { webSockets } from '../node/node-web-sockets.ts'
+import { fetchPost, type Post } from './long-polling.ts'
+import { type FallbackTimes, PollingFallback } from './polling-fallback.ts'
+
+const never = 2 ** 30
+const connect = { token: 'ann', deviceId: 'd', class: 'web', sdkVersion: '1', connSeq: 1 } as const
+
+/** A gateway that returns each packet, behind a proxy whose treatment of WebSocket can change. */
+async function start(times: Partial<FallbackTimes>, post = nodePost(), mode?: PollingMode) {
+  const { listener, ports } = await startListener({
+    limits: { userBytesPerSecond: 0, greetingTimeoutMs: 60_000, closingMs: 5_000 },
+    onPacket: (listener, connId, received) => listener.send(connId, received)
+  })
+  const links: ClientLink[] = []
+  onTestFinished(async () => {
+    for (const link of links) link.close()
+    await listener.stop()
+  })
+  const proxy = { upgrades: 'pass' as 'pass' | 'refuse' | 'hang' | 'swallow', posts: 0 }
+  const real = webSockets()
+  const sockets: ClientTransports = {
+    turn: real.turn,
+    open: async address => {
+      const { upgrades } = proxy
+      if (upgrades === 'refuse') throw new RingsetError('UNREACHABLE', 'no upgrade')
+      if (upgrades === 'hang') return await new Promise(() => {})
+      const transport = await real.open(address)
+      if (upgrades === 'swallow') transport.write = () => transport.destroy()
+      return transport
+    }
+  }
+  const counted: Post = (...given) => {
+    proxy.posts++
+    return post(...given)
+  }
+  const all = { otherAfterMs: never, firstProbeMs: never, longestProbeMs: never, ...times }
+  const fallback = new PollingFallback(sockets, counted, mode ?? 'fallback', all)
+  const address = `ws://127.0.0.1:${ports.ws}`
+
+  /** Resolves at the first packet, or with the error. */
+  const dial = () =>
+    new Promise<{ link?: ClientLink; packets: Packet[]; error?: unknown }>(resolve => {
+      const packets: Packet[] = []
+      let link: ClientLink
+      fallback.dial([address], {
+        onOpen: opened => {
+          link = opened
+          links.push(link)
+          link.send(packet('CONNECT', connect))
+        },
+        onPacket: received => {
+          packets.push(received)
+          resolve({ link, packets })
+        },
+        onClose: error => resolve({ packets, error })
+      })
+    })
+  return { proxy, dial, address }
+}
+
+describe('a client', () => {
+  it('sends no request while WebSocket works', async () => {
+    const { proxy, dial } = await start({})
+    expect((await dial()).link?.isPolling).toBe(false)
+    expect(proxy.posts).toBe(0)
+  })
+
+  it.for([
+    ['refuse', never],
+    ['hang', 1]
+  ] as const)('polls if upgrades %s', async ([upgrades, otherAfterMs]) => {
+    const { proxy, dial } = await start({ otherAfterMs })
+    proxy.upgrades = upgrades
+    expect((await dial()).link?.isPolling).toBe(true)
+  })
+
+  it('polls after two WebSockets that carried nothing', async () => {
+    const { proxy, dial } = await start({})
+    proxy.upgrades = 'swallow'
+    const attempts = [await dial(), await dial(), await dial()]
+    expect(attempts.map(({ link }) => link?.isPolling)).toEqual([undefined, undefined, true])
+  })
+
+  it('that has used a WebSocket polls only after two failed attempts', async () => {
+    const { proxy, dial } = await start({})
+    await dial()
+    proxy.upgrades = 'refuse'
+    const attempts = [await dial(), await dial(), await dial()]
+    expect(attempts.map(({ link }) => link?.isPolling)).toEqual([undefined, undefined, true])
+  })
+
+  it('returns when a WebSocket carries a packet again', async () => {
+    const { proxy, dial, address } = await start({ firstProbeMs: 10 })
+    proxy.upgrades = 'refuse'
+    const { packets } = await dial()
+    proxy.upgrades = 'pass'
+    await until('the redirection', () => packets.length > 1)
+    expect(packets[1]).toMatchObject({ kind: 'REDIRECT', payload: { addresses: [address] } })
+    expect((await dial()).link?.isPolling).toBe(false)
+  })
+
+  it('reports the error of the WebSocket if a sign-in page answers its requests', async () => {
+    const page: Post = async () => ({
+      status: 200,
+      contentType: 'text/html',
+      body: Buffer.alloc(99)
+    })
+    const { proxy, dial } = await start({}, page)
+    proxy.upgrades = 'refuse'
+    expect((await dial()).error).toMatchObject({ code: 'UNREACHABLE', message: 'no upgrade' })
+  })
+
+  it('follows its option', async () => {
+    expect((await (await start({}, fetchPost(), 'always')).dial()).link?.isPolling).toBe(true)
+    const { proxy, dial } = await start({}, fetchPost(), 'never')
+    proxy.upgrades = 'refuse'
+    expect((await dial()).error).toMatchObject({ message: 'no upgrade' })
+  })
+})
+
+it('long polling carries each packet once and in order, whichever requests are lost', async () => {
+  const random = new Prng(1)
+  const real = nodePost()
+  const failed = new WeakSet<Uint8Array>()
+  const lossy: Post = async (url, request) => {
+    const isOpen = request.body[0] === 1
+    const fault = isOpen || failed.has(request.body) ? -1 : random.below(5)
+    failed.add(request.body)
+    if (fault === 0) throw new Error('the request is lost')
+    if (fault === 1) return { status: 404, contentType: undefined, body: Buffer.alloc(0) }
+    const response = await real(url, request)
+    if (fault === 2) return { ...response, status: 504 }
+    return response
+  }
+  const { dial } = await start({}, lossy, 'always')
+  const { link, packets } = await dial()
+  const sent: Packet[] = []
+  for (let round = 0; round < 30; round++) {
+    for (let left = random.below(20); left >= 0; left--) {
+      const addresses = Array.from({ length: random.below(17) }, () => `${sent.length}`.repeat(60))
+      sent.push(packet('RELAY', { addresses }))
+      link!.send(sent.at(-1)!)
+    }
+    await until('the echoes', () => packets.length > sent.length)
+  }
+  expect(packets.slice(1).map(({ payload }) => payload)).toEqual(sent.map(({ payload }) => payload))
+})
