@@ -25,7 +25,7 @@ const defaultTimes: FallbackTimes = {
  * mostly a gateway, and a crowd that returns must not open twice as many connections.
  */
 const failuresBeforePolling = 2
-/** Some proxies let a WebSocket open and then drop its data. After this number, polling is first. */
+/** Some proxies open a WebSocket and drop its data. After this number, polling is first. */
 const silentOpensMax = 2
 
 /**
