@@ -17,6 +17,7 @@ x-node: &node
   volumes:
 {{volumes}}
     - ./cluster.yaml:/etc/ringset/cluster.yaml:ro
+    - ./revisions:/etc/ringset/revisions:ro
     - ./secrets:/etc/ringset/secrets:ro
 
 services:

@@ -62,6 +62,8 @@ for name in sources.json revisions; do
   mv $target/$name.new $target/$name
 done
 copy_folder ringset secrets
+# The nodes report it to `doctor`.
+chmod 644 $target/revisions
 copy ringset cluster.yaml
 copy_folder ringset-proxy proxy
 copy_certificate ringset-proxy proxy

@@ -13,7 +13,7 @@ export const pathsOf = (directory: string) => ({
   config: join(directory, 'cluster.yaml'),
   setup: join(directory, 'setup.yaml'),
   revisions: join(directory, 'revisions'),
-  uninstalled: join(directory, 'uninstalled'),
+  changedAt: join(directory, 'changed-at.json'),
   change: join(directory, 'change.json'),
   certificate: join(directory, 'public', 'certificate.pem'),
   key: join(directory, 'public', 'key.pem'),

@@ -140,15 +140,13 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     machines.push({ host, nodes: nodes.map(({ id }) => id), folder })
   }
   const revision = recordRevision(directory)
-  // An operator who copies these folders by hand has no other way to clear it.
-  rmSync(paths.uninstalled, { force: true })
   rmSync(paths.machines, { recursive: true, force: true })
   for (const [folder, files] of folders) {
     for (const [name, text] of Object.entries({ ...files, ...revision }))
       write(join(folder, name), text)
     chmodSync(join(folder, 'install.sh'), 0o700)
-    // The user of a container reads it.
-    chmodSync(join(folder, 'cluster.yaml'), 0o644)
+    // The user of a container reads them.
+    for (const name of ['cluster.yaml', 'revisions']) chmodSync(join(folder, name), 0o644)
   }
   const firsts = hostsOf(config).map(host => config.nodes.find(node => node.host === host)!)
   write(pki.folder.connectFile, `${firsts.map(node => hostPort(node.host, node.controlPort))}\n`)

@@ -9,7 +9,7 @@ import { deploymentChecks } from '../doctor/deployment-checks.ts'
 import { mustKeepPromises } from '../machines/consent.ts'
 import { type InitOptions, updateDeployment } from './deploy.ts'
 import { write } from './deploy-folder.ts'
-import { noteUninstalled, readSources } from './revisions.ts'
+import { readSources } from './revisions.ts'
 import { render } from './templates.ts'
 
 /** A TCP connection to a multicast address fails at once. */
@@ -53,19 +53,21 @@ it('SeaweedFS cannot be dropped while the files are in it', async () => {
 
 it('`doctor` names the secrets that have changed since the last installation', async () => {
   const { directory } = await testDeployment(1)
-  const sample = { nodes: [] } as unknown as ClusterSample
-  const texts = () => deploymentChecks(dataFolder(directory), sample).map(({ text }) => text)
-  const installed = readSources(directory)
+  const texts = (...revisions: number[]) => {
+    const nodes = revisions.map(installedRevision => ({ status: { installedRevision } }))
+    const sample = { nodes } as unknown as ClusterSample
+    return deploymentChecks(dataFolder(directory), sample).map(({ text }) => text)
+  }
+  const named = [expect.stringMatching(/not installed: secrets\/environment$/)]
   write(join(directory, 'pki/operator-ann.pem'), 'a')
-  expect(texts()).toEqual([])
+  await updateDeployment(directory)
+  expect(texts(1)).toEqual([])
   write(join(directory, 'secrets/environment'), 'A=1')
-  expect(texts()).toEqual([expect.stringMatching(/not installed: secrets\/environment$/)])
-  // As in a dry run.
+  expect(texts(1)).toEqual(named)
   await updateDeployment(directory)
-  noteUninstalled(directory, [installed])
-  expect(texts()).toHaveLength(1)
   await updateDeployment(directory)
-  expect(texts()).toEqual([])
+  expect(texts(3, 2)).toEqual(named)
+  expect(texts(3, 0)).toEqual([])
 })
 
 it('an installation deletes only the files that an earlier one has installed', async () => {

@@ -65,32 +65,46 @@ function changedFiles(before: Sources, after: Sources): string[] {
   )
 }
 
-/** Notes which files differ on the machines, for the case that no installation follows. */
-export function noteUninstalled(directory: string, installed: readonly Sources[]): void {
-  const now = readSources(directory)
-  const names = installed.flatMap(sources => changedFiles(sources, now))
-  if (names.length > 0) write(pathsOf(directory).uninstalled, names.join('\n'))
+const changedAtSchema = z.record(z.string(), z.number())
+
+/** For each file that the machines get, the number of the revision that has last changed it. */
+function readChangedAt(directory: string): Record<string, number> {
+  return changedAtSchema.safeParse(parseJson(textOf(pathsOf(directory).changedAt))).data ?? {}
 }
 
-/** The keys, certificates and secrets whose present content the machines are known to lack. */
-export function uninstalledNames(directory: string): string[] {
+/** The files that have changed since the folders of the machines were written. */
+function editedNames(directory: string): string[] {
   const generated = generatedSources(directory)
-  const noted = textOf(pathsOf(directory).uninstalled)?.split('\n') ?? []
-  return [
-    ...new Set([...noted, ...(generated ? changedFiles(generated, readSources(directory)) : [])])
-  ]
+  return generated ? changedFiles(generated, readSources(directory)) : []
+}
+
+/**
+ * The keys, certificates and secrets whose present content a machine is known to lack.
+ * @param installedRevision the lowest one of the machines.
+ */
+export function uninstalledNames(directory: string, installedRevision: number): string[] {
+  const later = Object.entries(readChangedAt(directory))
+    .filter(([, revision]) => revision > installedRevision)
+    .map(([name]) => name)
+  return [...new Set([...later, ...editedNames(directory)])]
 }
 
 export const readRevisions = (directory: string): string =>
   textOf(pathsOf(directory).revisions) ?? ''
 
-/** Adds a revision if the sources have changed. Returns the files for each machine. */
+/**
+ * Adds a revision if the sources have changed. Returns the files for each machine, whose folders
+ * must not have been written yet.
+ */
 export function recordRevision(directory: string): Record<string, string> {
   const sources = JSON.stringify(readSources(directory))
   const line = `${createHash('sha256').update(sources).digest('hex').slice(0, 16)}\n`
   const before = readRevisions(directory)
   const revisions = before.endsWith(line) ? before : before + line
   write(pathsOf(directory).revisions, revisions)
+  const changedAt = readChangedAt(directory)
+  for (const name of editedNames(directory)) changedAt[name] = revisions.split('\n').length - 1
+  write(pathsOf(directory).changedAt, JSON.stringify(changedAt))
   return { revisions, 'sources.json': sources }
 }
 

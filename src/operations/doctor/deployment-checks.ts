@@ -19,9 +19,10 @@ export function deploymentChecks(folder: DataFolder, sample: ClusterSample): Fin
   return [...uninstalledEdits(folder, sample), ...uninstalledFiles(folder, sample)]
 }
 
-/** The nodes do not report their keys, certificates and secrets, so the folder has to tell. */
+/** The nodes do not report their keys, certificates and secrets, but the revision that has them. */
 function uninstalledFiles({ root }: DataFolder, sample: ClusterSample): Finding[] {
-  const changed = uninstalledNames(root)
+  const revisions = sample.nodes.flatMap(({ status }) => status?.installedRevision || [])
+  const changed = uninstalledNames(root, Math.min(...revisions))
   if (changed.length === 0) return []
   const text = `changes in ${root} are not installed: ${changed.join(', ')}`
   return [fail('configuration', text, adviceFor(sample).install)]

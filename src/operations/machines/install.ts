@@ -1,10 +1,9 @@
-import { existsSync, rmSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { withoutRolesOf } from '@ringset/server/config/schema/schema.ts'
 import { addressesOf, type Deployment, readDeployment, updateDeployment } from '../deploy/deploy.ts'
 import { hostOfUrl, hostsOf, pathsOf } from '../deploy/deploy-folder.ts'
-import { noteUninstalled, parseSources } from '../deploy/revisions.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 import { installArchive } from './archive.ts'
 import { installedSources, mustKeepPromises } from './consent.ts'
@@ -54,10 +53,6 @@ export async function prepareInstall(
     throw new RingsetError('MACHINE_UNFIT', `${name} has no address: add it to the DNS first`)
   }
   const deployment = await updateDeployment(site.directory)
-  noteUninstalled(
-    site.directory,
-    surveys.map(({ sources }) => parseSources(sources)).filter(sources => sources !== undefined)
-  )
   for (const line of changeLines(site, surveys)) site.onProgress(line)
   return { surveys, deployment }
 }
@@ -96,7 +91,6 @@ export async function installAll(
     if (archive) await installArchive(site.shell, host, archive)
     await send(site.shell, host, { folder }, `sh "$d/install.sh"; ${forget}`)
   }
-  rmSync(pathsOf(site.directory).uninstalled, { force: true })
   const hosts = machines.map(({ host }) => host)
   if (acme) await certify(site, hosts, needsCertificate)
   await awaitStore(

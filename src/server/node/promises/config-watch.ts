@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { reasonOf } from '@ringset/core/base/errors.ts'
 import { describeProblem, readYaml } from '#config/checked-yaml.ts'
@@ -61,6 +61,17 @@ export class ConfigWatch {
       )
     }
     return { ...this.#parsed, changed: [...this.#parsed.changed, ...this.#changedFiles] }
+  }
+
+  /** The number of lines in the file `revisions` beside the configuration; 0: it is unreadable. */
+  revision(): number {
+    const { configFile } = this.#options
+    if (configFile === undefined) return 0
+    try {
+      return readFileSync(join(dirname(configFile), 'revisions'), 'utf8').split('\n').length - 1
+    } catch {
+      return 0
+    }
   }
 
   #readFile(examine: (text: string) => PresentFile): void {

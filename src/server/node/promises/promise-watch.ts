@@ -34,7 +34,7 @@ export interface PromiseOptions {
 
 type Report = Pick<
   NodeStatus,
-  'promises' | 'backups' | 'configurationId' | 'restartFault' | 'supervisor'
+  'promises' | 'backups' | 'configurationId' | 'installedRevision' | 'restartFault' | 'supervisor'
 >
 
 const checkMs = 15_000
@@ -114,6 +114,7 @@ export class PromiseWatch {
       ...own,
       promises: verdicts.map(({ strength, ...verdict }) => verdict),
       configurationId: isDeployed ? file.id : '',
+      installedRevision: isDeployed ? this.#file.revision() : 0,
       restartFault: file.unusable ?? (ignored ? differenceText(ignored) : '')
     }
   }
