@@ -167,6 +167,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/users/token.ts')).configureToken
   },
   {
+    name: 'request',
+    summary: 'call a handler as a user',
+    load: async () => (await import('./commands/integrations/request.ts')).configureRequest
+  },
+  {
     name: 'profile',
     summary: 'show, change and find the profiles of users',
     load: async () => (await import('./commands/users/profile.ts')).configureProfile

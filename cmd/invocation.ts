@@ -31,6 +31,7 @@ export const commandNames = [
   'lbs',
   'user',
   'token',
+  'request',
   'profile',
   'privacy',
   'push',

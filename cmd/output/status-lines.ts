@@ -8,7 +8,11 @@ import type {
   SetView
 } from '@ringset/server/services/control/cluster-status.ts'
 import { pendingLevel } from '@ringset/server/services/control/cluster-status.ts'
-import type { RelayView, SinkView } from '@ringset/server/services/control/service-views.ts'
+import type {
+  HandlerView,
+  RelayView,
+  SinkView
+} from '@ringset/server/services/control/service-views.ts'
 import { withProgram } from '../invocation.ts'
 import type { Picture, SetRates } from './rates.ts'
 import { bytesText, type Colour, clean, durationText, paint, tableLines } from './terminal.ts'
@@ -40,6 +44,7 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
     ...wrapped(movesLines(status)),
     ...(status.sinks.length > 0 ? ['', ...sinkLines(status.sinks)] : []),
     ...(status.relays ? ['', ...relayLines(status.relays)] : []),
+    ...(status.handlers ? ['', ...handlerLines(status.handlers)] : []),
     '',
     ...nodeLines(picture, shown)
   ]
@@ -117,11 +122,29 @@ export function sinkLines(sinks: readonly SinkView[]): string[] {
   ])
 }
 
+function reached({ linked, unlinked }: RelayView | HandlerView): string {
+  const text = `${linked.length} of ${linked.length + unlinked.length}`
+  return paint(text, unlinked.length === 0 ? 'green' : 'yellow')
+}
+
+function handlerLines(instances: readonly HandlerView[]): string[] {
+  const namesText = ({ names }: HandlerView): string =>
+    names.slice(0, 3).join(' ') + (names.length > 3 ? ` and ${names.length - 3} more` : '')
+  return tableOf(instances, [
+    ['instance', one => clean(one.instance)],
+    ['version', one => clean(one.version)],
+    ['state', ({ state }) => paint(state, state === 'up' ? 'green' : 'yellow')],
+    ['sets', one => one.sets.join(' ')],
+    ['tenant', one => one.tenant, instances.some(({ tenant }) => tenant)],
+    ['gateways', reached],
+    ['running', one => one.pending],
+    ['requests', one => one.requests],
+    ['failed', one => one.failures],
+    ['handlers', namesText]
+  ])
+}
+
 function relayLines(relays: readonly RelayView[]): string[] {
-  const reached = ({ linked, unlinked }: RelayView): string => {
-    const text = `${linked.length} of ${linked.length + unlinked.length}`
-    return paint(text, unlinked.length === 0 ? 'green' : 'yellow')
-  }
   return tableOf(relays, [
     ['relay', relay => relay.id],
     ['gateways', reached],

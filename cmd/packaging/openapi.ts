@@ -12,7 +12,7 @@ import {
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { max_items, required, scope, values } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { isStruct } from '@ringset/net/rpc/plain.ts'
+import { isStruct, isValue } from '@ringset/net/rpc/plain.ts'
 import { hasEffects, pathOf } from '@ringset/server/services/api/dispatcher.ts'
 import { eventsPath } from '@ringset/server/services/api/http-transport.ts'
 import { statusCodes } from '@ringset/server/services/api/problem.ts'
@@ -186,6 +186,7 @@ function schemaOf(
 }
 
 function typeOf(field: DescField): object {
+  if (isValue(field)) return {}
   if (isStruct(field)) return { type: 'object', additionalProperties: true }
   if (field.message !== undefined) return ref('schemas', field.message.name)
   const scalar = field.fieldKind === 'map' ? undefined : field.scalar && scalars[field.scalar]

@@ -33,7 +33,10 @@ beforeAll(async () => {
     mail: { url: mail.url, from: 'Chat <chat@example.com>' },
     events: {
       keepMs: 3_600_000,
-      sinks: [{ ...sink, id: 'plain' }]
+      sinks: [
+        { ...sink, id: 'plain' },
+        { ...sink, id: 'requests', types: ['request.*'] }
+      ]
     }
   })
   cli = new CommandLine(test.directory, test.directory)
@@ -53,6 +56,9 @@ it('ClickHouse counts each event once, after a crash and a replay, through the p
   await expect.poll(() => count('ringset_events FINAL'), patiently).toBe('1')
   await clickHouse.kill()
   await ann.send({ to: 'bob' }, 'second')
+  await test.logicClient().serve({ 'orders.get': ({ data }) => data }, { version: '1.2' })
+  expect(await ann.request('orders.get', 'second')).toBe('second')
+  await test.cluster.control.api.listMessages({ uid: 'ann', to: 'bob' })
   await clickHouse.start()
   await expect.poll(() => count('ringset_events FINAL'), patiently).toBe('2')
   const inserts = () =>
@@ -63,10 +69,19 @@ it('ClickHouse counts each event once, after a crash and a replay, through the p
   await cli.json('events', 'replay', 'plain', '--from', 'oldest')
   await expect.poll(inserts, patiently).not.toBe(before)
 
+  const logged = 'SELECT name, outcome, uid FROM ringset_events_requests FINAL ORDER BY type'
+  await expect
+    .poll(() => clickHouse.query(logged), patiently)
+    .toMatch(/^ListMessages\tok\t\norders.get\tok\tann$/)
+  expect(await clickHouse.query('SELECT * FROM ringset_events_requests')).not.toMatch(/second|bob/)
+
   const queries = readFileSync('docs/build/analysis.md', 'utf8').matchAll(/```sql\n(.*?)```/gs)
-  const [users, volume] = await Promise.all([...queries].map(([, sql]) => clickHouse.query(sql!)))
+  const [users, volume, requests] = await Promise.all(
+    [...queries].map(([, sql]) => clickHouse.query(sql!))
+  )
   expect(users).toMatch(/^[\d-]{10}\t1\b/)
   expect(volume).toMatch(/^[\d-]{10}\t2\t0\t0$/)
+  expect(requests).toMatch(/^orders.get\t1.2\t1\t0\t[\d.]+$/)
   const wrong = 'SELECT count() FROM ringset_events WHERE abs(now() - time) > 3000'
   expect(await clickHouse.query(wrong)).toBe('0')
   expect(await clickHouse.query('SELECT * FROM ringset_events')).not.toMatch(/秘密|second/)

@@ -1,9 +1,10 @@
 import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
-import { events as eventsSchema } from '@ringset/server/config/schema/events-schema.ts'
+import { events as eventsSchema, sinksOf } from '@ringset/server/config/schema/events-schema.ts'
 import type { PublicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Archive } from '../../src/server/services/adapters/archive/archive.ts'
 import { NatsSink } from '../../src/server/services/adapters/events/nats-sink.ts'
+import { WebhookSink } from '../../src/server/services/adapters/events/webhook-sink.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
 import { startReceivers, withoutRepeats } from '../support/receivers.ts'
@@ -234,6 +235,24 @@ describe('the sinks of a cluster', () => {
     )
     expect(expired).not.toEqual([])
     expect(await sinkOf('hook')).toMatchObject({ missed: expired.length })
+  })
+
+  it('take records of the request log', async () => {
+    const requestsIn = (events: readonly PublicEvent[]) =>
+      events.filter(({ type }) => type.startsWith('request.'))
+    const stored = async () =>
+      [receivers.webhook.events, await receivers.nats.events()].map(requestsIn)
+    const [hook, queue] = sinksOf({ events: eventsSchema.parse({ sinks: receivers.sinks }) })
+    const record = {
+      id: 'r1',
+      type: 'request.api',
+      timestamp: '',
+      data: { name: 'GetKey' }
+    } as const
+    for (const sink of [new WebhookSink(hook!), new NatsSink(queue!)]) {
+      await sink.log([record]).finally(() => sink.close())
+    }
+    expect(await stored()).toEqual([[record], [record]])
   })
 
   it('can be tested, and the archive refuses another cluster', async () => {

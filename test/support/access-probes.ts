@@ -101,6 +101,7 @@ function dial(port: number, kind: Parameters<typeof dialOptions>[1], credential:
 export async function tryPeerPort(port: number, credential: Credential): Promise<string[]> {
   const others = kindNames.filter(kind => kind !== 'RECORDS_READ' && kind !== 'RECORDS_WRITE')
   const packets = new Map<string, Packet>(others.map(kind => [kind, sampleOf(kind)]))
+  packets.set('OFFER without a key', packet('OFFER', { ...packetSamples.OFFER, key: '' }))
   const shared = collections.filter(({ access }) => access).map(({ name }) => name)
   for (const name of [...shared, 'other-collections']) {
     const at = { owner: 'ann', key: recordKey('user', name, '') }

@@ -168,6 +168,14 @@ const groupSamples = {
 /** One payload of every packet kind. */
 const changes = { heads: cursors, reads: [readState], position, compare: false }
 
+const handlerRequest = {
+  name: 'orders.cancel',
+  id: 'cancel-17',
+  mode: 'keyed',
+  timeoutMs: 10_000,
+  data: Buffer.from('{"order":17}')
+} as const
+
 export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   HELLO: {
     nodeId: 'orders',
@@ -349,6 +357,20 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   INTEREST: { items: [{ session, uid, transferBootId: 7, connId: 3, interest: 'hidden' }] },
   QUEUED: { withinMs: 60_000, mayHurry: true },
   HURRY: empty,
+  REQUEST: handlerRequest,
+  REQUEST_OK: { reason: '', data: Buffer.from('{"cancelled":true}') },
+  HANDLE: { uid, deviceId: 'phone', tenant: 'acme', onlyIfKnown: true, ...handlerRequest },
+  HANDLE_OK: { outcome: 'refused', reason: 'ORDER_SHIPPED', data: Buffer.from('It has left.') },
+  OFFER: {
+    instance: 'orders-1',
+    instanceId: bootId,
+    startedAtMs: 1_700_000_000_000,
+    version: '1.2.0',
+    names: ['orders.cancel'],
+    key: 'a-key',
+    isStopping: false
+  },
+  OFFER_OK: empty,
   RECEIPTS: { items: [{ uid, session, msgid: 300 }] },
   EVICT: { transferBootId: bootId, connId: 130, reason: 'kicked', by: undefined },
   CLOCK: {},

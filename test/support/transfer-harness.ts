@@ -1,5 +1,6 @@
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import type { ClientScheme } from '@ringset/core/base/host-port.ts'
+import type { RequestRecord } from '@ringset/core/protocol/handlers/request-record.ts'
 import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type { HistoryPage, Page } from '@ringset/core/protocol/packets/layouts.ts'
 import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
@@ -28,6 +29,7 @@ export class TransferHarness {
   renewsLease = true
   readonly env = new FakeRoleEnv('transfer/t1', 55)
   readonly links = new FakeClientLinks()
+  readonly records: RequestRecord[] = []
   view = imTable(2)
   readonly uid = uidIn(this.view, 's1')
   readonly foreigner = uidIn(this.view, 's2')
@@ -44,6 +46,8 @@ export class TransferHarness {
       clientAddresses: ['tcp://127.0.0.1:7050'],
       version: '1',
       arbiters: [],
+      hashApiKey: key => key.padStart(64, '0'),
+      recordRequest: record => this.records.push(record),
       limits: { ...defaultTransferLimits, ...limits },
       times: { ...defaultTransferTimes, heartbeatMinMs: 1_000, heartbeatMaxMs: 60_000 }
     })

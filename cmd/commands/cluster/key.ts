@@ -2,6 +2,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   type ApiKey,
   apiScopes,
+  isScope,
   rolesScope,
   usualScopes
 } from '@ringset/core/protocol/table/api-keys.ts'
@@ -27,7 +28,10 @@ export function configureKey(command: Command): void {
     .option('--tenant <id>', 'restrict it to the users, groups and rooms of a tenant')
     .option('--expires <time>', 'lifetime, such as 90d or 12h (default: unlimited)', durationMs)
     .option('--rate <n>', 'calls per second (default: api.callsPerSecond)', wholeNumber(1, 1e6))
-    .addHelpText('after', `\nScopes:\n${scopeLines.join('\n')}`)
+    .addHelpText(
+      'after',
+      `\nScopes:\n${scopeLines.join('\n')}\n  handlers:NAME   the same, only for NAME and NAME.*`
+    )
   withCluster(
     creating,
     'ringset key create shop --scope messages:write,tokens --expires 90d'
@@ -42,8 +46,8 @@ export function configureKey(command: Command): void {
 function scopes(text: string, before: readonly string[] = []): string[] {
   const known = Object.keys(apiScopes)
   const given = text === 'all' ? usualScopes : text.split(',').map(one => one.trim())
-  if (given.every(one => known.includes(one))) return [...before, ...given]
-  throw new InvalidArgumentError(`The scopes are ${known.join(', ')}.`)
+  if (given.every(isScope)) return [...before, ...given]
+  throw new InvalidArgumentError(`The scopes are ${known.join(', ')}, and handlers:NAME.`)
 }
 
 const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19)}Z`

@@ -6,9 +6,12 @@ import {
   type GreyReport,
   type RuleView
 } from '@ringset/operations/operators/grey-operator.ts'
+import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
+import { handlerViews } from '@ringset/server/services/control/handler-views.ts'
+import type { HandlerView } from '@ringset/server/services/control/service-views.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
-import { note, print, printJson, tableLines } from '../../output/terminal.ts'
+import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
 
 interface SetOptions extends ClusterOptions {
@@ -22,8 +25,8 @@ export function configureGrey(command: Command): void {
   withExample(command, 'ringset grey set 1.2.0 --percent 5', 'ringset grey undo')
   const set = command
     .command('set')
-    .argument('<version>', 'version of logic services, exactly as they announce it')
-    .description('route only the selected users to logic services of this version')
+    .argument('<version>', 'version of handlers or of logic services, exactly as they announce it')
+    .description('route only the selected users to the handlers and logic services of this version')
     .option('--percent <share>', 'percentage of all users, 0 to 100, in steps of 0.01', share)
     .option('--users <uids>', 'uids, separated by commas', names)
     .option('--prefix <prefixes>', 'prefixes of uids, separated by commas', names)
@@ -32,7 +35,7 @@ export function configureGrey(command: Command): void {
   set.action((version: string, options: SetOptions) => runSet(version, options))
   const list = command
     .command('list')
-    .description('show the rules and the logic services of each version')
+    .description('show the rules, and the handlers and logic services of each version')
   withCluster(list, 'ringset grey list')
   list.action((options: ClusterOptions) => runList(options))
   const undo = command
@@ -53,16 +56,21 @@ async function runSet(version: string, options: SetOptions): Promise<void> {
   const report = await withControl(options, async control => {
     const table = await control.any(node => node.table())
     const prefixes = [...prefix, ...tenant.map(id => tenantNamed(table, id).prefix)]
-    return new GreyOperator(control).set({ version, percent: percent ?? 0, uids: users, prefixes })
+    const rule = { version, percent: percent ?? 0, uids: users, prefixes }
+    return { ...(await new GreyOperator(control).set(rule)), handlers: await handlersOf(control) }
   })
   if (options.json) return printJson(report)
   const made = report.rules.find(rule => rule.version === version)
-  if (made !== undefined) print(`logic services of version ${version} serve ${whomText(made)}`)
+  const hasHandlers = report.handlers.some(instance => instance.version === version)
+  const what = hasHandlers ? 'handlers' : 'logic services'
+  if (made !== undefined) print(`${what} of version ${version} serve ${whomText(made)}`)
   for (const line of warnings(report)) note(line)
 }
 
 async function runList(options: ClusterOptions): Promise<void> {
-  const report = await withControl(options, control => new GreyOperator(control).list())
+  const report = await withControl(options, async control => {
+    return { ...(await new GreyOperator(control).list()), handlers: await handlersOf(control) }
+  })
   if (options.json) return printJson(report)
   const { rules, others } = report
   const rows = rules.map(rule => [rule.version, whomText(rule), logicsText(rule.logics)])
@@ -72,6 +80,17 @@ async function runList(options: ClusterOptions): Promise<void> {
     rows.push([version, whom, logicsText(others.filter(logic => logic.version === version))])
   }
   for (const line of tableLines(['version', 'serves', 'logics'], rows)) print(line)
+  if (report.handlers.length > 0) {
+    const instances = report.handlers.map(one => [
+      clean(one.instance),
+      clean(one.version),
+      one.requests,
+      one.failures
+    ])
+    print('')
+    for (const line of tableLines(['instance', 'version', 'requests', 'failed'], instances))
+      print(line)
+  }
   for (const line of warnings(report)) note(line)
 }
 
@@ -85,8 +104,18 @@ async function runUndo(version: string | undefined, options: ClusterOptions): Pr
   print(report.changed ? `removed ${what}, effective from epoch ${report.epoch}` : none)
 }
 
+async function handlersOf(control: ClusterControl): Promise<HandlerView[]> {
+  return handlerViews(await control.sample())
+}
+
 /** Sets in which a rule has no effect because logic services are missing. */
-function warnings({ rules, others }: Pick<GreyReport, 'rules' | 'others'>): string[] {
+function warnings(
+  report: Pick<GreyReport, 'rules' | 'others'> & { readonly handlers: readonly HandlerView[] }
+): string[] {
+  const { others, handlers } = report
+  const rules = report.rules.filter(
+    ({ version, logics }) => logics.length > 0 || !handlers.some(one => one.version === version)
+  )
   if (rules.length === 0) return []
   const all = [...others, ...rules.flatMap(({ logics }) => logics)]
   const sets = [...new Set(all.map(({ set }) => set))].sort()
@@ -95,6 +124,11 @@ function warnings({ rules, others }: Pick<GreyReport, 'rules' | 'others'>): stri
   const lines = rules.flatMap(({ version, logics }) => {
     const lacking = without(logics)
     if (lacking.length === 0) return []
+    if (logics.length === 0 && handlers.length > 0) {
+      return [
+        `no handler and no logic service has version ${version}: other versions serve its users`
+      ]
+    }
     return [
       `no logic service of version ${version} is up in ${lacking.join(', ')}: other versions serve its users`
     ]

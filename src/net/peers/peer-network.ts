@@ -188,6 +188,12 @@ export class PeerNetwork implements LinkHost {
     if (endpoint.process === undefined) endpoint.dialer?.dial()
   }
 
+  /** Whether the endpoint is in this process, or its process has an open link. */
+  reaches(id: EndpointId): boolean {
+    const endpoint = this.#endpoints.get(id)
+    return endpoint !== undefined && (endpoint.localIndex >= 0 || endpoint.process !== undefined)
+  }
+
   /** Number of connections in any state. */
   get links(): number {
     return this.#links.size

@@ -15,6 +15,7 @@ import type { AnnouncedEndpoint, PeerProcess } from './peer-process.ts'
 /** The packets that a logic client may send. All others are rejected with FORBIDDEN. */
 const clientKinds: ReadonlySet<KindName> = new Set<KindName>([
   ...requestsWith('clients'),
+  'HANDLE_OK',
   'TABLE_PULL',
   'LINK_PING',
   'LINK_PONG',
@@ -23,6 +24,8 @@ const clientKinds: ReadonlySet<KindName> = new Set<KindName>([
 
 /** @param role in the certificate of a logic client. */
 function maySend(role: string, { kind, payload }: Packet): boolean {
+  // The gateway checks the key. An operator needs none, because an operator can create any.
+  if (kind === 'OFFER') return payload.key !== '' || role === 'admin' || role === 'node'
   if (kind === 'RECORDS_READ') return mayUseRecord(role, 'read', payload.key)
   if (kind !== 'RECORDS_WRITE') return clientKinds.has(kind)
   // An empty write would displace the ids by which retries of other writes are recognised.

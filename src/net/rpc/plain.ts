@@ -4,11 +4,15 @@ import {
   type DescMessage,
   type DescMethod,
   fromBinary,
+  fromJson,
   type JsonObject,
+  type JsonValue,
   type Message,
   type MessageShape,
-  toBinary
+  toBinary,
+  toJson
 } from '@bufbuild/protobuf'
+import { type Value, ValueSchema } from '@bufbuild/protobuf/wkt'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 
 /** A protobuf message as a plain object, with numbers instead of bigints. All are below 2^53. */
@@ -20,11 +24,13 @@ export type Plain<T> = T extends bigint
       ? T
       : T extends readonly (infer Item)[]
         ? readonly Plain<Item>[]
-        : T extends Message
-          ? { readonly [K in keyof T as Exclude<K, '$typeName' | '$unknown'>]: PlainField<T, K> }
-          : JsonObject extends T
-            ? Fields
-            : Readonly<T>
+        : T extends Value
+          ? unknown
+          : T extends Message
+            ? { readonly [K in keyof T as Exclude<K, '$typeName' | '$unknown'>]: PlainField<T, K> }
+            : JsonObject extends T
+              ? Fields
+              : Readonly<T>
 
 type PlainField<T, K extends keyof T> =
   | Plain<T[K]>
@@ -35,15 +41,24 @@ export type Fields = Readonly<Record<string, unknown>>
 export type InputOf<M extends { input: DescMessage }> = Plain<MessageShape<M['input']>>
 export type OutputOf<M extends { output: DescMessage }> = Plain<MessageShape<M['output']>>
 
-/** Protobuf represents such a field by a JSON object. */
+/** A field with any JSON value. Only a whole request or answer may have one, not its parts. */
+export const isValue = (field: DescField): boolean =>
+  field.message?.typeName === ValueSchema.typeName
+
+/** The plain form of such a field is JSON without a schema. */
 export const isStruct = (field: DescField): boolean =>
-  field.message?.typeName === 'google.protobuf.Struct'
+  field.message?.typeName === 'google.protobuf.Struct' || isValue(field)
 
 export const grpcPathOf = ({ parent, name }: DescMethod): string => `/${parent.typeName}/${name}`
 
 /** Absent fields get their defaults. */
 export function encodePlain(schema: DescMessage, plain: object): Buffer {
-  return platformBytes.view(toBinary(schema, create(schema, plain as Fields)))
+  const fields: Record<string, unknown> = { ...plain }
+  for (const { localName } of schema.fields.filter(isValue)) {
+    const json = fields[localName] as JsonValue | undefined
+    if (json !== undefined) fields[localName] = fromJson(ValueSchema, json)
+  }
+  return platformBytes.view(toBinary(schema, create(schema, fields)))
 }
 
 /** Ignores unknown fields. Throws for malformed bytes, and for an integer beyond 2^53. */
@@ -63,6 +78,7 @@ function plainMessage(schema: DescMessage, message: object): Fields {
 }
 
 function plainValue(field: DescField, value: unknown): unknown {
+  if (value !== undefined && isValue(field)) return toJson(ValueSchema, value as Value)
   if (value === undefined || field.fieldKind === 'map' || isStruct(field)) return value
   if (Array.isArray(value)) return value.map(item => plainValue(field, item))
   if (field.message !== undefined) return plainMessage(field.message, value as object)

@@ -73,6 +73,7 @@ export function clusterFacts(
     },
     backupAtMs: Math.max(0, ...backups) * 1_000,
     relays: status.relays ?? [],
+    handlers: status.handlers ?? [],
     sinks: status.sinks.map(sink => ({
       ...sink,
       error: withoutSecrets(sink.error),

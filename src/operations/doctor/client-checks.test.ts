@@ -33,7 +33,9 @@ describe('the checks of ports for clients', () => {
   })
 
   it('include the encrypted addresses of gateways and entry points', () => {
-    const transfers = [{ id: 't1', clientAddresses: ['tls://h:1', 'ws://h:2'], relays: [] }]
+    const transfers = [
+      { id: 't1', clientAddresses: ['tls://h:1', 'ws://h:2'], relays: [], handlers: [] }
+    ]
     const entries = [{ id: 'e1', url: 'https://h:3' }]
     expect(encryptedAddresses(sampleWith({ transfers, entries }))).toEqual([
       'tls://h:1',

@@ -142,8 +142,24 @@ describe('the checks of a cluster', () => {
 
   it('report draining gateways', () => {
     const transfers = [
-      { id: 't1', set: 's1', clientAddresses: [], state: 'draining', connections: 0, relays: [] },
-      { id: 't2', set: 's1', clientAddresses: [], state: 'up', connections: 0, relays: [] }
+      {
+        id: 't1',
+        set: 's1',
+        clientAddresses: [],
+        state: 'draining',
+        connections: 0,
+        relays: [],
+        handlers: []
+      },
+      {
+        id: 't2',
+        set: 's1',
+        clientAddresses: [],
+        state: 'up',
+        connections: 0,
+        relays: [],
+        handlers: []
+      }
     ] as unknown as NodeStatus['transfers']
     expect(wrong({ say: onNode(2, { transfers }) })).toMatchObject([
       { check: 'gateways', level: 'warn', remedy: expect.stringMatching(/transfer undrain t1$/) }

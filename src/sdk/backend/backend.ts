@@ -21,6 +21,12 @@ export type { AppendOptions, EditOptions, ReactionOptions, RecallOptions } from 
 export type { PublishOptions, RoomChange, RoomInfo, RoomSettings } from './backend-rooms.ts'
 export { createToken } from './create-token.ts'
 export {
+  type Handler,
+  HandlerError,
+  type HandlerRequest,
+  type ServeOptions
+} from './handlers/handler-api.ts'
+export {
   type GroupOptions,
   LogicClient,
   type NumberRange,

@@ -49,6 +49,7 @@ import {
 } from './append.ts'
 import * as rooms from './backend-rooms.ts'
 import { freshId48 } from './fresh-ids.ts'
+import type { Handler, ServeOptions } from './handlers/handler-api.ts'
 import {
   type BackendLink,
   closedError,
@@ -625,8 +626,26 @@ export class LogicClient extends BackendCalls {
     return this.#links.env.table().table!.tenants
   }
 
-  /** Ends all calls with CANCELLED and closes the links. */
+  /**
+   * Makes this client an instance that runs handlers for the requests of users: see
+   * docs/build/handlers.md. Resolves when the gateways have accepted it. Call it once.
+   * @throws API_KEY_INVALID, API_KEY_EXPIRED, SCOPE_MISSING, FEATURE_DISABLED, UNREACHABLE
+   * @example
+   * ```ts
+   * await logic.serve({ 'orders.list': ({ uid }) => [`an order of ${uid}`] })
+   * ```
+   */
+  serve(handlers: Readonly<Record<string, Handler>>, options: ServeOptions = {}): Promise<void> {
+    return this.#links.serve(handlers, options)
+  }
+
+  /**
+   * Ends all calls with CANCELLED and closes the links. An instance first takes no more requests,
+   * and lets its handlers finish until their deadlines.
+   */
   async close(): Promise<void> {
+    const drained = this.#links.drain()
+    if (drained !== undefined) await drained
     this.stopSending()
     await this.#links.close()
   }

@@ -22,6 +22,8 @@ import { nodeAddresses, pemText } from './backend-arguments.ts'
 import { clientCredential } from './client-credential.ts'
 import { FirstTable } from './first-table.ts'
 import { freshId48 } from './fresh-ids.ts'
+import type { Handler, ServeOptions } from './handlers/handler-api.ts'
+import { HandlerHost, type HostPorts } from './handlers/handler-host.ts'
 
 /** How the calls of a back end reach the routers. */
 export interface BackendLink {
@@ -46,7 +48,7 @@ export interface LogicClientOptions {
   readonly credentialFile?: string
   /** The content of that file, instead of `credentialFile`. */
   readonly credential?: Uint8Array | string
-  /** Name in the logs of the nodes. Default: random. */
+  /** Name in the logs of the nodes, and of an instance in `ringset status`. Default: random. */
   readonly name?: string
   readonly log?: Log
   /** Timeout of a call, including all retries. Default 10 s. */
@@ -93,6 +95,8 @@ export class NodeLinks implements BackendLink {
   /** The endpoints that have an open link. */
   readonly #linked = new Set<EndpointId>()
   readonly #firstTable: FirstTable
+  readonly #hostPorts: HostPorts
+  #host: HandlerHost | undefined
   #closed = false
 
   /** Throws INVALID_ARGUMENT, BAD_CREDENTIAL, and CONFIG_INVALID for an unreadable file. */
@@ -128,12 +132,13 @@ export class NodeLinks implements BackendLink {
       },
       onPacket: (to, from, packet) => {
         traced?.trace.received(to, from, packet)
-        this.route.onPacket(from, packet)
+        if (!this.#host?.onPacket(from, packet)) this.route.onPacket(from, packet)
       },
       onPeer: (peer, up) => {
         if (up) this.#linked.add(peer)
         else this.#linked.delete(peer)
         this.route.onPeer(peer, up)
+        this.#host?.onPeer(peer, up)
       }
     })
     this.events = new Emitter((event, error) =>
@@ -150,6 +155,7 @@ export class NodeLinks implements BackendLink {
       table: () => this.#keeper.view()
     }
     this.route = new RouteClient(this.env)
+    this.#hostPorts = { name, env: this.env, network: this.#network, log }
     this.#keeper.onAdopted(view => this.#onTable(view))
     this.#network.addLocal(this.#ownEndpoint)
     if (traced !== undefined) this.#keeper.adopt(traced.table)
@@ -177,6 +183,28 @@ export class NodeLinks implements BackendLink {
     return this.#linked.size === 0 ? this.#firstTable.finalError() : undefined
   }
 
+  /** See `LogicClient.serve`. */
+  async serve(handlers: Readonly<Record<string, Handler>>, options: ServeOptions): Promise<void> {
+    const host = new HandlerHost(this.#hostPorts, handlers, options)
+    await this.ready()
+    if (this.#host !== undefined) {
+      throw new RingsetError('INVALID_ARGUMENT', 'this client already serves handlers')
+    }
+    this.#host = host
+    try {
+      await host.start(this.deadlineMs)
+    } catch (error) {
+      await host.drain()
+      this.#host = undefined
+      throw error
+    }
+  }
+
+  /** Undefined for a client without handlers. */
+  drain(): Promise<void> | undefined {
+    return this.#host?.drain()
+  }
+
   async close(): Promise<void> {
     this.#closed = true
     this.#credential.close?.()
@@ -186,8 +214,9 @@ export class NodeLinks implements BackendLink {
     await this.#network.close()
   }
 
-  tick(): void {
+  tick(nowMs: number): void {
     this.route.tick()
+    this.#host?.tick(nowMs)
   }
 
   #onTable(view: TableView): void {
@@ -207,6 +236,7 @@ export class NodeLinks implements BackendLink {
       }
     this.#knownRouters = present
     this.route.onTable()
+    this.#host?.onTable()
     this.#firstTable.end()
   }
 }

@@ -319,6 +319,15 @@ export interface RequestOptions extends CallOptions {
   readonly send?: HttpSender | undefined
 }
 
+/** Options of a request to a handler. `timeoutMs`: default 10 s, at most 60 s. */
+export interface HandlerRequestOptions extends CallOptions {
+  /**
+   * An idempotency key of up to 255 bytes. With it, the request is repeated if its instance fails,
+   * and a further call with this key gets the same result. Without it, no handler sees it twice.
+   */
+  readonly key?: string | undefined
+}
+
 /** The part of a client that calls the services of the entry point. It needs no connection. */
 export interface EntryClient {
   /**
@@ -340,6 +349,20 @@ export interface EntryClient {
  * `close`.
  */
 export interface BasicClient extends ConversationCalls, EntryClient, AsyncDisposable {
+  /** See `EntryClient`. */
+  request<T = unknown>(method: HttpMethod, path: string, options?: RequestOptions): Promise<T>
+  /**
+   * Calls a handler of the operator over the connection, and resolves with its result. `data` and
+   * the result are sent as JSON. See docs/build/handlers.md.
+   * @throws HANDLER_REFUSED with the handler's code in `facts.reason`, NO_HANDLER, HANDLER_FAILED,
+   * HANDLER_LOST, IDEMPOTENCY_KEY_REUSED, BODY_TOO_LARGE
+   * @example
+   * ```ts
+   * await client.request('orders.cancel', { order: 17 }, { key: 'cancel-17' })
+   * ```
+   */
+  request<T = unknown>(name: string, data?: unknown, options?: HandlerRequestOptions): Promise<T>
+
   /** Empty until the first sign-in with `user` and `password` has succeeded. */
   readonly uid: string
   readonly deviceId: string

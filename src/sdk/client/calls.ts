@@ -26,6 +26,8 @@ interface OpenCall {
   retryAtMs: number
   /** An earlier attempt of this change of a group may have had an effect. */
   isInDoubt?: boolean
+  /** It was added while the client was connected. */
+  readonly wasSent: boolean
   readonly onDone: (result: never) => void
 }
 
@@ -50,10 +52,11 @@ export class Calls {
   add<K extends CallKind>(
     request: Packet<K>,
     deadlineAtMs: number,
-    onDone: (result: CallResult<K>) => void
+    onDone: (result: CallResult<K>) => void,
+    wasSent = true
   ): void {
     const retryAtMs = Number.POSITIVE_INFINITY
-    this.#calls.set(request.sequence, { request, deadlineAtMs, retryAtMs, onDone })
+    this.#calls.set(request.sequence, { request, deadlineAtMs, retryAtMs, wasSent, onDone })
   }
 
   /** An answer, or the error that ends the call. Unknown sequences have no effect. */
@@ -77,12 +80,18 @@ export class Calls {
     }
     const retryAtMs = nowMs + retryAfterMs
     const isBusy = error.code === 'RATE_LIMITED' || error.code === 'OVERLOADED'
-    if (isBusy && retryAtMs < call.deadlineAtMs) call.retryAtMs = retryAtMs
+    if (isBusy && call.request.kind !== 'REQUEST' && retryAtMs < call.deadlineAtMs)
+      call.retryAtMs = retryAtMs
     else this.done(sequence, error)
   }
 
+  /** A request to a handler is not repeated here, because only `requestHandler` knows how. */
   connected(): void {
-    for (const call of this.#calls.values()) this.#repeatCall(call)
+    for (const [sequence, call] of this.#calls) {
+      if (call.request.kind !== 'REQUEST') this.#repeatCall(call)
+      else if (!call.wasSent) this.done(sequence, new RingsetError('NOT_CONNECTED'))
+      else this.done(sequence, new RingsetError('HANDLER_LOST', '', { isRecoverable: true }))
+    }
   }
 
   /** @param connected whether requests can be sent */

@@ -135,8 +135,9 @@ export class ClientCore {
     }
     const sequence = ++this.#sequence
     const request = packet(kind, payload, { bootId: this.#bootId, sequence })
-    this.#calls.add(request, this.#env.nowMs() + deadlineMs, onDone)
-    if (this.#state === 'connected') this.#sendMonitoredRequest(request)
+    const isConnected = this.#state === 'connected'
+    this.#calls.add(request, this.#env.nowMs() + deadlineMs, onDone, isConnected)
+    if (isConnected) this.#sendMonitoredRequest(request)
     return error => this.#calls.done(sequence, error)
   }
 

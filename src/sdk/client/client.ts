@@ -28,6 +28,12 @@ import { dispatch, type EventSources, listen } from './client-events.ts'
 import { AddressBook } from './connection/address-book.ts'
 import { EntryApi } from './connection/entry-api.ts'
 import { replacedBy } from './connection/final-errors.ts'
+import {
+  type Attempt,
+  AttemptWindow,
+  isHttpMethod,
+  requestHandler
+} from './connection/handler-requests.ts'
 import { Outage } from './connection/outage.ts'
 import { RelayChoice } from './connection/relay-choice.ts'
 import { SignIn } from './connection/sign-in.ts'
@@ -106,6 +112,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   protected readonly parts: ConversationParts
   readonly #options: CheckedOptions
   readonly #clock: Clock = { nowMs: () => performance.now(), wallMs: () => Date.now() }
+  readonly #handlerWindow = new AttemptWindow()
   readonly #random = new Prng(crypto.getRandomValues(new Uint32Array(1))[0]!)
   readonly #place: DeviceEnv
   readonly #network: Network
@@ -367,12 +374,19 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   }
 
   async request<T>(
-    method: api.HttpMethod,
-    path: string,
-    options: api.RequestOptions = {}
+    name: string,
+    data?: unknown,
+    options: api.RequestOptions & api.HandlerRequestOptions = {}
   ): Promise<T> {
-    await this.#waitForSession()
-    return await this.#signIn.request(method, path, options)
+    if (isHttpMethod(name)) {
+      await this.#waitForSession()
+      return await this.#signIn.request(name, data as string, options)
+    }
+    const attempt: Attempt = request =>
+      this.#handlerWindow.run(request, options.signal, sent =>
+        this.#call('REQUEST', sent, { signal: options.signal, timeoutMs: sent.timeoutMs })
+      )
+    return (await requestHandler(attempt, name, data, options)) as T
   }
 
   async close(): Promise<void> {

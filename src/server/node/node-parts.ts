@@ -3,6 +3,7 @@ import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
 import type { Certificate } from '@ringset/net/certificate.ts'
 import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
+import type { RequestLog } from '#services/adapters/events/request-log.ts'
 import type { NodeFaults } from './faults/node-faults.ts'
 import type { DiskGuard } from './guards/disk-guard.ts'
 import type { ShortageGuard } from './guards/shortage-guard.ts'
@@ -32,6 +33,7 @@ export interface NodeParts {
   readonly disk: DiskGuard
   readonly shortages: ShortageGuard
   readonly promises: PromiseWatch
+  readonly requestLog: RequestLog
   /** The files of messages, unless the cluster keeps them in an S3 store. */
   readonly filesFolder: string
   /** Defined if the ports for clients are encrypted. */

@@ -58,7 +58,7 @@ import { RoleRunner, type TurnLinks } from './role-runner.ts'
 import { buildRoles, type NodeRoles } from './roles.ts'
 import { Administration } from './services/administration.ts'
 import { EntryPoints, type StartConsole } from './services/entry-points.ts'
-import { EventExports } from './services/event-exports.ts'
+import { EventExports, openRequestLog } from './services/event-exports.ts'
 import { soleGroups } from './sole-groups.ts'
 import { TableCache } from './table-cache.ts'
 
@@ -214,10 +214,16 @@ export class Node implements RunningNode {
       disk: this.#diskGuard,
       shortages: this.#guardShortages(),
       promises: this.#watchPromises(settings, node, clock),
+      requestLog: this.#openRequestLog(config, node, bootId, clock),
       filesFolder: config.files.folder ?? dataFolder(options.dataDirectory).filesFolder,
       certificate,
       faults
     }
+  }
+
+  #openRequestLog(config: ClusterConfig, node: NodeConfig, bootId: number, clock: Clock) {
+    const instruments = { clock, log: this.#log, metrics: this.#metrics }
+    return openRequestLog({ config, node, bootId, keeper: this.#keeper, ...instruments })
   }
 
   #onPacket(to: EndpointId, from: EndpointId, packet: Packet): void {
@@ -535,8 +541,9 @@ export class Node implements RunningNode {
     await this.#control?.close()
     this.#backups?.close()
     this.#parts.faults?.stop()
-    this.#exports?.close()
     await this.#entryPoints.close()
+    await this.#parts.requestLog.flush()
+    this.#exports?.close()
     this.#administration?.audit.close()
     await this.#roles?.close()
     this.#parts.certificate?.close()

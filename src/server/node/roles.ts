@@ -37,7 +37,7 @@ import {
   signInsPerCore
 } from '@ringset/core/roles/transfer/transfer-options.ts'
 import type { ClientListener, ClientPort, Translate } from '@ringset/net/clients/client-listener.ts'
-import { verifyToken } from '@ringset/net/clients/token.ts'
+import { hashOfApiKey, verifyToken } from '@ringset/net/clients/token.ts'
 import type { RelayPort } from '@ringset/net/relay/relay-port.ts'
 import { StreamTransport } from '@ringset/net/transports/socket-transport.ts'
 import { shareDescriptors } from '#config/descriptors.ts'
@@ -410,6 +410,8 @@ class RoleBuilder implements NodeRoles {
         setId: config.set,
         clientAddresses: announcedAddresses(this.#parts.config, node.host, config),
         standbys: standbyGateways(this.#parts.config),
+        hashApiKey: hashOfApiKey,
+        recordRequest: this.#parts.requestLog.record,
         limits: settings.derive(() => ({
           ...defaultTransferLimits,
           connections: connections(),

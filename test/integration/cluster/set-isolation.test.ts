@@ -304,6 +304,10 @@ describe.each(outages)('while %s is down, users of %s', (down, up) => {
     const root = await call(ann, 'send-message', { group, text: 'storks' })
     await call(ann, 'follow-thread', { group, thread: root.msgid })
     await expect(call(absent, 'sync', device)).rejects.toMatchObject(unavailable)
+    await test.logicClient().serve({ whoami: ({ uid }) => uid })
+    const whoami = { device: 'laptop', name: 'whoami' }
+    expect(await call(bob, 'request', whoami)).toEqual({ result: bob })
+    await expect(call(absent, 'request', whoami)).rejects.toMatchObject(unavailable)
   })
 
   it('miss nothing in a tenant of that set', async () => {

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { isLongRun } from '../../support/sample.ts'
 import { readText } from '../../tidy/files.ts'
+import { handlerTests } from './handlers.ts'
 import { eventSourceAdapter, syncAdapter } from './http-adapters.ts'
 import { type Cast, Life } from './life.ts'
 import { mqttAdapter } from './mqtt-adapter.ts'
@@ -60,6 +61,8 @@ describe.for(['three servers', 'one server'] as const)('on %s', layout => {
     stage = await Stage.start(layout)
   })
   afterAll(() => stage?.close())
+
+  if (layout === 'three servers') handlerTests(() => stage)
 
   const chosen = scenarios.filter(
     scenario => scenario.layout === layout && (isLongRun || !scenario.isForLongRuns)

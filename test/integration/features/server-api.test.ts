@@ -471,7 +471,8 @@ function requestOf({ fields }: DescMessage, foreign?: string): object {
 
 describe('a key', () => {
   it('reaches only the methods of its scopes', async () => {
-    for (const name of allScopes) {
+    // Gateways check the scope `handlers`.
+    for (const name of allScopes.filter(scope => scope !== 'handlers')) {
       const key = await createKey(`not-${name}`, {
         scopes: allScopes.filter(scope => scope !== name)
       })

@@ -7,6 +7,7 @@ import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 import { generate } from 'mqtt-packet'
 import pMap from 'p-map'
+import type { Handler } from '../../../src/sdk/backend/backend.ts'
 import { inspectorArguments } from '../../../src/verify/bench/counts/inspected.ts'
 import { frameOf } from '../raw-peer.ts'
 import { TestCluster } from '../test-cluster.ts'
@@ -73,6 +74,8 @@ export async function startTarget(program: string, settings: Partial<ClusterConf
     const ports = { tcp, mqtt, api, grpc, entry }
     const botKey = await addPeople(test, api)
     await addConversations(test.logicClient({ deadlineMs: 60_000 }))
+    const echo: Handler = ({ data }) => data
+    await test.logicClient().serve({ a: echo, 'orders.cancel': echo })
     const target: Target = { ports, botKey, token: test.token(attacker) }
     for (let n = 0; n < devices; n++) sockets.push(...connectDevices(target, n))
     return { test, target, close }

@@ -22,9 +22,9 @@ type Event struct {
 
 // A Problem that is returned is not solved by a retry.
 type Problem struct {
-	Code, Detail string
-	Retry        bool
-	RetryAfterMs int
+	Code, Detail, Reason string
+	Retry                bool
+	RetryAfterMs         int
 }
 
 func (p *Problem) Error() string { return p.Code + ": " + p.Detail }
@@ -67,6 +67,12 @@ func (c Client) Send(to, text, key string) (int64, error) {
 	request := map[string]string{"to": to, "text": text}
 	err := c.Call("send-message", request, &sent, key, 20*time.Second)
 	return sent.Msgid, err
+}
+
+// Request calls a handler of the operator, and decodes its result. Retries need the key.
+func (c Client) Request(name string, data, result any, key string) error {
+	request := map[string]any{"device": c.Device, "name": name, "data": data}
+	return c.Call("request", request, &struct{ Result any }{result}, key, 20*time.Second)
 }
 
 // Listen gives each event to onEvent. No message after onReady is missed.

@@ -26,6 +26,7 @@ class Refused(Exception):
     def __init__(self, problem):
         super().__init__(f"{problem['code']}: {problem['detail']}")
         self.code = problem["code"]
+        self.reason = problem.get("reason")
 
 
 def problem_of(error):
@@ -68,6 +69,11 @@ class Client:
     def send(self, to, text, key):
         """Stores the message once for each key, and returns its msgid."""
         return self.call("send-message", {"to": to, "text": text}, key)["msgid"]
+
+    def request(self, name, data, key):
+        """Calls a handler of the operator, and returns its result. Retries need the key."""
+        request = {"device": self.device, "name": name, "data": data}
+        return self.call("request", request, key)["result"]
 
     def sync(self, since, wait):
         request = {"device": self.device, "since": since, "waitSeconds": wait}

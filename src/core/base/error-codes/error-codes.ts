@@ -4,6 +4,7 @@ import { conversationErrors } from './conversation-errors.ts'
 import { directoryErrors } from './directory-errors.ts'
 import { fileErrors } from './file-errors.ts'
 import { groupErrors } from './group-errors.ts'
+import { handlerErrors } from './handler-errors.ts'
 import { pushErrors } from './push-errors.ts'
 import { requestErrors } from './request-errors.ts'
 import { roomErrors } from './room-errors.ts'
@@ -20,6 +21,7 @@ export const errorCodes = {
   ...directoryErrors,
   ...pushErrors,
   ...callErrors,
+  ...handlerErrors,
   ...serverErrors
 } as const
 

@@ -58,6 +58,10 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'USER_DEACTIVATED',
   'KICKED',
   'DEVICE_REPLACED',
+  'NO_HANDLER',
+  'HANDLER_FAILED',
+  'HANDLER_LOST',
+  'IDEMPOTENCY_KEY_REUSED',
   ...(Object.keys(conversationErrors) as ErrorCode[])
 ])
 

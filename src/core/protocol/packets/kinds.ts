@@ -15,6 +15,7 @@ import {
   type ValueOf
 } from '#base/fields.ts'
 import { deviceClasses } from '../device-class.ts'
+import { handlerKinds } from '../handlers/handler-kinds.ts'
 import { messageOrder } from '../message-order.ts'
 import { notificationKinds } from '../push/notification-kinds.ts'
 import { shareMax } from '../share.ts'
@@ -250,6 +251,7 @@ export const kinds = {
   ...recordKinds,
   ...groupKinds,
   ...hookKinds,
+  ...handlerKinds,
 
   // Router and transfer
   /** `interest`: in a large group, that of these connections as far as the leader knows. */

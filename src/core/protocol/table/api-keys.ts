@@ -36,7 +36,8 @@ export const apiScopes = {
   'groups:read': 'see groups and their members',
   'groups:write': 'create, change and dissolve groups',
   'rooms:read': 'see rooms and their kept messages',
-  'rooms:write': 'send to rooms, and change them'
+  'rooms:write': 'send to rooms, and change them',
+  handlers: 'handle the requests of clients; not part of `all`'
 } as const
 
 /** It makes its holder an administrator, so an operator must name it. */
@@ -44,9 +45,23 @@ export const rolesScope: keyof typeof apiScopes = 'accounts:roles'
 
 export const smsScope: keyof typeof apiScopes = 'sms:send'
 
+/** It covers all names of handlers. `handlers:orders` covers only `orders` and `orders.…`. */
+export const handlersScope: keyof typeof apiScopes = 'handlers'
+
+/** Whether this release knows a scope. */
+export const isScope = (scope: string): boolean =>
+  Object.hasOwn(apiScopes, scope) ||
+  (scope.length <= 64 && /^handlers:[\w-]+(\.[\w-]+)*$/.test(scope))
+
+/** Whether a key with these scopes may register the handler with this name. */
+export const mayHandle = (scopes: readonly string[], name: string): boolean =>
+  scopes.some(
+    scope => scope === handlersScope || `${handlersScope}:${name}.`.startsWith(`${scope}.`)
+  )
+
 /** The scopes of `--scope all`. */
 export const usualScopes = Object.keys(apiScopes).filter(
-  scope => scope !== rolesScope && scope !== smsScope
+  scope => scope !== rolesScope && scope !== smsScope && scope !== handlersScope
 )
 
 export const apiKeyLimits = { keys: 256, scopes: 64 } as const

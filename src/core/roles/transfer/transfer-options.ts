@@ -1,5 +1,6 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
+import type { RecordRequest } from '#protocol/handlers/request-record.ts'
 
 /** The user and the expiry of a valid connect token. */
 export interface TokenClaim {
@@ -72,6 +73,10 @@ export interface TransferOptions {
   readonly arbiters: readonly EndpointId[]
   readonly limits: TransferLimits
   readonly times: TransferTimes
+  /** Returns the hash that the routing table has of an API key. */
+  readonly hashApiKey: (key: string) => string
+  /** Gets each finished request to a handler. */
+  readonly recordRequest?: RecordRequest
 }
 
 /** Sign-ins per second that a slow core takes beside its other work, with all roles on it. */

@@ -29,6 +29,7 @@ import { PageRounds } from './delivery/page-rounds.ts'
 import { repeatAfterMs } from './delivery/push-repeats.ts'
 import { addressesOf } from './gateway-addresses.ts'
 import { GatewayList } from './gateway-list.ts'
+import { HandlerRequests, isForHandlers } from './handlers/handler-requests.ts'
 import { Instance } from './instance.ts'
 import { ClientRequests } from './requests/client-requests.ts'
 import { LogicCaller, type LogicResult } from './requests/logic-caller.ts'
@@ -96,6 +97,7 @@ export class Transfer implements TransferRole {
   readonly #connections = new ConnectionTable()
   readonly departure: Departure
   readonly traces: Traces
+  readonly handlers: HandlerRequests
   readonly #cutOff: CutOff
   readonly #ticks: TickList
 
@@ -133,6 +135,7 @@ export class Transfer implements TransferRole {
     this.#fanOut = fanOut
     this.#requests = new ClientRequests(env, links, this.#route, this.#caller, fanOut, options)
     this.#rooms = new Rooms(env, links, this.#route, this.#caller, fanOut)
+    this.handlers = new HandlerRequests(env, links, options)
     const { pushes, repeats } = this.#requests
     this.#rounds = new PageRounds({
       pushes,
@@ -159,7 +162,12 @@ export class Transfer implements TransferRole {
     })
     this.#cutOff = new CutOff(env, this.departure, { setId, nodeId, renewMs: times.renewMs })
     const maintenance = { tick: () => this.#maintain() }
-    this.#ticks = new TickList([...this.#requests.ticking(), this.#rooms, maintenance])
+    this.#ticks = new TickList([
+      ...this.#requests.ticking(),
+      this.#rooms,
+      this.handlers,
+      maintenance
+    ])
   }
 
   /** Identifies this run of the gateway in routes and leases. */
@@ -207,6 +215,8 @@ export class Transfer implements TransferRole {
     else if (isForConnections(received)) this.#onRouterPacket(from, received)
     else if (kind === 'ROOM_BROADCAST') this.#rooms.onBroadcast(from, received)
     else if (isFrom(from, 'logic')) this.#caller.onPacket(from, received)
+    else if (isForHandlers(received))
+      this.handlers.onPacket(from, received, this.departure.stopping)
     else if (!this.#announcer.onPacket(received)) this.#route.onPacket(from, received)
   }
 
@@ -214,6 +224,7 @@ export class Transfer implements TransferRole {
     this.#cutOff.onPeer(peer, up)
     this.#route.onPeer(peer, up)
     this.#caller.onPeer(peer, up)
+    if (!up) this.handlers.instances.remove(peer)
   }
 
   onTable(): void {
@@ -221,6 +232,7 @@ export class Transfer implements TransferRole {
     this.#route.onTable()
     this.#caller.onTable()
     this.#rooms.onTable()
+    this.handlers.instances.onTable()
     const view = this.#env.table()
     for (const connection of this.#connections.all()) {
       if (connection.phase === 'new' || connection.phase === 'forwarded') continue
@@ -241,7 +253,7 @@ export class Transfer implements TransferRole {
     if (phase !== 'asked') {
       for (const connection of this.#connections.all()) this.#end(connection)
     }
-    const idle = this.#connections.size === 0 && this.#caller.pending === 0
+    const idle = this.#connections.size + this.#caller.pending + this.handlers.pending === 0
     return idle || phase === 'late'
   }
 
@@ -280,6 +292,7 @@ export class Transfer implements TransferRole {
     const table = this.#options.limits.isolatesTenants ? this.#env.table().table : undefined
     const request = table === undefined ? received : withinTenant(table, connection.uid, received)
     if (request === undefined) this.#requests.refuse(connection, received, 'OUTSIDE_TENANT', 0)
+    else if (request.kind === 'REQUEST') this.handlers.serve(connection, request)
     else if (!this.#rooms.serve(connection, request)) this.#requests.serve(connection, request)
   }
 

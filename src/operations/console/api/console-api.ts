@@ -6,7 +6,11 @@
 import type { Alert, AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
 import type { ApiKey } from '@ringset/core/protocol/table/api-keys.ts'
 import type { TraceEvent } from '@ringset/server/services/control/control-source.ts'
-import type { RelayView, SinkView } from '@ringset/server/services/control/service-views.ts'
+import type {
+  HandlerView,
+  RelayView,
+  SinkView
+} from '@ringset/server/services/control/service-views.ts'
 import type { Finding } from '../../doctor/finding.ts'
 import type { Action, ApiAction, Fault, Issue } from './orders.ts'
 
@@ -238,6 +242,7 @@ export interface Overview {
   /** 0: none. */
   readonly backupAtMs: number
   readonly relays: readonly RelayView[]
+  readonly handlers: readonly HandlerView[]
   readonly sinks: readonly SinkView[]
   readonly alerts: readonly Alert[]
   /** The newest entries of the audit log. */

@@ -1,17 +1,13 @@
 /** The changes that the page can order. The page imports only the types. */
 
 import { userRoles } from '@ringset/core/protocol/records/account-records.ts'
-import { apiScopes } from '@ringset/core/protocol/table/api-keys.ts'
+import { isScope } from '@ringset/core/protocol/table/api-keys.ts'
 import { z } from 'zod'
 
 const id = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/)
 const uid = z.string().min(1).max(64)
 const keyName = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/)
-const scopes = z
-  .array(z.enum(Object.keys(apiScopes)))
-  .min(1)
-  .max(64)
-  .readonly()
+const scopes = z.array(z.string().refine(isScope, 'is not a scope')).min(1).max(64).readonly()
 const role = z.enum(userRoles)
 const text = z.string().max(256)
 /** Limit of the moves that start; absent: none. */

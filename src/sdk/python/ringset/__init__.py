@@ -3,6 +3,7 @@
 from .calls import Sent
 from .client import BlockingLogicClient, LogicClient
 from .errors import RingsetError
+from .handlers import HandlerError, HandlerRequest
 from .packets import Device
 from .routing import Counters, Route
 from .sessions import group_session, p2p_session
@@ -11,6 +12,8 @@ __all__ = [
     "BlockingLogicClient",
     "Counters",
     "Device",
+    "HandlerError",
+    "HandlerRequest",
     "LogicClient",
     "RingsetError",
     "Route",

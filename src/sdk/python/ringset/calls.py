@@ -13,6 +13,8 @@ from weakref import WeakValueDictionary
 from . import packets
 from .dialer import Credential, Dialer
 from .errors import RingsetError
+from .handlers import Handlers
+from .instance import Instance, Options
 from .packets import Device, Kind, Order
 from .routing import Route, Routing
 from .sessions import FIRST_KEY_ID, checked, checked_uid, id_of_key, routing_key
@@ -74,6 +76,8 @@ class Calls:
         self.dialer = Dialer(settings.credential)
         self._routing = Routing(settings.addresses, self.dialer, settings.name)
         self.counters = self._routing.counters
+        self.instance: Instance | None = None
+        self._name = settings.name
         self._timeout_s = settings.timeout_s
         self._identity: _Identity | None = None
         self._turns: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
@@ -81,7 +85,32 @@ class Calls:
     async def ready(self) -> None:
         await self._routing.ready(self._deadline())
 
+    async def serve(self, handlers: Handlers, options: Options) -> None:
+        table = await self._routing.ready(self._deadline())
+        if self.instance:
+            raise RingsetError("INVALID_ARGUMENT", "this client already serves handlers")
+        if unknown := set(options.sets or ()) - table.gateways.keys():
+            raise RingsetError("INVALID_ARGUMENT", f"there is no set {unknown.pop()}")
+        instance = Instance(self._routing, self._name, handlers, options)
+        self.instance = self._routing.listener = instance
+        try:
+            await instance.start(self._timeout_s)
+        except BaseException:
+            await self.drain()
+            raise
+
+    async def drain(self) -> None:
+        if self.instance:
+            await self.instance.drain()
+        self._end_instance()
+
+    def _end_instance(self) -> None:
+        if self.instance:
+            self.instance.close()
+        self.instance = self._routing.listener = None
+
     async def close(self) -> None:
+        self._end_instance()
         await self._routing.close()
 
     async def route(self, uid: str) -> Route:

@@ -1,8 +1,9 @@
 """The public clients. Both pass their calls to a thread that belongs to the calling process."""
 
+import asyncio
 import os
 import weakref
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from os import PathLike
 from typing import Any, Self
@@ -10,6 +11,8 @@ from typing import Any, Self
 from .calls import Calls, Sent, Settings
 from .dialer import Credential, split_address
 from .errors import RingsetError
+from .handlers import Handler, Handlers
+from .instance import Options
 from .io_thread import IoThread, process_key
 from .packets import Device
 from .routing import Counters, Route
@@ -49,6 +52,11 @@ class _Client:
         """The cost of the calls of this process."""
         thread = self._threads.get(process_key())
         return replace(thread.calls.counters) if thread else Counters()
+
+    @property
+    def _is_serving(self) -> bool:
+        thread = self._threads.get(process_key())
+        return not self._is_closed and thread is not None and thread.calls.instance is not None
 
     def _thread(self) -> IoThread:
         key = process_key()
@@ -93,8 +101,27 @@ class LogicClient(_Client):
         """Waits for the first routing table. The other methods do that too."""
         await self._thread().run(Calls.ready)
 
+    async def serve(
+        self,
+        handlers: Mapping[str, Handler],
+        *,
+        key: str | None = None,
+        version: str = "0",
+        sets: Sequence[str] | None = None,
+        concurrency: int = 100,
+    ) -> None:
+        """Runs handlers for the requests of users until `close`: see docs/build/handlers.md.
+
+        Returns when the gateways have accepted them. An `async def` runs in the present event
+        loop, any other function in a thread of its own.
+        """
+        options = Options(key, version, sets, concurrency)
+        await self._thread().run(Calls.serve, Handlers(handlers, asyncio.get_running_loop()), options)
+
     async def close(self) -> None:
-        """Ends all calls of this process with CLIENT_CLOSED, and closes its connections."""
+        """Lets running handlers finish, and ends all calls of this process with CLIENT_CLOSED."""
+        if self._is_serving:
+            await self._thread().run(Calls.drain)
         self._is_closed = True
         await self._thread().closed()
 
@@ -146,8 +173,26 @@ class BlockingLogicClient(_Client):
         """Waits for the first routing table. The other methods do that too."""
         self._thread().run_blocking(Calls.ready)
 
+    def serve(
+        self,
+        handlers: Mapping[str, Handler],
+        *,
+        key: str | None = None,
+        version: str = "0",
+        sets: Sequence[str] | None = None,
+        concurrency: int = 100,
+    ) -> None:
+        """Runs handlers for the requests of users until `close`: see docs/build/handlers.md.
+
+        Returns when the gateways have accepted them. Each request gets a thread of its own.
+        """
+        options = Options(key, version, sets, concurrency)
+        self._thread().run_blocking(Calls.serve, Handlers(handlers, None), options)
+
     def close(self) -> None:
-        """Ends all calls of this process with CLIENT_CLOSED, and closes its connections."""
+        """Lets running handlers finish, and ends all calls of this process with CLIENT_CLOSED."""
+        if self._is_serving:
+            self._thread().run_blocking(Calls.drain)
         self._is_closed = True
         self._thread().join()
 

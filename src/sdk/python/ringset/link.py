@@ -47,6 +47,11 @@ class Link:
         self._ping: asyncio.TimerHandle | None = None
         self.task = asyncio.create_task(self._run(dialer, hello))
 
+    @property
+    def is_flushed(self) -> bool:
+        """Whether all frames have left this process."""
+        return not (self.is_open and self._writer and self._writer.transport.get_write_buffer_size())
+
     def send(self, frame: Frame) -> None:
         if table := self._owner.table:
             frame = replace(frame, cluster_tag=table.cluster_tag, epoch=table.epoch)

@@ -1,10 +1,11 @@
 """The payloads that a logic client sends and reads."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import IntEnum
 
 from .errors import RingsetError, code_of
-from .wire import Reader, sized, text, u48, uint
+from .wire import Reader, sized, text, texts, u48, uint
 
 
 class Kind(IntEnum):
@@ -15,6 +16,10 @@ class Kind(IntEnum):
     TABLE = 6
     LINK_PING = 7
     LINK_PONG = 8
+    HANDLE = 40
+    HANDLE_OK = 41
+    OFFER = 42
+    OFFER_OK = 43
     APPEND = 64
     APPEND_OK = 65
     LOOKUP = 70
@@ -23,6 +28,23 @@ class Kind(IntEnum):
     LATEST_OK = 73
     SEQUENCE = 78
     SEQUENCE_OK = 79
+
+
+class Mode(IntEnum):
+    ONCE = 0
+    RECOVER = 1
+    KEYED = 2
+
+
+class Outcome(IntEnum):
+    DONE = 0
+    REFUSED = 1
+    FAILED = 2
+    BUSY = 3
+    STRANGER = 4
+    FORGOTTEN = 5
+    REUSED = 6
+    MALFORMED = 7
 
 
 OWN_ENDPOINT = 0
@@ -70,6 +92,26 @@ class Device:
     since_ms: int
 
 
+@dataclass(frozen=True)
+class Handle:
+    uid: str
+    device_id: str
+    tenant: str
+    only_if_known: bool
+    name: str
+    id: str
+    mode: int
+    timeout_ms: int
+    data: bytes
+
+
+@dataclass(frozen=True)
+class Result:
+    outcome: Outcome
+    reason: str = ""
+    data: bytes = b""
+
+
 def hello(name: str, boot_id: int) -> bytes:
     endpoints = uint(1) + sized(bytes([OWN_ENDPOINT]) + text(f"logic/{name}"))
     return text(name) + u48(boot_id) + bytes([_LOGIC_CLIENT]) + endpoints + uint(0)
@@ -92,6 +134,24 @@ def append(
 
 def sequence(name: str, count: int) -> bytes:
     return text(name) + uint(count)
+
+
+def offer(
+    name: str, instance_id: int, started_at_ms: int, version: str, names: Sequence[str], key: str
+) -> bytes:
+    """Without its last field, `isStopping`."""
+    identity = text(name) + u48(instance_id) + uint(started_at_ms)
+    return identity + text(version) + texts(names) + text(key)
+
+
+def handle_ok(result: Result) -> bytes:
+    return bytes([result.outcome]) + text(result.reason) + sized(result.data)
+
+
+def read_handle(reader: Reader) -> Handle:
+    who = reader.text(), reader.text(), reader.text(), reader.u8() == 1
+    what = reader.text(), reader.text(), reader.u8(), reader.uint()
+    return Handle(*who, *what, reader.take(reader.uint()))
 
 
 def read_welcome(reader: Reader) -> Welcome:

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from typing import Protocol
 
 from . import packets
 from .dialer import Dialer
@@ -75,10 +76,20 @@ class Request:
     woken: asyncio.Event = field(default_factory=asyncio.Event)
 
 
+class Listener(Protocol):
+    def on_open(self) -> None:
+        ...
+
+    def on_frame(self, link: Link, frame: Frame) -> None:
+        ...
+
+
 class Routing:
     def __init__(self, seeds: Sequence[str], dialer: Dialer, name: str) -> None:
         self.table: Table | None = None
         self.counters = Counters()
+        self.listener: Listener | None = None
+        """Also gets the events of the links."""
         self._seeds = list(seeds)
         self._dialer = dialer
         self._boot_id = secrets.randbelow(2**48 - 1) + 1
@@ -156,6 +167,8 @@ class Routing:
         is_behind = frame.epoch > (self.table.epoch if self.table else 0)
         if is_behind and frame.kind == Kind.LINK_PONG:
             link.send(Frame(Kind.TABLE_PULL))
+        if self.listener:
+            self.listener.on_frame(link, frame)
         request = self._pending.get(frame.sequence) if frame.boot_id == self._boot_id else None
         if request is None:
             return
@@ -180,6 +193,8 @@ class Routing:
 
     def on_open(self) -> None:
         self._notify_of_links()
+        if self.listener:
+            self.listener.on_open()
 
     def on_close(self, link: Link) -> None:
         del self._links[link.address]
@@ -236,7 +251,7 @@ class Routing:
         slot = table.slot_of(request.key)
         owner = table.owners[slot]
         timeout_s = min(_FIRST_ATTEMPT_S * 2 ** min(request.timeouts, 8), _LAST_ATTEMPT_S)
-        link = self._open_link(router.node_id)
+        link = self.open_link(router.node_id)
         if link is None:
             request.error = RingsetError("UNREACHABLE", f"{router.address}: no response")
             link = await self._connect(router, _now() + timeout_s)
@@ -275,17 +290,24 @@ class Routing:
     def _leader(self, set_id: str) -> Hint:
         return self._leaders.get(set_id) or Hint(set_id, 0, 0)
 
-    def _open_link(self, node_id: str) -> Link | None:
+    def open_link(self, node_id: str) -> Link | None:
         """Its address may differ from that in the table, as with a forwarded port."""
         links = self._links.values()
         return next((link for link in links if link.is_open and link.node_id == node_id), None)
+
+    def link_to(self, node_id: str, address: str) -> Link:
+        """An open link to the node, or else one that is being opened."""
+        return self.open_link(node_id) or self._link(address)
+
+    def is_flushed(self) -> bool:
+        return all(link.is_flushed for link in self._links.values())
 
     async def _connect(self, router: Router, deadline: float) -> Link:
         """Returns an open link to the node of the router, or else the link to its address."""
         dialed = self._link(router.address)
         while not (dialed.is_open or dialed.error or self._is_closed) and _now() < deadline:
             await _wait(self._links_changed, deadline)
-            if link := self._open_link(router.node_id):
+            if link := self.open_link(router.node_id):
                 return link
         return dialed
 

@@ -22,6 +22,14 @@ class Router:
 
 
 @dataclass(frozen=True)
+class Gateway:
+    id: str
+    node_id: str
+    address: str
+    is_up: bool
+
+
+@dataclass(frozen=True)
 class Owner:
     set_id: str
     slot_epoch: int
@@ -38,6 +46,8 @@ class Table:
     """By slot."""
     tenants: dict[str, range]
     """The slots of each prefix."""
+    gateways: dict[str, list[Gateway]]
+    """By set."""
 
     @property
     def cluster_tag(self) -> int:
@@ -107,7 +117,7 @@ def decode_table(data: bytes) -> Table:
     _require(len(owners) == slot_count, "has slots without an owner")
     reader.skip_to_tenants()
     tenants = dict(reader.tenant() for _ in range(reader.uint()))
-    return Table(data, cluster_id, epoch, routers, owners, tenants)
+    return Table(data, cluster_id, epoch, routers, owners, tenants, reader.gateways)
 
 
 class _TableReader(Reader):
@@ -115,6 +125,7 @@ class _TableReader(Reader):
 
     def __init__(self, data: bytes) -> None:
         super().__init__(data)
+        self.gateways: dict[str, list[Gateway]] = {}
         self._pool: list[str] = []
 
     def pooled(self) -> str:
@@ -129,11 +140,12 @@ class _TableReader(Reader):
 
     def one_set(self) -> tuple[str, list[Router]]:
         set_id, _zone, _state, _weight = self.pooled(), self.pooled(), self.u8(), self.uint()
+        self.gateways[set_id] = []
         for _gateway in range(self.uint()):
-            self._skip_process()
+            self.gateways[set_id].append(Gateway(*self._process()))
             self.pooled_list()
         for _logic in range(self.uint()):
-            self._skip_process()
+            self._process()
         return set_id, [self._router() for _ in range(self.uint())]
 
     def skip_to_tenants(self) -> None:
@@ -155,9 +167,10 @@ class _TableReader(Reader):
         role, _boot_id, state = self.u8(), self.u48(), self.u8()
         return Router(replica_id, node_id, address, is_voter=role == 0, is_up=state == 0)
 
-    def _skip_process(self) -> None:
-        self.pooled(), self.pooled(), self.u48(), self.pooled()
-        self.u8(), self.pooled(), self.uint()
+    def _process(self) -> tuple[str, str, str, bool]:
+        own_id, node_id, _boot_id, address = self.pooled(), self.pooled(), self.u48(), self.pooled()
+        state, _version, _weight = self.u8(), self.pooled(), self.uint()
+        return own_id, node_id, address, state == 0
 
 
 def _mix(x: int) -> int:

@@ -1,5 +1,11 @@
 import { isLoopback } from '@ringset/core/base/host-port.ts'
-import { archiveOf, eventTypes, matchesType, sinksMax } from '../schema/events-schema.ts'
+import {
+  archiveOf,
+  eventTypes,
+  matchesType,
+  requestTypes,
+  sinksMax
+} from '../schema/events-schema.ts'
 import type { Rule } from './rule.ts'
 
 const schemes = {
@@ -8,6 +14,8 @@ const schemes = {
   nats: ['nats', 'tls'],
   postgres: ['postgresql', 'postgres']
 } as const
+
+const allTypes = [...eventTypes, ...requestTypes]
 
 const allSinks = ({ events }: Parameters<Rule>[0]) =>
   (['sinks', 'webhooks'] as const).flatMap(list =>
@@ -58,8 +66,8 @@ export const eventRules: Readonly<Record<string, Rule>> = {
   'event-types-exist': (config, report) => {
     for (const { types, path } of allSinks(config)) {
       for (const [j, pattern] of types.entries()) {
-        if (eventTypes.some(type => matchesType(pattern, type))) continue
-        const text = `is ${pattern}, but the types are ${eventTypes.join(', ')}`
+        if (allTypes.some(type => matchesType(pattern, type))) continue
+        const text = `is ${pattern}, but the types are ${allTypes.join(', ')}`
         report([...path, 'types', j], text)
       }
     }

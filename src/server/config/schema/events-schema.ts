@@ -46,7 +46,8 @@ const sink = z.strictObject({
   }),
   types: listOf(z.string().max(64), 32, {
     about: 'Filter: a [type of events](../build/events.md#types), or a family such as `message.*`.',
-    tradeOff: 'Without any, the sink gets all types. An archive has no filter.'
+    tradeOff:
+      'Without any, the sink gets all types except those of the [request log](../build/events.md#request-log). An archive has no filter.'
   }),
   prefixes: listOf(z.string().min(1).max(64), 100, {
     about:
@@ -153,7 +154,13 @@ export const eventTypes = [
   'journal.gap',
   'sink.test'
 ] as const
-export type EventType = (typeof eventTypes)[number]
+/** The types of the request log. They are not in the journal, and a sink must name them. */
+export const requestTypes = ['request.api', 'request.handler'] as const
+export type EventType = (typeof eventTypes | typeof requestTypes)[number]
+
+/** The types of the request log that a sink gets. */
+export const requestTypesOf = ({ types }: Pick<SinkConfig, 'types'>): EventType[] =>
+  requestTypes.filter(type => types.some(pattern => matchesType(pattern, type)))
 
 /** @param pattern a type, or a family such as `message.*`. */
 export function matchesType(pattern: string, type: string): boolean {

@@ -125,6 +125,12 @@ export class NodeReport {
         recentRequests: counts.value('transfer_recent_requests'),
         recentUnserved: counts.value('transfer_recent_unserved_requests'),
         moved: role.departure.moved ?? 0,
+        handlers: role.handlers.instances.all().map(({ key, ...one }) => {
+          const { instanceId: id, instance, version, names, pending, requests, failures } = one
+          const rights = { key: key?.name ?? '', tenant: key?.tenant ?? '' }
+          const use = { stopping: one.isStopping, pending, requests, failures }
+          return { id, instance, version, names, ...rights, ...use }
+        }),
         relays: this.#parts.config.cluster.relays.map(relay => ({
           id: relay.id,
           addresses: relayAddresses(relay),

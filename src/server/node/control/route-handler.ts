@@ -22,6 +22,7 @@ import { chargedRequest } from '#services/foundation/budgets/call-work.ts'
 import { Records } from '#services/foundation/records/records.ts'
 import type { Sets } from '#services/foundation/records/sets.ts'
 import type { NodeParts } from '../node-parts.ts'
+import { GatewayCaller } from './gateway-caller.ts'
 import { LogicCallers } from './logic-callers.ts'
 
 /** The newest ownership epoch of the runs of a table. */
@@ -43,6 +44,7 @@ export class RouteHandler extends RouteRole {
   readonly records: Records
   /** Of the users for whom services send requests. */
   readonly budgets: Budgets
+  readonly gateways: GatewayCaller
   readonly #parts: NodeParts
   readonly #logics: LogicCallers
   /** An epoch that the leading arbiter had after the start of this process. */
@@ -70,6 +72,10 @@ export class RouteHandler extends RouteRole {
     this.budgets = new Budgets(parts.config.limits, clock, metrics)
     this.#parts = parts
     this.#logics = new LogicCallers(env, node.id)
+    this.gateways = new GatewayCaller(env, gateway => {
+      network.interest(gateway)
+      return network.reaches(gateway)
+    })
     network.addLocal(self)
     runner.add(self, this)
   }
@@ -77,12 +83,14 @@ export class RouteHandler extends RouteRole {
   override onPacket(from: EndpointId, received: Packet): void {
     if (received.kind === 'NEWEST_EPOCH_OK') this.#newestEpoch = received.payload.epoch
     else if (isFrom(from, 'logic')) this.#logics.onPacket(from, received)
+    else if (isFrom(from, 'transfer')) this.gateways.onPacket(from, received)
     else super.onPacket(from, received)
   }
 
   override onPeer(peer: EndpointId, up: boolean): void {
     super.onPeer(peer, up)
     this.#logics.onPeer(peer, up)
+    if (isFrom(peer, 'transfer')) this.gateways.onPeer(peer, up)
   }
 
   override onTable(): void {

@@ -2,8 +2,9 @@ import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { operatorRecords, webhookOwner } from '@ringset/core/protocol/records/operator-records.ts'
 import { isProduction, mustBeProduction } from '@ringset/core/protocol/table/lineage.ts'
-import { type SinkConfig, sinksOf } from '#config/schema/events-schema.ts'
+import { requestTypesOf, type SinkConfig, sinksOf } from '#config/schema/events-schema.ts'
 import { type Attempt, Exporter, reasonOf } from '#services/adapters/events/exporter.ts'
+import { RequestLog } from '#services/adapters/events/request-log.ts'
 import { type Sink, testEvent } from '#services/adapters/events/sink.ts'
 import { largestEventBytes } from '#services/foundation/events/event-format.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
@@ -23,11 +24,30 @@ interface SinkRecord {
   readonly failed: Attempt[]
 }
 
-/** The exporters of a node: one for each sink and each set of which the node has a logic. */
+function isPaused({ config, keeper }: Pick<NodeParts, 'config' | 'keeper'>, id: string): boolean {
+  return !isProduction(keeper.view().table) || config.events.paused.includes(id)
+}
+
+/** It delivers nothing until `EventExports` has started. */
+export function openRequestLog(
+  parts: Pick<NodeParts, 'config' | 'keeper' | 'node' | 'bootId' | 'clock' | 'log' | 'metrics'>
+): RequestLog {
+  return new RequestLog({
+    ...parts,
+    nodeId: parts.node.id,
+    tenants: () => parts.keeper.view().table?.tenants ?? [],
+    isPaused: id => isPaused(parts, id)
+  })
+}
+
+/**
+ * The exporters of a node: one for each sink and each set of which the node has a logic. It also
+ * connects the request log of the node to its sinks.
+ */
 export class EventExports {
   readonly records = new Map<string, SinkRecord>()
   readonly #parts: NodeParts
-  readonly #running = new Set<{ config: SinkConfig; sink: Sink; exporters: Exporter[] }>()
+  readonly #running = new Set<{ config: SinkConfig; stop(): void }>()
   #routes: RouteHandler | undefined
   #isClosed = false
 
@@ -39,7 +59,8 @@ export class EventExports {
     const { node, log, settings } = this.#parts
     this.#routes = routes
     const sets = [...new Set(node.roles.flatMap(role => (role.role === 'logic' ? [role.set] : [])))]
-    if (sets.length === 0) return
+    const hasRequests = node.roles.some(({ role }) => role !== 'router' && role !== 'arbiter')
+    if (!hasRequests) return
     let updated = this.#update(sets)
     await updated
     settings.watch(() => {
@@ -51,23 +72,31 @@ export class EventExports {
 
   /** Starts and stops exporters until they match the settings. */
   async #update(sets: readonly string[]): Promise<void> {
-    const wanted = sinksOf(this.#parts.config)
+    const wanted = sinksOf(this.#parts.config).filter(
+      config => sets.length > 0 || requestTypesOf(config).length > 0
+    )
     this.#stopExcept(wanted)
     for (const config of wanted.filter(({ id }) => !this.records.has(id))) {
       const sink = await this.#open(config)
-      if (this.#isClosed) return await sink.close()
+      // A failure of the request log must not close the connection of the exporters.
+      const logSink = requestTypesOf(config).length > 0 ? await this.#open(config) : undefined
+      const close = () => Promise.all([sink.close(), logSink?.close()])
+      if (this.#isClosed) return void (await close())
       const record: SinkRecord = { events: 0, failures: 0, succeeded: [], failed: [] }
       this.records.set(config.id, record)
-      this.#running.add({
-        config,
-        sink,
-        exporters: sets.map(id => this.#export(id, config, sink, record))
-      })
+      const exporters = sets.map(id => this.#export(id, config, sink, record))
+      const stopLog = logSink && this.#parts.requestLog.add(config, logSink)
+      const stop = (): void => {
+        for (const exporter of exporters) exporter.stop()
+        stopLog?.()
+        close().catch(() => {})
+      }
+      this.#running.add({ config, stop })
     }
   }
 
   #export(setId: string, sinkConfig: SinkConfig, sink: Sink, record: SinkRecord): Exporter {
-    const { config, bootId, log, keeper } = this.#parts
+    const { bootId, log } = this.#parts
     return new Exporter({
       setId,
       bootId,
@@ -75,8 +104,7 @@ export class EventExports {
       sink,
       log,
       call: this.#routes!.callSet,
-      isPaused: () =>
-        !isProduction(keeper.view().table) || config.events.paused.includes(sinkConfig.id),
+      isPaused: () => isPaused(this.#parts, sinkConfig.id),
       check: () => this.#check(sink),
       onAttempt: attempt => addAttempt(record, attempt)
     })
@@ -85,8 +113,7 @@ export class EventExports {
   #stopExcept(wanted: readonly SinkConfig[]): void {
     for (const running of this.#running) {
       if (wanted.some(config => isDeepStrictEqual(config, running.config))) continue
-      for (const exporter of running.exporters) exporter.stop()
-      running.sink.close().catch(() => {})
+      running.stop()
       this.#running.delete(running)
       this.records.delete(running.config.id)
     }

@@ -30,6 +30,7 @@ export function openDispatcher(
     calls: new CallStore(context),
     sms: new SmsGateway(parts.config, routes.records, parts.clock.wallMs),
     devices: new SyncDevices(context, { forwarder, bootId, devicesMax }),
+    askGateway: (...request) => routes.gateways.ask(...request),
     tokenKeys: secrets.tokenKeys,
     files: () => {
       files ??= import('./open-files.ts').then(({ apiFiles }) => apiFiles(parts, routes, context))
@@ -37,5 +38,6 @@ export function openDispatcher(
     }
   }
   const confirmKeys = () => routes.confirmTable()
-  return new Dispatcher(ports, { nodeId: node.id, audit, confirmKeys })
+  const recordRequest = parts.requestLog.record
+  return new Dispatcher(ports, { nodeId: node.id, audit, confirmKeys, recordRequest })
 }

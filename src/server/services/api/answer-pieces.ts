@@ -64,7 +64,7 @@ export async function encodeAnswer(
   const pieces: Buffer[] = []
   for (const field of fields) {
     let isFirst = true
-    for (const { value, bytes, isLast } of partsOf((answer as Fields)[field.localName])) {
+    for (const { value, bytes, isLast } of partsOf(field, (answer as Fields)[field.localName])) {
       await work.pace()
       const closes = isLast && field === fields.at(-1)
       const part = { field, value, isFirst, isLast, opens: pieces.length === 0, closes }
@@ -76,8 +76,11 @@ export async function encodeAnswer(
 }
 
 /** A list in parts of about `pieceBytes`, or any other value as it is. */
-function* partsOf(value: unknown): Generator<{ value: unknown; bytes: number; isLast: boolean }> {
-  if (!Array.isArray(value) || value.length === 0) {
+function* partsOf(
+  field: DescField,
+  value: unknown
+): Generator<{ value: unknown; bytes: number; isLast: boolean }> {
+  if (field.fieldKind !== 'list' || !Array.isArray(value) || value.length === 0) {
     yield { value, bytes: workOfValue(value), isLast: true }
     return
   }

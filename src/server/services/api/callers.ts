@@ -22,6 +22,8 @@ import { keyShape, userShape } from './admission.ts'
 export const requestBytes = 1024 * 1024
 /** Limit of the calls of one key that are in progress at one server. */
 export const callsPerKey = 256
+/** This many of them may wait for handlers. The others remain for messages. */
+const handlerCallsMax = 128
 /** The calls of this time may arrive at once. */
 const burstMs = 2_000
 /** This many requests to sets count as one call of a key. */
@@ -62,6 +64,7 @@ export class KeyCaller implements Caller {
   readonly #bucket: TokenBucket
   #account: Account | undefined
   #calls = 0
+  #handlerCalls = 0
 
   constructor(key: ApiKey, table: RoutingTable, config: ClusterConfig, clock: Clock) {
     this.name = key.name
@@ -89,7 +92,10 @@ export class KeyCaller implements Caller {
   }
 
   /** Counts a call; `leave` must follow. Throws RATE_LIMITED. */
-  enter(): void {
+  enter(isForHandler = false): void {
+    if (isForHandler && this.#handlerCalls >= handlerCallsMax) {
+      throw new RingsetError('RATE_LIMITED', `${handlerCallsMax} calls wait for handlers`)
+    }
     if (this.#calls >= callsPerKey) {
       throw new RingsetError('RATE_LIMITED', `the key has ${callsPerKey} calls in progress`)
     }
@@ -99,6 +105,7 @@ export class KeyCaller implements Caller {
       throw new RingsetError('RATE_LIMITED', text, { retryAfterMs: this.#bucket.waitMs })
     }
     this.#calls++
+    if (isForHandler) this.#handlerCalls++
   }
 
   /** Later calls wait longer, so a batch may exceed the capacity of the bucket. */
@@ -106,8 +113,9 @@ export class KeyCaller implements Caller {
     this.#bucket.tokens -= calls
   }
 
-  leave(): void {
+  leave(isForHandler = false): void {
     this.#calls--
+    if (isForHandler) this.#handlerCalls--
   }
 
   /** Begins the work of a call; `end` must follow. Throws RATE_LIMITED. */

@@ -3,7 +3,9 @@ import { type DescMethod, getOption } from '@bufbuild/protobuf'
 import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
+import type { RecordRequest } from '@ringset/core/protocol/handlers/request-record.ts'
 import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
+import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
 import { prices } from '@ringset/core/protocol/work/work.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import {
@@ -83,6 +85,8 @@ export interface DispatcherOptions {
   readonly audit: AuditLog
   /** Resolves when the table has no key that was revoked before the start of this process. */
   confirmKeys(): Promise<void>
+  /** Gets each finished call. */
+  readonly recordRequest?: RecordRequest
 }
 
 /**
@@ -156,9 +160,34 @@ export class Dispatcher {
     operator: ApiOperator,
     { method, request, idempotencyKey }: EncodedCall
   ): Promise<Buffer> {
-    const given = requestOfBinary(method.input, request)
-    const { answer } = await this.#execute(operatorCaller(operator), method, given, idempotencyKey)
-    return binaryOf(method.output, jsonOf(method.output, answer))
+    const startMs = this.#ports.clock.nowMs()
+    const caller = operatorCaller(operator)
+    try {
+      const given = requestOfBinary(method.input, request)
+      const { answer } = await this.#execute(caller, method, given, idempotencyKey)
+      const bytes = binaryOf(method.output, jsonOf(method.output, answer))
+      this.#record(method.name, caller, startMs)
+      return bytes
+    } catch (error) {
+      this.#record(method.name, caller, startMs, problemOf(error))
+      throw error
+    }
+  }
+
+  /** @param caller undefined if the call was not authenticated. */
+  #record(name: string, caller: Caller | undefined, startMs: number, problem?: Plain<Problem>) {
+    const uid = caller?.actsAs
+    const tenants = this.#ports.table().table?.tenants ?? []
+    this.#options.recordRequest?.({
+      type: 'request.api',
+      name,
+      outcome: problem?.code ?? 'ok',
+      durationMs: this.#ports.clock.nowMs() - startMs,
+      uid,
+      caller: uid === undefined ? caller?.name : undefined,
+      tenant: (uid === undefined ? caller?.tenant : tenantOf(uid, tenants))?.id,
+      reason: problem?.reason
+    })
   }
 
   /** Ends the calls that wait for events. */
@@ -188,8 +217,9 @@ export class Dispatcher {
     try {
       caller = await this.authenticate(incoming.header('authorization'), incoming.method)
       const outcome = await this.#charged(incoming, caller)
-      // That of `Sync` is the time until an event.
-      if (method !== 'Sync')
+      this.#record(method, caller, startMs)
+      // That of `Sync` is the time until an event, and that of `Request` the time of a handler.
+      if (method !== 'Sync' && method !== 'Request')
         this.#metrics.observe('api_call_ms', this.#ports.clock.nowMs() - startMs)
       this.#log.debug('api_call', { method, key: caller.name })
       return outcome
@@ -197,6 +227,7 @@ export class Dispatcher {
       const problem = problemOf(error)
       const { code, status } = problem
       const key = caller?.name
+      this.#record(method, caller, startMs, problem)
       this.#metrics.count(status < 500 ? 'api_refused_total' : 'api_failed_total')
       if (status < 500) this.#log.debug('api_refused', { method, key, code })
       else if (code === 'INTERNAL') this.#bugs.warn(method, { method, key, error })
@@ -210,7 +241,8 @@ export class Dispatcher {
   async #charged(incoming: Incoming, caller: KeyCaller): Promise<Outcome> {
     const { method, connection } = incoming
     const work = caller.begin()
-    caller.enter()
+    const isForHandler = method === ServerApi.method.request
+    caller.enter(isForHandler)
     // The answer stays in memory until the client has read it.
     const closed = new Promise<void>(connection.onClose)
     if (!hasEffects(method) && method !== ServerApi.method.sync) {
@@ -223,7 +255,7 @@ export class Dispatcher {
         return { pieces, isReplayed }
       })
     } finally {
-      caller.leave()
+      caller.leave(isForHandler)
       caller.end(work)
       void closed.then(() => work.release())
     }
@@ -340,7 +372,7 @@ function idempotencyOf(
     throw new RingsetError('BAD_REQUEST', 'an Idempotency-Key has 1 to 255 ASCII characters')
   }
   const id = hashOf(['api', method.name, given])
-  return { id, contentId: hashOf([id, jsonOf(method.input, request)]) }
+  return { given, id, contentId: hashOf([id, jsonOf(method.input, request)]) }
 }
 
 const hashOf = (parts: readonly unknown[]): string =>

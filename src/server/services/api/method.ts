@@ -35,6 +35,12 @@ export interface ApiPorts extends ServiceContext {
   readonly calls: CallStore
   readonly sms: SmsGateway
   readonly devices: SyncDevices
+  /** One attempt of a request to a handler, at a gateway of the user's set. */
+  askGateway(
+    uid: string,
+    deviceId: string,
+    request: PayloadOf<'REQUEST'>
+  ): Promise<PayloadOf<'REQUEST_OK'>>
 }
 
 /** The calls that a user and a back end have in common. A user's calls ignore the given `uid`. */
@@ -74,6 +80,8 @@ export interface Origin {
 
 /** Texts that are the same in each retry of a call, at any server. */
 export interface Idempotency {
+  /** The header. */
+  readonly given: string
   /** From the method and the header. For routers that compare the content themselves. */
   readonly id: string
   /** Also from the request. */

@@ -43,6 +43,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
   409: [
     'IDEMPOTENCY_KEY_IN_USE',
     'SYNC_INTERRUPTED',
+    'HANDLER_REFUSED',
     'ACCOUNT_EXISTS',
     'GROUP_EXISTS',
     'GROUP_DISSOLVED',
@@ -51,8 +52,15 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
   413: ['REQUEST_TOO_LARGE', 'BODY_TOO_LARGE'],
   422: ['IDEMPOTENCY_KEY_REUSED'],
   429: ['RATE_LIMITED', 'ROOM_BUSY'],
-  500: ['INTERNAL'],
-  503: ['OVERLOADED', 'SET_UNAVAILABLE', 'TIMEOUT', 'FEATURE_DISABLED']
+  500: ['INTERNAL', 'HANDLER_FAILED'],
+  503: [
+    'OVERLOADED',
+    'SET_UNAVAILABLE',
+    'TIMEOUT',
+    'FEATURE_DISABLED',
+    'NO_HANDLER',
+    'HANDLER_LOST'
+  ]
 }
 
 const statuses = new Map(
@@ -76,7 +84,16 @@ export function problemOf(thrown: unknown): Plain<Problem> {
   // Texts about the cluster can name its processes and addresses.
   const detail = status < 500 && code === error.code ? error.message : summary
   const text = { type: `urn:ringset:error:${code}`, title: summary, detail, remedy }
-  return { ...text, status, code, outcome, retry, retryAfterMs: retry ? retryAfterMs : undefined }
+  const reason = code === 'HANDLER_REFUSED' ? String(error.facts.reason) : undefined
+  return {
+    ...text,
+    status,
+    code,
+    reason,
+    outcome,
+    retry,
+    retryAfterMs: retry ? retryAfterMs : undefined
+  }
 }
 
 /** For `Retry-After`. */

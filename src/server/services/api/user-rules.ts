@@ -15,6 +15,7 @@ const bot = ['bot'] as const
 const rules: { readonly [Name in MethodName]?: readonly [readonly Principal[], OwnField] } = {
   getKey: [both, ''],
   sync: [both, 'uid'],
+  request: [both, 'uid'],
   sendMessage: [both, 'from'],
   editMessage: [both, 'from'],
   recallMessage: [both, 'from'],

@@ -8,15 +8,17 @@ import {
   type JsonValue,
   type Message,
   ScalarType,
-  toBinary
+  toBinary,
+  toJson
 } from '@bufbuild/protobuf'
+import { type Value, ValueSchema } from '@bufbuild/protobuf/wkt'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { parseExactJson } from '@ringset/core/base/parse-json.ts'
 import { withBase64 } from '@ringset/core/protocol/content/content-json.ts'
 import { admitJson, type ShapeLimits } from '@ringset/core/protocol/work/json-shape.ts'
 import { textOfBody } from '@ringset/net/body-text.ts'
 import { StreamMessageRequestSchema } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
-import { type Fields, isStruct } from '@ringset/net/rpc/plain.ts'
+import { type Fields, isStruct, isValue } from '@ringset/net/rpc/plain.ts'
 import { admitBinary, admitParsed, checkItems, rulesOf } from './admission.ts'
 
 /** Values for the texts that a request omits, by their names. */
@@ -130,7 +132,8 @@ function withSortedKeys(struct: unknown): unknown {
 function plainValue(field: DescField, value: unknown, name: string): unknown {
   if (value === undefined) return value
   if (isStruct(field)) {
-    if (!hasLongInteger(value)) return withSortedKeys(value)
+    const json = isValue(field) ? wellFormed(() => toJson(ValueSchema, value as Value)) : value
+    if (!hasLongInteger(json)) return withSortedKeys(json)
     throw malformed(`${name} has an integer above 2^53 − 1; send it as a string`)
   }
   if (field.message !== undefined) return plainMessage(field.message, value as Message, `${name}.`)

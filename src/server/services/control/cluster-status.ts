@@ -16,7 +16,8 @@ import type {
   ReplicaStatus,
   RouterStatus
 } from './control-source.ts'
-import type { RelayView, SinkView } from './service-views.ts'
+import { handlerViews } from './handler-views.ts'
+import type { HandlerView, RelayView, SinkView } from './service-views.ts'
 
 export interface GroupView {
   /** Node id of the leader; null while there is none. */
@@ -177,6 +178,8 @@ export interface ClusterStatus {
   readonly archive?: ArchiveHealth | undefined
   /** Present if the cluster has relays. */
   readonly relays?: readonly RelayView[]
+  /** Present if instances run handlers. */
+  readonly handlers?: readonly HandlerView[]
   /** Entry points of the nodes that respond. */
   readonly entries: readonly EntryView[]
   /** The address for users, if one is configured. */
@@ -190,6 +193,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
   const answered = sample.nodes.flatMap(node => node.status ?? [])
   const zones = zonesOf(sample)
   const relays = relayViews(sample)
+  const handlers = handlerViews(sample)
   const mode = modeOf(table ?? {})
   const listed = table && withoutRetired(table, sample)
   const setIds = new Set<string>(table?.sets.map(set => set.id))
@@ -212,6 +216,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     archive: archiveView(answered),
     sinks: sinkViews(answered, mode),
     ...(relays.length > 0 && { relays }),
+    ...(handlers.length > 0 && { handlers }),
     entries: answered.flatMap(({ nodeId: node, entries }) =>
       entries.map(({ id, url, console }) => ({ id, node, url, console }))
     ),

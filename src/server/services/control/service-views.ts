@@ -11,6 +11,26 @@ export interface RelayView {
   readonly connections: number
 }
 
+/** An instance that runs handlers, as the gateways that respond see it. */
+export interface HandlerView {
+  /** The name of its logic client. */
+  readonly instance: string
+  readonly version: string
+  readonly names: readonly string[]
+  readonly state: 'up' | 'draining'
+  /** The name of its API key, and the tenant of that key. Each may be empty. */
+  readonly key: string
+  readonly tenant: string
+  readonly sets: readonly string[]
+  /** Ids of the gateways of these sets that it reaches, and of the others. */
+  readonly linked: readonly string[]
+  readonly unlinked: readonly string[]
+  readonly pending: number
+  /** Since it has connected to each gateway. `failures`: errors and missed deadlines. */
+  readonly requests: number
+  readonly failures: number
+}
+
 /** A sink of events, over all sets that have a leader. */
 export interface SinkView {
   readonly id: string

@@ -237,6 +237,7 @@ function addTransfer(process: NodeProcess, plan: PlanOf<'transfer'>, identity: I
     id: plan.id,
     setId: plan.set,
     clientAddresses: [clientAddressOf(plan.id)],
+    hashApiKey: key => key,
     limits: defaultTransferLimits,
     times: {
       ...defaultTransferTimes,

@@ -12,11 +12,18 @@ const definition = `(
   msgid UInt64, content_type String, files UInt16, missed UInt64
 ) ENGINE = ReplacingMergeTree() PARTITION BY toYYYYMM(time) ORDER BY (time, id)`
 
+const requestsDefinition = `(
+  id String, time DateTime('UTC'), type String, name String, outcome String, reason String,
+  duration_ms Float64, uid String, device String, caller String, tenant String, instance String,
+  version String, node String
+) ENGINE = ReplacingMergeTree() PARTITION BY toYYYYMM(time) ORDER BY (time, id)`
+
 /** Inserts one row for each event into ClickHouse, by HTTP: see docs/build/analysis.md. */
 export class ClickHouseSink implements Sink {
   readonly #config: SinkConfig
   readonly #http = new HttpClient()
-  #hasTable = false
+  /** The tables that are known to exist. */
+  readonly #tables = new Set<string>()
 
   constructor(config: SinkConfig) {
     this.#config = config
@@ -37,24 +44,33 @@ export class ClickHouseSink implements Sink {
     this.#http.close()
   }
 
-  async #insert(events: readonly PublicEvent[]): Promise<void> {
-    const { table } = this.#config
-    const rows = events.map(event => JSON.stringify(rowOf(event)))
+  async log(records: readonly PublicEvent[]): Promise<void> {
+    const rows = records.map(({ id, type, timestamp, data: { durationMs, ...data } }) => {
+      return { id, time: timeOf(timestamp), type, duration_ms: durationMs, ...data }
+    })
+    await this.#insertRows(`${this.#config.table}_requests`, requestsDefinition, rows)
+  }
+
+  #insert(events: readonly PublicEvent[]): Promise<void> {
+    return this.#insertRows(this.#config.table, definition, events.map(rowOf))
+  }
+
+  async #insertRows(table: string, columns: string, rows: readonly object[]): Promise<void> {
+    const lines = rows.map(row => JSON.stringify(row))
     try {
-      if (!this.#hasTable) await this.#ensureTable()
-      await this.#query(`INSERT INTO ${table} FORMAT JSONEachRow\n${rows.join('\n')}`, /^$/)
+      if (!this.#tables.has(table)) await this.#ensureTable(table, columns)
+      await this.#query(`INSERT INTO ${table} FORMAT JSONEachRow\n${lines.join('\n')}`, /^$/)
     } catch (error) {
-      this.#hasTable = false
+      this.#tables.delete(table)
       throw error
     }
   }
 
   /** Asks first, because the user may lack the right to create tables. */
-  async #ensureTable(): Promise<void> {
-    const { table } = this.#config
+  async #ensureTable(table: string, columns: string): Promise<void> {
     const exists = await this.#query(`EXISTS TABLE ${table}`, /^[01]$/)
-    if (exists === '0') await this.#query(`CREATE TABLE IF NOT EXISTS ${table} ${definition}`, /^$/)
-    this.#hasTable = true
+    if (exists === '0') await this.#query(`CREATE TABLE IF NOT EXISTS ${table} ${columns}`, /^$/)
+    this.#tables.add(table)
   }
 
   /** @param expected a late error, or another web server, also has the status 200. */
@@ -80,10 +96,12 @@ export function reasonIn(answer: string): string {
   return message.split(end, 1)[0]!.trim().slice(0, reasonMax)
 }
 
+const timeOf = (timestamp: string): string => timestamp.slice(0, 19).replace('T', ' ')
+
 function rowOf({ id, type, timestamp, data }: PublicEvent): object {
   return {
     id,
-    time: timestamp.slice(0, 19).replace('T', ' '),
+    time: timeOf(timestamp),
     type,
     uid: data.from ?? data.uid,
     conversation: data.conversation,

@@ -9,7 +9,7 @@ import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/trans
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { JournalEvent } from '@ringset/core/protocol/packets/event-kinds.ts'
-import { eventTypes, type SinkConfig } from '#config/schema/events-schema.ts'
+import { eventTypes, requestTypesOf, type SinkConfig } from '#config/schema/events-schema.ts'
 import { addressOf, readKeyFile } from '#config/secrets.ts'
 import { encodeEvent, type PublicEvent, passesType } from '../../foundation/events/event-format.ts'
 import { streamFault, streamProblem } from './nats-stream.ts'
@@ -63,6 +63,10 @@ export class NatsSink implements Sink {
     return deliveryOf(chosen, refusals)
   }
 
+  async log(records: readonly PublicEvent[]): Promise<void> {
+    await this.#use(link => Promise.all(records.map(record => this.#publish(link, record))))
+  }
+
   async test(event: PublicEvent): Promise<string> {
     const { stream, seq } = await this.#use(link => this.#publish(link, event))
     return `stored in stream ${stream} as message ${seq}`
@@ -71,9 +75,10 @@ export class NatsSink implements Sink {
   /** Uses a connection of its own, so that it sees the present stream and disturbs no delivery. */
   async check(eventBytes: number): Promise<void> {
     const { id: sink, stream: name, subject, types } = this.#config
-    const subjects = eventTypes
-      .filter(type => passesType(types, type))
-      .map(type => `${subject}.${type}`)
+    const subjects = [
+      ...eventTypes.filter(type => passesType(types, type)),
+      ...requestTypesOf({ types })
+    ].map(type => `${subject}.${type}`)
     const sizeBytes = eventBytes + headerBytes
     const { connection, client, stream } = await this.#connect()
     try {

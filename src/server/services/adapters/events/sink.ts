@@ -29,6 +29,8 @@ export interface Sink {
     events: readonly JournalEvent[],
     progress: readonly SinkProgress[]
   ): Promise<number | Delivery>
+  /** Stores records of the request log. The archive takes none. */
+  log?(records: readonly PublicEvent[]): Promise<void>
   /** Checks address, credentials and permissions. Resolves with what the receiver has answered. */
   test(event: PublicEvent): Promise<string>
   /**

@@ -50,17 +50,29 @@ export class WebhookSink implements Sink {
 
   async deliver(events: readonly JournalEvent[]): Promise<Delivery> {
     const chosen = selected(this.#config, events)
-    const all = chosen.map(event => encoded(event))
     const refusals = new Map<string, string>()
+    for (const batch of this.#batches(chosen)) await this.#send(batch, refusals)
+    return deliveryOf(chosen, refusals)
+  }
+
+  async log(records: readonly PublicEvent[]): Promise<void> {
+    // A refused request is not halved: the search for its cause would take many more.
+    for (const batch of this.#batches(records)) {
+      const answer = await this.#post(batch)
+      if (!answer.ok) throw failureOf(answer)
+    }
+  }
+
+  *#batches(chosen: readonly PublicEvent[]): Generator<readonly Encoded[]> {
+    const all = chosen.map(event => encoded(event))
     for (let from = 0, to = 0; from < all.length; from = to) {
       const limitBytes = this.#limitBytes
       for (let bytes = envelopeBytes; to < all.length; to++) {
         bytes += Buffer.byteLength(all[to]!.text) + 1
         if (bytes > limitBytes && to > from) break
       }
-      await this.#send(all.slice(from, to), refusals)
+      yield all.slice(from, to)
     }
-    return deliveryOf(chosen, refusals)
   }
 
   async test(event: PublicEvent): Promise<string> {

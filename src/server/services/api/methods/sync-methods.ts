@@ -1,7 +1,10 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { handlerLimits, handlersLevel } from '@ringset/core/protocol/handlers/handler-kinds.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
 import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { createToken } from '@ringset/net/clients/token.ts'
+import { type Attempt, requestHandler } from '@ringset/sdk/client/connection/handler-requests.ts'
+import { httpPrefix } from '../../foundation/devices/stored-session.ts'
 import { isToken } from '../callers.ts'
 import { inRange, type Methods, requireIsolation } from '../method.ts'
 
@@ -9,10 +12,18 @@ import { inRange, type Methods, requireIsolation } from '../method.ts'
 const syncLevel = 4
 const waitSecondsDefault = 50
 const waitSecondsMax = 300
+const requestTimeoutMs = 10_000
 const eventsMax = 100
 /** Of the tokens with which the device of a key connects. */
 const tokenMs = 3_600_000
 
+/** Throws BAD_REQUEST. */
+function checkDevice(device: string): void {
+  if (/^[\w.-]{1,48}$/.test(device)) return
+  throw new RingsetError('BAD_REQUEST', 'device has 1 to 48 letters, digits, ., _ and -')
+}
+
+/** What a client by HTTP does in place of a connection. */
 export const syncMethods = {
   sync: {
     names: ({ uid }) => [uid],
@@ -21,9 +32,7 @@ export const syncMethods = {
       if (origin === undefined) throw new RingsetError('BAD_REQUEST', 'the call has no key')
       requireIsolation(call)
       checkUid(uid)
-      if (!/^[\w.-]{1,48}$/.test(device)) {
-        throw new RingsetError('BAD_REQUEST', 'device has 1 to 48 letters, digits, ., _ and -')
-      }
+      checkDevice(device)
       if (!hasLevel(call.table().table, syncLevel)) throw new RingsetError('FEATURE_DISABLED')
       const { secret, connection, verify } = origin
       const issue = () => createToken(tokenKeys.value[0]!, uid, clock.wallMs() + tokenMs)
@@ -38,6 +47,23 @@ export const syncMethods = {
         // The gateway ends the connection of a token that is not valid any more.
         ...(!isToken(secret) && { key: { issue, verify } })
       })
+    }
+  },
+
+  request: {
+    names: ({ uid }) => [uid],
+    audit: { of: 'people', title: ({ uid, name }) => `Request ${name} as ${uid}` },
+    async run({ uid, device, name, data, timeoutMs = requestTimeoutMs }, call) {
+      checkUid(uid)
+      checkDevice(device)
+      inRange('timeoutMs', timeoutMs, 1, handlerLimits.timeoutMs)
+      if (!hasLevel(call.table().table, handlersLevel)) throw new RingsetError('FEATURE_DISABLED')
+      // The token of a user has been checked against bans.
+      const isChecked = call.caller.actsAs !== undefined && call.caller.bot === undefined
+      if (!isChecked && (await call.asBackend().isBanned(uid))) throw new RingsetError('BANNED')
+      const attempt: Attempt = request => call.askGateway(uid, httpPrefix + device, request)
+      const options = { key: call.idempotency?.given, timeoutMs }
+      return { result: await requestHandler(attempt, name, data, options) }
     }
   }
 } satisfies Partial<Methods>

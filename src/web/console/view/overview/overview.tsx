@@ -23,6 +23,7 @@ export function OverviewPage({ now }: { readonly now: Overview }) {
           <GroupCard key={group.id} group={group} now={now} />
         ))}
         {now.relays.length > 0 && <Relays now={now} />}
+        {now.handlers.length > 0 && <Handlers now={now} />}
         <Problems now={now} />
         {now.scaling && (
           <Card title="Recommendation">
@@ -94,6 +95,28 @@ function Relays({ now: { relays } }: { readonly now: Overview }) {
           </Badge>,
           addresses.join(' '),
           number(connections)
+        ])}
+      />
+    </Card>
+  )
+}
+
+function Handlers({ now: { handlers } }: { readonly now: Overview }) {
+  return (
+    <Card title="Handlers">
+      <Table
+        label="instances of handlers"
+        columns={['Instance', 'Version', 'Gateways reached', 'Serves', '#Requests', '#Failed']}
+        empty=""
+        rows={handlers.map(({ linked, unlinked, state, sets, tenant, ...one }) => [
+          <strong key="id">{one.instance}</strong>,
+          one.version,
+          <Badge key="links" tone={state === 'up' && unlinked.length === 0 ? 'good' : 'warn'}>
+            {state === 'up' ? `${linked.length} of ${linked.length + unlinked.length}` : state}
+          </Badge>,
+          `${one.names.join(', ')} in ${sets.join(', ')}${tenant && ` for ${tenant}`}`,
+          number(one.requests),
+          number(one.failures)
         ])}
       />
     </Card>

@@ -1,0 +1,28 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Command } from 'commander'
+import { type ClusterOptions, withCluster } from '../../options.ts'
+import { printJson } from '../../output/terminal.ts'
+import { withApi } from '../../target.ts'
+
+type RequestOptions = ClusterOptions & { readonly as: string }
+
+export function configureRequest(command: Command): void {
+  command
+    .argument('<name>', 'name of the handler, such as orders.cancel')
+    .argument('[data]', 'a JSON value (default: null)')
+    .requiredOption('--as <uid>', 'the user who sends it')
+  withCluster(command, `ringset request orders.cancel '{"order": 17}' --as ann`)
+  command.action(async (name: string, text: string | undefined, options: RequestOptions) => {
+    const request = { uid: options.as, device: 'cli', name, data: parsed(text ?? 'null') }
+    const { result } = await withApi(options, api => api.request(request))
+    printJson(options.json ? { result } : result)
+  })
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    throw new RingsetError('USAGE', `the data must be JSON, such as '{"order": 17}' or '"text"'`)
+  }
+}

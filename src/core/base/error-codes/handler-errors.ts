@@ -1,0 +1,29 @@
+import { entry, refusal, temporaryRefusal } from './error-code-entry.ts'
+
+/** Errors of requests to the operator's handlers. */
+export const handlerErrors = {
+  NO_HANDLER: temporaryRefusal(
+    950,
+    'No running instance handles this request for this user.',
+    'Check the name. `ringset status` lists the instances, with their sets and tenants.'
+  ),
+  HANDLER_REFUSED: refusal(
+    951,
+    'The handler has refused the request.',
+    'The fact `reason` has the code that the handler has given.'
+  ),
+  HANDLER_FAILED: entry(
+    952,
+    'unknown',
+    false,
+    'The handler has ended with an unexpected error.',
+    'The log of its instance has the cause.'
+  ),
+  HANDLER_LOST: entry(
+    953,
+    'unknown',
+    true,
+    'The connection to the handler was lost, and the result of the request is unknown.',
+    'Give requests a key. They are then repeated, if necessary at another instance.'
+  )
+} as const

@@ -1,0 +1,153 @@
+import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'
+import { expect, it } from 'vitest'
+import { errorCodeOf } from '#base/error-codes/error-codes.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { answer, packet } from '#protocol/packets/packet.ts'
+import type { ApiKey } from '#protocol/table/api-keys.ts'
+import { compileTable } from '#protocol/table/compile-table.ts'
+
+const done = { outcome: 'done', reason: '', data: Buffer.from('"result"') } as const
+
+class Harness extends TransferHarness {
+  #sequence = 0
+
+  /** The name of each key is also its secret. */
+  keys(...keys: (Pick<ApiKey, 'name' | 'scopes'> & Partial<ApiKey>)[]): void {
+    const plain = { tenant: '', createdAtMs: 0, expiresAtMs: 0, callsPerSecond: 0 }
+    const apiKeys = keys.map(key => ({ ...plain, hash: key.name.padStart(64, '0'), ...key }))
+    const table = this.view.table!
+    this.view = compileTable({
+      ...table,
+      level: 5,
+      epoch: table.epoch + 1,
+      apiKeys: keys.length > 0 ? apiKeys : undefined
+    })
+    this.transfer.onTable()
+  }
+
+  /** Returns `ok`, or the code of the refusal. */
+  offer(id: number, change: Partial<PayloadOf<'OFFER'>> = {}): string {
+    const identity = { instance: `i${id}`, instanceId: id, startedAtMs: id, version: '1' }
+    const offer = { ...identity, names: ['orders.get'], key: '', isStopping: false, ...change }
+    this.transfer.onPacket(`client/${id}`, packet('OFFER', offer))
+    const [refusal] = this.take('ERROR')
+    return refusal ? errorCodeOf(refusal.packet.payload.code) : this.take('OFFER_OK') && 'ok'
+  }
+
+  request(connId: number, change: Partial<PayloadOf<'REQUEST'>> = {}): void {
+    const sequence = ++this.#sequence
+    const plain = { name: 'orders.get', id: `${sequence}`, mode: 'once', timeoutMs: 4_000 } as const
+    const request = { ...plain, data: Buffer.from('"content"'), ...change }
+    this.client(connId, packet('REQUEST', request, { bootId: 9, sequence }))
+  }
+
+  errors(connId: number): string[] {
+    return this.links.take(connId, 'ERROR').map(({ payload }) => errorCodeOf(payload.code))
+  }
+}
+
+it('a key registers only the names of its scopes, and only while it is valid', () => {
+  const h = new Harness()
+  const expiresAtMs = h.env.wallMs() + 1_000
+  h.keys(
+    { name: 'a', scopes: ['handlers:orders'] },
+    { name: 'b', scopes: ['tokens'] },
+    { name: 'c', scopes: ['handlers'], expiresAtMs }
+  )
+  expect(h.offer(1, { key: 'f' })).toBe('API_KEY_INVALID')
+  expect(h.offer(1, { key: 'b' })).toBe('SCOPE_MISSING')
+  for (const name of ['ordersx.get', 'bank.orders', 'order']) {
+    expect(h.offer(1, { key: 'a', names: ['orders.get', name] })).toBe('SCOPE_MISSING')
+  }
+  expect([h.offer(1, { key: 'a' }), h.offer(2, { key: 'c', names: ['x'] })]).toEqual(['ok', 'ok'])
+  const connId = h.online()
+  // A repeated offer cannot add a name.
+  h.offer(1, { key: 'a', names: ['bank.pay'] })
+  h.request(connId, { name: 'bank.pay' })
+  h.pass(2_100)
+  expect(h.errors(connId)).toEqual(['NO_HANDLER'])
+  expect(h.offer(2, { key: 'c' })).toBe('API_KEY_EXPIRED')
+  h.request(connId)
+  h.keys()
+  expect(h.errors(connId)).toEqual(['HANDLER_LOST'])
+  expect(h.offer(1, { key: 'a' })).toBe('API_KEY_INVALID')
+})
+
+it('only a service of a node can name the user, and only the chosen instance can answer', () => {
+  const h = new Harness()
+  const connId = h.online()
+  h.offer(1)
+  h.offer(2, { names: ['other'] })
+  h.request(connId)
+  const [handle] = h.take('HANDLE')
+  expect(handle!.packet.payload).toMatchObject({ uid: h.uid, deviceId: 'phone', tenant: '' })
+
+  h.client(connId, handle!.packet)
+  h.transfer.onPacket('client/2', handle!.packet)
+  expect(h.errors(connId)).toEqual(['UNEXPECTED_PACKET'])
+  expect(h.take('HANDLE')).toEqual([])
+
+  h.transfer.onPacket('client/2', answer(handle!.packet, 'HANDLE_OK', done))
+  expect(h.links.take(connId, 'REQUEST_OK')).toEqual([])
+  h.reply(handle!, 'HANDLE_OK', done)
+  expect(h.links.take(connId, 'REQUEST_OK')).toHaveLength(1)
+  expect(h.records).toMatchObject([
+    { name: 'orders.get', uid: h.uid, outcome: 'ok', instance: 'i1' }
+  ])
+  expect(JSON.stringify(h.records)).not.toMatch(/content|result|Buffer/)
+})
+
+it('an instance that never answers fills only its own queue, and no request is sent again', () => {
+  const h = new Harness({ unackedPerConnection: 2 })
+  const connId = h.online()
+  h.offer(1)
+  for (let i = 0; i < 33; i++) h.request(connId)
+  expect(h.errors(connId)).toEqual(['OVERLOADED'])
+  h.send(connId)
+  expect(h.take('APPEND')).toHaveLength(1)
+  h.pass(4_100)
+  expect(h.take('HANDLE')).toHaveLength(32)
+  expect(h.errors(connId)).toEqual(Array(32).fill('TIMEOUT'))
+  expect(h.transfer.handlers.pending).toBe(0)
+  h.pass(2_000)
+  expect(h.transfer.handlers.instances.all()).toEqual([])
+})
+
+it('a request waits for an instance, and a stopping one gets no more', () => {
+  const h = new Harness()
+  const connId = h.online()
+  h.request(connId)
+  h.pass(1_000)
+  h.offer(1)
+  const [handle] = h.take('HANDLE')
+  expect(handle!.packet.payload.timeoutMs).toBe(3_000)
+  h.offer(1, { isStopping: true })
+  h.request(connId)
+  h.pass(2_100)
+  h.reply(handle!, 'HANDLE_OK', done)
+  expect(h.take('HANDLE')).toEqual([])
+  expect(h.errors(connId)).toEqual(['NO_HANDLER'])
+  expect(h.links.take(connId, 'REQUEST_OK')).toHaveLength(1)
+})
+
+it('requests and results are charged to the budget of the user', () => {
+  const h = new Harness({ readBytesPerSecond: 50_000 })
+  const connId = h.online()
+  h.offer(1)
+  h.request(connId)
+  h.reply(h.take('HANDLE')[0]!, 'HANDLE_OK', { ...done, data: Buffer.alloc(250_000) })
+  h.request(connId)
+  expect(h.errors(connId)).toEqual(['RATE_LIMITED'])
+})
+
+it('an instance cannot keep a request in a loop, or send a malformed refusal', () => {
+  const h = new Harness()
+  const connId = h.online()
+  h.offer(1)
+  h.request(connId)
+  for (let i = 0; i < 2; i++)
+    h.reply(h.take('HANDLE')[0]!, 'HANDLE_OK', { ...done, outcome: 'stranger' })
+  h.request(connId)
+  h.reply(h.take('HANDLE')[0]!, 'HANDLE_OK', { ...done, outcome: 'refused', reason: 'a\nb' })
+  expect(h.errors(connId)).toEqual(['HANDLER_FAILED', 'HANDLER_FAILED'])
+})

@@ -1,0 +1,163 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import { RingsetError } from '#base/errors.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import { isHandlerName } from '#protocol/handlers/handler-kinds.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { type ApiKey, mayHandle } from '#protocol/table/api-keys.ts'
+import { InstanceChoice } from './instance-choice.ts'
+
+/** An instance that has not repeated its offer for this time is removed. */
+const offerLeaseMs = 5_000
+/** Instances with the same API key at one gateway. */
+const instancesPerKey = 256
+/** Above this number, the gateway forgets where it has found users, and asks again. */
+const placesMax = 100_000
+
+/** A logic client that runs handlers, as one gateway knows it. */
+export interface HandlerInstance extends Omit<PayloadOf<'OFFER'>, 'key'> {
+  readonly endpoint: EndpointId
+  /** Undefined for the holder of an operator's certificate. */
+  readonly key: ApiKey | undefined
+  isStopping: boolean
+  offeredAtMs: number
+  /** Requests without an answer, and the size of their data. */
+  pending: number
+  pendingBytes: number
+  /** Since its first offer. `failures`: requests whose outcome is unknown. */
+  requests: number
+  failures: number
+}
+
+/**
+ * The instances that have offered handlers to this gateway. The gateway stores nothing: each
+ * instance repeats its offer, and so a restarted gateway learns them again.
+ */
+export class Instances {
+  readonly #env: RoleEnv
+  readonly #hashKey: (key: string) => string
+  readonly #onRemoved: (instance: HandlerInstance) => void
+  readonly #byEndpoint = new Map<EndpointId, HandlerInstance>()
+  /** By tenant and name. Undefined after a change. */
+  #choices: Map<string, InstanceChoice<HandlerInstance>> | undefined
+  /** By name and uid: the instance that has taken the last request. */
+  readonly #places = new Map<string, HandlerInstance>()
+
+  /** @param hashKey returns the hash that the routing table has of an API key. */
+  constructor(
+    env: RoleEnv,
+    hashKey: (key: string) => string,
+    onRemoved: (instance: HandlerInstance) => void
+  ) {
+    this.#env = env
+    this.#hashKey = hashKey
+    this.#onRemoved = onRemoved
+  }
+
+  all(): HandlerInstance[] {
+    return [...this.#byEndpoint.values()]
+  }
+
+  /** Adds an instance, or renews it. Returns the reason if it is refused. */
+  offer(endpoint: EndpointId, offer: PayloadOf<'OFFER'>): RingsetError | undefined {
+    const known = this.#byEndpoint.get(endpoint)
+    if (known !== undefined) {
+      known.offeredAtMs = this.#env.nowMs()
+      if (offer.isStopping && !known.isStopping) this.#changed()
+      known.isStopping ||= offer.isStopping
+      return undefined
+    }
+    const key = this.#admit(offer)
+    if (key instanceof RingsetError) return key
+    const ofKey = this.all().filter(other => other.key?.hash === key?.hash)
+    // An instance that has connected again has another endpoint.
+    const earlier = ofKey.find(({ instanceId }) => instanceId === offer.instanceId)
+    if (earlier === undefined && ofKey.length >= instancesPerKey) {
+      return new RingsetError('OVERLOADED', `${instancesPerKey} instances have this key`)
+    }
+    const counts = { pending: 0, pendingBytes: 0, requests: 0, failures: 0 }
+    const offeredAtMs = this.#env.nowMs()
+    this.#byEndpoint.set(endpoint, { ...offer, ...counts, endpoint, key, offeredAtMs })
+    this.#changed()
+    if (earlier !== undefined) this.remove(earlier.endpoint)
+    return undefined
+  }
+
+  /** The link has checked that only an operator offers without a key. */
+  #admit({ key: secret, names }: PayloadOf<'OFFER'>): ApiKey | RingsetError | undefined {
+    const { table } = this.#env.table()
+    if (table === undefined) return new RingsetError('NO_TABLE')
+    if (!names.every(isHandlerName)) return new RingsetError('BAD_PACKET', 'a name is malformed')
+    if (secret === '') return undefined
+    const hash = this.#hashKey(secret)
+    const key = table.apiKeys?.find(key => key.hash === hash)
+    if (key === undefined) return new RingsetError('API_KEY_INVALID')
+    if (this.#isExpired(key)) return new RingsetError('API_KEY_EXPIRED')
+    const foreign = names.find(name => !mayHandle(key.scopes, name))
+    if (foreign === undefined) return key
+    const scopes = `handlers or handlers:${foreign.split('.')[0]}`
+    return new RingsetError('SCOPE_MISSING', `${foreign} needs the scope ${scopes}`)
+  }
+
+  #isExpired({ expiresAtMs }: ApiKey): boolean {
+    return expiresAtMs !== 0 && this.#env.wallMs() >= expiresAtMs
+  }
+
+  remove(endpoint: EndpointId): void {
+    const instance = this.#byEndpoint.get(endpoint)
+    if (instance === undefined) return
+    this.#byEndpoint.delete(endpoint)
+    this.#changed()
+    this.#onRemoved(instance)
+  }
+
+  /** Removes the instances that are silent, or whose keys have expired. */
+  sweep(nowMs: number): void {
+    for (const { endpoint, offeredAtMs, key } of this.#byEndpoint.values()) {
+      if (nowMs - offeredAtMs > offerLeaseMs || (key && this.#isExpired(key))) this.remove(endpoint)
+    }
+  }
+
+  /** Removes the instances whose keys were revoked, and applies the new grey rules. */
+  onTable(): void {
+    const keys = this.#env.table().table?.apiKeys ?? []
+    for (const { endpoint, key } of this.#byEndpoint.values()) {
+      if (key && !keys.some(({ hash }) => hash === key.hash)) this.remove(endpoint)
+    }
+    this.#changed()
+  }
+
+  /**
+   * See `InstanceChoice.of`. The instances of the user's tenant precede those for all users.
+   * @param tenant empty for a user without one.
+   */
+  candidates(name: string, tenant: string, uid: string): HandlerInstance[] {
+    const place = this.#places.get(`${name} ${uid}`)
+    this.#choices ??= this.#index()
+    const choice = this.#choices.get(`${tenant} ${name}`) ?? this.#choices.get(` ${name}`)
+    const found = choice?.of(uid) ?? []
+    return place === undefined ? found : found.slice(Math.max(found.indexOf(place), 0))
+  }
+
+  /** The next request of the user can omit the candidates before this instance. */
+  found(name: string, uid: string, instance: HandlerInstance): void {
+    if (this.#places.size >= placesMax) this.#places.clear()
+    this.#places.set(`${name} ${uid}`, instance)
+  }
+
+  #changed(): void {
+    this.#choices = undefined
+    this.#places.clear()
+  }
+
+  #index(): Map<string, InstanceChoice<HandlerInstance>> {
+    const lists = new Map<string, HandlerInstance[]>()
+    for (const instance of this.#byEndpoint.values()) {
+      for (const name of instance.isStopping ? [] : instance.names) {
+        getOrInsert(lists, `${instance.key?.tenant ?? ''} ${name}`, () => []).push(instance)
+      }
+    }
+    const grey = this.#env.table().table?.grey ?? []
+    return new Map([...lists].map(([id, list]) => [id, new InstanceChoice(list, grey)]))
+  }
+}

@@ -1,0 +1,55 @@
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import { handlerLimits, isHandlerReason } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+
+/** A request of a client. The cluster has verified `uid`, and has derived `tenant` from it. */
+// biome-ignore lint/suspicious/noExplicitAny: a handler may declare the type of its data.
+export interface HandlerRequest<Data = any> {
+  readonly name: string
+  readonly uid: string
+  /** The device of this user that has sent the request. The client has chosen the id. */
+  readonly deviceId: string
+  /** The id of the user's tenant, if there is one. */
+  readonly tenant: string | undefined
+  /** Any JSON value that the client has sent. The handler must check it. */
+  readonly data: Data
+  /** The idempotency key, if the client has given one. It is unique only with `uid` and `name`. */
+  readonly key: string | undefined
+  /** Aborted when the deadline of the request has passed. */
+  readonly signal: AbortSignal
+}
+
+/** Returns a value with a JSON form of at most 256 KiB, or throws a `HandlerError`. */
+export type Handler = (request: HandlerRequest) => unknown
+
+export interface ServeOptions {
+  /** An API key with the scope `handlers` or `handlers:NAME`. An `admin` credential needs none. */
+  readonly key?: string | undefined
+  /** The version of the handlers, for `ringset grey set`. Default: `0`. */
+  readonly version?: string | undefined
+  /** The sets whose users this instance serves. Default: all, also those that are added later. */
+  readonly sets?: readonly string[] | undefined
+  /** The largest number of handlers that run at the same time. Default: 1,000. */
+  readonly concurrency?: number | undefined
+}
+
+/**
+ * A handler throws this to refuse a request. The client gets HANDLER_REFUSED with `reason` and the
+ * text. Of any other error, it learns nothing.
+ */
+export class HandlerError extends Error {
+  readonly reason: string
+
+  /**
+   * @param reason up to 64 letters, digits, `_`, `-` and `.`, such as `ORDER_SHIPPED`.
+   * @param text up to 1,000 bytes.
+   */
+  constructor(reason: string, text = reason) {
+    super(text)
+    if (typeof reason !== 'string' || !isHandlerReason(reason)) {
+      throw rules.invalid('HandlerError.reason', 'up to 64 letters, digits, _, - and .', reason)
+    }
+    rules.text(handlerLimits.textBytes)(text, 'HandlerError.text')
+    this.name = 'HandlerError'
+    this.reason = reason
+  }
+}

@@ -1,0 +1,197 @@
+import { errorCodeOf, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Log, silentLog } from '@ringset/core/base/ports.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import { type EndpointId, isFrom, transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RouteEnv } from '@ringset/core/roles/route/route-types.ts'
+import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
+import { handlerName } from '../../client/connection/handler-requests.ts'
+import { freshId48 } from '../fresh-ids.ts'
+import type { Handler, ServeOptions } from './handler-api.ts'
+import { HandlerRunner } from './handler-runner.ts'
+
+const offerMs = 1_000
+/** A start and a stop wait this long for a gateway that does not answer. */
+const gatewayWaitMs = 2_000
+const pollMs = 10
+/** The sequences of offers. The answer repeats it, and so says which state the gateway knows. */
+const offerSequences = { serving: 1, stopping: 2 } as const
+
+const optionFields = rules.fields({
+  key: rules.optional(rules.text(1_024), ''),
+  version: rules.optional(rules.text(handlerLimits.versionBytes), '0'),
+  sets: rules.optional(rules.list(rules.text(128), 1, 1_000)),
+  concurrency: rules.optional(rules.integer(1, 100_000), 1_000)
+})
+
+/** What an instance uses of its logic client. */
+export interface HostPorts {
+  readonly name: string
+  readonly env: RouteEnv
+  readonly network: Pick<PeerNetwork, 'learn' | 'forget'>
+  readonly log: Log
+}
+
+interface Gateway {
+  /** Whether it is up in the routing table. */
+  isExpected: boolean
+  /** Its last answer on the present link. */
+  state: keyof typeof offerSequences | RingsetError | undefined
+}
+
+/** Throws INVALID_ARGUMENT. */
+function checkedHandlers(handlers: Readonly<Record<string, Handler>>): Map<string, Handler> {
+  const names = rules.list(
+    handlerName,
+    1,
+    handlerLimits.names
+  )(Object.keys(handlers ?? {}), 'serve.handlers')
+  const handler = rules.callable<Handler>()
+  return new Map(names.map(name => [name, handler(handlers[name], `serve.handlers.${name}`)]))
+}
+
+/** Without a log of the application, the error of a handler would vanish. */
+const standardError: Log = {
+  ...silentLog,
+  warn: (event, facts) => console.error(`ringset: ${event}`, facts),
+  error: (event, facts) => console.error(`ringset: ${event}`, facts)
+}
+
+/** An instance: offers its handlers to each gateway of its sets, and answers them (ADR 288). */
+export class HandlerHost {
+  readonly #ports: HostPorts
+  readonly #log: Log
+  readonly #runner: HandlerRunner
+  readonly #sets: readonly string[] | undefined
+  readonly #gateways = new Map<EndpointId, Gateway>()
+  #offer: PayloadOf<'OFFER'>
+  #offerAtMs = 0
+  #isStarted = false
+
+  /** Throws INVALID_ARGUMENT. */
+  constructor(
+    ports: HostPorts,
+    handlers: Readonly<Record<string, Handler>>,
+    options: ServeOptions
+  ) {
+    const { key, version, sets, concurrency } = optionFields(options, 'serve.options')
+    const checked = checkedHandlers(handlers)
+    this.#ports = ports
+    this.#log = ports.log === silentLog ? standardError : ports.log
+    this.#sets = sets
+    this.#runner = new HandlerRunner(checked, concurrency, this.#log)
+    const identity = { instance: ports.name, instanceId: freshId48(), startedAtMs: Date.now() }
+    this.#offer = { ...identity, version, names: [...checked.keys()], key, isStopping: false }
+  }
+
+  /** Resolves when the gateways have accepted the instance. The client must have a table. */
+  async start(timeoutMs: number): Promise<void> {
+    const unknown = this.#sets?.find(id => this.#ports.env.table().set(id) === undefined)
+    if (unknown !== undefined) throw rules.invalid('serve.options.sets', 'ids of sets', unknown)
+    this.onTable()
+    const states = () => [...this.#gateways.values()].map(({ state }) => state)
+    const isAccepted = (): boolean => states().includes('serving')
+    const refusal = () => states().find(state => state instanceof RingsetError)
+    const isRefused = (): boolean => refusal() !== undefined && !errorCodes[refusal()!.code].retry
+    const isDecided = (): boolean => isAccepted() || isRefused() || this.#offer.isStopping
+    await waitUntil(isDecided, { timeoutMs, intervalMs: pollMs })
+    await waitUntil(
+      () => [...this.#gateways.values()].every(({ isExpected, state }) => state || !isExpected),
+      { timeoutMs: gatewayWaitMs, intervalMs: pollMs }
+    )
+    if (this.#offer.isStopping) throw new RingsetError('CANCELLED', 'the client is closed')
+    if (!isAccepted()) throw refusal() ?? new RingsetError('UNREACHABLE', 'no gateway responds')
+    this.#isStarted = true
+  }
+
+  /** Resolves when no gateway sends requests any more, and all results have been sent. */
+  async drain(): Promise<void> {
+    this.#offer = { ...this.#offer, isStopping: true }
+    this.#offerToAll()
+    await waitUntil(() => [...this.#gateways.values()].every(({ state }) => state !== 'serving'), {
+      timeoutMs: gatewayWaitMs,
+      intervalMs: pollMs
+    })
+    await waitUntil(() => this.#runner.isIdle(performance.now()), {
+      timeoutMs: handlerLimits.timeoutMs,
+      intervalMs: pollMs
+    })
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.#offerAtMs) return
+    this.#offerAtMs = nowMs + offerMs
+    this.#offerToAll()
+    this.#runner.sweep(nowMs)
+  }
+
+  /** A gateway that is down in the table is included, because the arbiters may be down too. */
+  onTable(): void {
+    const { env, network } = this.#ports
+    const gone = new Set(this.#gateways.keys())
+    for (const set of env.table().table?.sets ?? []) {
+      if (this.#sets?.includes(set.id) === false) continue
+      for (const { id, address, nodeId, state } of set.transfers) {
+        if (address === '') continue
+        const endpoint = transferEndpoint(id)
+        network.learn(endpoint, address, nodeId)
+        const gateway = this.#gateways.get(endpoint) ?? { isExpected: false, state: undefined }
+        gateway.isExpected = state === 'up'
+        this.#gateways.set(endpoint, gateway)
+        if (!gone.delete(endpoint)) this.#offerTo(endpoint)
+      }
+    }
+    for (const endpoint of gone) {
+      this.#gateways.delete(endpoint)
+      network.forget(endpoint)
+    }
+  }
+
+  onPeer(peer: EndpointId, up: boolean): void {
+    const gateway = this.#gateways.get(peer)
+    if (gateway === undefined) return
+    if (up) this.#offerTo(peer)
+    else gateway.state = undefined
+  }
+
+  /** False if the packet is not from a gateway. */
+  onPacket(from: EndpointId, received: Packet): boolean {
+    if (!isFrom(from, 'transfer')) return false
+    const gateway = this.#gateways.get(from)
+    if (received.kind === 'HANDLE') {
+      const reply = (result: PayloadOf<'HANDLE_OK'>): void =>
+        void this.#ports.env.send(from, answer(received, 'HANDLE_OK', result))
+      this.#runner.take(received.payload, reply)
+    } else if (gateway !== undefined && received.kind === 'OFFER_OK') {
+      gateway.state = received.sequence === offerSequences.stopping ? 'stopping' : 'serving'
+    } else if (gateway !== undefined && received.kind === 'ERROR') {
+      const refusal = refusalOf(received.payload)
+      if (this.#isStarted && !(gateway.state instanceof RingsetError)) {
+        this.#log.warn('handlers_refused', { gateway: from, code: refusal.code })
+      }
+      gateway.state = refusal
+    }
+    return true
+  }
+
+  #offerToAll(): void {
+    for (const endpoint of this.#gateways.keys()) this.#offerTo(endpoint)
+  }
+
+  #offerTo(gateway: EndpointId): void {
+    const { env } = this.#ports
+    const sequence = offerSequences[this.#offer.isStopping ? 'stopping' : 'serving']
+    env.send(gateway, packet('OFFER', this.#offer, { bootId: this.#offer.instanceId, sequence }))
+  }
+}
+
+function refusalOf({ code: number, text }: PayloadOf<'ERROR'>): RingsetError {
+  const code = errorCodeOf(number)
+  if (code === 'UNKNOWN_KIND') return new RingsetError('FEATURE_DISABLED')
+  if (code !== 'FORBIDDEN') return new RingsetError(code, text)
+  return new RingsetError('API_KEY_INVALID', 'with this credential, `serve` needs an API key')
+}

@@ -1,0 +1,90 @@
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+
+/** An instance keeps a user, with the user's results, for this time after the last request. */
+const idleMs = 600_000
+/** The newest results of one user: of requests with a key, and separately of those without. */
+const resultsOfUser = { count: 100, sizeBytes: 1024 * 1024 } as const
+/** Above this estimate of the memory of all users, the least recent ones are forgotten. */
+const memoryBytes = 128 * 1024 * 1024
+/** The estimated memory of a user, and of a result without its id and data. */
+const entryBytes = 400
+
+/** A finished request. */
+export interface Kept {
+  /** A hash of its data. */
+  readonly digest: string
+  readonly result: PayloadOf<'HANDLE_OK'>
+}
+
+class Results {
+  readonly byId = new Map<string, Kept>()
+  sizeBytes = 0
+
+  add(id: string, kept: Kept): void {
+    this.byId.set(id, kept)
+    this.sizeBytes += sizeOf(id, kept)
+    for (const [oldId, old] of this.byId) {
+      if (this.byId.size <= resultsOfUser.count && this.sizeBytes <= resultsOfUser.sizeBytes) break
+      this.byId.delete(oldId)
+      this.sizeBytes -= sizeOf(oldId, old)
+    }
+  }
+}
+
+const sizeOf = (id: string, { result }: Kept): number => entryBytes + id.length + result.data.length
+
+interface User {
+  atMs: number
+  readonly keyed: Results
+  readonly others: Results
+}
+
+const sizeOfUser = ({ keyed, others }: User): number =>
+  entryBytes + keyed.sizeBytes + others.sizeBytes
+
+/**
+ * The users whom an instance has served recently, and their results. Each user has separate
+ * results, so a user can neither read nor displace those of another.
+ */
+export class ServedUsers {
+  /** The least recent one first. */
+  readonly #users = new Map<string, User>()
+  #sizeBytes = 0
+
+  has(uid: string): boolean {
+    return this.#users.has(uid)
+  }
+
+  /** Notes a request of the user. */
+  touch(uid: string, nowMs: number): void {
+    this.#touched(uid, nowMs)
+  }
+
+  find(uid: string, isKeyed: boolean, id: string): Kept | undefined {
+    return this.#users.get(uid)?.[isKeyed ? 'keyed' : 'others'].byId.get(id)
+  }
+
+  keep(uid: string, isKeyed: boolean, id: string, kept: Kept, nowMs: number): void {
+    const user = this.#touched(uid, nowMs)
+    this.#sizeBytes -= sizeOfUser(user)
+    user[isKeyed ? 'keyed' : 'others'].add(id, kept)
+    this.#sizeBytes += sizeOfUser(user)
+  }
+
+  /** Forgets the users who are idle, or for whom there is no memory. */
+  sweep(nowMs: number): void {
+    for (const [uid, user] of this.#users) {
+      if (nowMs - user.atMs < idleMs && this.#sizeBytes <= memoryBytes) break
+      this.#users.delete(uid)
+      this.#sizeBytes -= sizeOfUser(user)
+    }
+  }
+
+  #touched(uid: string, nowMs: number): User {
+    const user = this.#users.get(uid) ?? { atMs: 0, keyed: new Results(), others: new Results() }
+    if (!this.#users.delete(uid)) this.#sizeBytes += entryBytes
+    user.atMs = nowMs
+    this.#users.set(uid, user)
+    return user
+  }
+}

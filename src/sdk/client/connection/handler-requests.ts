@@ -1,0 +1,152 @@
+import { Queue } from '@ringset/core/base/collections/queue.ts'
+import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import * as rules from '@ringset/core/protocol/arguments.ts'
+import { handlerLimits, isHandlerName } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { HandlerRequestOptions, HttpMethod } from '../api.ts'
+import { aborted } from '../client-ended.ts'
+
+/** Requests of one client that are in flight. Further ones wait here, and not before messages. */
+const requestsAtOnce = 16
+const waitingMax = 1_000
+const retryMs = 100
+
+/** Sends one attempt. Rejects with UNREACHABLE or NOT_CONNECTED if it has not left. */
+export type Attempt = (request: PayloadOf<'REQUEST'>) => Promise<PayloadOf<'REQUEST_OK'>>
+
+/** `Client.request` takes these for requests to the entry point, so no handler has such a name. */
+export const isHttpMethod = (name: string): name is HttpMethod =>
+  ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'].includes(name)
+
+export const handlerName: rules.Rule<string> = (value, name) => {
+  if (typeof value === 'string' && isHandlerName(value) && !isHttpMethod(value)) return value
+  throw rules.invalid(name, 'up to 64 letters, digits, _ and -, with dots between words', value)
+}
+
+const optionFields = rules.fields({
+  signal: rules.optional(rules.signal),
+  timeoutMs: rules.optional(rules.integer(1, handlerLimits.timeoutMs), 10_000),
+  key: rules.optional(rules.text(handlerLimits.idBytes))
+})
+
+/** Throws INVALID_ARGUMENT and BODY_TOO_LARGE. */
+function encoded(data: unknown): Buffer {
+  let json: string | undefined
+  try {
+    json = JSON.stringify(data ?? null)
+  } catch (cause) {
+    throw rules.invalid('request.data', 'a value with a JSON form', undefined, cause)
+  }
+  const bytes = rules.body(json, 'request.data')
+  if (bytes.length <= handlerLimits.dataBytes) return bytes
+  throw new RingsetError(
+    'BODY_TOO_LARGE',
+    `the data has more than ${handlerLimits.dataBytes} bytes`
+  )
+}
+
+/** Throws HANDLER_REFUSED and HANDLER_FAILED. */
+function decoded({ reason, data }: PayloadOf<'REQUEST_OK'>): unknown {
+  const text = platformBytes.decode(data, 0, data.length)
+  if (reason !== '') throw new RingsetError('HANDLER_REFUSED', text || reason, { reason })
+  try {
+    return JSON.parse(text)
+  } catch (cause) {
+    throw new RingsetError('HANDLER_FAILED', 'the result is not JSON', {}, cause)
+  }
+}
+
+/**
+ * Requests the result of a handler, and repeats the request where that is safe (ADR 290). After an
+ * attempt that may have arrived, a request without a key only asks for the result of that attempt.
+ */
+export async function requestHandler(
+  attempt: Attempt,
+  name: string,
+  data: unknown,
+  options: HandlerRequestOptions
+): Promise<unknown> {
+  const { key, signal, timeoutMs } = optionFields(options, 'request.options')
+  const id = key ?? crypto.getRandomValues(new Uint32Array(3)).join('-')
+  const request = { name: handlerName(name, 'request.name'), id, data: encoded(data) }
+  const deadlineAtMs = performance.now() + timeoutMs
+  const leftMs = (): number => Math.ceil(deadlineAtMs - performance.now())
+  let losses = 0
+  for (;;) {
+    if (signal?.aborted) throw aborted(signal)
+    const mode = key !== undefined ? 'keyed' : losses > 0 ? 'recover' : 'once'
+    const result = await attempt({ ...request, mode, timeoutMs: Math.max(leftMs(), 1) }).catch(
+      error => (error instanceof RingsetError ? error : Promise.reject(error))
+    )
+    if (!(result instanceof RingsetError)) return decoded(result)
+    const { code, outcome, facts } = result
+    if (code === 'HANDLER_LOST') losses++
+    const waitMs = Number(facts.retryAfterMs) || retryMs
+    const isPassing = errorCodes[code].retry || code === 'NOT_CONNECTED'
+    const isOver =
+      code === 'TIMEOUT' ||
+      code === 'CANCELLED' ||
+      (code === 'NO_HANDLER' && (losses === 0 || key === undefined)) ||
+      // Otherwise only the way to the gateway was lost, and the instance may have the result.
+      (code === 'HANDLER_LOST' && key === undefined && !facts.isRecoverable)
+    if (isOver || !isPassing || waitMs >= leftMs()) {
+      const hidesDoubt = losses > 0 && outcome === 'not-done' && code !== 'IDEMPOTENCY_KEY_REUSED'
+      throw hidesDoubt ? new RingsetError('HANDLER_LOST', '', {}, result) : result
+    }
+    await new Promise(resolve => setTimeout(resolve, waitMs))
+  }
+}
+
+/** Limits the attempts of one client that are in flight. */
+export class AttemptWindow {
+  readonly #waiting = new Queue<() => boolean>()
+  #running = 0
+
+  /** Rejects with OVERLOADED if the request finds no place in its time, and with CANCELLED. */
+  async run(
+    request: PayloadOf<'REQUEST'>,
+    signal: AbortSignal | undefined,
+    attempt: Attempt
+  ): Promise<PayloadOf<'REQUEST_OK'>> {
+    const deadlineAtMs = performance.now() + request.timeoutMs
+    if (this.#running < requestsAtOnce) this.#running++
+    else await this.#turn(request.timeoutMs, signal)
+    try {
+      const timeoutMs = Math.max(Math.ceil(deadlineAtMs - performance.now()), 1)
+      return await attempt({ ...request, timeoutMs })
+    } finally {
+      this.#passOn()
+    }
+  }
+
+  #turn(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    const overload = (): RingsetError =>
+      new RingsetError('OVERLOADED', `${requestsAtOnce} earlier requests have no result yet`, {
+        retryAfterMs: timeoutMs
+      })
+    return new Promise((resolve, reject) => {
+      if (this.#waiting.size >= waitingMax) throw overload()
+      let isWaiting = true
+      const end = (error?: RingsetError): boolean => {
+        if (!isWaiting) return false
+        isWaiting = false
+        clearTimeout(timer)
+        signal?.removeEventListener('abort', abort)
+        if (error) reject(error)
+        else resolve()
+        return true
+      }
+      const abort = (): boolean => end(aborted(signal!))
+      const timer = setTimeout(() => end(overload()), timeoutMs)
+      signal?.addEventListener('abort', abort)
+      this.#waiting.push(end)
+    })
+  }
+
+  #passOn(): void {
+    while (this.#waiting.size > 0) if (this.#waiting.shift()!()) return
+    this.#running--
+  }
+}

@@ -1,0 +1,212 @@
+"""Offers handlers to each gateway of some sets, and answers their requests (ADR 288)."""
+
+import asyncio
+import hashlib
+import json
+import secrets
+import time
+from collections import deque
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from weakref import WeakKeyDictionary
+
+from . import packets
+from .errors import RingsetError
+from .handlers import HandlerRequest, Handlers, log
+from .link import Link
+from .packets import Handle, Kind, Mode, Outcome, Result
+from .routing import Routing
+from .served_users import Kept, ServedUsers
+from .sessions import checked
+from .table import Gateway
+from .wire import Frame, Reader
+
+_OFFER_S = 0.5
+_GATEWAY_WAIT_S = 2.0
+"""A start and a stop wait this long for a gateway that does not answer."""
+_DEADLINE_MAX_S = 60.0
+_POLL_S = 0.01
+_REPLIES = 32
+_SERVING, _STOPPING = 1, 2
+"""The sequences of offers. The answer repeats it, and so says which state the gateway knows."""
+
+_Reply = Callable[[Result], None]
+_State = int | RingsetError
+
+
+@dataclass(frozen=True)
+class Options:
+    key: str | None
+    version: str
+    sets: Sequence[str] | None
+    concurrency: int
+
+    def __post_init__(self) -> None:
+        checked(self.version, 32)
+        if self.key is not None:
+            checked(self.key, 1024)
+        if self.sets is not None and (isinstance(self.sets, str) or not self.sets):
+            raise RingsetError("INVALID_ARGUMENT", "sets must be a list of ids")
+        if not isinstance(self.concurrency, int) or not 0 < self.concurrency <= 100_000:
+            raise RingsetError("INVALID_ARGUMENT", "concurrency must be from 1 to 100,000")
+
+
+@dataclass
+class _Running:
+    digest: bytes
+    deadline: float
+    replies: deque[_Reply] = field(default_factory=lambda: deque(maxlen=_REPLIES))
+    task: asyncio.Task[None] | None = None
+
+
+class Instance:
+    """Lives in the I/O thread of its client."""
+
+    def __init__(self, routing: Routing, name: str, handlers: Handlers, options: Options) -> None:
+        self._routing = routing
+        self._handlers = handlers
+        self._options = options
+        self._id = secrets.randbits(48)
+        identity = name, self._id, int(time.time() * 1000), options.version
+        self._offer = packets.offer(*identity, handlers.names, options.key or "")
+        self._sequence = _SERVING
+        self._states = WeakKeyDictionary[Link, dict[int, _State]]()
+        """The last answer of each gateway, by its link and its index there."""
+        self._users = ServedUsers()
+        self._running: dict[tuple[str, bool, str], _Running] = {}
+        self._is_started = False
+        self._offers = asyncio.create_task(self._repeat_offers())
+
+    async def start(self, timeout_s: float) -> None:
+        """Returns when the gateways have accepted the instance."""
+
+        def states() -> list[_State | None]:
+            return [self._state(gateway) for gateway in self._gateways()]
+
+        def refusals() -> list[RingsetError]:
+            return [state for state in states() if isinstance(state, RingsetError)]
+
+        await _until(lambda: _SERVING in states() or any(not e.retry for e in refusals()), timeout_s)
+        await _until(
+            lambda: all(self._state(each) or not each.is_up for each in self._gateways()),
+            _GATEWAY_WAIT_S,
+        )
+        if _SERVING not in states():
+            raise next(iter(refusals()), RingsetError("UNREACHABLE", "no gateway responds"))
+        self._is_started = True
+
+    async def drain(self) -> None:
+        """Returns when no gateway sends requests any more, and all results have been sent."""
+        self._sequence = _STOPPING
+        self.on_open()
+        await _until(lambda: _SERVING not in map(self._state, self._gateways()), _GATEWAY_WAIT_S)
+        running = self._running.values()
+        await _until(lambda: all(e.deadline <= time.monotonic() for e in running), _DEADLINE_MAX_S)
+        await _until(self._routing.is_flushed, _GATEWAY_WAIT_S)
+
+    def close(self) -> None:
+        self._offers.cancel()
+        for running in self._running.values():
+            if running.task:
+                running.task.cancel()
+
+    def on_open(self) -> None:
+        """Offers the handlers to all gateways, and begins to connect to those without a link."""
+        payload = self._offer + bytes([self._sequence == _STOPPING])
+        for gateway in self._gateways():
+            link = self._routing.link_to(gateway.node_id, gateway.address)
+            to = link.endpoints.get(f"transfer/{gateway.id}")
+            if link.is_open and to is not None:
+                ids = self._id, self._sequence
+                link.send(Frame(Kind.OFFER, payload, *ids, to=to, sender=packets.OWN_ENDPOINT))
+
+    def on_frame(self, link: Link, frame: Frame) -> None:
+        if frame.kind == Kind.HANDLE:
+
+            def reply(result: Result) -> None:
+                ids = frame.boot_id, frame.sequence
+                payload = packets.handle_ok(result)
+                link.send(Frame(Kind.HANDLE_OK, payload, *ids, to=frame.sender, sender=frame.to))
+
+            self._take(packets.read_handle(Reader(frame.payload)), reply)
+        elif frame.boot_id == self._id and frame.kind in (Kind.OFFER_OK, Kind.ERROR):
+            states = self._states.setdefault(link, {})
+            state = frame.sequence if frame.kind == Kind.OFFER_OK else _refusal(frame)
+            was_refused = isinstance(states.get(frame.sender), RingsetError)
+            if self._is_started and isinstance(state, RingsetError) and not was_refused:
+                log.warning("the gateway on %s refuses the handlers: %s", link.node_id, state)
+            states[frame.sender] = state
+
+    def _gateways(self) -> list[Gateway]:
+        """A gateway that is down in the table is included, because the arbiters may be down too."""
+        sets = self._options.sets
+        by_set = self._routing.table.gateways if self._routing.table else {}
+        chosen = (gateways for set_id, gateways in by_set.items() if not sets or set_id in sets)
+        return [gateway for gateways in chosen for gateway in gateways if gateway.address]
+
+    def _state(self, gateway: Gateway) -> _State | None:
+        link = self._routing.open_link(gateway.node_id)
+        if link is None:
+            return None
+        return self._states.get(link, {}).get(link.endpoints.get(f"transfer/{gateway.id}", -1))
+
+    async def _repeat_offers(self) -> None:
+        while True:
+            self.on_open()
+            self._users.sweep()
+            await asyncio.sleep(_OFFER_S)
+
+    def _take(self, handle: Handle, reply: _Reply) -> None:
+        if handle.only_if_known and handle.uid not in self._users:
+            return reply(Result(Outcome.STRANGER))
+        run_id = handle.uid, handle.mode == Mode.KEYED, f"{handle.name} {handle.id}"
+        digest = hashlib.sha256(handle.data).digest()
+        earlier = self._users.find(*run_id) or self._running.get(run_id)
+        if earlier and earlier.digest != digest:
+            reply(Result(Outcome.REUSED))
+        elif isinstance(earlier, Kept):
+            reply(earlier.result)
+        elif earlier:
+            earlier.replies.append(reply)
+        elif handle.mode == Mode.RECOVER:
+            reply(Result(Outcome.FORGOTTEN))
+        elif len(self._running) >= self._options.concurrency:
+            reply(Result(Outcome.BUSY))
+        else:
+            running = _Running(digest, time.monotonic() + handle.timeout_ms / 1000)
+            running.replies.append(reply)
+            running.task = asyncio.create_task(self._run(handle, run_id))
+            self._running[run_id] = running
+
+    async def _run(self, handle: Handle, run_id: tuple[str, bool, str]) -> None:
+        running = self._running[run_id]
+        try:
+            data = json.loads(handle.data.decode(), parse_constant=_refuse_constant)
+        except (ValueError, RecursionError):
+            result = Result(Outcome.MALFORMED)
+        else:
+            key = handle.id if handle.mode == Mode.KEYED else None
+            who = handle.name, handle.uid, handle.device_id, handle.tenant or None
+            result = await self._handlers.run(HandlerRequest(*who, data, key, running.deadline))
+        del self._running[run_id]
+        self._users.keep(*run_id, Kept(running.digest, result))
+        for reply in running.replies:
+            reply(result)
+
+
+def _refuse_constant(name: str) -> None:
+    """Python would accept NaN, which passes a check such as `not amount < 0`."""
+    raise ValueError(f"{name} is not JSON")
+
+
+def _refusal(frame: Frame) -> RingsetError:
+    error = packets.read_error(Reader(frame.payload)).error
+    if error.code == "FORBIDDEN":
+        return RingsetError("API_KEY_INVALID", "with this credential, `serve` needs an API key")
+    return RingsetError("FEATURE_DISABLED") if error.code == "UNKNOWN_KIND" else error
+
+
+async def _until(is_reached: Callable[[], bool], timeout_s: float) -> None:
+    deadline = time.monotonic() + timeout_s
+    while not is_reached() and time.monotonic() < deadline:
+        await asyncio.sleep(_POLL_S)

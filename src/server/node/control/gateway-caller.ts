@@ -1,0 +1,96 @@
+import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { emptyHash, extendHash, hashValue } from '@ringset/core/base/text-hash.ts'
+import { type EndpointId, transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { RouteEnv } from '@ringset/core/roles/route/route-types.ts'
+
+/** The gateway ends a request at its deadline. Its answer may take this much longer. */
+const answerMs = 500
+/** A gateway that was lost or is stopping is avoided for this time. */
+const avoidMs = 2_000
+const pendingMax = 20_000
+
+type Result = PayloadOf<'REQUEST_OK'> | RingsetError
+
+/** Passes the requests of clients by HTTP to gateways, which know the instances of handlers. */
+export class GatewayCaller {
+  readonly #env: RouteEnv
+  readonly #pending = new Map<number, { gateway: EndpointId; end(result: Result): void }>()
+  readonly #avoidedAtMs = new Map<EndpointId, number>()
+  readonly #isReachable: (gateway: EndpointId) => boolean
+  #sequence = 0
+
+  /** @param isReachable whether there is a link to a gateway. It opens one if there is none. */
+  constructor(env: RouteEnv, isReachable: (gateway: EndpointId) => boolean) {
+    this.#isReachable = isReachable
+    this.#env = env
+  }
+
+  /** See `Attempt`. */
+  ask(
+    uid: string,
+    deviceId: string,
+    request: PayloadOf<'REQUEST'>
+  ): Promise<PayloadOf<'REQUEST_OK'>> {
+    return new Promise((resolve, reject) => {
+      if (this.#pending.size >= pendingMax) throw new RingsetError('OVERLOADED')
+      const gateway = this.#gatewayOf(uid)
+      const sequence = ++this.#sequence
+      const handle = { ...request, uid, deviceId, tenant: '', onlyIfKnown: false }
+      const sent = packet('HANDLE', handle, { bootId: this.#env.bootId, sequence })
+      if (!this.#env.send(gateway, sent)) {
+        this.#avoidedAtMs.set(gateway, this.#env.nowMs())
+        throw new RingsetError('UNREACHABLE')
+      }
+      const end = (result: Result): void => {
+        clearTimeout(timer)
+        this.#pending.delete(sequence)
+        if (result instanceof RingsetError) reject(result)
+        else resolve(result)
+      }
+      const timer = setTimeout(() => end(new RingsetError('TIMEOUT')), request.timeoutMs + answerMs)
+      this.#pending.set(sequence, { gateway, end })
+    })
+  }
+
+  onPacket(from: EndpointId, received: Packet): void {
+    const pending = this.#pending.get(received.sequence)
+    if (pending?.gateway !== from || received.bootId !== this.#env.bootId) return
+    if (received.kind === 'REQUEST_OK') pending.end(received.payload)
+    else if (received.kind === 'ERROR') {
+      const { code: number, text, retryAfterMs } = received.payload
+      const code = errorCodeOf(number)
+      if (code === 'UNREACHABLE') this.#avoidedAtMs.set(from, this.#env.nowMs())
+      pending.end(new RingsetError(code, text, { retryAfterMs }))
+    }
+  }
+
+  onPeer(peer: EndpointId, up: boolean): void {
+    if (up) return
+    for (const { gateway, end } of this.#pending.values()) {
+      if (gateway === peer) end(new RingsetError('HANDLER_LOST', '', { isRecoverable: true }))
+    }
+  }
+
+  /**
+   * A user has one gateway while that works, and so one budget. A packet for a gateway without a
+   * link would wait for one, and its outcome would be unknown. Throws UNREACHABLE.
+   */
+  #gatewayOf(uid: string): EndpointId {
+    const view = this.#env.table()
+    const nowMs = this.#env.nowMs()
+    const transfers = view.set(view.owner(view.slotOf(uid))?.setId ?? '')?.transfers ?? []
+    const ranked = transfers.flatMap(({ id, state }) => {
+      const endpoint = transferEndpoint(id)
+      if (!this.#isReachable(endpoint)) return []
+      const isAvoided = nowMs - (this.#avoidedAtMs.get(endpoint) ?? -avoidMs) < avoidMs
+      const hash = hashValue(extendHash(emptyHash, `${id}/${uid}`)) / 2 ** 32
+      return [{ endpoint, rank: 2 * +isAvoided + +(state !== 'up') + hash }]
+    })
+    const [best] = ranked.sort((a, b) => a.rank - b.rank)
+    if (best === undefined) throw new RingsetError('UNREACHABLE')
+    return best.endpoint
+  }
+}

@@ -1,0 +1,123 @@
+import type { Instruments } from '@ringset/core/base/ports.ts'
+import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
+import { pause, within } from '@ringset/core/base/wait.ts'
+import type { RecordRequest } from '@ringset/core/protocol/handlers/request-record.ts'
+import type { Tenant } from '@ringset/core/protocol/table/table.ts'
+import { FailureLog } from '@ringset/net/failure-log.ts'
+import { requestTypesOf, type SinkConfig } from '#config/schema/events-schema.ts'
+import type { PublicEvent } from '../../foundation/events/event-format.ts'
+import { reasonOf } from './exporter.ts'
+import type { Sink } from './sink.ts'
+
+/** Records that wait for one sink on one node. Further ones are dropped and counted. */
+const waitingMax = 20_000
+/** Records are collected for this time, unless they fill a batch. */
+const collectMs = 1_000
+const retryMaxMs = 10_000
+/** A stopping node tries for this time to deliver the last records. */
+const lastRecordsMs = 1_000
+
+export interface RequestLogPorts extends Instruments {
+  readonly nodeId: string
+  readonly bootId: number
+  tenants(): readonly Tenant[]
+  /** Whether a sink must get nothing now. Its records wait. */
+  isPaused(sinkId: string): boolean
+}
+
+interface Output {
+  readonly config: SinkConfig
+  readonly types: readonly string[]
+  readonly waiting: PublicEvent[]
+  /** Ends the pauses, and the output after its next failure or when nothing waits. */
+  readonly stopped: AbortController
+  isOpen: boolean
+  done: Promise<void> | undefined
+}
+
+/**
+ * Passes the finished requests of one node to the sinks that ask for them (ADR 291). The records
+ * wait in memory, in a bounded queue for each sink, so a request never waits for a sink.
+ */
+export class RequestLog {
+  readonly #ports: RequestLogPorts
+  readonly #failures: FailureLog
+  readonly #outputs = new Set<Output>()
+  #count = 0
+
+  constructor(ports: RequestLogPorts) {
+    this.#ports = ports
+    this.#failures = new FailureLog(ports.log, 'request_log_failed')
+  }
+
+  readonly record: RecordRequest = record => {
+    if (this.#outputs.size === 0) return
+    const { type, durationMs, ...facts } = record
+    const { nodeId: node, bootId, clock, metrics } = this.#ports
+    const event = {
+      id: `request-${bootId}-${++this.#count}`,
+      type,
+      timestamp: new Date(clock.wallMs()).toISOString(),
+      data: { ...facts, durationMs: Math.round(durationMs * 10) / 10, node }
+    } as PublicEvent
+    // A key of a tenant has no uid. Its calls belong to the prefix of that tenant.
+    const owner = facts.uid ?? this.#ports.tenants().find(({ id }) => id === facts.tenant)?.prefix
+    for (const { config, types, waiting } of this.#outputs) {
+      const { prefixes } = config
+      if (!types.includes(type)) continue
+      if (prefixes.length > 0 && !prefixes.some(prefix => owner?.startsWith(prefix))) continue
+      if (waiting.length < waitingMax) waiting.push(event)
+      else metrics.count('request_log_dropped_total')
+    }
+  }
+
+  /** Begins to deliver to a sink. Returns a function that ends this at once. */
+  add(config: SinkConfig, sink: Sink): () => void {
+    const types = requestTypesOf(config)
+    const stopped = new AbortController()
+    const output: Output = { config, types, waiting: [], stopped, isOpen: true, done: undefined }
+    this.#outputs.add(output)
+    output.done = this.#deliver(output, sink)
+    return () => {
+      output.isOpen = false
+      stopped.abort()
+      this.#outputs.delete(output)
+    }
+  }
+
+  /** Delivers the waiting records, for at most a second. */
+  async flush(): Promise<void> {
+    const outputs = [...this.#outputs]
+    for (const { stopped } of outputs) stopped.abort()
+    if (outputs.length > 0) await within(lastRecordsMs, Promise.all(outputs.map(one => one.done)))
+  }
+
+  async #deliver(output: Output, sink: Sink): Promise<void> {
+    const { config, waiting } = output
+    const { signal } = output.stopped
+    for (let failures = 0; output.isOpen; ) {
+      const isPaused = (): boolean => this.#ports.isPaused(config.id)
+      if (waiting.length < config.batchEvents || isPaused()) await pause(collectMs, signal)
+      if (!output.isOpen || waiting.length === 0 || isPaused()) {
+        if (signal.aborted) return
+        continue
+      }
+      const batch = waiting.slice(0, config.batchEvents)
+      try {
+        await sink.log!(batch)
+        waiting.splice(0, batch.length)
+        this.#ports.metrics.count('request_log_records_total', batch.length)
+        failures = 0
+      } catch (error) {
+        if (signal.aborted) return
+        this.#failures.warn(config.id, { sink: config.id, reason: reasonOf(error) })
+        // The receiver may refuse this batch for its content, and accept the next one.
+        if (waiting.length >= waitingMax) {
+          waiting.splice(0, batch.length)
+          this.#ports.metrics.count('request_log_dropped_total', batch.length)
+        }
+        await pause(backoffMs(failures++, collectMs, retryMaxMs), signal)
+      }
+    }
+  }
+}

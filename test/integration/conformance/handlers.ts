@@ -1,0 +1,201 @@
+import { GreyOperator } from '@ringset/operations/operators/grey-operator.ts'
+import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
+import { expect, it, onTestFinished } from 'vitest'
+import { eventually } from '../../support/eventually.ts'
+import { isLongRun } from '../../support/sample.ts'
+import {
+  type Answer,
+  type Caller,
+  dataWith,
+  httpCaller,
+  Instance,
+  type InstanceOptions,
+  type Language,
+  languages,
+  sdkCaller
+} from './handler-parties.ts'
+import { type Stage, shortPrefix } from './stage.ts'
+
+const patienceMs = 60_000
+
+const inEachLanguage = <T>(step: (language: Language) => Promise<T>) =>
+  Promise.all(languages.map(step))
+
+async function started(stage: Stage, language: Language, options: InstanceOptions) {
+  const instance = new Instance(stage, language, options)
+  expect(await instance.started()).toBe('ok')
+  return instance
+}
+
+/** Each user has a device with the SDK, and one by HTTP. */
+async function callersOf(stage: Stage, uids: readonly string[]): Promise<Caller[]> {
+  const connected = await Promise.all(uids.map(uid => sdkCaller(stage, uid)))
+  return [...connected, ...uids.map(uid => httpCaller(stage, uid))]
+}
+
+/** Each caller sends requests to the instances of both languages, until `stop`. */
+function traffic(callers: readonly Caller[], isKeyed: (caller: Caller) => boolean = () => false) {
+  const answers: (Answer & { id: string })[] = []
+  let isOver = false
+  const loops = callers.map(async caller => {
+    while (!isOver) {
+      await inEachLanguage(async language => {
+        const data = dataWith({ delayMs: 100 })
+        const key = isKeyed(caller) ? data.id : undefined
+        answers.push({ id: data.id, ...(await caller.request(`${language}.run`, data, key)) })
+      })
+    }
+  })
+  onTestFinished(() => {
+    isOver = true
+  })
+  return {
+    /** No request has failed, and a handler has run once for each. */
+    async stop(instances: readonly Instance[]): Promise<void> {
+      isOver = true
+      await Promise.all(loops)
+      expect(answers.filter(({ code }) => code)).toEqual([])
+      const runs = () => instances.flatMap(({ ran }) => ran)
+      const ids = new Set(answers.map(({ id }) => id))
+      const count = () => runs().filter(id => ids.has(id)).length
+      await expect.poll(count, { timeout: patienceMs }).toBe(ids.size)
+    }
+  }
+}
+
+/** The rows of docs/build/handlers.md#repetitions, for each kind of caller and of instance. */
+export function handlerTests(stageOf: () => Stage): void {
+  it('handlers get verified requests, and their results and refusals reach the caller', async () => {
+    const stage = stageOf()
+    const keys = new KeyOperator(stage.cluster.cluster.control)
+    const rights = {
+      scopes: ['handlers:node', 'handlers:python'],
+      expiresAtMs: 0,
+      callsPerSecond: 0
+    }
+    const { secret: key } = await keys.create({ name: 'short', tenant: 'short', ...rights })
+    const callers = await callersOf(stage, [`${shortPrefix}ann`, `${shortPrefix}bob`])
+    const outsider = await sdkCaller(stage, 'outsider')
+
+    await inEachLanguage(async language => {
+      const instance = await started(stage, language, { name: 'a', key })
+      const name = `${language}.run`
+      const foreign = outsider.request(name, dataWith())
+      for (const { uid, deviceId, request } of callers) {
+        const { result } = await request(name, dataWith({ uid: 'root' }))
+        expect(result).toEqual({ uid, deviceId, tenant: 'short', name: 'a', version: '1' })
+        for (const echo of [null, 'Grüße 👋', Array.from({ length: 4_000 }, (_, i) => i)]) {
+          expect(await request(name, dataWith({ echo }))).toEqual({ result: echo })
+        }
+        expect(await request(name, dataWith({ refuse: 'ORDER_SHIPPED' }))).toEqual({
+          code: 'HANDLER_REFUSED',
+          reason: 'ORDER_SHIPPED',
+          text: 'Über the limit'
+        })
+        const failed = await request(name, dataWith({ fail: true }))
+        expect(failed.code).toBe('HANDLER_FAILED')
+        expect(failed.text).not.toContain('secret')
+      }
+      // Both users choose the same key and the same data, each on two devices at once.
+      const data = { id: 'twice' }
+      const answers = await Promise.all(callers.map(({ request }) => request(name, data, 'k')))
+      expect(answers.map(({ result }) => result.uid)).toEqual(callers.map(({ uid }) => uid))
+      expect((await callers[0]!.request(name, dataWith(), 'k')).code).toBe('IDEMPOTENCY_KEY_REUSED')
+      expect((await foreign).code).toBe('NO_HANDLER')
+      expect(await instance.stop('SIGTERM')).toBe(0)
+      expect(instance.ran.filter(id => id === data.id)).toHaveLength(2)
+    })
+  })
+
+  it('handlers start, are released to some users, drain and die under traffic', async () => {
+    const stage = stageOf()
+    const grey = new GreyOperator(stage.cluster.cluster.control)
+    const uids = (
+      await Promise.all(['s1', 's2'].map(set => stage.cluster.usersOf(set, 3, 'h')))
+    ).flat()
+    const callers = await callersOf(stage, uids)
+    const startAll = (options: InstanceOptions) =>
+      inEachLanguage(one => started(stage, one, options))
+    const places = async (field: 'name' | 'version'): Promise<string[][]> =>
+      inEachLanguage(one =>
+        Promise.all(
+          callers.map(
+            async ({ request }) => (await request(`${one}.run`, dataWith())).result[field]
+          )
+        )
+      )
+    const everywhere = (of: (uid: string) => string) =>
+      languages.map(() => callers.map(({ uid }) => of(uid)))
+    const soon = { timeout: patienceMs }
+
+    const first = await startAll({ name: 'a' })
+    await places('name')
+    const running = traffic(callers)
+    const [second, newer] = await Promise.all([
+      startAll({ name: 'b' }),
+      startAll({ name: 'c', version: '2' })
+    ])
+    expect(await places('name')).toEqual(everywhere(() => 'a'))
+    const { handlers = [] } = await stage.cluster.status()
+    expect(handlers.map(({ instance }) => instance).join('')).toBe('aabbcc')
+    expect(handlers[0]).toMatchObject({
+      state: 'up',
+      sets: ['s1', 's2'],
+      unlinked: [],
+      failures: 0
+    })
+
+    const chosen = [uids[0]!, uids[5]!]
+    await grey.set({ version: '2', percent: 0, uids: chosen, prefixes: [] })
+    const released = everywhere(uid => (chosen.includes(uid) ? '2' : '1'))
+    await expect.poll(() => places('version'), soon).toEqual(released)
+    await grey.undo('')
+    await expect.poll(() => places('name'), soon).toEqual(everywhere(() => 'a'))
+
+    // These handlers use their client while it drains.
+    const slow = dataWith({ delayMs: 300, send: 'drained' })
+    const drained = inEachLanguage(one => callers[0]!.request(`${one}.run`, slow))
+    await eventually('both run', patienceMs, () => first.every(({ ran }) => ran.includes(slow.id)))
+    expect(await Promise.all(first.map(one => one.stop('SIGTERM')))).toEqual([0, 0])
+    expect((await drained).map(({ code }) => code)).toEqual([undefined, undefined])
+    expect(await places('name')).toEqual(everywhere(() => 'b'))
+    await running.stop([...first, ...second, ...newer])
+
+    await inEachLanguage(async language => {
+      const [dying, other] = [second, newer].map(all => all[languages.indexOf(language)]!)
+      const requests = [callers[0]!, callers.at(-1)!].flatMap(({ request }) =>
+        [false, true].map(isKeyed => {
+          const data = dataWith({ hangsAt: 'b' })
+          return { data, answer: request(`${language}.run`, data, isKeyed ? data.id : undefined) }
+        })
+      )
+      const runsAt = ({ ran }: Instance) => requests.map(({ data }) => ran.includes(data.id))
+      await expect.poll(() => runsAt(dying!), soon).not.toContain(false)
+      await dying!.stop('SIGKILL')
+      const answers = await Promise.all(requests.map(({ answer }) => answer))
+      const outcomes = answers.map(({ code, result }) => code ?? result.name)
+      expect(outcomes).toEqual(['HANDLER_LOST', 'c', 'HANDLER_LOST', 'c'])
+      await other!.stop('SIGTERM')
+      expect(runsAt(other!)).toEqual([false, true, false, true])
+    })
+  })
+
+  it.runIf(isLongRun)('handlers lose no request while each server restarts', async () => {
+    const stage = stageOf()
+    const { cluster } = stage.cluster
+    const callers = await callersOf(stage, await stage.cluster.usersOf('s1', 8, 'r'))
+    const instances = await Promise.all(
+      ['a', 'b'].flatMap(name => languages.map(one => started(stage, one, { name })))
+    )
+    // A client by HTTP needs a key, because its own server stops too.
+    const running = traffic(callers, ({ deviceId }) => deviceId === 'http:d')
+    for (const node of stage.nodeIds) {
+      await cluster.stopNode(node)
+      await stage.cluster.startAll()
+      const linked = async () =>
+        (await stage.cluster.status()).handlers?.map(one => one.linked.length)
+      await expect.poll(linked, { timeout: patienceMs }).toEqual([4, 4, 4, 4])
+    }
+    await running.stop(instances)
+  })
+}

@@ -1,0 +1,26 @@
+// An instance in Node, for handlers.ts. python_instance.py does the same. Each run of a handler
+// prints a line. SIGTERM drains the instance.
+import { setTimeout as pause } from 'node:timers/promises'
+import { HandlerError, LogicClient } from 'ringset'
+
+const { prefix, name, version, key, credentialFile, addresses } = JSON.parse(process.argv[2])
+const log = { debug() {}, info() {}, warn() {}, error() {} }
+const logic = new LogicClient({ addresses, credentialFile, name, log, deadlineMs: 60_000 })
+
+async function run({ uid, deviceId, tenant, data }) {
+  console.log(JSON.stringify({ ran: data.id }))
+  await pause(data.hangsAt === name ? 60_000 : (data.delayMs ?? 0))
+  if (data.refuse) throw new HandlerError(data.refuse, 'Über the limit')
+  if (data.fail) throw new Error('a secret')
+  if (data.send) await logic.append({ uid: 'shop', to: uid, body: data.send })
+  return 'echo' in data ? data.echo : { uid, deviceId, tenant: tenant ?? null, name, version }
+}
+
+process.once('SIGTERM', () => logic.close())
+await logic.serve({ [`${prefix}.run`]: run }, { key, version }).then(
+  () => console.log(JSON.stringify({ start: 'ok' })),
+  async ({ code }) => {
+    console.log(JSON.stringify({ start: code }))
+    await logic.close()
+  }
+)

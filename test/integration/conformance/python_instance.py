@@ -1,0 +1,63 @@
+"""An instance in Python, for handlers.ts: see node-instance.mjs.
+
+Version 2 has a plain function in place of the coroutine.
+"""
+
+import asyncio
+import json
+import logging
+import signal
+import sys
+from typing import Any
+
+from ringset import HandlerError, HandlerRequest, LogicClient, RingsetError, p2p_session
+
+given = json.loads(sys.argv[1])
+name, version = given["name"], given["version"]
+logic = LogicClient(given["addresses"], given["credentialFile"], name=name, timeout_s=60)
+logging.disable()
+
+
+def report(**facts: Any) -> None:
+    sys.stdout.write(json.dumps(facts) + "\n")
+    sys.stdout.flush()
+
+
+def result_of(request: HandlerRequest) -> Any:
+    data = request.data
+    if "refuse" in data:
+        raise HandlerError(data["refuse"], "Über the limit")
+    if "fail" in data:
+        raise ValueError("a secret")
+    who = {"uid": request.uid, "deviceId": request.device_id, "tenant": request.tenant}
+    return data.get("echo", {**who, "name": name, "version": version})
+
+
+async def run(request: HandlerRequest) -> Any:
+    data = request.data
+    report(ran=data["id"])
+    await asyncio.sleep(60 if data.get("hangsAt") == name else data.get("delayMs", 0) / 1000)
+    if "send" in data:
+        await logic.append("shop", p2p_session("shop", request.uid), data["send"])
+    return result_of(request)
+
+
+def run_in_thread(request: HandlerRequest) -> Any:
+    report(ran=request.data["id"])
+    return result_of(request)
+
+
+async def main() -> None:
+    stop = asyncio.Event()
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
+    handlers = {f"{given['prefix']}.run": run_in_thread if version == "2" else run}
+    async with logic:
+        try:
+            await logic.serve(handlers, key=given.get("key"), version=version)
+        except RingsetError as error:
+            return report(start=error.code)
+        report(start="ok")
+        await stop.wait()
+
+
+asyncio.run(main())
