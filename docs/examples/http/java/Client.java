@@ -5,6 +5,7 @@
 //
 // It prints each message. The line `bob Hello` sends "Hello" to bob.
 import com.google.gson.Gson;
+import com.google.gson.JsonElement;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -26,12 +27,16 @@ public record Client(String url, String token, String device) {
   record Message(long msgid, String text) {}
   record Event(String type, String session, long msgid, String from, Message message) {}
   record Batch(List<Event> events, String next) {}
-  record Problem(String code, String detail, boolean retry, long retryAfterMs) {}
+  record Problem(String code, String reason, String detail, boolean retry, long retryAfterMs) {}
+  record Handled(JsonElement result) {}
 
   /** A problem that a retry does not solve. */
   static class Refused extends Exception {
+    final transient Problem problem;
+
     Refused(Problem problem) {
       super(problem.code() + ": " + problem.detail());
+      this.problem = problem;
     }
   }
 
@@ -64,6 +69,12 @@ public record Client(String url, String token, String device) {
   /** Stores the message once for each key, and returns its msgid. */
   long send(String to, String text, String key) throws Refused, InterruptedException {
     return call("send-message", Map.of("to", to, "text", text), Message.class, key, 20).msgid();
+  }
+
+  /** Calls a handler of the operator, and returns its result. Retries need the key. */
+  JsonElement request(String name, Object data, String key) throws Refused, InterruptedException {
+    var request = Map.of("device", device, "name", name, "data", data);
+    return call("request", request, Handled.class, key, 20).result();
   }
 
   Batch sync(String since, int waitSeconds) throws Refused, InterruptedException {

@@ -131,7 +131,7 @@ class Instance:
             self._take(packets.read_handle(Reader(frame.payload)), reply)
         elif frame.boot_id == self._id and frame.kind in (Kind.OFFER_OK, Kind.ERROR):
             states = self._states.setdefault(link, {})
-            state = frame.sequence if frame.kind == Kind.OFFER_OK else _refusal(frame)
+            state: _State = frame.sequence if frame.kind == Kind.OFFER_OK else _refusal(frame)
             was_refused = isinstance(states.get(frame.sender), RingsetError)
             if self._is_started and isinstance(state, RingsetError) and not was_refused:
                 log.warning("the gateway on %s refuses the handlers: %s", link.node_id, state)

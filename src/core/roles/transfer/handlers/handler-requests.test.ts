@@ -128,6 +128,9 @@ it('a request waits for an instance, and a stopping one gets no more', () => {
   expect(h.take('HANDLE')).toEqual([])
   expect(h.errors(connId)).toEqual(['NO_HANDLER'])
   expect(h.links.take(connId, 'REQUEST_OK')).toHaveLength(1)
+  h.offer(1, { instanceId: 2 })
+  h.request(connId)
+  expect(h.take('HANDLE')).toHaveLength(1)
 })
 
 it('requests and results are charged to the budget of the user', () => {

@@ -61,12 +61,14 @@ export class Instances {
   /** Adds an instance, or renews it. Returns the reason if it is refused. */
   offer(endpoint: EndpointId, offer: PayloadOf<'OFFER'>): RingsetError | undefined {
     const known = this.#byEndpoint.get(endpoint)
-    if (known !== undefined) {
+    if (known?.instanceId === offer.instanceId) {
       known.offeredAtMs = this.#env.nowMs()
       if (offer.isStopping && !known.isStopping) this.#changed()
       known.isStopping ||= offer.isStopping
       return undefined
     }
+    // A client whose start has failed can begin again on the same link.
+    this.remove(endpoint)
     const key = this.#admit(offer)
     if (key instanceof RingsetError) return key
     const ofKey = this.all().filter(other => other.key?.hash === key?.hash)
