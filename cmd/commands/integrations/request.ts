@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster } from '../../options.ts'
-import { printJson } from '../../output/terminal.ts'
+import { clean, printJson } from '../../output/terminal.ts'
 import { withApi } from '../../target.ts'
 
 type RequestOptions = ClusterOptions & { readonly as: string }
@@ -14,9 +14,14 @@ export function configureRequest(command: Command): void {
   withCluster(command, `ringset request orders.cancel '{"order": 17}' --as ann`)
   command.action(async (name: string, text: string | undefined, options: RequestOptions) => {
     const request = { uid: options.as, device: 'cli', name, data: parsed(text ?? 'null') }
-    const { result } = await withApi(options, api => api.request(request))
+    const { result } = await withApi(options, api => api.request(request)).catch(withReason)
     printJson(options.json ? { result } : result)
   })
+}
+
+function withReason(error: RingsetError): never {
+  if (error.code !== 'HANDLER_REFUSED') throw error
+  throw new RingsetError(error.code, `${error.facts.reason}: ${clean(error.message)}`, error.facts)
 }
 
 function parsed(text: string): unknown {

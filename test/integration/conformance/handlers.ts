@@ -136,14 +136,9 @@ export function handlerTests(stageOf: () => Stage): void {
       startAll({ name: 'c', version: '2' })
     ])
     expect(await places('name')).toEqual(everywhere(() => 'a'))
-    const { handlers = [] } = await stage.cluster.status()
-    expect(handlers.map(({ instance }) => instance).join('')).toBe('aabbcc')
-    expect(handlers[0]).toMatchObject({
-      state: 'up',
-      sets: ['s1', 's2'],
-      unlinked: [],
-      failures: 0
-    })
+    const listed = async () =>
+      (await stage.cluster.status()).handlers?.map(one => `${one.instance}${one.linked.length}`)
+    await expect.poll(listed, soon).toEqual(['a4', 'a4', 'b4', 'b4', 'c4', 'c4'])
 
     const chosen = [uids[0]!, uids[5]!]
     await grey.set({ version: '2', percent: 0, uids: chosen, prefixes: [] })

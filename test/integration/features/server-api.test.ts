@@ -5,10 +5,12 @@ import { silentLog } from '@ringset/core/base/ports.ts'
 import { type ApiKey, apiScopes } from '@ringset/core/protocol/table/api-keys.ts'
 import { pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import { required, ServerApi, scope } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { pathOf } from '@ringset/server/services/api/dispatcher.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { openApiText } from '../../../cmd/packaging/openapi.ts'
+import { HandlerError } from '../../../src/sdk/backend/backend.ts'
 import { reflectionPaths } from '../../../src/server/services/api/reflection.ts'
 import { type ApiCluster, startApiCluster } from '../../support/api-cluster.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -289,6 +291,20 @@ describe('the server API', () => {
     for (const request of [Buffer.from(rounded), latin1]) {
       await expect(send(request, admin)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT })
     }
+    await cluster.test.logicClient().serve({
+      pair: ({ uid, data }) => (data ? [uid, data] : Promise.reject(new HandlerError('EMPTY')))
+    })
+    const { request: method } = ServerApi.method
+    const asked = { uid: 'gil', device: 'd', name: 'pair' }
+    const ask = (data: unknown) =>
+      send(encodePlain(method.input, { ...asked, data }), admin, grpcPathOf(method))
+    const list = [{ a: null }, 'b']
+    expect(decodePlain(method.output, await ask(list))).toEqual({ result: ['gil', list] })
+    const empty: ServiceError = await ask(null).catch(error => error)
+    expect(empty.metadata.get('ringset-reason')).toEqual(['EMPTY'])
+    await expect(cluster.test.cluster.control.api.request(asked)).rejects.toMatchObject({
+      facts: { reason: 'EMPTY' }
+    })
     const [reflection] = reflectionPaths
     const listServices = Buffer.from([(7 << 3) | 2, 0])
     expect(`${await send(listServices, tenant, reflection)}`).toContain(ServerApi.typeName)

@@ -10,7 +10,7 @@ export const handlerErrors = {
   HANDLER_REFUSED: refusal(
     951,
     'The handler has refused the request.',
-    'The fact `reason` has the code that the handler has given.'
+    'The application defines the `reason` and the text of this error.'
   ),
   HANDLER_FAILED: entry(
     952,

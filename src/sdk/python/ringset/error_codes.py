@@ -130,7 +130,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "CALL_FULL": (902, False, False, "The call has no free place.", "A room has one publisher. More than four members need `calls.mediaServers`."),
     "MEDIA_FAILED": (903, False, False, "A media server has failed.", "Try again. An operator can run `ringset doctor`."),
     "NO_HANDLER": (950, False, True, "No running instance handles this request for this user.", "Check the name. `ringset status` lists the instances, with their sets and tenants."),
-    "HANDLER_REFUSED": (951, False, False, "The handler has refused the request.", "The fact `reason` has the code that the handler has given."),
+    "HANDLER_REFUSED": (951, False, False, "The handler has refused the request.", "The application defines the `reason` and the text of this error."),
     "HANDLER_FAILED": (952, True, False, "The handler has ended with an unexpected error.", "The log of its instance has the cause."),
     "HANDLER_LOST": (953, True, True, "The connection to the handler was lost, and the result of the request is unknown.", "Give requests a key. They are then repeated, if necessary at another instance."),
     "UNAUTHENTICATED": (42, False, False, "One side of a connection does not accept the certificate of the other.", "Use a current credential of this cluster. `ringset pki show` lists authorities and expiry dates."),

@@ -252,6 +252,7 @@ function statusOf(problem: Plain<Problem>): StatusObject {
   const metadata = new Metadata()
   metadata.set('ringset-code', problem.code)
   metadata.set('ringset-outcome', problem.outcome)
+  if (problem.reason !== undefined) metadata.set('ringset-reason', problem.reason)
   const retryAfter = retryAfterOf(problem)
   if (retryAfter !== undefined) metadata.set('retry-after', retryAfter)
   const other = problem.retry ? status.ABORTED : status.FAILED_PRECONDITION

@@ -13,6 +13,8 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 setLogVerbosity(logVerbosity.NONE)
 
 const codeKey = 'ringset-code'
+/** The code with which a handler has refused. */
+const reasonKey = 'ringset-reason'
 
 const toStatus: Partial<Record<ErrorCode, status>> = {
   TIMEOUT: status.DEADLINE_EXCEEDED,
@@ -43,6 +45,7 @@ export function toGrpcError(error: unknown): StatusObject {
   const known = error instanceof RingsetError ? error : new RingsetError('INTERNAL')
   const metadata = new Metadata()
   metadata.set(codeKey, known.code)
+  if (known.code === 'HANDLER_REFUSED') metadata.set(reasonKey, String(known.facts.reason))
   return {
     code: toStatus[known.code] ?? status.FAILED_PRECONDITION,
     details: known.message.slice(0, 1000).toWellFormed(),
@@ -53,7 +56,8 @@ export function toGrpcError(error: unknown): StatusObject {
 /** The error that a caller receives for a failed call. @param peer used in the message. */
 export function fromGrpcError(error: ServiceError, peer: string): RingsetError {
   const sent = error.metadata?.get(codeKey)[0]
-  const facts = { peer, grpcStatus: status[error.code] }
+  const reason = error.metadata?.get(reasonKey)[0]?.toString()
+  const facts = { peer, grpcStatus: status[error.code], ...(reason && { reason }) }
   if (typeof sent === 'string' && Object.hasOwn(errorCodes, sent)) {
     return new RingsetError(sent as ErrorCode, error.details || undefined, facts, error)
   }
