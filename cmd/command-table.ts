@@ -115,6 +115,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/cluster/transfer.ts')).configureTransfer
   },
   {
+    name: 'zone',
+    summary: 'drain a zone or a site, or end its drain',
+    load: async () => (await import('./commands/cluster/zone.ts')).configureZone
+  },
+  {
     heading: 'Distribute users',
     name: 'set',
     summary: 'add, remove or recover a set',

@@ -21,6 +21,7 @@ export const commandNames = [
   'router',
   'arbiter',
   'transfer',
+  'zone',
   'set',
   'slot',
   'autoscale',

@@ -140,7 +140,11 @@ function nodeLines({ status, cores }: Picture, { rates, details }: ShownColumns)
   const zoned = new Set(status.nodes.map(({ zone }) => zone)).size > 1
   return tableOf(status.nodes, [
     ['node', node => node.id],
-    ['zone', node => node.zone, zoned],
+    [
+      'zone',
+      node => (node.isDrained ? paint(`${node.zone} (drained)`, 'yellow') : node.zone),
+      zoned
+    ],
     ['state', node => stateText(node.state)],
     ['disk', diskText],
     ['pid', node => node.pid || '', details],

@@ -1,9 +1,12 @@
+import { attentionOf } from '@ringset/operations/doctor/cluster-checks.ts'
+import { planDrain } from '@ringset/operations/zones/drain-plan.ts'
+import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import { layoutConfig } from '@ringset/verify/bench/bench-cluster.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-it('three-machines.yaml survives a machine, and spreads its leaders when it returns', async () => {
+it('three-machines.yaml survives a machine and a drain, and then spreads its leaders again', async () => {
   const config = await layoutConfig({ layout: 'three-machines' })
   const cluster = await TestCluster.start({ ...config, entry: {}, raft: { balanceAfterMs: 500 } })
   onTestFinished(() => cluster.close())
@@ -31,4 +34,35 @@ it('three-machines.yaml survives a machine, and spreads its leaders when it retu
   await cluster.startAll()
   await spread()
   await exchange('three again')
+
+  const { control } = cluster.cluster
+  const zones = new ZoneOperator(control)
+  await expect(zones.drain('mars')).rejects.toMatchObject({ code: 'ZONE_UNKNOWN' })
+  const sample = await control.sample()
+  const obstaclesWith = (cpuShare: number, limit: number): readonly string[] => {
+    const nodes = sample.nodes.map(({ id, status, error }) => {
+      const metrics = { ...status!.metrics, transfer_connections_limit: limit }
+      return { id, error, controlAddress: `${id}:7011`, status: { ...status!, metrics } }
+    })
+    const shares = new Map(nodes.map(({ id }) => [id, cpuShare]))
+    return planDrain({ ...sample, nodes }, 'machine-1', shares).obstacles
+  }
+  expect(obstaclesWith(0.5, 10)).toEqual([])
+  expect(obstaclesWith(0.7, 0).join()).toMatch(/set s1: it has 1 connection.*about 105 %/)
+
+  const { nodes } = await cluster.status()
+  const { transfers } = (await cluster.status()).sets[0]!
+  const node = transfers.find(({ connections }) => connections > 0)!.node
+  const { zone } = nodes.find(({ id }) => id === node)!
+  expect(await zones.drain(zone)).toMatchObject({ nodes: [node], changed: true })
+  await exchange('one machine is drained')
+  const { warnings } = attentionOf(await control.sample(), [])
+  expect(warnings).toContain(`zone ${zone} is drained`)
+  const other = nodes.find(({ id }) => id !== node)!.zone
+  await expect(zones.drain(other)).rejects.toMatchObject({
+    code: 'ZONE_NEEDED',
+    message: expect.stringContaining('set s1: 1 of 3 voters would work, but 2 are needed')
+  })
+  await zones.undrain(zone)
+  await spread()
 })

@@ -610,7 +610,9 @@ const arbiterScript: readonly ArbiterCommand[] = [
       callsPerSecond: 0
     }
   },
-  { type: 'keyScopes', hash: 'ab'.repeat(32), scopes: ['tokens'] }
+  { type: 'keyScopes', hash: 'ab'.repeat(32), scopes: ['tokens'] },
+  { type: 'level', level: 5 },
+  { type: 'zone', change: { step: 'drain', drained: { zone: 'east', nodes: ['n1'] } } }
 ]
 
 /**

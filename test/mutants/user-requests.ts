@@ -133,6 +133,17 @@ export const requestMutants: readonly Mutant[] = [
     })
   },
   {
+    name: 'zone-keeps-clients',
+    breaks: 'A gateway ignores the drain of its zone.',
+    noticedBy: ['drain'],
+    world: { ...calm, faults: [{ kind: 'drainZone', everyMs: 1_000 }] },
+    tamper: () => ({
+      transfer: role => {
+        role.departure.tick = () => {}
+      }
+    })
+  },
+  {
     name: 'drain-drops',
     breaks: 'A draining gateway acknowledges messages and discards them.',
     noticedBy: ['reassigned', 'loss', 'copies', 'liveness'],

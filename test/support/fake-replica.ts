@@ -194,6 +194,8 @@ export class FakeReplica implements ReplicaApi {
     return this.leading() ? undefined : 'notLeader'
   }
 
+  replaceLeader(): void {}
+
   changeMembers(): Refusal | undefined {
     return 'unsafe'
   }

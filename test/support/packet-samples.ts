@@ -495,6 +495,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   MOVE_REPORT: { slot: 627, epoch: 12, outcome: 'imported' },
   MOVE_REPORT_OK: empty,
   TAKEOVER_REPORT: { knownEpoch: 12 },
+  ZONE_REPORT: { zone: 'east' },
   NEWEST_EPOCH: {},
   NEWEST_EPOCH_OK: { epoch: 12 },
   OBSERVE: { suspects: [{ nodeId: 'n2', bootId }] },

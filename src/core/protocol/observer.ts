@@ -1,8 +1,10 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { arbitersOf } from './announcer.ts'
 import { type EndpointId, observerEndpoint } from './endpoint.ts'
 import { answer, errorPayload, type Packet, packet } from './packets/packet.ts'
 import type { Role, RoleEnv } from './role.ts'
 import { highestLevel } from './table/feature-level.ts'
+import { isDrainedService } from './table/zones.ts'
 
 /**
  * A refused connection is evidence about the process at that time; after this time another one may
@@ -14,6 +16,7 @@ const timeoutShare = 0.8
 const defaultDeadlineMs = 500
 /** Maximum number of simultaneous questions; more are refused with OVERLOADED. */
 const questionsMax = 16
+const reportEveryMs = 500
 
 interface Question {
   readonly from: EndpointId
@@ -33,7 +36,7 @@ interface Probe {
 /**
  * Answers the arbiters' questions whether this process can reach others now. Each node has one
  * observer. It probes the other processes for each question, so that no old evidence and no idle
- * link counts.
+ * link counts. It also reports its node if that has joined a drained zone.
  */
 export class Observer implements Role {
   readonly #env: RoleEnv
@@ -43,6 +46,7 @@ export class Observer implements Role {
   readonly #questions = new Set<Question>()
   readonly #refusedMs = new Map<EndpointId, number>()
   #sequence = 0
+  #reportAtMs = 0
 
   /**
    * @param knownLevel the highest feature level that the node knows.
@@ -61,6 +65,7 @@ export class Observer implements Role {
   start(): void {}
 
   tick(): void {
+    this.#reportZone()
     if (this.#refusedMs.size + this.#questions.size + this.#probes.size === 0) return
     const nowMs = this.#env.nowMs()
     for (const [peer, atMs] of this.#refusedMs) {
@@ -119,6 +124,17 @@ export class Observer implements Role {
 
   stopping(): boolean {
     return true
+  }
+
+  /** Only a node itself is sure to know its zone: the configurations of others may be older. */
+  #reportZone(): void {
+    const view = this.#env.table()
+    const zone = this.#description?.zone
+    if (zone === undefined || !view.table?.drainedZones?.some(other => other.zone === zone)) return
+    const nowMs = this.#env.nowMs()
+    if (isDrainedService(view.table, this.#env.self) || nowMs < this.#reportAtMs) return
+    this.#reportAtMs = nowMs + reportEveryMs
+    for (const to of arbitersOf(view, [])) this.#env.send(to, packet('ZONE_REPORT', { zone }))
   }
 
   #onQuestion(from: EndpointId, request: Packet<'OBSERVE'>): void {

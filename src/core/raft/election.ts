@@ -42,6 +42,11 @@ export function resumeCampaign(state: RaftState): void {
   if (state.role === 'follower' && state.promotable()) startRound(state, 'vote', true)
 }
 
+/** Campaigns against a leader that still works, as if that leader had handed over. */
+export function replaceLeader(state: RaftState): void {
+  if (mayCampaign(state)) startRound(state, 'vote', true)
+}
+
 function mayCampaign(state: RaftState): boolean {
   return state.role !== 'leader' && state.promotable() && !hasUnappliedChange(state)
 }

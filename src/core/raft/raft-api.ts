@@ -186,6 +186,11 @@ export interface RaftCore {
   /** Campaigns now (tests, single-replica groups). */
   campaign(): void
   /**
+   * Campaigns without a pre-vote, and the voters answer although they have a leader. It ends the
+   * term of that leader, also if this replica loses.
+   */
+  replaceLeader(): void
+  /**
    * There is evidence that the leader has stopped: forgets it, so that this replica votes, and
    * campaigns (pre-vote first) after `afterTicks`.
    */

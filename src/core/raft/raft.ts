@@ -8,6 +8,7 @@ import {
   handleVoteAnswer,
   handleVoteRequest,
   ignoresCandidate,
+  replaceLeader,
   resumeCampaign,
   voteStored
 } from './election.ts'
@@ -272,6 +273,10 @@ export class Raft implements RaftCore {
 
   campaign(): void {
     campaign(this.#state)
+  }
+
+  replaceLeader(): void {
+    replaceLeader(this.#state)
   }
 
   ticksToNext(): number {

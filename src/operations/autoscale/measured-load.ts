@@ -63,6 +63,7 @@ function obstacleOf(sample: ClusterSample, status: ClusterStatus): string | unde
   if (status.mode !== 'production') return 'the cluster is not in production'
   if (status.nodes.some(({ knownLevel }) => knownLevel !== status.level))
     return 'an upgrade is incomplete'
+  if (status.drainedZones !== undefined) return `zone ${status.drainedZones[0]} is drained`
   if (sample.table.moves.length > 0) return 'slots are moving'
   for (const { id, state, transfers } of listedSets(status)) {
     if (state !== 'active')

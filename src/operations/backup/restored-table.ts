@@ -53,6 +53,7 @@ export function restoredTable(
     epoch: table.epoch + 1,
     origin: { clusterId: table.clusterId, backupAtMs: reader.manifest.atMs, era: era + 1 },
     lineage: { mode: 'trial', ancestors },
+    drainedZones: undefined,
     arbiters: fresh.arbiters,
     sets: fresh.sets.map((set, i) => {
       const { state, weight } = table.sets[i]!

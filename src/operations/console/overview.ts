@@ -211,27 +211,30 @@ function membersOf(
 }
 
 function nodesOf({ sample, status, history }: Observation, config: ClusterConfig): ClusterNode[] {
-  return status.nodes.map(({ id, state, zone, epoch, rssBytes, diskShare = 0 }) => {
-    const own = sample.nodes.find(node => node.id === id)?.status
-    const metrics = own?.metrics ?? {}
-    const { cores = 0, cpuShare = 0, memoryShare = 0 } = own ? history.newestOf(id) : {}
-    const connections =
-      (metrics.transfer_connections ?? 0) / (metrics.transfer_connections_limit ?? 1)
-    return {
-      id,
-      state,
-      zone,
-      epoch,
-      cores,
-      rssBytes,
-      version: own?.version ?? '',
-      adoptedAtMs: metrics.table_adopted_time_ms ?? 0,
-      services: (config.nodes.find(node => node.id === id)?.roles ?? []).flatMap(role =>
-        'id' in role && !('set' in role) ? `${role.role} ${role.id}` : []
-      ),
-      usage: { cpu: cpuShare, memory: memoryShare, disk: diskShare, connections }
+  return status.nodes.map(
+    ({ id, state, zone, isDrained = false, epoch, rssBytes, diskShare = 0 }) => {
+      const own = sample.nodes.find(node => node.id === id)?.status
+      const metrics = own?.metrics ?? {}
+      const { cores = 0, cpuShare = 0, memoryShare = 0 } = own ? history.newestOf(id) : {}
+      const connections =
+        (metrics.transfer_connections ?? 0) / (metrics.transfer_connections_limit ?? 1)
+      return {
+        id,
+        state,
+        zone,
+        isDrained,
+        epoch,
+        cores,
+        rssBytes,
+        version: own?.version ?? '',
+        adoptedAtMs: metrics.table_adopted_time_ms ?? 0,
+        services: (config.nodes.find(node => node.id === id)?.roles ?? []).flatMap(role =>
+          'id' in role && !('set' in role) ? `${role.role} ${role.id}` : []
+        ),
+        usage: { cpu: cpuShare, memory: memoryShare, disk: diskShare, connections }
+      }
     }
-  })
+  )
 }
 
 function ringOf({ epoch, slotCount, runs, moves }: RoutingTable): Ring {

@@ -1,5 +1,6 @@
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { hostPort } from '@ringset/core/base/host-port.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
@@ -12,6 +13,7 @@ import {
 } from '@ringset/server/services/control/cluster-status.ts'
 import { foreignTables, type IssuedTable } from '@ringset/server/services/control/issued-tables.ts'
 import { behindEntriesMax, problemsOf } from '@ringset/server/services/control/problems.ts'
+import { workIn } from '../zones/zone-work.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
 import { modeChecks } from './copy-checks.ts'
 import { deletionChecks } from './deletion-checks.ts'
@@ -323,14 +325,21 @@ function processes({ nodes: all, table }: ClusterSample): Finding[] {
   return orOk(found, 'processes', 'all running processes are up in the routing table')
 }
 
-/** Empty unless a gateway drains, for example after a killed drill or rolling restart. */
+/** Empty unless a zone or a gateway drains, for example after a killed drill or rolling restart. */
 function draining(sample: ClusterSample): Finding[] {
   const gateways = listedSets(clusterStatus(sample)).flatMap(({ transfers }) => transfers)
-  return gateways.flatMap(({ id, state }) => {
-    if (state !== 'draining') return []
+  const zones = (sample.table?.drainedZones ?? []).map(({ zone, nodes }) => {
+    const left = workIn(sample, nodes)
+    const but = left.length === 0 ? '' : `, but ${left.join('; ')}`
+    const remedy = `when it is repaired: ringset zone undrain ${zone}`
+    return warn('zones', `zone ${zone} is drained${but}`, remedy)
+  })
+  const alone = gateways.flatMap(({ id, node, state }) => {
+    if (state !== 'draining' || isDrained(sample.table, node)) return []
     const remedy = `if no operator or drill is working on it: ringset transfer undrain ${id}`
     return [warn('gateways', `gateway ${id} is draining and accepts no clients`, remedy)]
   })
+  return [...zones, ...alone]
 }
 
 function disks({ nodes: all }: ClusterSample, config: ClusterConfig | undefined): Finding[] {

@@ -8,7 +8,7 @@ import { holderLives, ownHolder } from './launch-lock.ts'
 
 /** A change that a drill must undo at its end. `slot`: `home` is the original set. */
 export type OpenChange =
-  | { readonly kind: 'node' | 'gateway' | 'user' | 'group'; readonly id: string }
+  | { readonly kind: 'node' | 'gateway' | 'zone' | 'user' | 'group'; readonly id: string }
   | { readonly kind: 'slot'; readonly id: string; readonly home: string }
 
 /** The drill, and its connection to the cluster. */
@@ -95,7 +95,7 @@ export function readDrill(folder: DataFolder): DrillRecord | undefined {
 function isChange(change: OpenChange): boolean {
   if (typeof change.id !== 'string') return false
   if (change.kind === 'slot') return typeof change.home === 'string'
-  return ['node', 'gateway', 'user', 'group'].includes(change.kind)
+  return ['node', 'gateway', 'zone', 'user', 'group'].includes(change.kind)
 }
 
 export function drillLives({ holder }: DrillRecord): boolean {
@@ -108,11 +108,13 @@ export function changesText(changes: readonly OpenChange[]): string {
     changes.filter(change => change.kind === kind).map(({ id }) => id)
   const nodes = ids('node')
   const gateways = ids('gateway')
+  const zones = ids('zone')
   const slots = ids('slot')
   const created = ids('user').length + ids('group').length
   return [
     ...(nodes.length === 0 ? [] : [`nodes ended or paused: ${nodes.join(', ')}`]),
     ...(gateways.length === 0 ? [] : [`gateways draining: ${gateways.join(', ')}`]),
+    ...(zones.length === 0 ? [] : [`zones drained: ${zones.join(', ')}`]),
     ...(slots.length === 0 ? [] : [`slots moved to other sets: ${slots.length}`]),
     ...(created === 0 ? [] : [`test users and groups: ${created}`])
   ].join('; ')

@@ -424,7 +424,7 @@ export class Node implements RunningNode {
   async #openMonitor(): Promise<MonitorPort | undefined> {
     const { node, clock, log } = this.#parts
     if (node.monitorPort === undefined) return undefined
-    const readiness = new Readiness()
+    const readiness = new Readiness(this.#parts)
     const unreadiness = (gateway?: string): string[] => {
       if (this.#stopping !== undefined) return ['the node is stopping']
       if (this.#control === undefined) return ['the node is starting']

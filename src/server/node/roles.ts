@@ -20,6 +20,7 @@ import type { Hook } from '@ringset/core/protocol/hook.ts'
 import { Observer } from '@ringset/core/protocol/observer.ts'
 import type { LeaderHint } from '@ringset/core/protocol/packets/layouts.ts'
 import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
+import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
 import { fittest, type Successor } from '@ringset/core/raft/operator-rules.ts'
 import { createReplica } from '@ringset/core/raft/replica/replica.ts'
 import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
@@ -538,8 +539,9 @@ class RoleBuilder implements NodeRoles {
       onLeadership: (leading: boolean) => void
     }
   ): ReplicaApi {
-    const { config, bootId, clock, disk, log, metrics, network, runner } = this.#parts
+    const { config, bootId, clock, disk, keeper, log, metrics, network, runner } = this.#parts
     const group = self.endpoint.slice(0, self.endpoint.lastIndexOf('/'))
+    const [, setId] = group.split('/')
     for (const voter of self.members.bootstrap.voters) {
       if (voter !== self.replicaId) network.interest(`${group}/${voter}`)
     }
@@ -556,6 +558,7 @@ class RoleBuilder implements NodeRoles {
       metrics,
       trim: { trailingEntries, trailingBytes },
       reluctant: () => disk.low,
+      isDrained: id => isDrainedReplica(keeper.view().table, setId, id),
       roundTripMs: id => network.roundTripMs(`${group}/${id}`),
       queueMs: id => network.queueMs(`${group}/${id}`),
       windowBytes: id => network.windowBytes(`${group}/${id}`),

@@ -66,6 +66,7 @@ const subjects: Readonly<Partial<Record<keyof Scenario['expect'], readonly [stri
   firstAckMedianMs: ['faults', () => true],
   untouchedTimes: ['faults', () => true],
   duringMs: ['faults', () => true],
+  drainedMs: ['`drainZone`', action => action === 'drainZone'],
   convergeMs: ['faults', () => true],
   wrongOnlineMs: ['a fault that kills a gateway', (action, hits) => hits && killsNodes(action)],
   usersBackMs: disconnections,
@@ -151,6 +152,9 @@ function targetViolations(fault: Written, at: FieldPath, names?: Planned): Viola
     }
     if (fault.do === 'isolate' && target.kind !== 'all') {
       return { path, rule: 'target', text: 'must be `all of GROUP` for `isolate`' }
+    }
+    if (fault.do === 'drainZone' && target.kind !== 'zone') {
+      return { path, rule: 'target', text: 'must be `zone ZONE` for `drainZone`' }
     }
     const isIdle = fault.do === 'drain' && field === 'target' && !mayHitGateway(fault, names)
     return isIdle ? noEffect(path, 'on nodes without a gateway') : []

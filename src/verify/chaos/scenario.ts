@@ -40,7 +40,15 @@ const nodeActions = [
 /** Faults of the links between nodes, or between nodes and clients. */
 const linkActions = ['cut', 'cutOneWay', 'flap', 'delay', 'loss', 'bandwidth'] as const
 /** Operations of an administrator. */
-const operations = ['handOver', 'moveSlots', 'drain', 'roll', 'addSet', 'removeSet'] as const
+const operations = [
+  'handOver',
+  'moveSlots',
+  'drain',
+  'drainZone',
+  'roll',
+  'addSet',
+  'removeSet'
+] as const
 export const faultActions = [
   ...processActions,
   ...nodeActions,
@@ -208,6 +216,8 @@ export const scenarioSchema = z.strictObject({
       untouchedTimes: z.number().min(1).optional(),
       /** From due to acknowledged while faults are active, at the 99th percentile. */
       duringMs: withUnits(timeUnits, z.number().min(1)).optional(),
+      /** From due to acknowledged while a zone is drained, at the 99th percentile. */
+      drainedMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /** Maximum time from the first node with a new routing table to the last. */
       convergeMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**

@@ -1,6 +1,6 @@
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Arena } from './cluster/arena.ts'
-import { drainedIn, undrain } from './faults/put-back.ts'
+import { drainedIn, undrain, undrainZones } from './faults/put-back.ts'
 import { commitsOf, incompleteReplicas } from './observe/incomplete-replicas.ts'
 import { remaining } from './observe/remaining.ts'
 
@@ -24,7 +24,9 @@ export async function unfinished(
   )
   const draining = await remaining(patienceMs, signal, async () => {
     await undrain(control, changes, drainedIn(changes))
-    return drainedIn(changes).map(id => `gateway ${id} is still draining`)
+    await undrainZones(control, changes)
+    const zones = changes.of('zone').map(({ id }) => `zone ${id} is still drained`)
+    return [...drainedIn(changes).map(id => `gateway ${id} is still draining`), ...zones]
   })
   return [...moving, ...incomplete, ...draining]
 }

@@ -35,6 +35,7 @@ const faultTexts: Readonly<Record<FaultKind, string>> = {
   herd: 'all devices lose their connections at once',
   burst: 'a device sends dozens of messages to one session at once',
   drain: 'a gateway redirects its users for some time',
+  drainZone: 'an operator drains a zone, or ends its drain',
   oldDisk: 'a process restarts with an earlier copy of its data',
   slowLink: 'packets between two processes take much longer',
   slowReader: 'a device reads packets slowly',

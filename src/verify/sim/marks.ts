@@ -49,6 +49,8 @@ export const markNames = [
   'sequence range given up',
   // Presence
   'gateway drained',
+  'zone drained',
+  'zone undrained',
   'gateway left as it was cut off',
   'transfer expired while it ran',
   'presence healed after transfer loss',

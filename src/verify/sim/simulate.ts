@@ -12,6 +12,7 @@ import type { Recording } from '../follow/journey.ts'
 import { type DueFault, Nemesis } from './faults/nemesis.ts'
 import { slotsOnTheirWay } from './faults/slot-operations.ts'
 import { unbanUsers } from './faults/user-operations.ts'
+import { workInDrainedZones } from './faults/zone-operations.ts'
 import { expiryProblem } from './invariants/expiry-check.ts'
 import { SimFailure } from './invariants/invariants.ts'
 import { isMember } from './invariants/member-watch.ts'
@@ -210,6 +211,8 @@ class Run {
   #problem(world: World): SimFailure | undefined {
     const missing = this.#missing(world)
     if (missing !== undefined) return new SimFailure('liveness', missing)
+    const undrained = workInDrainedZones(world)
+    if (undrained !== undefined) return new SimFailure('drain', undrained)
     const unequal = expiryProblem(world)
     if (unequal !== undefined) return new SimFailure('retention', unequal)
     const unexported = world.exporter?.problem(world.acks.keys())

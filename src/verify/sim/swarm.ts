@@ -47,6 +47,7 @@ const lateKinds = ['lateRepeat', 'takeTurns'] as const
 const setsKind = 'changeSets'
 const newcomersKind = 'addReplica'
 const usersKind = 'changeUsers'
+const zonesKind = 'drainZone'
 export type FaultKind =
   | (typeof faultKinds)[number]
   | (typeof operationKinds)[number]
@@ -57,6 +58,7 @@ export type FaultKind =
   | typeof setsKind
   | typeof newcomersKind
   | typeof usersKind
+  | typeof zonesKind
 
 /**
  * The properties of the world of one seed. They are random, so that each seed tests different
@@ -165,6 +167,8 @@ export function drawSwarm(seed: number): Swarm {
   const belated = lateKinds.filter(() => late.below(5) === 0)
   const access = new Prng(seed, 'access')
   const administered = access.below(4) === 0
+  const zones = new Prng(seed, 'zones')
+  const drainsZones = zones.below(4) === 0
   const pressed = pressureKinds.filter(() => pressure.below(4) === 0)
   const setCount = pick(shape, [1, 1, 1, 2, 2, 3])
   return {
@@ -205,7 +209,12 @@ export function drawSwarm(seed: number): Swarm {
       ...(newcomers > 0
         ? [{ kind: newcomersKind, everyMs: pick(replicas, [50, 200, 600]) } as const]
         : []),
-      ...(administered ? [{ kind: usersKind, everyMs: pick(access, [50, 200, 600]) } as const] : [])
+      ...(administered
+        ? [{ kind: usersKind, everyMs: pick(access, [50, 200, 600]) } as const]
+        : []),
+      ...(drainsZones
+        ? [{ kind: zonesKind, everyMs: pick(zones, [500, 1_500, 4_000]) } as const]
+        : [])
     ],
     repeats: pick(random, [0, 0, 0.01, 0.1]),
     lasting: operations.below(4) === 0,

@@ -38,6 +38,7 @@ export interface ClusterShape {
 }
 
 export const arbiterGroup = 'arbiter'
+export const zones = ['z1', 'z2', 'z3']
 /** Gateways per set. */
 const gateways = 2
 
@@ -89,6 +90,13 @@ export class Topology {
 
   foundersOf(group: string): readonly ReplicaPlace[] {
     return this.replicasOf(group).filter(({ founder }) => founder)
+  }
+
+  /** The replicas of each group are spread over the zones `z1`, `z2` and `z3` by their numbers. */
+  zoneOf(nodeId: string): string {
+    const { roles } = this.nodes.find(({ id }) => id === nodeId)!
+    const { replica } = roles.find((role): role is ReplicaRole => 'replica' in role)!
+    return zones[(replica - 1) % zones.length]!
   }
 
   #placesOf(group: string): ReplicaPlace[] {

@@ -380,6 +380,8 @@ export const kinds = {
   MOVE_REPORT_OK: kind(115, empty),
   /** A related cluster owns a store. `knownEpoch`: of the table before the store was read. */
   TAKEOVER_REPORT: kind(148, struct({ knownEpoch: uint() })),
+  /** The node of this observer is in a drained zone, but the table does not list it there. */
+  ZONE_REPORT: kind(219, struct({ zone: text(64) })),
   NEWEST_EPOCH: kind(54, empty),
   NEWEST_EPOCH_OK: kind(55, struct({ epoch: uint() })),
 

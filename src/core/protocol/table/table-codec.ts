@@ -17,6 +17,7 @@ import { highestLevel, oldestLevel } from './feature-level.ts'
 import { lineageField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
+import { drainLevel } from './zones.ts'
 
 /** A set, the runs or the pins of a decoded table. */
 interface TablePart {
@@ -178,8 +179,16 @@ function layoutOf(pool: StringPool, level: number) {
   // Such a table is read only to name its level in the refusal.
   if (level < oldestLevel) return struct(common)
   const apiKeys = optional(list(apiKeyField, apiKeyLimits.keys))
-  return struct({ ...common, apiKeys, lineage: optional(lineageField) } as typeof common)
+  const released = { ...common, apiKeys, lineage: optional(lineageField) }
+  if (level < drainLevel) return struct(released as typeof common)
+  const drainedZones = optional(list(drainedZoneField, tableLimits.drainedZones))
+  return struct({ ...released, drainedZones } as typeof common)
 }
+
+export const drainedZoneField = struct({
+  zone: text(tableLimits.zoneBytes),
+  nodes: list(text(tableLimits.nodeIdBytes), tableLimits.drainedNodes)
+})
 
 const settingText = text(tableLimits.settingsBytes)
 export const settingsField = list(

@@ -10,6 +10,7 @@ import type {
   Settings,
   TransferEntry
 } from './table.ts'
+import { drainLevel } from './zones.ts'
 
 /** Limits of a table (I-7). Strings are limited by their UTF-8 bytes. */
 export const tableLimits = {
@@ -48,6 +49,9 @@ export const tableLimits = {
   addressBytes: 256,
   versionBytes: 32,
   zoneBytes: 64,
+  drainedZones: 16,
+  /** Of all drained zones together. */
+  drainedNodes: 4_096,
   pinBytes: 128,
   encodedBytes: 8 * 1024 * 1024
 } as const
@@ -97,6 +101,7 @@ export function tableFault(table: RoutingTable, valid?: RoutingTable): string | 
     settingsFault(table) ??
     apiKeysFault(table) ??
     lineageFault(table) ??
+    drainedZonesFault(table) ??
     greyFault(table)
   )
 }
@@ -245,6 +250,23 @@ function lineageFault({ lineage, clusterId, epoch }: RoutingTable): string | und
     ancestors.length <= ancestorsMax &&
     ancestors.every(id => clusterIdPattern.test(id) && id !== clusterId)
   return isValid ? undefined : 'the lineage is malformed'
+}
+
+/** The first rule that the drained zones violate, or undefined. */
+export function drainedZonesFault({ drainedZones, level }: RoutingTable): string | undefined {
+  if (drainedZones === undefined) return undefined
+  const all = drainedZones.flatMap(({ nodes }) => nodes)
+  const isValid =
+    level >= drainLevel &&
+    whole(drainedZones.length, 1, tableLimits.drainedZones) &&
+    all.length <= tableLimits.drainedNodes &&
+    all.every(id => id !== '' && validText(id, tableLimits.nodeIdBytes)) &&
+    ascending(drainedZones, ({ zone }) => zone) &&
+    drainedZones.every(
+      ({ zone, nodes }) =>
+        zone !== '' && validText(zone, tableLimits.zoneBytes) && ascending(nodes, id => id)
+    )
+  return isValid ? undefined : 'a drained zone is malformed'
 }
 
 function apiKeysFault({ apiKeys }: RoutingTable): string | undefined {

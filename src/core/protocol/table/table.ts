@@ -40,6 +40,15 @@ export interface RoutingTable {
   readonly apiKeys?: readonly ApiKey[] | undefined
   /** Missing until the cluster is restored or replaced. */
   readonly lineage?: Lineage | undefined
+  /** Sorted by name. Missing if no zone is drained. */
+  readonly drainedZones?: readonly DrainedZone[] | undefined
+}
+
+/** A zone whose nodes get work only if no other node can do it: see ADR 296. */
+export interface DrainedZone {
+  readonly zone: string
+  /** The ids of its nodes, ascending. The table has the zone of no other node. */
+  readonly nodes: readonly string[]
 }
 
 /**

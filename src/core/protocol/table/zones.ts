@@ -1,3 +1,45 @@
+import type { DrainedZone, ReplicaEntry, RoutingTable } from './table.ts'
+
+/** The feature level from which the table can have drained zones. */
+export const drainLevel = 5
+
+type Drains = Pick<RoutingTable, 'drainedZones'> | undefined
+
+const drainedNodes = new WeakMap<readonly DrainedZone[], ReadonlySet<string>>()
+
+/** Whether the node is in a drained zone. */
+export function isDrained(table: Drains, nodeId: string): boolean {
+  const zones = table?.drainedZones
+  if (zones === undefined) return false
+  let nodes = drainedNodes.get(zones)
+  if (nodes === undefined) {
+    nodes = new Set(zones.flatMap(zone => zone.nodes))
+    drainedNodes.set(zones, nodes)
+  }
+  return nodes.has(nodeId)
+}
+
+/** Like `isDrained`, for an endpoint that is named after its node, such as `control/NODE`. */
+export function isDrainedService(table: Drains, endpoint: string): boolean {
+  return isDrained(table, endpoint.slice(endpoint.indexOf('/') + 1))
+}
+
+/**
+ * Whether a replica is on a node of a drained zone.
+ * @param setId undefined for the arbiters.
+ */
+export function isDrainedReplica(
+  table: RoutingTable | undefined,
+  setId: string | undefined,
+  replicaId: number
+): boolean {
+  if (table?.drainedZones === undefined) return false
+  const replicas: readonly ReplicaEntry[] | undefined =
+    setId === undefined ? table.arbiters : table.sets.find(({ id }) => id === setId)?.routers
+  const nodeId = replicas?.find(replica => replica.replicaId === replicaId)?.nodeId
+  return nodeId !== undefined && isDrained(table, nodeId)
+}
+
 /**
  * The zone whose failure costs a group its majority although the voters could be spread better.
  * Undefined if there is none.

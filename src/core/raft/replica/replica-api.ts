@@ -79,6 +79,11 @@ export interface ReplicaApi {
    */
   handOverLeadership(to?: ReplicaId): Refusal | undefined
   /**
+   * Ends the term of the leader without its help, if it is one of the avoided replicas, and the
+   * others that are reachable are a majority. Otherwise it has no effect.
+   */
+  replaceLeader(isAvoided: (id: ReplicaId) => boolean): void
+  /**
    * Starts a membership change; `status().changing` is true until it is complete. After a refusal
    * there was no effect.
    */

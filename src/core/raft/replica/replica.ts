@@ -3,6 +3,7 @@ import { SmallMap } from '#base/collections/small-map.ts'
 import { assert } from '#base/errors.ts'
 import type { Clock, Log, Metrics, Random } from '#base/ports.ts'
 import { RoundTrip } from '#base/retry/round-trip.ts'
+import { Evacuation } from '../evacuation.ts'
 import { decodeMembership, encodeMembership } from '../membership-codec.ts'
 import { handOverTarget } from '../operator-rules.ts'
 import { Raft } from '../raft.ts'
@@ -56,6 +57,8 @@ export interface ReplicaOptions {
   readonly snapshotChunkBytes?: number
   /** Whether this replica should avoid leadership at present; called in every tick. */
   reluctant?(): boolean
+  /** Whether a replica is in a drained zone; called in every tick. Default: none is. */
+  readonly isDrained?: (id: ReplicaId) => boolean
   /**
    * The round trip to another replica; undefined if it is unknown. The replica calls this twice a
    * second.
@@ -152,6 +155,7 @@ class Replica implements ReplicaApi {
   readonly #trimmer: LogTrimmer
   readonly #vouching: Vouching
   readonly #gate: MessageGate
+  readonly #evacuation: Evacuation
 
   #role: Role = 'follower'
   #leader: ReplicaId = 0
@@ -185,6 +189,12 @@ class Replica implements ReplicaApi {
     const { hardState, applied, membership, quarantine } = store.recovered
     this.#options = options
     this.#gate = new MessageGate(send)
+    this.#evacuation = new Evacuation({
+      id: options.config.id,
+      isDrained: options.isDrained ?? (() => false),
+      raft: () => this.#raft,
+      onReplacing: leader => log.warn('replacing_drained_leader', { leader })
+    })
     this.#store = store
     this.#machine = options.machine
     this.#term = hardState.term
@@ -281,7 +291,7 @@ class Replica implements ReplicaApi {
   }
 
   status(): RaftStatus {
-    const status = this.#raft.status()
+    const status = this.#evacuation.corrected(this.#raft.status())
     const { remains } = this.#store.recovered
     if (remains === undefined || status.lastIndex > 0) return status
     return { ...status, ...remains, damaged: true }
@@ -343,8 +353,12 @@ class Replica implements ReplicaApi {
   }
 
   handOverLeadership(to?: ReplicaId): Refusal | undefined {
-    const target = to ?? handOverTarget(this.#raft.status())
+    const target = to ?? handOverTarget(this.status())
     return target === undefined ? 'unsafe' : this.#raft.handOverLeadership(target)
+  }
+
+  replaceLeader(isAvoided: (id: ReplicaId) => boolean): void {
+    if (!this.#abandoned && !this.#replacesLog) this.#evacuation.replaceLeader(isAvoided)
   }
 
   changeMembers(target: MembershipTarget): Refusal | undefined {
@@ -419,6 +433,7 @@ class Replica implements ReplicaApi {
     if (this.#receiver.finishing) return
     this.#raft.lateTicks = this.#grid.behind(this.#options.clock.nowMs())
     this.#raft.step(message)
+    this.#evacuation.stepped(message, this.#role === 'leader')
     if (message.type !== 'snapshot') return
     // Earlier decisions of the core must reach the disk before the log is replaced.
     this.#drain()
@@ -432,14 +447,19 @@ class Replica implements ReplicaApi {
     const nowMs = this.#options.clock.nowMs()
     const damaged = this.#options.damaged?.() === true
     this.#raft.damaged = damaged
-    this.#raft.reluctant = damaged || this.#options.reluctant?.() === true
+    const { config, isDrained } = this.#options
+    const isReluctant = damaged || this.#options.reluctant?.() === true
+    this.#raft.reluctant = isReluctant || isDrained?.(config.id) === true
     this.#raft.lateTicks = 0
+    this.#evacuation.tick(nowMs, this.#leader, isReluctant)
     this.#starvation.tick(nowMs)
     const distance = this.#distance
     if (nowMs >= distance.checkAtMs) this.#checkDistance(nowMs)
     // A leader must still notice soon that its disk is slower than the others.
-    const ofDisk = this.#role === 'leader' ? 1 : this.#diskDelay.factor
-    this.#raft.timeoutFactor = Math.max(this.#starvation.factor, distance.factor, ofDisk)
+    const isLeader = this.#role === 'leader'
+    const ofDisk = isLeader ? 1 : this.#diskDelay.factor
+    const ofZone = isLeader ? 1 : this.#evacuation.timeoutFactor
+    this.#raft.timeoutFactor = ofZone * Math.max(this.#starvation.factor, distance.factor, ofDisk)
     const { windowBytes } = this.#options
     if (this.#role === 'leader' && windowBytes !== undefined) this.#raft.setWindows(windowBytes)
     const ticks = this.#grid.advance(nowMs, heartbeatDue => this.#raft.tick(heartbeatDue))
@@ -482,6 +502,7 @@ class Replica implements ReplicaApi {
 
   peer(id: ReplicaId, up: boolean, refused: boolean): void {
     if (this.#abandoned) return
+    this.#evacuation.peer(id, up)
     if (up) {
       this.#vouching.peerUp(id)
       return
@@ -490,7 +511,7 @@ class Replica implements ReplicaApi {
     if (!refused || id !== this.#leader) return
     this.#raft.lateTicks = this.#grid.behind(this.#options.clock.nowMs())
     const others = this.#raft.status().membership.voters.filter(voter => voter !== id)
-    const rank = others.indexOf(this.#options.config.id)
+    const rank = this.#evacuation.rankAmong(others)
     this.#raft.forgetLeader(this.#grid.staggerTicks(rank, this.#distance.roundTripMs))
   }
 

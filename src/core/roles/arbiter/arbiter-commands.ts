@@ -15,6 +15,8 @@ import {
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from '#protocol/table/api-keys.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
+import { zoneChange } from '#protocol/table/zone-drains.ts'
+import { drainLevel } from '#protocol/table/zones.ts'
 import { orderField } from './orders.ts'
 import { settingsRevision } from './settings.ts'
 
@@ -95,7 +97,8 @@ const layouts = {
   takeOver: struct({}),
   /** Another cluster has taken over; see `withReplacement`. */
   replaced: struct({ knownEpoch: uint() }),
-  keyScopes: struct({ hash: text(64), scopes: list(text(64), apiKeyLimits.scopes) })
+  keyScopes: struct({ hash: text(64), scopes: list(text(64), apiKeyLimits.scopes) }),
+  zone: struct({ change: zoneChange })
 }
 const numbers = {
   settings: 40,
@@ -103,14 +106,15 @@ const numbers = {
   revokeKey: 42,
   keyScopes: 43,
   takeOver: 50,
-  replaced: 51
+  replaced: 51,
+  zone: 68
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
 export type ArbiterCommand = ValueOf<typeof commands>[number]
 
 /** The feature levels of the commands that version 1.1.0 does not know. */
-export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {}
+export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = { zone: drainLevel }
 
 /** First byte of every entry. */
 const formatVersion = 1

@@ -5,6 +5,7 @@ import { withReplacement, withTakeover } from '#protocol/table/lineage.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
 import { tableFault } from '#protocol/table/table-rules.ts'
+import { withZoneChange } from '#protocol/table/zone-drains.ts'
 import {
   decodeRow,
   encodeRow,
@@ -169,6 +170,7 @@ function applyCommand(
   if (command.type === 'addKey') return withKey(table, command.key)
   if (command.type === 'revokeKey') return withoutKey(table, command.hash)
   if (command.type === 'keyScopes') return withScopes(table, command)
+  if (command.type === 'zone') return withZoneChange(table, command.change)
   if (command.type === 'takeOver') return withTakeover(table, epoch)
   if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
   if (command.type === 'level') {

@@ -142,6 +142,7 @@ export class Arbiter implements Role {
     this.changes = new OperatorChanges({
       callers: this.#callers,
       leading: () => this.#replica.leading(),
+      replaceLeaderOn: nodes => this.#replaceLeaderOn(nodes),
       frozen: () => this.#lostState.lost,
       table: () => this.#table(),
       getRow: this.#getRow,
@@ -202,6 +203,9 @@ export class Arbiter implements Role {
         break
       case 'TAKEOVER_REPORT':
         this.changes.onReplaced(from, packet.payload.knownEpoch)
+        break
+      case 'ZONE_REPORT':
+        this.changes.onZoneReport(from, packet.payload.zone)
         break
       case 'OBSERVE_OK':
         this.#probes.onAnswer(from, packet)
@@ -296,6 +300,12 @@ export class Arbiter implements Role {
       throw new RingsetError('CHANGE_PENDING', 'the arbiter is replacing its log')
     }
     this.#env.log.warn('arbiter.recovering', { epoch: newest.epoch, kept: recovery.kept.join(' ') })
+  }
+
+  #replaceLeaderOn(nodes: readonly string[]): void {
+    const { arbiters = [] } = this.#env.table().table ?? {}
+    const there = arbiters.filter(({ nodeId }) => nodes.includes(nodeId))
+    this.#replica.replaceLeader(id => there.some(({ replicaId }) => replicaId === id))
   }
 
   #arbiters(): readonly EndpointId[] {

@@ -3,6 +3,7 @@ import type { EndpointId } from '#protocol/endpoint.ts'
 import { isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { ApiKey } from '#protocol/table/api-keys.ts'
+import { hasLevel } from '#protocol/table/feature-level.ts'
 import { withReplacement } from '#protocol/table/lineage.ts'
 import { ownersOf } from '#protocol/table/runs.ts'
 import {
@@ -11,6 +12,8 @@ import {
   type Settings,
   type SlotMove
 } from '#protocol/table/table.ts'
+import { withZoneChange, type ZoneChange } from '#protocol/table/zone-drains.ts'
+import { drainLevel } from '#protocol/table/zones.ts'
 import { withKey, withoutKey, withScopes } from './api-keys.ts'
 import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
 import { type GetRow, judgePlace } from './arbiter-machine.ts'
@@ -31,6 +34,8 @@ interface ChangePorts {
   readonly callers: Callers
   readonly getRow: GetRow
   leading(): boolean
+  /** Campaigns against the leader if that is on one of these nodes, and this arbiter is not. */
+  replaceLeaderOn(nodes: readonly string[]): void
   /** The group has lost its state: no changes are allowed. */
   frozen(): boolean
   table(): RoutingTable | undefined
@@ -113,6 +118,31 @@ export class OperatorChanges {
     const command = { type: 'replaced', knownEpoch } as const
     const change = { endpoint: 'replaced', command, caller: () => {} }
     this.#apply(change, table => withReplacement(table, knownEpoch))
+  }
+
+  /**
+   * Drains a zone, or ends its drain. The leader of the arbiters may be in that zone and too slow
+   * to log the change. An arbiter outside the zone then refuses with NOT_LEADER and replaces the
+   * leader, so that the next attempt succeeds.
+   */
+  changeZone(change: ZoneChange, done: Done): void {
+    const { step, drained } = change
+    const table = this.#ports.table()
+    if (table !== undefined && !hasLevel(table, drainLevel)) {
+      done('FEATURE_DISABLED')
+      return
+    }
+    if (step === 'drain') this.#ports.replaceLeaderOn(drained.nodes)
+    const endpoint = `zone/${drained.zone}${step === 'join' ? `/${drained.nodes}` : ''}`
+    const command = { type: 'zone', change } as const
+    this.#apply({ endpoint, command, caller: done }, known => withZoneChange(known, change))
+  }
+
+  /** A node of a drained zone repeats its report until the table lists it. */
+  onZoneReport(from: EndpointId, zone: string): void {
+    if (!isFrom(from, 'observer')) return
+    const nodes = [from.slice(from.indexOf('/') + 1)]
+    this.changeZone({ step: 'join', drained: { zone, nodes } }, () => {})
   }
 
   /** The settings and their history, newest first; version 0 if there are none. Leader only. */

@@ -290,6 +290,11 @@ export class Router implements Role {
     return this.#ledTerm === 0 ? [] : this.#leader.events.status()
   }
 
+  /** The gateways through which users count as online; empty unless this replica leads. */
+  gatewayLeases(): { transfer: string; connections: number | undefined }[] {
+    return this.#leader.leases.list()
+  }
+
   /** What delays deletions; nothing unless this replica leads. */
   deletions(): { pendingDeletions: PendingDeletion[]; clockAheadMs: number } {
     const { clock, journalLimits, policies } = this.#leader

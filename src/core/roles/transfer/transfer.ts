@@ -152,10 +152,14 @@ export class Transfer implements TransferRole {
     this.departure = new Departure(env, links, this.#connections, {
       id,
       setId,
+      nodeId,
       standbys: options.standbys,
       stopMs: times.drainMs,
       watch: (connection, atMs) => this.#watch(connection, atMs),
-      announce: () => this.#announcer.announceNow()
+      announce: () => this.#announcer.announceNow(),
+      // Without the arbiters, the table cannot show that a gateway has failed.
+      isDoubted: other =>
+        !this.#announcer.heard && this.#cutOff.missesOnly(other, this.#instance.silentMs)
     })
     this.#cutOff = new CutOff(env, this.departure, { setId, nodeId, renewMs: times.renewMs })
     const maintenance = { tick: () => this.#maintain() }

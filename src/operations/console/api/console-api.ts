@@ -89,6 +89,8 @@ export interface ClusterNode {
   readonly id: string
   readonly state: string
   readonly zone: string
+  /** Whether its zone is drained. */
+  readonly isDrained: boolean
   readonly version: string
   readonly epoch: number
   /** When it got the table of that epoch, by its own clock; 0: before its start. */

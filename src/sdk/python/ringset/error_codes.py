@@ -191,6 +191,8 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "VERSION_TOO_OLD": (210, False, False, "The cluster has a feature level that this version of ringset does not know.", "Install the version that the other nodes run. The level of a cluster cannot be lowered."),
     "FORMAT_TOO_OLD": (212, False, False, "A version of ringset before 1.1.0 has written the data, and this one cannot read it. It was not changed.", "To keep the data, use the version that wrote it. To start without it, move the data folder away, or name another one with `--data`."),
     "ZONE_DECIDES": (142, False, True, "After the change, the failure of one zone would cost the group its majority.", "Choose a node in another zone, or use `--force`."),
+    "ZONE_UNKNOWN": (936, False, False, "No node of the cluster is in this zone.", "See `ringset status` for the zones of the nodes."),
+    "ZONE_NEEDED": (937, False, True, "The other zones lack a majority, a role or the capacity to do the work of this zone.", "Repair or add nodes in the other zones. With `--force`, the work that can move does so."),
     "HAND_OVER_FAILED": (141, True, True, "The hand-over of leadership timed out.", "`ringset status` shows the leader. Repeat the command, or name another replica."),
     "TRANSFER_UNKNOWN": (150, False, False, "The cluster has no gateway of that name.", "`ringset status` lists the gateways of each set."),
     "LAST_TRANSFER": (151, False, True, "No other gateway or logic service of the set is up.", "Start another one or cancel its drain. `--force` drains a gateway anyway."),

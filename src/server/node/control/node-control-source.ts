@@ -78,6 +78,10 @@ export function nodeControlSource(
       operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica),
     drainTransfer: async order => ({ changed: drains.drain(order) }),
     undrainTransfer: async ({ transfer }) => drains.undrain(transfer),
+    drainZone: async ({ zone, nodes }) => ({
+      epoch: await changes.changeZone('drain', zone, nodes)
+    }),
+    undrainZone: async ({ zone }) => ({ epoch: await changes.changeZone('undrain', zone, []) }),
     placeReplica: async place => {
       await changes.place(place)
       return {}

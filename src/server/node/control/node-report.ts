@@ -93,6 +93,7 @@ export class NodeReport {
         leaving,
         routeEpoch,
         ...role.deletions(),
+        leases: role.gatewayLeases(),
         sinks: role.sinks().map(status => ({
           ...status,
           exporter: status.exporter.replace('control/', ''),

@@ -131,6 +131,21 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
+  /** Returns the epoch of a table with the change. */
+  async changeZone(
+    step: 'drain' | 'undrain',
+    zone: string,
+    nodes: readonly string[]
+  ): Promise<number> {
+    const { changes } = this.#leading()
+    await this.#changed(
+      [{ step, drained: { zone, nodes: [...nodes] } }],
+      (change, done) => changes.changeZone(change, done),
+      refusal => (refusal === 'BAD_PACKET' ? 'a name is invalid, or there are too many' : undefined)
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
   /** Returns the epoch of a table with the key. */
   async addKey(key: ApiKey): Promise<number> {
     const { changes } = this.#leading()

@@ -7,6 +7,7 @@ export const metricHelp: Readonly<Record<string, string>> = {
   ready: '1 if /readyz responds with 200.',
   time_ms: 'The clock of the node, since 1970.',
   table_epoch: 'Epoch of the routing table of the node.',
+  zone_drained: '1 if the node is in a drained zone.',
   settings_version: 'Version of the cluster-wide settings that is in force on the node.',
   settings_refused_version: 'The newest version of the settings if the node refuses it; else 0.',
   process_start_time_ms: 'Start of the process, since 1970.',

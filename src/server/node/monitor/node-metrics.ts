@@ -1,5 +1,6 @@
 import { version } from '@ringset/core/base/version.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { Exposition, type Labels } from '../observe/exposition.ts'
@@ -29,6 +30,7 @@ export function nodeMetrics(
   out.gauge('ready', isReady)
   out.gauge('time_ms', clock.wallMs())
   out.gauge('table_epoch', epoch)
+  out.gauge('zone_drained', isDrained(table, node.id), { zone: node.zone })
   addProcess(out)
   addHost(out, parts)
   addShortages(out, parts)

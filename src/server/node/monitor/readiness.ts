@@ -1,11 +1,19 @@
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { Shortage } from '#services/control/control-source.ts'
+import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 
 /** Decides whether load balancers should use a node, and whether a rolling restart may continue. */
 export class Readiness {
   /** Sets whose replica has been in its group since the start of the node. */
   readonly #joined = new Set<string>()
+  readonly #parts: Pick<NodeParts, 'config' | 'node'>
+
+  constructor(parts: Pick<NodeParts, 'config' | 'node'>) {
+    this.#parts = parts
+  }
 
   /**
    * Why a running node is not ready. A later loss of a leader is no reason: all nodes of the set
@@ -27,6 +35,7 @@ export class Readiness {
       if (state !== 'up') reasons.push(`gateway ${config.id} is ${state}`)
     }
     if (gateway !== undefined) return asked.length > 0 ? reasons : ['the node has no such gateway']
+    if (this.#yieldsHttp(view.table!)) reasons.push(`zone ${this.#parts.node.zone} is drained`)
     for (const { isHung, text } of shortages) if (isHung) reasons.push(`the node ${text}`)
     for (const { setId, replica, role } of routers) {
       if (this.#joined.has(setId) || !role.listed() || view.set(setId)?.state === 'lost') continue
@@ -37,4 +46,23 @@ export class Readiness {
     }
     return reasons
   }
+
+  /** Whether this node is drained, and other nodes can serve all its HTTP roles. */
+  #yieldsHttp(table: RoutingTable): boolean {
+    const { config, node } = this.#parts
+    if (!isDrained(table, node.id)) return false
+    const others = config.nodes.filter(({ id }) => !isDrained(table, id) && !isDown(table, id))
+    const own = node.roles.filter(({ role }) => role === 'entry' || role === 'api')
+    const isServed = ({ role }: (typeof own)[number]): boolean =>
+      others.some(({ roles }) => roles.some(other => other.role === role))
+    return own.length > 0 && own.every(isServed)
+  }
+}
+
+/** False for a node that has no process in the table. */
+function isDown({ sets }: RoutingTable, nodeId: string): boolean {
+  const processes = sets
+    .flatMap(({ routers, transfers, logics }) => [...routers, ...transfers, ...logics])
+    .filter(process => process.nodeId === nodeId)
+  return processes.length > 0 && processes.every(({ state }) => state === 'down')
 }

@@ -1,5 +1,6 @@
 import { schemeOf, sdkAddresses } from '@ringset/core/base/host-port.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import { isAllowedAtGateway, originRefusal } from '@ringset/net/clients/allowed-pages.ts'
 import type { ClientListener } from '@ringset/net/clients/client-listener.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
@@ -60,7 +61,7 @@ function directoryOf(view: TableView, relays: string[], standbys: readonly strin
       const port = all.find(address => address.startsWith(relayScheme))
       if (port === undefined) return []
       const link = `${nodeId}@${port.slice(relayScheme.length)}`
-      const isSpare = state !== 'up' || standbys.includes(id)
+      const isSpare = state !== 'up' || standbys.includes(id) || isDrained(view.table, nodeId)
       return [{ id, link, addresses: sdkAddresses(all), isSpare }]
     })
   return { epoch: view.epoch, relays, gateways }

@@ -1,3 +1,4 @@
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import { postSignal } from '@ringset/core/roles/route/post-once.ts'
 import { hookWants } from '#config/schema/hook-schema.ts'
 import type { HookService } from '#services/adapters/hooks/hooks.ts'
@@ -12,7 +13,7 @@ import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 export function openContext(
-  { config, clock, keeper, log, metrics }: NodeParts,
+  { config, clock, keeper, log, metrics, node }: NodeParts,
   routes: RouteHandler,
   hookService: () => Promise<HookService | undefined>
 ): ServiceContext {
@@ -41,6 +42,7 @@ export function openContext(
     accounts: new Accounts(records, clock.wallMs),
     table: () => keeper.view(),
     asUser: uid => new UserCalls(gateway, uid),
+    isDrained: () => isDrained(keeper.view().table, node.id),
     asBackend: () => backend,
     signal: payload => uncharged(() => postSignal(link.env, link.route, payload))
   }

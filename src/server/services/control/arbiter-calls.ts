@@ -33,7 +33,7 @@ const spreadPollMs = 50
  * Errors after which a request is repeated. Repeating a change that already took effect is
  * harmless.
  */
-const passing: readonly ErrorCode[] = [
+export const passingErrors: readonly ErrorCode[] = [
   'NOT_LEADER',
   'NO_LEADER',
   'UNREACHABLE',
@@ -76,7 +76,7 @@ export class ArbiterCalls<N> {
     const arbiters = {
       look,
       group: 'the arbiter group',
-      passing,
+      passing: passingErrors,
       timeoutMs: this.#timeoutMs,
       over: this.#over
     }

@@ -8,6 +8,7 @@ import type {
   RoutingTable,
   SetEntry
 } from '@ringset/core/protocol/table/table.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import type {
   ArbiterStatus,
@@ -138,6 +139,8 @@ export interface NodeView {
   readonly id: string
   /** Failure domain. Empty while no node that knows it responds. */
   readonly zone: string
+  /** Present if its zone is drained. */
+  readonly isDrained?: true
   /**
    * `starting`, `running`, `stopping`, `unreachable`, or `WRONG_NODE` when another process uses the
    * port.
@@ -172,6 +175,8 @@ export interface ClusterStatus {
   readonly sets: readonly SetView[]
   /** Slots that are moving between sets, ascending. */
   readonly moves: readonly MoveView[]
+  /** The names of the drained zones. Missing if there are none. */
+  readonly drainedZones?: readonly string[]
   readonly sinks: readonly SinkView[]
   /** Over all sets that have a leader. Missing without an archive. */
   readonly archive?: ArchiveHealth | undefined
@@ -209,6 +214,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     ),
     sets: [...setIds].sort().map(id => setView(id, answered, listed, zones)),
     moves: table === undefined ? [] : moveViews(table),
+    ...(table?.drainedZones && { drainedZones: table.drainedZones.map(({ zone }) => zone) }),
     archive: archiveView(answered),
     sinks: sinkViews(answered, mode),
     ...(relays.length > 0 && { relays }),
@@ -216,7 +222,10 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
       entries.map(({ id, url, console }) => ({ id, node, url, console }))
     ),
     publicUrl: answered.find(({ publicUrl }) => publicUrl !== '')?.publicUrl,
-    nodes: sample.nodes.map(node => nodeView(node, zones))
+    nodes: sample.nodes.map(node => ({
+      ...nodeView(node, zones),
+      ...(isDrained(table, node.id) && { isDrained: true })
+    }))
   }
 }
 

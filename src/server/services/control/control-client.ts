@@ -49,6 +49,8 @@ const tableChanges: ReadonlySet<CallName> = new Set([
   'revokeApiKey',
   'takeOver',
   'changeSettings',
+  'drainZone',
+  'undrainZone',
   'drainTransfer',
   'undrainTransfer'
 ])

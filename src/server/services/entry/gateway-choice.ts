@@ -3,6 +3,7 @@ import { emptyHash, extendHash, hashValue } from '@ringset/core/base/text-hash.t
 import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
 import type { SetEntry, TransferEntry } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { ChoiceRules, ClientTraits } from './choice-rules.ts'
 import type { GatewayLoad } from './gateway-loads.ts'
 
@@ -91,7 +92,7 @@ export function chooseGateways(
   const zone = network?.zone ?? rules.homeZones.get(owner?.setId ?? '')
   const wanted = { pool: rule?.pool ?? defaultPool, zone }
   const inOrder = (set: SetEntry): RankedGateway[] => {
-    return ranked(gatewaysOf(set, { rules, loads }, query), query, wanted)
+    return ranked(gatewaysOf(view, set, { rules, loads }, query), query, wanted)
   }
   const own = view.set(owner?.setId ?? '')
   const others = (view.table?.sets ?? []).filter(set => set !== own && set.state === 'active')
@@ -131,12 +132,15 @@ function ofSchemes(addresses: readonly string[], schemes: readonly ClientScheme[
   return addresses.filter(address => schemes.some(scheme => hasScheme(address, scheme)))
 }
 
+/** A gateway of a drained zone counts as draining. */
 function gatewaysOf(
+  { table }: TableView,
   set: SetEntry,
   { rules, loads }: ChoiceInputs,
   { schemes }: GatewayQuery
 ): RankedGateway[] {
-  return set.transfers.flatMap(({ id, nodeId: node, state, weight, clientAddresses }) => {
+  return set.transfers.flatMap(({ id, nodeId: node, state: listed, weight, clientAddresses }) => {
+    const state = listed === 'up' && isDrained(table, node) ? 'draining' : listed
     const addresses = ofSchemes(clientAddresses, schemes)
     if (addresses.length === 0) return []
     const unknown = { zone: set.zone, pool: defaultPool, weight: 1, standby: false }

@@ -41,13 +41,18 @@ export function mayHaveGateway(target: Target, layout: Scenario['layout']): bool
 
 /**
  * The cluster of a drill, on free ports. Every set and the arbiter group are spread over the zones
- * a, b and c. One arbiter is also an entry point, where test users sign in. With sites, all
- * are, and the sets have their homes in the zones with gateways.
+ * a, b and c. One arbiter is also an entry point, where test users sign in. With sites or
+ * drains of zones, all are. With sites, the sets have their homes in the zones with gateways.
  * @param tenantCount tenants with a slot each.
  * @param hasApi another arbiter is also a server of the API.
  */
 export async function clusterPlan(
-  { sets, layout, roundTripMs }: Pick<Scenario, 'sets' | 'layout' | 'roundTripMs'>,
+  {
+    sets,
+    layout,
+    roundTripMs,
+    faults = []
+  }: Pick<Scenario, 'sets' | 'layout' | 'roundTripMs'> & Partial<Pick<Scenario, 'faults'>>,
   tenantCount = 0,
   hasApi = false
 ): Promise<ClusterConfigInput> {
@@ -56,7 +61,8 @@ export async function clusterPlan(
   const together = config.nodes.map((node, i) => ({ ...node, zone: zones[i % 3]! }))
   const ports = await portsBeside(together)
   const hasSites = roundTripMs !== undefined
-  const entryNodes = hasSites ? ['a1', 'a2', 'a3'] : ['a1']
+  const drainsZones = faults.some(fault => fault.do === 'drainZone')
+  const entryNodes = hasSites || drainsZones ? ['a1', 'a2', 'a3'] : ['a1']
   const nodes = together.flatMap((node): NodeInput[] => {
     const rest = node.roles.filter(role => !alone(role))
     if (entryNodes.includes(node.id))

@@ -69,6 +69,7 @@ const keepLeaders: readonly FaultAction[] = [
   'loss',
   'bandwidth',
   'drain',
+  'drainZone',
   'moveSlots',
   'addSet',
   'removeSet'
@@ -315,8 +316,11 @@ export class FaultSchedule {
     if (this.#abandoned || text === undefined) return
     this.outcomes.push({ action: fault.do, text, ok })
     this.#options.onEvent(`${what}: ${text}`)
-    if (fault.do !== 'drain') return
+    if (fault.do !== 'drain' && fault.do !== 'drainZone') return
+    if (fault.do === 'drainZone') record.inForceMs = record.undoneMs
     await this.#hold(fault, record)
+    const returned = ok ? await this.#operations.returnedWork(order) : undefined
+    if (returned !== undefined) this.outcomes.push({ action: fault.do, text: returned, ok: false })
     await this.#operations.undo(order)
     record.repairedMs = performance.now()
   }

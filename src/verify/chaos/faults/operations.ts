@@ -1,6 +1,7 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Prng } from '@ringset/core/base/prng.ts'
+import { waitUntil } from '@ringset/core/base/wait.ts'
 import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import type { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
@@ -8,9 +9,10 @@ import type { RunningCluster } from '@ringset/operations/launch/running-cluster.
 import { arbiterGroup, ReplicaOperator } from '@ringset/operations/operators/replica-operator.ts'
 import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import { TransferOperator } from '@ringset/operations/operators/transfer-operator.ts'
+import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ScenarioFault } from '../scenario.ts'
-import { drainedIn, undrain } from './put-back.ts'
+import { drainedIn, undrain, undrainZones } from './put-back.ts'
 import { SetActions } from './set-operations.ts'
 import { gatewaysOn } from './targets.ts'
 
@@ -78,6 +80,8 @@ export class OperatorActions {
         return this.#moveSlots(fault)
       case 'drain':
         return this.#drain(nodes)
+      case 'drainZone':
+        return this.#drainZone(this.#zoneOf(nodes))
       case 'addSet':
         return this.#sets!.add(fault)
       case 'removeSet':
@@ -89,8 +93,26 @@ export class OperatorActions {
     }
   }
 
+  /** Describes the work that has returned to a zone since its drain; undefined if there is none. */
+  async returnedWork({ fault, nodes }: OperationOrder): Promise<string | undefined> {
+    if (fault.do !== 'drainZone') return undefined
+    const zone = this.#zoneOf(nodes)
+    const operator = new ZoneOperator(this.#cluster.control)
+    let left: string[] = []
+    // A client that is about to be redirected counts as a connection for a moment.
+    const isEmpty = async (): Promise<boolean> => {
+      left = await operator.workLeft(zone)
+      return left.length === 0
+    }
+    if (await waitUntil(isEmpty, { timeoutMs: 1_500, intervalMs: 100 })) return undefined
+    return `zone ${zone} is drained, but ${left.join('; ')}`
+  }
+
   /** Ends a drain. Other operations are not undone. */
   async undo({ fault, nodes }: OperationOrder): Promise<void> {
+    if (fault.do === 'drainZone') {
+      await undrainZones(this.#cluster.control, this.#changes, this.#zoneOf(nodes))
+    }
     if (fault.do !== 'drain') return
     const own = this.#gateways(nodes).filter(id => drainedIn(this.#changes).includes(id))
     await undrain(this.#cluster.control, this.#changes, own)
@@ -156,6 +178,24 @@ export class OperatorActions {
     return reports
       .map(({ transfer, moved }) => `${transfer} sent ${counted(moved, 'client')} away`)
       .join(', ')
+  }
+
+  async #drainZone(zone: string): Promise<string> {
+    const { control } = this.#cluster
+    const { table } = await control.sample()
+    // A zone that an operator has drained must stay drained after the drill.
+    const isOwn = !table?.drainedZones?.some(drained => drained.zone === zone)
+    if (isOwn) this.#changes.begin([{ kind: 'zone', id: zone }])
+    let work: readonly string[] = []
+    const onPlan = (plan: { work: readonly string[] }): void => {
+      work = plan.work
+    }
+    const { seconds } = await new ZoneOperator(control).drain(zone, { onPlan })
+    return `zone ${zone} drained in ${seconds.toFixed(1)} s; before: ${work.join(', ') || 'no work'}`
+  }
+
+  #zoneOf([node]: readonly string[]): string {
+    return this.#cluster.config.nodes.find(({ id }) => id === node)!.zone
   }
 
   /** The gateways that are draining now. */

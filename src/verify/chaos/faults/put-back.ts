@@ -4,6 +4,7 @@ import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import type { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
 import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import { TransferOperator } from '@ringset/operations/operators/transfer-operator.ts'
+import { ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 
 const patienceMs = 60_000
@@ -29,6 +30,22 @@ export async function undrain(
   }
 }
 
+/**
+ * Ends the drains of zones that a drill has begun. Those that fail remain in `changes`.
+ * @param only the one zone. Default: all.
+ */
+export async function undrainZones(
+  control: ClusterControl,
+  changes: OpenChanges,
+  only?: string
+): Promise<void> {
+  for (const change of changes.of('zone')) {
+    if (change.id !== (only ?? change.id)) continue
+    const done = await new ZoneOperator(control).undrain(change.id).catch(() => undefined)
+    if (done !== undefined) changes.end([change])
+  }
+}
+
 /** Gateways that a drill has drained, and that do not accept clients yet. */
 export function drainedIn(changes: OpenChanges): string[] {
   return changes.of('gateway').map(({ id }) => id)
@@ -46,6 +63,14 @@ export async function putBack(control: ClusterControl, changes: OpenChanges): Pr
   }
   if (!(await waitUntil(areUndrained, patience))) {
     const text = `still draining: ringset transfer undrain ${drainedIn(changes).join(', ')}`
+    throw new RingsetError('TIMEOUT', text)
+  }
+  const areZonesBack = async (): Promise<boolean> => {
+    await undrainZones(control, changes)
+    return changes.of('zone').length === 0
+  }
+  if (!(await waitUntil(areZonesBack, patience))) {
+    const text = `still drained: ringset zone undrain ${changes.of('zone')[0]!.id}`
     throw new RingsetError('TIMEOUT', text)
   }
   const slots = changes.of('slot')

@@ -27,7 +27,8 @@ const disconnecting: readonly FaultAction[] = [
   'powerLoss',
   'wipe',
   'bitRot',
-  'drain'
+  'drain',
+  'drainZone'
 ]
 
 /**

@@ -7,6 +7,7 @@ import {
 } from '@ringset/core/protocol/endpoint.ts'
 import { Observer } from '@ringset/core/protocol/observer.ts'
 import type { RoleEnv } from '@ringset/core/protocol/role.ts'
+import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
 import type { RaftConfig } from '@ringset/core/raft/raft-api.ts'
 import { createReplica } from '@ringset/core/raft/replica/replica.ts'
 import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
@@ -122,7 +123,8 @@ export function buildRoles(process: NodeProcess, { id, address, roles }: NodePla
     }
   }
   const observer = observerEndpoint(id)
-  process.roles.set(observer, new Observer(process.env(observer), process.knownLevel))
+  const description = { peerAddress: address, controlAddress: '', zone: topology.zoneOf(id) }
+  process.roles.set(observer, new Observer(process.env(observer), process.knownLevel, description))
   const operator = operatorEndpoint(id)
   if (process.endpoints.includes(operator)) {
     process.roles.set(operator, new SimOperator(process.env(operator)))
@@ -292,6 +294,12 @@ function replica(
       metrics: world.metrics,
       trim: { trailingEntries: world.swarm.trailingEntries, trailingBytes },
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
+      isDrained: id =>
+        isDrainedReplica(
+          process.keeper.view().table,
+          group === arbiterGroup ? undefined : group,
+          id
+        ),
       roundTripMs: () => 2 * world.swarm.latencyMinMs,
       windowBytes: id => process.windowBytes(peer(id)),
       queueMs: id => world.network.queueMs(process, peer(id)),

@@ -11,6 +11,7 @@ import { changeMembers, handOver } from './operations.ts'
 import { addReplica } from './replica-operations.ts'
 import { abortMove, changeSets, moveSlots } from './slot-operations.ts'
 import { changeUser } from './user-operations.ts'
+import { changeZone } from './zone-operations.ts'
 
 const limitMs = 8_000
 
@@ -119,6 +120,7 @@ export class Fault {
       case 'changeSets':
       case 'addReplica':
       case 'changeUsers':
+      case 'drainZone':
       case 'handOver':
         this.#operate(kind, forMs)
         break
@@ -158,6 +160,7 @@ export class Fault {
     else if (kind === 'changeSets') changeSets(world, random)
     else if (kind === 'addReplica') addReplica(world, random)
     else if (kind === 'changeUsers') changeUser(world, random)
+    else if (kind === 'drainZone') changeZone(world, random)
     else handOver(world, random)
   }
 

@@ -234,6 +234,16 @@ export const operationErrors = {
     'After the change, the failure of one zone would cost the group its majority.',
     'Choose a node in another zone, or use `--force`.'
   ),
+  ZONE_UNKNOWN: refusal(
+    936,
+    'No node of the cluster is in this zone.',
+    'See `ringset status` for the zones of the nodes.'
+  ),
+  ZONE_NEEDED: temporaryRefusal(
+    937,
+    'The other zones lack a majority, a role or the capacity to do the work of this zone.',
+    'Repair or add nodes in the other zones. With `--force`, the work that can move does so.'
+  ),
   HAND_OVER_FAILED: entry(
     141,
     'unknown',

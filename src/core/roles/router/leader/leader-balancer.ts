@@ -1,5 +1,6 @@
 import { restMs } from '#base/collections/tick-list.ts'
 import type { RouterEntry, RoutingTable } from '#protocol/table/table.ts'
+import { isDrained } from '#protocol/table/zones.ts'
 import { canTakeOver } from '#raft/operator-rules.ts'
 import type { RouterParts } from './admission.ts'
 import { planLeaders } from './leader-plan.ts'
@@ -81,7 +82,7 @@ export class LeaderBalancer {
     if (this.#planned?.epoch !== view.epoch) {
       this.#planned = {
         epoch: view.epoch,
-        replicaId: planLeaders(view.table?.sets ?? []).get(setId)
+        replicaId: planLeaders(setsInService(view.table)).get(setId)
       }
     }
     const planned = this.#planned.replicaId
@@ -110,6 +111,16 @@ export class LeaderBalancer {
     }
     return best?.replicaId
   }
+}
+
+/** The sets, in which the routers of drained zones count as down. */
+function setsInService(table: RoutingTable | undefined): Parameters<typeof planLeaders>[0] {
+  return (table?.sets ?? []).map(({ id, routers }) => ({
+    id,
+    routers: routers.map(router =>
+      isDrained(table, router.nodeId) ? { ...router, state: 'down' as const } : router
+    )
+  }))
 }
 
 /** Whether this node knows all that `other` leads, because it has a replica of each of its sets. */

@@ -12,7 +12,8 @@ interface Lease {
   readonly transferId: string
   readonly transferBootId: number
   untilMs: number
-  connections: number
+  /** Undefined until the gateway has renewed the lease in this term. */
+  connections: number | undefined
   expiring: boolean
 }
 
@@ -38,8 +39,15 @@ export class Leases {
   /** Connections of live instances, as last reported. */
   get connections(): number {
     let sum = 0
-    for (const lease of this.#leases.values()) sum += lease.connections
+    for (const lease of this.#leases.values()) sum += lease.connections ?? 0
     return sum
+  }
+
+  /** The live instances, each with the connections that it has reported in this term. */
+  list(): { transfer: string; connections: number | undefined }[] {
+    return [...this.#leases.values()].map(({ transferId, connections }) => {
+      return { transfer: transferId, connections }
+    })
   }
 
   onLeadership(leading: boolean): void {
@@ -62,7 +70,7 @@ export class Leases {
       known.connections = connections ?? known.connections
     } else if (this.#leases.size < instancesMax) {
       const fresh = { transferId, transferBootId, untilMs, expiring: false }
-      this.#leases.set(id, { ...fresh, connections: connections ?? 0 })
+      this.#leases.set(id, { ...fresh, connections })
     }
   }
 

@@ -48,6 +48,12 @@ export class CutOff {
     this.#departure.setCutOff(cutOff)
   }
 
+  /** Whether the lease is renewed in time, but the other gateway is not connected. */
+  missesOnly(gatewayId: string, silentMs: number): boolean {
+    const isRenewed = silentMs < silentRenewals * this.#options.renewMs
+    return isRenewed && !this.#up.has(transferEndpoint(gatewayId))
+  }
+
   /** Whether any process of the set on another node is connected. */
   #reachesOthers(): boolean {
     const { setId, nodeId } = this.#options

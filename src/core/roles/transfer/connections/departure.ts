@@ -2,6 +2,8 @@ import { type ClientScheme, clientSchemes } from '#base/host-port.ts'
 import type { ClientLinks } from '#protocol/client-links.ts'
 import { packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
+import type { TransferEntry } from '#protocol/table/table.ts'
+import { isDrained } from '#protocol/table/zones.ts'
 import { addressesOf } from '../gateway-addresses.ts'
 import type { Connection } from './connection.ts'
 import type { ConnectionTable } from './connection-table.ts'
@@ -13,10 +15,13 @@ const withinMs = 200
 const graceMs = 3_000
 /** Window in which the clients of an isolated gateway leave. */
 const cutOffWindowMs = 500
+/** The clients of a drained zone leave within this window, whatever their number. */
+const zoneWindowMaxMs = 30_000
 
 export interface DepartureOptions {
   readonly id: string
   readonly setId: string
+  readonly nodeId: string
   readonly standbys: readonly string[] | undefined
   /** Clients leave within this window when the process stops. */
   readonly stopMs: number
@@ -24,13 +29,15 @@ export interface DepartureOptions {
   watch(connection: Connection, atMs: number): void
   /** Announces to the arbiters whether the gateway is leaving. */
   announce(): void
+  /** Whether this gateway could serve, and another one seems dead although the table says `up`. */
+  isDoubted(gatewayId: string): boolean
 }
 
 /**
- * Sends the clients of a gateway to others: because an operator drains it, because it has lost
- * contact with its set, or because its process stops. A drain lasts until the process stops or the
- * drain is cancelled. While no other gateway of the set is up that they can connect to, an unforced
- * drain keeps its clients and accepts new ones.
+ * Sends the clients of a gateway to others: because an operator drains it or its zone, because it
+ * has lost contact with its set, or because its process stops. A drain lasts until it is cancelled,
+ * or until the process stops unless it is that of the zone. While no other gateway of the set is up
+ * that they can connect to, an unforced drain keeps its clients and accepts new ones.
  */
 export class Departure {
   readonly #env: RoleEnv
@@ -43,8 +50,12 @@ export class Departure {
   #forced = false
   /** Connections that were asked to leave and are closed. */
   #moved = 0
-  /** The current drain started automatically; it ends when the set is reachable again. */
-  #cutOff = false
+  /**
+   * Why this gateway drains, apart from its zone. `cutOff`: the drain started automatically, and
+   * ends when the set is reachable again.
+   */
+  #cause: 'operator' | 'cutOff' | undefined
+  #isZoneDrained = false
   #stopAtMs: number | undefined
 
   constructor(
@@ -59,18 +70,22 @@ export class Departure {
     this.#options = options
   }
 
-  /** Whether clients should use other gateways; the routing table calls this draining. */
+  /**
+   * Whether clients should use other gateways; the routing table calls this draining. The drain of
+   * the zone does not count: the gateway stays `up` in the table, as the last resort of its set.
+   */
   get leaving(): boolean {
-    return this.#drains !== undefined || this.stopping
+    return this.#cause !== undefined || this.stopping
   }
 
   get state(): 'up' | 'draining' | 'stopping' {
     if (this.stopping) return 'stopping'
-    return this.leaving ? 'draining' : 'up'
+    const sendsAway = this.#isZoneDrained && clientSchemes.some(scheme => this.elsewhere(scheme))
+    return this.leaving || sendsAway ? 'draining' : 'up'
   }
 
   get cutOff(): boolean {
-    return this.#cutOff
+    return this.#cause === 'cutOff'
   }
 
   get stopping(): boolean {
@@ -89,47 +104,49 @@ export class Departure {
    * in progress.
    */
   drain(windowMs: number | undefined, forced: boolean): boolean {
-    if (this.#drains !== undefined) {
-      const own = this.#cutOff
-      this.#cutOff = false
-      if (!forced || this.#forced) return own
-      this.#forced = true
-      return true
-    }
+    const before = this.#cause
+    const isChanged = before !== 'operator' || (forced && !this.#forced)
+    this.#cause = 'operator'
+    this.#forced ||= forced
+    this.#begin(count => windowMs ?? reconnectWindowMs(count))
+    if (before === undefined) this.#options.announce()
+    return isChanged
+  }
+
+  /** Has no effect during a drain. @param windowMs gets the number of connections. */
+  #begin(windowMs: (connections: number) => number): void {
+    if (this.#drains !== undefined) return
     const open = this.#connections
       .all()
       .filter(({ phase }) => phase === 'open' || phase === 'forwarded')
-    const window = windowMs ?? reconnectWindowMs(open.length)
     const now = this.#env.nowMs()
-    this.#forced = forced
     this.#moved = 0
     this.#drains = new Map(
       clientSchemes.map(scheme => {
-        return [
-          scheme,
-          new Drain(
-            now,
-            window,
-            open.filter(connection => connection.scheme === scheme)
-          )
-        ]
+        const own = open.filter(connection => connection.scheme === scheme)
+        return [scheme, new Drain(now, windowMs(open.length), own)]
       })
     )
+  }
+
+  /**
+   * Cancels the drain, except that of the zone. Clients that were asked to leave still go; the
+   * others stay.
+   * @returns false when there was no such drain.
+   */
+  undrain(): boolean {
+    if (this.#cause === undefined) return false
+    this.#cause = undefined
+    this.#forced = false
+    this.#endIfNoCause()
     this.#options.announce()
     return true
   }
 
-  /**
-   * Cancels the drain. Clients that were asked to leave still go; the others stay.
-   * @returns false when there was no drain.
-   */
-  undrain(): boolean {
-    if (this.#drains === undefined) return false
+  #endIfNoCause(): void {
+    if (this.#cause !== undefined || this.#isZoneDrained) return
     this.#drains = undefined
-    this.#cutOff = false
     for (const connection of this.#connections.all()) connection.leaveByMs = 0
-    this.#options.announce()
-    return true
   }
 
   /**
@@ -138,11 +155,21 @@ export class Departure {
    */
   setCutOff(cutOff: boolean): void {
     if (!cutOff) {
-      if (this.#cutOff) this.undrain()
-    } else if (this.#drains === undefined) {
+      if (this.cutOff) this.undrain()
+    } else if (this.#cause === undefined) {
       this.drain(cutOffWindowMs, false)
-      this.#cutOff = true
+      this.#cause = 'cutOff'
     }
+  }
+
+  /** Follows the drain of the zone in the routing table. */
+  #followZone(): void {
+    const isZoneDrained = isDrained(this.#env.table().table, this.#options.nodeId)
+    if (isZoneDrained === this.#isZoneDrained) return
+    this.#isZoneDrained = isZoneDrained
+    this.#env.log.info(isZoneDrained ? 'transfer_zone_drained' : 'transfer_zone_undrained')
+    if (isZoneDrained) this.#begin(count => Math.min(reconnectWindowMs(count), zoneWindowMaxMs))
+    else this.#endIfNoCause()
   }
 
   /** Other gateways for a client that has just connected; undefined: it may stay. */
@@ -163,6 +190,7 @@ export class Departure {
   }
 
   tick(): void {
+    this.#followZone()
     if (this.#drains === undefined) return
     for (const [scheme, drain] of this.#drains) this.#send(scheme, drain)
   }
@@ -207,7 +235,13 @@ export class Departure {
   }
 
   #otherGateways(scheme: ClientScheme): string[] {
-    const { id, setId, standbys } = this.#options
-    return addressesOf(this.#env.table(), setId, scheme, standbys, id)
+    const { id, setId, standbys, isDoubted } = this.#options
+    const view = this.#env.table()
+    // Gateways of drained zones must not send their clients to each other.
+    const isForZone = this.#isZoneDrained && !this.leaving
+    const isWanted = (other: TransferEntry): boolean =>
+      other.id !== id &&
+      !(isForZone && (isDrained(view.table, other.nodeId) || isDoubted(other.id)))
+    return addressesOf(view, setId, scheme, standbys, isWanted)
   }
 }

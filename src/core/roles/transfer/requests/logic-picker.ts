@@ -4,6 +4,7 @@ import { type EndpointId, logicEndpoint } from '#protocol/endpoint.ts'
 import { GreyRules } from '#protocol/table/grey-rules.ts'
 import type { GreyRule } from '#protocol/table/table.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
+import { isDrained } from '#protocol/table/zones.ts'
 
 /** After a failed or unanswered attempt, a logic is avoided for this time. */
 const suspectMs = 2_000
@@ -14,6 +15,7 @@ interface Candidate {
   readonly endpoint: EndpointId
   readonly local: boolean
   readonly version: string
+  readonly drained: boolean
   down: boolean
   suspectUntilMs: number
 }
@@ -24,9 +26,9 @@ const noRules: readonly GreyRule[] = []
 /**
  * Reasons to avoid a logic. The version that a rule requires weighs more than avoiding a logic
  * after a refusal, and less than a sign that a logic is down: a rule must never leave a user
- * without service.
+ * without service. The same holds for the drain of a zone, which has priority over a rule.
  */
-const penalties = { remote: 1, avoid: 2, version: 4, suspect: 8, down: 16 } as const
+const penalties = { remote: 1, avoid: 2, version: 4, drained: 8, suspect: 16, down: 32 } as const
 
 /**
  * Chooses a logic of the gateway's set. It must have the version that the table's rules require for
@@ -63,7 +65,8 @@ export class LogicPicker {
       if (state !== 'up' && !(local && state === 'down')) continue
       const endpoint = logicEndpoint(id)
       const { down, suspectUntilMs } = known.get(endpoint) ?? unknownBefore
-      this.#candidates.push({ endpoint, local, version, down, suspectUntilMs })
+      const drained = isDrained(view.table, nodeId)
+      this.#candidates.push({ endpoint, local, version, drained, down, suspectUntilMs })
     }
   }
 
@@ -101,6 +104,7 @@ export class LogicPicker {
       let rank = candidate.local ? 0 : penalties.remote
       if (candidate.endpoint === avoid) rank += penalties.avoid
       if (!rules.none && !rules.fits(candidate.version, match)) rank += penalties.version
+      if (candidate.drained) rank += penalties.drained
       if (candidate.suspectUntilMs > now) rank += penalties.suspect
       if (candidate.down) rank += penalties.down
       if (rank > bestRank || (rank === bestRank && !outweighs(uid, candidate, best!))) continue

@@ -222,8 +222,12 @@ export class SyncDevices {
     }
     stream.onDrain(turn.wake)
     const endMs = clock.nowMs() + streamMs
+    // The drain of the zone ends the stream, so that a load balancer can choose another node.
+    const wasDrained = this.#context.isDrained()
+    const mayStay = (): boolean =>
+      clock.nowMs() < endMs && (wasDrained || !this.#context.isDrained())
     // The first id shows the client that its device exists.
-    for (let waitMs = 0; clock.nowMs() < endMs && !device.isFull; waitMs = keepAliveMs) {
+    for (let waitMs = 0; mayStay() && !device.isFull; waitMs = keepAliveMs) {
       hold(waitMs)
       const [event] = await this.#collect(device, turn, { ...call, waitMs, limit: 1 })
       stream.write(device.position, event)

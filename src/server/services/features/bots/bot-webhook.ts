@@ -67,11 +67,14 @@ export class BotWebhook {
   #error: string | undefined
   #leasedUntilMs = 0
   #activeCount = 0
+  /** A drained node gets a lease only if no other node has taken it, and then keeps it. */
+  readonly #isLastResort: boolean
 
   constructor(context: ServiceContext, uid: string, closing: AbortSignal) {
     this.#context = context
     this.#uid = uid
     this.#closing = closing
+    this.#isLastResort = context.isDrained()
     this.#bots = new Bots(context)
     this.#leases = context.records.collection(botRecords.delivery)
     this.#cursors = context.records.collection(botRecords.cursor)
@@ -118,9 +121,12 @@ export class BotWebhook {
     }
     const position = this.#backlogs.size === 0 ? this.#position : stored.value.position
     const lease = { holder: this.#holder, position, error: this.#error }
+    const isGivenUp = this.#context.isDrained() && !this.#isLastResort
+    if (isGivenUp) this.#leasedUntilMs = 0
     const isRenewed = await this.#leases.put(this.#uid, '', lease, {
       version: stored.version,
-      dueAtMs: clock.wallMs() + leaseMs
+      // Calls that are in progress get the time of one renewal to end.
+      dueAtMs: clock.wallMs() + (isGivenUp ? renewMs : leaseMs)
     })
     this.#leasedUntilMs = isRenewed && this.#hasLease ? startMs + leaseMs : 0
     this.#webhook = isProduction(table().table) ? webhook : undefined

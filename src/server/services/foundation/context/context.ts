@@ -18,6 +18,8 @@ export interface ServiceContext extends Instruments {
   readonly directory: Directory
   readonly accounts: Accounts
   table(): TableView
+  /** Whether this node is in a drained zone. It should then give up the leases that it has. */
+  isDrained(): boolean
   /** Calls with the rights of a user. Bans, blocks, quotas, tenants and the hook apply. */
   asUser(uid: string): UserCalls
   /** Calls with all rights. Use them only for what an operator or the cluster itself does. */

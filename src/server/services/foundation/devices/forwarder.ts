@@ -4,6 +4,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isMqtt, schemeOf } from '@ringset/core/base/host-port.ts'
 import type { TransferEntry } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import { parseAddress } from '@ringset/net/address.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import type { Credential } from '@ringset/net/tls/credential.ts'
@@ -94,8 +95,8 @@ export class Forwarder {
       .map(gateway => {
         // The table may be old, and a draining gateway accepts clients if it is the last one.
         const rank =
-          gateway.state !== 'up'
-            ? 3
+          gateway.state !== 'up' || isDrained(view.table, gateway.nodeId)
+            ? 3 + Number(gateway.state !== 'up')
             : standbys.includes(gateway.id)
               ? 2
               : Number(gateway.nodeId !== nodeId)

@@ -37,6 +37,8 @@ export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportC
     checks.push(slowed('connected', whileOthersReturn(facts), connectedTimes, noiseMs))
   }
   if (duringMs !== undefined) checks.push(awaited(underFaults(faults, samples), duringMs))
+  const { drainedMs } = scenario.expect
+  if (drainedMs !== undefined) checks.push(whileDrained(facts, drainedMs))
   if (convergeMs !== undefined) checks.push(converged(facts, convergeMs))
   return checks.map(check => ({ ...check, timeLimit: true }))
 }
@@ -182,6 +184,25 @@ function awaited(compared: AroundFaults | null, mostMs: number): ReportCheck {
     name,
     ok: during.p99Ms <= mostMs && unackedShare(during) <= 0.01,
     detail: `${aroundText(compared)}; limit: ${mostMs} ms${restText(compared)}`,
+    examples: []
+  }
+}
+
+/** Judges the messages that were due between the end of a drain's command and its undrain. */
+function whileDrained({ faults, samples }: RunFacts, mostMs: number): ReportCheck {
+  const name = 'drained'
+  const drains = faults.filter(({ action }) => action === 'drainZone')
+  const due = samples.filter(({ dueMs }) =>
+    drains.some(({ inForceMs, undoneMs }) => dueMs >= inForceMs && dueMs < undoneMs)
+  )
+  if (due.length === 0) return incomparable(name)
+  const acked = due.filter(({ ackedMs }) => ackedMs > 0)
+  const { p50Ms, p99Ms } = percentiles(acked.map(({ dueMs, ackedMs }) => ackedMs - dueMs))
+  const times = `p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms`
+  return {
+    name,
+    ok: p99Ms <= mostMs && acked.length === due.length,
+    detail: `${acked.length} of ${due.length} messages acknowledged while a zone was drained, ${times}; limit: p99 ${mostMs} ms`,
     examples: []
   }
 }

@@ -238,7 +238,7 @@ function MemberDialog(
       <Facts
         facts={[
           ['State', node?.state ?? 'unknown'],
-          ['Zone', node?.zone || 'unknown'],
+          ['Zone', `${node?.zone || 'unknown'}${node?.isDrained ? ' (drained)' : ''}`],
           ['Version', node?.version || 'unknown'],
           ['Epoch', node?.epoch || 'unknown'],
           ['Memory', node?.rssBytes ? bytes(node.rssBytes) : 'unknown']

@@ -4,6 +4,7 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { eventLimits, type SinkProgress } from '#protocol/packets/event-kinds.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
+import { isDrainedService } from '#protocol/table/zones.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { timelineRows } from '../../state/sessions/timelines.ts'
@@ -147,14 +148,19 @@ export class EventSource {
 
   /**
    * Grants or renews the lease of an exporter. The lease only avoids repeated deliveries: two
-   * exporters would not lose or reorder events.
+   * exporters would not lose or reorder events. One in a drained zone loses it to any other.
    */
   #lease(from: EndpointId, request: Packet<'EVENTS_LEASE'>): void {
     const { sink, bootId, error, warning = '' } = request.payload
     const nowMs = this.#ports.parts.env.nowMs()
     const state = this.#stateOf(sink)
     const { lease } = state
-    const granted = lease === undefined || lease.holder === from || lease.untilMs <= nowMs
+    const { table } = this.#ports.parts.env.table()
+    const granted =
+      lease === undefined ||
+      lease.holder === from ||
+      lease.untilMs <= nowMs ||
+      (isDrainedService(table, lease.holder) && !isDrainedService(table, from))
     if (granted) state.lease = { holder: from, bootId, untilMs: nowMs + leaseMs, error, warning }
     this.#ports.replies.ok(from, request, 'EVENTS_LEASE_OK', { granted })
   }

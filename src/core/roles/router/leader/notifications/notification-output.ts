@@ -6,6 +6,7 @@ import {
   notificationLimits
 } from '#protocol/push/notification-kinds.ts'
 import type { Subscription } from '#protocol/records/device-records.ts'
+import { isDrainedService } from '#protocol/table/zones.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
@@ -146,8 +147,12 @@ export class NotificationOutput {
     return senders[this.#sequence % senders.length]
   }
 
+  /** Senders in drained zones count only while all others are silent. */
   #answering(): EndpointId[] {
-    return this.#parts.notifications!.senders.filter(sender => !this.#silent.has(sender))
+    const { table } = this.#parts.env.table()
+    const all = this.#parts.notifications!.senders.filter(sender => !this.#silent.has(sender))
+    const inService = all.filter(sender => !isDrainedService(table, sender))
+    return inService.length > 0 ? inService : all
   }
 
   #remove(sequence: number): void {

@@ -13,6 +13,7 @@ import { quotaOf } from '#protocol/records/collections.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { hasLevel } from '#protocol/table/feature-level.ts'
+import { isDrainedService } from '#protocol/table/zones.ts'
 import type { RowPage } from '#raft/replica/store.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { recordQuotaLevel } from '../../state/records/record-counts.ts'
@@ -27,6 +28,8 @@ import {
 import type { SharedPorts } from '../shared-ports.ts'
 import { checkRecordNames } from './record-reads.ts'
 
+/** A node in a drained zone gets only the due records that other nodes have left for this time. */
+const drainedWaitMs = 15_000
 type Write = Packet<'RECORDS_WRITE'>
 type Due = Packet<'RECORDS_DUE'>
 
@@ -141,9 +144,14 @@ export class RecordRequests {
       this.#earliestMs = Number.POSITIVE_INFINITY
     }
     const range = { after: duePrefix + after, before: `${duePrefix}~`, maxBytes: duePageBytes }
-    parts.replica.readRows(range, page =>
-      replies.ok(from, request, 'RECORDS_DUE_OK', this.#dueIn(page))
-    )
+    parts.replica.readRows(range, page => {
+      const due = this.#dueIn(page)
+      if (isDrainedService(parts.env.table().table, from)) {
+        const overdueAtMs = parts.env.wallMs() - drainedWaitMs
+        due.records = due.records.filter(({ dueAtMs }) => dueAtMs <= overdueAtMs)
+      }
+      replies.ok(from, request, 'RECORDS_DUE_OK', due)
+    })
     return undefined
   }
 

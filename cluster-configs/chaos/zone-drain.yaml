@@ -1,0 +1,12 @@
+name: zone-drain
+topic: operations
+proves: The drain of a zone, healthy or slow, fails no request and takes less than a minute. Afterwards the slow zone delays no message.
+seconds: 50
+leastSeconds: 50
+byNameOnly: true
+workload: { users: 24, messagesPerSecond: 50 }
+faults:
+  - { do: drainZone, target: zone b, at: 1, seconds: 4 }
+  - { do: delay, target: zone a, delayMs: 300, at: 16, seconds: 32 }
+  - { do: drainZone, target: zone a, at: 20, seconds: 12 }
+expect: { errors: 0, refusals: 0, operations: 2, drainedMs: 400 }

@@ -1,0 +1,70 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import type { DrainPlan } from '@ringset/operations/zones/drain-plan.ts'
+import { neededError, ZoneOperator } from '@ringset/operations/zones/zone-operator.ts'
+import type { Command } from 'commander'
+import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
+import { ProgressLine } from '../../output/progress-line.ts'
+import { note, print, printJson } from '../../output/terminal.ts'
+import { withControl } from '../../target.ts'
+
+interface DrainOptions extends ClusterOptions {
+  readonly dryRun?: true
+  readonly force?: true
+}
+
+export function configureZone(command: Command): void {
+  withExample(command, 'ringset zone drain east', 'ringset zone undrain east')
+  const drain = command
+    .command('drain <name>')
+    .description('move leaders, connections and background work out of a zone, and keep them away')
+    .option('--dry-run', 'show the plan, and change nothing')
+    .option('--force', 'drain even if the other zones cannot do all its work')
+  withCluster(drain, 'ringset zone drain east --dry-run')
+  drain.action((name: string, options: DrainOptions) =>
+    options.dryRun ? runPlan(name, options) : runDrain(name, options)
+  )
+  const undrain = command
+    .command('undrain <name>')
+    .description('end the drain of a zone: work returns to it gradually')
+  withCluster(undrain, 'ringset zone undrain east')
+  undrain.action(async (name: string, options: ClusterOptions) => {
+    const done = await withControl(options, control => new ZoneOperator(control).undrain(name))
+    if (options.json) printJson(done)
+    else if (!done.changed) print(`zone ${name} is not drained`)
+    else print(`zone ${name} is in service again: it gets new connections, and leaders one by one`)
+  })
+}
+
+async function runPlan(name: string, options: DrainOptions): Promise<void> {
+  const plan = await withControl(options, control => new ZoneOperator(control).plan(name))
+  if (options.json) printJson(plan)
+  else printPlan(plan)
+  if (plan.obstacles.length > 0 && !options.force) throw neededError(plan)
+}
+
+async function runDrain(name: string, options: DrainOptions): Promise<void> {
+  const { json, force } = options
+  const view = new ProgressLine('Ctrl-C stops waiting, not the drain')
+  const done = await withControl(options, control =>
+    new ZoneOperator(control).drain(name, {
+      force,
+      onPlan: json ? undefined : printPlan,
+      onProgress: left => {
+        const more = left.length > 1 ? `, and ${left.length - 1} more` : ''
+        if (left.length > 0) view.show(`waiting: ${left[0]}${more}`)
+      }
+    })
+  ).finally(() => view.end())
+  if (json) return printJson(done)
+  const state = done.changed ? 'is drained' : 'was drained already'
+  print(
+    `zone ${name} ${state}: no leader, connection or export is left, ${done.seconds.toFixed(1)} s`
+  )
+  note(`next: ringset zone undrain ${name}`)
+}
+
+function printPlan({ zone, nodes, work, obstacles }: DrainPlan): void {
+  print(`zone ${zone} has ${counted(nodes.length, 'node')}: ${nodes.join(', ')}`)
+  for (const text of work) print(`  to move: ${text}`)
+  for (const text of obstacles) print(`  obstacle: ${text}`)
+}

@@ -1,0 +1,126 @@
+import { canTakeOver, fittest } from './operator-rules.ts'
+import type { RaftCore, RaftStatus } from './raft-api.ts'
+import type { RaftMessage, ReplicaId } from './types.ts'
+
+type IsAvoided = (id: ReplicaId) => boolean
+
+export interface EvacuationPorts {
+  readonly id: ReplicaId
+  readonly isDrained: IsAvoided
+  raft(): RaftCore
+  onReplacing(leader: ReplicaId): void
+}
+
+/** A drained leader has this time to hand over. Then a follower ends its term. */
+const handOverWithinMs = 3_000
+/** Followers do so one after the other, so that they do not split the vote. */
+const staggerMs = 1_000
+/** The leader refuses proposals during a hand-over, so it pauses after one that has failed. */
+const handOverPauseMs = 2_000
+/** Each attempt doubles the time before the next one, up to this factor. */
+const backoffMax = 32
+/** Earlier attempts are forgotten after this time without a drained leader. */
+const forgetAfterMs = 10_000
+/** The election timeout of a drained replica is this much longer, so that others campaign first. */
+const drainedTimeoutFactor = 3
+
+/**
+ * Keeps the leadership away from the replicas of drained zones (ADR 297). They still vote, and they
+ * lead if no other replica can. Safety does not depend on any of this.
+ */
+export class Evacuation {
+  readonly #ports: EvacuationPorts
+  readonly #unreachable = new Set<ReplicaId>()
+  /** The time since which a drained replica leads, or that of the last attempt. */
+  #sinceMs: number | undefined
+  #drainedLedAtMs = 0
+  #attempts = 0
+
+  constructor(ports: EvacuationPorts) {
+    this.#ports = ports
+  }
+
+  /** For the election timeout of this replica while it does not lead. */
+  get timeoutFactor(): number {
+    return this.#ports.isDrained(this.#ports.id) ? drainedTimeoutFactor : 1
+  }
+
+  peer(id: ReplicaId, isUp: boolean): void {
+    if (isUp) this.#unreachable.delete(id)
+    else this.#unreachable.add(id)
+  }
+
+  /** The position of this replica when `voters` campaign in turn. Drained ones are last. */
+  rankAmong(voters: readonly ReplicaId[]): number {
+    const { id, isDrained } = this.#ports
+    return voters.toSorted((a, b) => Number(isDrained(a)) - Number(isDrained(b))).indexOf(id)
+  }
+
+  /** `status` in which no drained replica accepts leadership, whatever it has reported. */
+  corrected(status: RaftStatus): RaftStatus {
+    const { isDrained } = this.#ports
+    if (!status.progress.some(({ id }) => isDrained(id))) return status
+    const progress = status.progress.map(peer => {
+      return { ...peer, willing: peer.willing && !isDrained(peer.id) }
+    })
+    return { ...status, progress }
+  }
+
+  /** @param isReluctant this replica should not lead, for any reason. */
+  tick(nowMs: number, leader: ReplicaId, isReluctant: boolean): void {
+    const { id, isDrained, raft } = this.#ports
+    if (leader === 0 || !isDrained(leader)) {
+      this.#sinceMs = undefined
+      if (nowMs > this.#drainedLedAtMs + forgetAfterMs) this.#attempts = 0
+      return
+    }
+    this.#drainedLedAtMs = nowMs
+    this.#sinceMs ??= nowMs
+    const status = this.corrected(raft().status())
+    const backoff = Math.min(2 ** this.#attempts, backoffMax)
+    const waitMs =
+      leader === id
+        ? (backoff - 1) * handOverPauseMs
+        : backoff * handOverWithinMs + this.rankAmong(status.membership.voters) * staggerMs
+    if (nowMs < this.#sinceMs + waitMs) return
+    const hasTried =
+      leader === id ? this.#handOver(status) : !isReluctant && this.replaceLeader(isDrained)
+    if (!hasTried) return
+    this.#sinceMs = nowMs
+    this.#attempts++
+  }
+
+  #handOver(status: RaftStatus): boolean {
+    const to = fittest(status)?.id
+    if (to === undefined || !canTakeOver(status, to)) return false
+    return this.#ports.raft().handOverLeadership(to) === undefined
+  }
+
+  /** See `ReplicaApi.replaceLeader`. @returns whether this replica has campaigned. */
+  replaceLeader(isAvoided: IsAvoided): boolean {
+    const raft = this.#ports.raft()
+    const { id, leader, term, membership } = raft.status()
+    if (leader === 0 || !isAvoided(leader) || isAvoided(id)) return false
+    const { voters } = membership
+    const others = voters.filter(voter => !isAvoided(voter) && !this.#unreachable.has(voter))
+    if (2 * others.length <= voters.length) return false
+    raft.replaceLeader()
+    if (raft.status().term === term) return false
+    this.#ports.onReplacing(leader)
+    return true
+  }
+
+  /**
+   * Call this after the core has processed a message. A candidate that has ended the term of the
+   * leader may lack entries. A follower that refused its vote for that reason campaigns at once, so
+   * that the group does not wait for an election timeout.
+   *
+   * @param ledBefore this replica was the leader before the message.
+   */
+  stepped(message: RaftMessage, ledBefore: boolean): void {
+    if (message.type !== 'vote' || !message.force || ledBefore) return
+    const { id, isDrained, raft } = this.#ports
+    const { term, vote, leader } = raft().status()
+    if (term === message.term && vote === 0 && leader === 0 && !isDrained(id)) raft().campaign()
+  }
+}

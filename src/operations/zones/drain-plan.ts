@@ -1,0 +1,142 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { schemeOf } from '@ringset/core/base/host-port.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import {
+  clusterStatus,
+  type GroupView,
+  type SetView,
+  zonesOf
+} from '@ringset/server/services/control/cluster-status.ts'
+import { behindEntriesMax } from '@ringset/server/services/control/problems.ts'
+import { connectionsOf, groupsOf, livingSets, workIn } from './zone-work.ts'
+
+export interface DrainPlan {
+  readonly zone: string
+  /** The ids of its nodes, ascending. */
+  readonly nodes: readonly string[]
+  /** What has to move, one text for each part. */
+  readonly work: readonly string[]
+  /** Why the other zones cannot do that work. Empty if they can. */
+  readonly obstacles: readonly string[]
+}
+
+/** The remaining gateways and processors may be used up to this share. */
+const usableShare = 0.9
+
+/** Whether a node is neither in the zone nor in one that is drained already. */
+type Remains = (nodeId: string) => boolean
+
+/**
+ * Judges whether the rest of the cluster can do without a zone. Throws ZONE_UNKNOWN.
+ * @param cpuShares node id → the used share of the processors of its machine, where it is known.
+ */
+export function planDrain(
+  sample: ClusterSample,
+  zone: string,
+  cpuShares: ReadonlyMap<string, number>
+): DrainPlan {
+  const nodes = nodesOf(sample, zone)
+  const status = clusterStatus(sample)
+  const remains: Remains = id => !nodes.includes(id) && !isDrained(sample.table, id)
+  const obstacles = [
+    ...groupsOf(status).flatMap(({ name, view }) => majorityObstacle(name, view, remains)),
+    ...livingSets(status).flatMap(set => setObstacles(sample, set, remains)),
+    ...entryObstacle(status.entries, remains),
+    ...processorObstacle(sample, cpuShares, remains)
+  ]
+  return { zone, nodes, work: workIn(sample, nodes), obstacles }
+}
+
+/** The ids of the nodes of a zone, ascending. Throws ZONE_UNKNOWN. */
+export function nodesOf(sample: ClusterSample, zone: string): string[] {
+  const zones = zonesOf(sample)
+  const nodes = [...zones.keys()].filter(id => zones.get(id) === zone)
+  if (nodes.length > 0) return nodes.sort()
+  const known = [...new Set(zones.values())].sort().join(', ')
+  throw new RingsetError('ZONE_UNKNOWN', `there is no zone ${zone}; known zones: ${known}`, {
+    zone
+  })
+}
+
+function majorityObstacle(name: string, view: GroupView, remains: Remains): string[] {
+  const voters = view.replicas.filter(({ voter }) => voter)
+  const newest = Math.max(...voters.map(({ applied }) => applied))
+  // A leader in the zone may be the cause of `isolated`, so its opinion does not count.
+  const trustsLeader = view.leader !== null && remains(view.leader)
+  const fit = voters.filter(
+    ({ node, role, applied, isolated }) =>
+      remains(node) &&
+      !['unreachable', 'quarantined'].includes(role) &&
+      !(isolated && trustsLeader) &&
+      newest - applied <= behindEntriesMax
+  )
+  const needed = (voters.length >> 1) + 1
+  if (fit.length >= needed) return []
+  return [`${name}: ${fit.length} of ${voters.length} voters would work, but ${needed} are needed`]
+}
+
+function setObstacles(sample: ClusterSample, set: SetView, remains: Remains): string[] {
+  const isLeft = ({ node, state }: { node: string; state: string }) =>
+    remains(node) && state === 'up'
+  const gateways = set.transfers.filter(isLeft)
+  const schemesOf = (some: SetView['transfers']) =>
+    new Set(some.flatMap(({ addresses }) => addresses.map(schemeOf)))
+  const offered = schemesOf(gateways)
+  const lost = [...schemesOf(set.transfers.filter(({ node }) => !remains(node)))]
+  const missing = lost.filter(scheme => !offered.has(scheme))
+  const connections = set.transfers.reduce(
+    (sum, gateway) => sum + (connectionsOf(sample, set, gateway) ?? 0),
+    0
+  )
+  const limitOf = (node: string): number =>
+    sample.nodes.find(({ id }) => id === node)?.status?.metrics.transfer_connections_limit ??
+    Number.POSITIVE_INFINITY
+  const capacity = Math.floor(usableShare * gateways.reduce((sum, g) => sum + limitOf(g.node), 0))
+  const found: string[] = []
+  if (!set.logics.some(isLeft)) found.push('no logic would be left')
+  if (gateways.length === 0) found.push('no gateway would be left')
+  else if (missing.length > 0) found.push(`no gateway for ${missing.join(', ')} would be left`)
+  else if (connections > capacity) {
+    const has = counted(connections, 'connection')
+    found.push(`it has ${has}, but the remaining gateways should have at most ${capacity}`)
+  }
+  return found.map(text => `set ${set.id}: ${text}`)
+}
+
+function entryObstacle(entries: readonly { node: string }[], remains: Remains): string[] {
+  const isLost = entries.length > 0 && !entries.some(({ node }) => remains(node))
+  return isLost ? ['no entry point would be left'] : []
+}
+
+/**
+ * Assumes equal machines, and that all work of the zone moves. That is cautious, because its
+ * replicas continue to store their logs.
+ */
+function processorObstacle(
+  { nodes }: ClusterSample,
+  cpuShares: ReadonlyMap<string, number>,
+  remains: Remains
+): string[] {
+  const shares = new Map<string, number>()
+  const remaining = new Set<string>()
+  for (const { id, controlAddress } of nodes) {
+    const machine = controlAddress.replace(/:\d+$/, '')
+    const share = cpuShares.get(id)
+    if (share === undefined) continue
+    shares.set(machine, share)
+    if (remains(id)) remaining.add(machine)
+  }
+  if (remaining.size === 0 || remaining.size === shares.size) return []
+  const usual =
+    [...remaining].reduce((sum, machine) => sum + shares.get(machine)!, 0) / remaining.size
+  // A machine of the zone may be busy because of its fault, and that load does not move.
+  const total = [...shares].reduce(
+    (sum, [machine, share]) => sum + (remaining.has(machine) ? share : Math.min(share, 2 * usual)),
+    0
+  )
+  const percent = Math.round((100 * total) / remaining.size)
+  if (percent <= 100 * usableShare) return []
+  return [`the remaining machines would need about ${percent} % of their processors`]
+}
