@@ -4,6 +4,8 @@ proves: The drain of a zone, healthy or slow, fails no request and takes less th
 seconds: 50
 leastSeconds: 50
 byNameOnly: true
+# The sets have homes, so that each of the two zones has a leader.
+roundTripMs: 2
 workload: { users: 24, messagesPerSecond: 50 }
 faults:
   - { do: drainZone, target: zone b, at: 1, seconds: 4 }

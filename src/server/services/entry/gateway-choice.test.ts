@@ -63,6 +63,14 @@ const order = (
 const uids = Array.from({ length: 4_000 }, (_, i) => `user-${i}`)
 
 describe('the gateways for a user', () => {
+  it('of a drained zone come after the others, but before those that are down', () => {
+    const rules = rulesWith({}, [{ weight: 100 }, { standby: true }, {}])
+    const { table } = tableWith([{ nodeId: 'n0' }, { nodeId: 'n1' }, { state: 'down' }])
+    const drainedZones = [{ zone: 'east', nodes: ['n0'] }]
+    const view = compileTable({ ...table!, level: 5, drainedZones })
+    expect(order(view, {}, rules)).toEqual(['g1', 'g0', 'g2'])
+  })
+
   it('have a standby only as a fallback, until the active gateway fails or drains', () => {
     const rules = rulesWith({}, [{ standby: true, weight: 100 }, {}])
     const inputs = { rules, loads: loadsOf() }

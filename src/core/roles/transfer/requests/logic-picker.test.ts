@@ -60,6 +60,17 @@ describe('choosing a logic', () => {
     }
   }
 
+  it('avoids a drained zone, also against a rule, unless the other logics fail', () => {
+    const harness = new Harness({ a: '1', b: '2' }, 'n2')
+    const drainedZones = [{ zone: 'east', nodes: ['n2'] }]
+    const grey = [rule('2', { percent: 100 })]
+    harness.view = compileTable({ ...harness.view.table!, level: 5, grey, drainedZones })
+    harness.picker.onTable()
+    expect(harness.picks(users)).toEqual({ a: users.length })
+    harness.picker.onPeer('logic/a', false)
+    expect(harness.picks(users)).toEqual({ b: users.length })
+  })
+
   it('uses all evenly while there is no rule, whatever their versions, and always the same for a user', () => {
     const harness = new Harness(versions)
     evenly(harness.picks(users), ['a', 'b', 'c', 'd'])

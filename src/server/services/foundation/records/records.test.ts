@@ -1,6 +1,7 @@
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { erasureTask } from '@ringset/core/protocol/packets/record-kinds.ts'
 import { botRecords, webhooksPerGroup } from '@ringset/core/protocol/records/bot-records.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { codeOf } from '@ringset/test/support/codes.ts'
 import { MemoryRecords } from '@ringset/test/support/memory-records.ts'
 import { uidsOf } from '@ringset/test/support/router-table.ts'
@@ -104,6 +105,24 @@ describe.each([RoutedRecords, MemoryRecords])('$name', Store => {
     const tooLong = notes.put('ann', '张'.repeat(300), 1)
     await expect(tooLong).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
   })
+})
+
+it('a node in a drained zone gets only the tasks that the others have left', async () => {
+  const world = new RoutedRecords()
+  const [owner = ''] = uidsOf(world.view, 's1', 1)
+  const jobs = world.records.collection({ name: 'job', scope: 'shared', schema, hasTasks: true })
+  await jobs.put(owner, 'a', 1, { dueAtMs: world.wallMs() + 1_000 })
+  const drainedZones = [{ zone: 'east', nodes: ['n1'] }]
+  world.adopt(compileTable({ ...world.view.table!, epoch: world.view.epoch + 1, drainedZones }))
+  const dueFor = (node: string): number => {
+    const { endpoint } = world.leader('s1')
+    const answer = world.ask(endpoint, 'RECORDS_DUE', { after: '' }, {}, `control/${node}`)
+    return answer.kind === 'RECORDS_DUE_OK' ? answer.payload.records.length : -1
+  }
+  world.pass(2_000)
+  expect(['n1', 'n2'].map(dueFor)).toEqual([0, 1])
+  world.pass(15_000)
+  expect(dueFor('n1')).toBe(1)
 })
 
 it('tasks and expiry follow their slot, and a failed task runs again', async () => {

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest'
 import type { SinkProgress } from '#protocol/packets/event-kinds.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { p2pSession, parseSession } from '#protocol/session.ts'
+import { compileTable } from '#protocol/table/compile-table.ts'
 import { RouterMachine } from '../../state/router-machine.ts'
 
 const view = twoSetTable()
@@ -52,6 +53,22 @@ const upTo = (last: number, first = 1) =>
   Array.from({ length: last - first + 1 }, (_, i) => first + i)
 
 describe('the journal', () => {
+  it('takes the lease from an exporter in a drained zone, unless that is the only one', () => {
+    const { world } = worldWith([feed])
+    const asks = (node: string): unknown => {
+      const request = { sink: feed.id, bootId: 1, error: '' }
+      const { endpoint } = world.leader(setId)
+      return world.ask(endpoint, 'EVENTS_LEASE', request, {}, `control/${node}`).payload
+    }
+    const [yes, no] = [{ granted: true }, { granted: false }]
+    expect(['n1', 'n2'].map(asks)).toEqual([yes, no])
+    const drainedZones = [{ zone: 'east', nodes: ['n1'] }]
+    world.adopt(compileTable({ ...view.table!, epoch: view.epoch + 1, drainedZones }))
+    expect(['n1', 'n2', 'n1'].map(asks)).toEqual([yes, yes, no])
+    world.pass(4_000)
+    expect(asks('n1')).toEqual(yes)
+  })
+
   it('keeps events for a sink beyond their time, and reports those that it must drop', () => {
     const { world, send, drain, status } = worldWith([feed])
     send(40)
