@@ -209,6 +209,12 @@ const layers = {
   'server/services/control': ['core/base', 'core/protocol/table', 'net', 'server/config'],
   'server/services/pki': ['core/base', 'server/config', 'net', 'server/services/control'],
   'operations/operators': ['core/base', 'core/protocol/table', 'net', 'server/services/control'],
+  'operations/zones': [
+    'core/base',
+    'core/protocol/table',
+    'server/services/control',
+    'operations/operators'
+  ],
   'operations/deploy': ['core/base', 'server/config', 'net', 'server/services/pki'],
   'operations/launch': [
     'core/base',
@@ -250,6 +256,7 @@ const layers = {
     'server/services/pki'
   ],
   'operations/doctor': [
+    'operations/zones',
     'core/base',
     'core/protocol/table',
     'core/protocol',
@@ -376,6 +383,7 @@ const layers = {
     'server/config',
     'server/services/control',
     'operations/operators',
+    'operations/zones',
     'sdk/backend',
     'operations/launch',
     'verify/follow',

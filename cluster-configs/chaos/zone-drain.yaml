@@ -11,4 +11,5 @@ faults:
   - { do: drainZone, target: zone b, at: 1, seconds: 4 }
   - { do: delay, target: zone a, delayMs: 300, at: 16, seconds: 32 }
   - { do: drainZone, target: zone a, at: 20, seconds: 12 }
-expect: { errors: 0, refusals: 0, operations: 2, drainedMs: 400 }
+# A message that passes the slow zone needs at least 600 ms.
+expect: { errors: 0, refusals: 0, operations: 2, drainedMs: 500 }

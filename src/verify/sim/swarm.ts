@@ -166,9 +166,6 @@ export function drawSwarm(seed: number): Swarm {
   const late = new Prng(seed, 'late')
   const belated = lateKinds.filter(() => late.below(5) === 0)
   const access = new Prng(seed, 'access')
-  const administered = access.below(4) === 0
-  const zones = new Prng(seed, 'zones')
-  const drainsZones = zones.below(4) === 0
   const pressed = pressureKinds.filter(() => pressure.below(4) === 0)
   const setCount = pick(shape, [1, 1, 1, 2, 2, 3])
   return {
@@ -209,12 +206,8 @@ export function drawSwarm(seed: number): Swarm {
       ...(newcomers > 0
         ? [{ kind: newcomersKind, everyMs: pick(replicas, [50, 200, 600]) } as const]
         : []),
-      ...(administered
-        ? [{ kind: usersKind, everyMs: pick(access, [50, 200, 600]) } as const]
-        : []),
-      ...(drainsZones
-        ? [{ kind: zonesKind, everyMs: pick(zones, [500, 1_500, 4_000]) } as const]
-        : [])
+      ...sometimes(usersKind, access, [50, 200, 600]),
+      ...sometimes(zonesKind, new Prng(seed, 'zones'), [500, 1_500, 4_000])
     ],
     repeats: pick(random, [0, 0, 0.01, 0.1]),
     lasting: operations.below(4) === 0,
@@ -227,6 +220,11 @@ export function drawSwarm(seed: number): Swarm {
     pushLoss: 0,
     tokenMs: pick(access, [0, 0, 0, 3_000, 6_000])
   }
+}
+
+/** The fault in a quarter of the seeds, with one of these mean times. */
+function sometimes(kind: FaultKind, random: Random, timesMs: number[]): Swarm['faults'] {
+  return random.below(4) === 0 ? [{ kind, everyMs: pick(random, timesMs) }] : []
 }
 
 function drawFeatures(seed: number) {
