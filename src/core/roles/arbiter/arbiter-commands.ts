@@ -15,10 +15,10 @@ import {
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from '#protocol/table/api-keys.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
-import { zoneChange } from '#protocol/table/zone-drains.ts'
 import { drainLevel } from '#protocol/table/zones.ts'
 import { orderField } from './orders.ts'
 import { settingsRevision } from './settings.ts'
+import { zoneChange } from './zones/zone-drains.ts'
 
 const { idBytes, nodeIdBytes, addressBytes, versionBytes, clientAddresses } = tableLimits
 const endpointBytes = 2 * idBytes

@@ -5,7 +5,6 @@ import { withReplacement, withTakeover } from '#protocol/table/lineage.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
 import { tableFault } from '#protocol/table/table-rules.ts'
-import { withZoneChange } from '#protocol/table/zone-drains.ts'
 import {
   decodeRow,
   encodeRow,
@@ -28,6 +27,7 @@ import { recoveredTable } from './recovery.ts'
 import { arbiterGroupId, highestReplica, type PlaceRefusal, withPlaced } from './replicas.ts'
 import { applySet, restoreNotes, type SetRefusal } from './sets.ts'
 import { applySettings, type SettingsRefusal } from './settings.ts'
+import { withZoneChange } from './zones/zone-drains.ts'
 
 /**
  * `done`: the table is as the command requires (with or without a change). `replaced`: a newer

@@ -12,7 +12,6 @@ import {
   type Settings,
   type SlotMove
 } from '#protocol/table/table.ts'
-import { withZoneChange, type ZoneChange } from '#protocol/table/zone-drains.ts'
 import { drainLevel } from '#protocol/table/zones.ts'
 import { withKey, withoutKey, withScopes } from './api-keys.ts'
 import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
@@ -29,6 +28,7 @@ import { moveOf, withMove } from './moves.ts'
 import { type Order, subjectOf, withOrder } from './orders.ts'
 import { judgeSet } from './sets.ts'
 import { type SettingsRevision, settingsHistory, withSettings } from './settings.ts'
+import { withZoneChange, type ZoneChange } from './zones/zone-drains.ts'
 
 interface ChangePorts {
   readonly callers: Callers

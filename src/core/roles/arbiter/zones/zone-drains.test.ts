@@ -1,10 +1,10 @@
 import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { expect, it } from 'vitest'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
-import type { ZoneChange } from '#protocol/table/zone-drains.ts'
 import { drainLevel, isDrained } from '#protocol/table/zones.ts'
-import type { ArbiterCommand } from './arbiter-commands.ts'
-import { firstTable } from './first-table.ts'
+import type { ArbiterCommand } from '../arbiter-commands.ts'
+import { firstTable } from '../first-table.ts'
+import type { ZoneChange } from './zone-drains.ts'
 
 const change = (step: ZoneChange['step'], zone: string, ...nodes: string[]): ArbiterCommand => {
   return { type: 'zone', change: { step, drained: { zone, nodes } } }

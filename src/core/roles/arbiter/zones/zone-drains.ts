@@ -1,7 +1,7 @@
 import { oneOf, struct, type ValueOf } from '#base/fields.ts'
-import type { RoutingTable } from './table.ts'
-import { drainedZoneField } from './table-codec.ts'
-import { drainedZonesFault } from './table-rules.ts'
+import type { RoutingTable } from '#protocol/table/table.ts'
+import { drainedZoneField } from '#protocol/table/table-codec.ts'
+import { drainedZonesFault } from '#protocol/table/table-rules.ts'
 
 /**
  * - `drain`: the zone is drained, with exactly these nodes.
