@@ -27,6 +27,7 @@ import { recoveredTable } from './recovery.ts'
 import { arbiterGroupId, highestReplica, type PlaceRefusal, withPlaced } from './replicas.ts'
 import { applySet, restoreNotes, type SetRefusal } from './sets.ts'
 import { applySettings, type SettingsRefusal } from './settings.ts'
+import { withZoneChange } from './zones/zone-drains.ts'
 
 /**
  * `done`: the table is as the command requires (with or without a change). `replaced`: a newer
@@ -169,6 +170,7 @@ function applyCommand(
   if (command.type === 'addKey') return withKey(table, command.key)
   if (command.type === 'revokeKey') return withoutKey(table, command.hash)
   if (command.type === 'keyScopes') return withScopes(table, command)
+  if (command.type === 'zone') return withZoneChange(table, command.change)
   if (command.type === 'takeOver') return withTakeover(table, epoch)
   if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
   if (command.type === 'level') {
