@@ -140,6 +140,15 @@ export class HttpServer {
     this.#closeAfter(socket, connection, forMs + this.#timeouts.responseMs)
   }
 
+  /** Ends `hold`: the connection is among `limits.connections` again, or is closed. */
+  release(socket: Socket): void {
+    const connection = this.#held.get(socket)
+    if (connection === undefined) return
+    connection.isHeld = false
+    if (this.#connections.size >= this.#options.limits.connections) this.#refuse(socket)
+    else if (this.#held.delete(socket)) this.#connections.set(socket, connection)
+  }
+
   #connectionOf(socket: Socket): Connection | undefined {
     return this.#connections.get(socket) ?? this.#held.get(socket)
   }
@@ -236,10 +245,7 @@ export class HttpServer {
       connection.deadline = setTimeout(() => this.#awaitRequest(socket, connection), heldAfterMs)
       return
     }
-    if (this.#held.has(socket)) {
-      if (this.#connections.size >= this.#options.limits.connections) this.#refuse(socket)
-      else if (this.#held.delete(socket)) this.#connections.set(socket, connection)
-    }
+    this.release(socket)
     this.#closeAfter(socket, connection, this.#timeouts.idleMs + this.#timeouts.requestMs)
   }
 

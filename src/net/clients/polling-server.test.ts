@@ -1,4 +1,5 @@
 import { request } from 'node:http'
+import { connect as connectTo, type Socket } from 'node:net'
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { decodeFrame } from '@ringset/core/protocol/packets/frame.ts'
 import { packet } from '@ringset/core/protocol/packets/packet.ts'
@@ -132,6 +133,30 @@ describe('a gateway with clients by long polling', () => {
     // A socket counts until its first request, so the last one may be refused instead.
     for (let i = 0; i < 4; i++) statuses.push((await open().catch(() => ({ status: 429 }))).status)
     expect(statuses).toEqual([200, 200, 200, 429])
+  })
+
+  it.for([
+    ['an anonymous client', 0],
+    ['a user', 1]
+  ] as const)('limits the sockets on which %s has polled', async ([, heldSockets]) => {
+    const limits = { greetings: 4, greetingTimeoutMs: 60_000 }
+    const { open, signIn, ports, counts } = await start({ limits })
+    const body = (await (heldSockets > 0 ? signIn() : open())).bodyOf('receive', 0)
+    const head = `POST / HTTP/1.1\r\nhost: a\r\ncontent-length: ${body.length}\r\n\r\n`
+    const sockets = new Set<Socket>()
+    onTestFinished(() => {
+      for (const socket of sockets) socket.destroy()
+    })
+    const requests = () => counts.get('client_polling_requests_total')!
+    for (let i = 0; i < 20; i++) {
+      const before = requests()
+      const socket = connectTo(ports.ws, '127.0.0.1').on('error', () => {})
+      sockets.add(socket.resume().on('close', () => sockets.delete(socket)))
+      // The second request never gets its body.
+      socket.write(Buffer.concat([Buffer.from(head), body, Buffer.from(head)]))
+      await until('the request', () => requests() > before)
+    }
+    await until('the others are closed', () => sockets.size <= limits.greetings + heldSockets)
   })
 
   it('closes a client that confirms nothing as a slow one', async () => {

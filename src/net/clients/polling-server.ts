@@ -49,6 +49,7 @@ export class PollingServer {
   readonly #arrivals = new WeakMap<Socket, Arrival>()
   /** By their secrets. */
   readonly #transports = new Map<string, PollingTransport>()
+  readonly #heldSockets = new WeakMap<PollingTransport, Socket>()
   #isStopping = false
 
   constructor(options: PollingServerOptions) {
@@ -127,17 +128,30 @@ export class PollingServer {
     } else if (transport === undefined) respond(response, pollingStatuses.unknown)
     else if (operation === pollingOperations.receive) {
       request.resume()
-      this.#http.hold(request.socket, pollingWaitMs)
       transport.receive(response, offset)
+      if (transport.isAuthenticated && transport.writable) this.#hold(transport, request.socket)
     } else if (operation === pollingOperations.send || operation === pollingOperations.close) {
       transport.send(request, response, offset, operation === pollingOperations.close)
     } else respond(response, pollingStatuses.invalid)
+  }
+
+  /** Each connection of a user has one socket that is not evicted for others. */
+  #hold(transport: PollingTransport, socket: Socket): void {
+    if (this.#heldSockets.get(transport) !== socket) this.#release(transport)
+    this.#heldSockets.set(transport, socket)
+    this.#http.hold(socket, pollingWaitMs)
+  }
+
+  #release(transport: PollingTransport): void {
+    const socket = this.#heldSockets.get(transport)
+    if (socket !== undefined) this.#http.release(socket)
   }
 
   #open(request: IncomingMessage, response: ServerResponse): void {
     const secret = randomBytes(secretBytes)
     const key = secret.toString('hex')
     const onClosed = (): void => {
+      this.#release(this.#transports.get(key)!)
       this.#transports.delete(key)
       this.#closeIfDone()
     }

@@ -40,6 +40,7 @@ export class PollingTransport implements Transport {
   bytesRead = 0
   /** Written bytes that the client has not confirmed. */
   pendingBytes = 0
+  isAuthenticated = false
   readonly #ports: PollingPorts
   readonly #unconfirmed: Buffer[] = []
   #confirmedBytes = 0
@@ -123,6 +124,10 @@ export class PollingTransport implements Transport {
 
   get full(): boolean {
     return this.pendingBytes >= 2 * pollingDataBytes
+  }
+
+  authenticated(): void {
+    this.isAuthenticated = true
   }
 
   /** `bytes` are copied: they may be a small part of a large buffer, and wait for long. */
