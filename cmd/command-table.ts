@@ -136,6 +136,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/routing/pin.ts')).configurePin
   },
   {
+    name: 'tenant',
+    summary: 'add, move or remove a tenant',
+    load: async () => (await import('./commands/routing/tenant.ts')).configureTenant
+  },
+  {
     name: 'grey',
     summary: 'route some users to another version of the logic service',
     load: async () => (await import('./commands/routing/grey.ts')).configureGrey

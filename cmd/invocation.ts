@@ -25,6 +25,7 @@ export const commandNames = [
   'slot',
   'autoscale',
   'pin',
+  'tenant',
   'grey',
   'table',
   'route',

@@ -536,6 +536,22 @@ routerScript.push(
 // The slot of `home` is sealed from here on. Later steps use that of `club`, in its epoch 51.
 routerScript.push(slotStep('seal', 60, 0, home.slot))
 
+const splits = [{ prefix: 'club', epoch: 61 }]
+const splitSlot = club.slot + slotCount
+routerScript.push(step('routeEpoch', { epoch: 61 }))
+/** The entry with this index carries `splits`. */
+const splitIndex = routerScript.length
+routerScript.push(
+  step('divideGroups', {
+    original: club.slot,
+    changedIndex: splitIndex,
+    needs: [{ slot: splitSlot, session: 'group/club', isNeeded: true }],
+    isLast: true
+  }),
+  step('configureJournal', { enabled: false, sinks: [] }),
+  step('endDivision', { original: club.slot })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,
@@ -610,7 +626,15 @@ const arbiterScript: readonly ArbiterCommand[] = [
       callsPerSecond: 0
     }
   },
-  { type: 'keyScopes', hash: 'ab'.repeat(32), scopes: ['tokens'] }
+  { type: 'keyScopes', hash: 'ab'.repeat(32), scopes: ['tokens'] },
+  { type: 'level', level: 5 },
+  { type: 'order', order: { type: 'addTenant', id: 'acme', prefix: 'acme-' } },
+  { type: 'order', order: { type: 'settleSplit', prefix: 'acme-', changedEpoch: 1_000_026 } },
+  {
+    type: 'order',
+    order: { type: 'placeTenant', tenant: 'acme', sets: ['s1'], isExclusive: false }
+  },
+  { type: 'order', order: { type: 'removeTenant', id: 'acme' } }
 ]
 
 /**
@@ -650,7 +674,7 @@ describe('the bytes of all commands and rows are fixed', () => {
     })
     const entries = routerScript.map(([name, write, count = 1], i): [string, Buffer] => {
       const writer = new ByteWriter()
-      beginEntry(writer, slotCount)
+      beginEntry(writer, slotCount, [], i + 1 === splitIndex ? splits : [])
       write(writer)
       return [name, finishEntry(writer, count, entryWallMs + 1_000 * i)]
     })

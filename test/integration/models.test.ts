@@ -18,8 +18,15 @@ describe('the model of slot moves', { timeout }, () => {
     expect(replay.seen).toEqual(new Set([...slotSteps, 'begin', 'abort', 'done', 'lose']))
   })
 
+  it('holds with a split, and the code makes each of its transitions', async () => {
+    const replay = new SlotMoveReplay()
+    const { isViolated } = await search('slot-move', 'EPOCHS=4 SPLIT', replay.take)
+    expect(isViolated).toBe(false)
+    expect([...replay.seen]).toEqual(expect.arrayContaining(['split', 'inherit', 'take', 'leave']))
+  })
+
   if (isLongRun) {
-    it.each(['EPOCHS=7', 'EPOCHS=4 SETS=3'])('holds with %s', async macros => {
+    it.each(['EPOCHS=7', 'EPOCHS=4 SETS=3', 'EPOCHS=6 SPLIT'])('holds with %s', async macros => {
       const { take } = new SlotMoveReplay()
       expect(await search('slot-move', macros, take)).toMatchObject({ isViolated: false })
     })
@@ -30,7 +37,9 @@ describe('the model of slot moves', { timeout }, () => {
     'OLD_REPORT_ENDS_MOVE',
     'MOVE_INTO_LOST_SET',
     'COPY_WITHOUT_SEAL',
-    'TAKE_AFTER_ABORT'
+    'TAKE_AFTER_ABORT',
+    'SPLIT SPLIT_DURING_MOVE',
+    'SPLIT PARENT_SERVES_OLD_TABLE'
   ]
   it.each(sample(errors, 2))('fails with the error %s', async error => {
     expect(await search('slot-move', `EPOCHS=6 ${error}`)).toMatchObject({ isViolated: true })

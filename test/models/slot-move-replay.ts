@@ -1,17 +1,21 @@
 import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { runsOf } from '@ringset/core/protocol/table/runs.ts'
+import type { SlotSpace } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { Ownership, type SlotStep } from '@ringset/core/roles/router/state/ownership.ts'
-import { RowCatalog } from '@ringset/core/roles/router/state/rows/row-kind.ts'
 import { expect } from 'vitest'
 import { moveOf, withMove, withMoveEnded } from '../../src/core/roles/arbiter/moves.ts'
 import { judgeSet } from '../../src/core/roles/arbiter/sets.ts'
+import { withTenant } from '../../src/core/roles/arbiter/tenants.ts'
 import { firstStep, lastStep } from '../../src/core/roles/router/moves/next-step.ts'
+import { RowCatalog } from '../../src/core/roles/router/state/rows/row-kind.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { sampleTable } from '../support/sample-table.ts'
 
-const slot = 0
 const slotCount = 16
+const tenant = { id: 'acme', prefix: 'acme-' }
+/** The slot of the model: the first one, and after a split the one that was split off it. */
+const slotIn = (space: Pick<SlotSpace, 'splits'>): number => (space.splits ? slotCount : 0)
 const nobody = 9
 const setIds = ['s01', 's02', 's03']
 /** By their numbers in the model: Spin numbers an `mtype` from its end. */
@@ -45,7 +49,7 @@ export class SlotMoveReplay {
 
   constructor() {
     const runs = runsOf(Array(slotCount).fill(setIds[0]), Array(slotCount).fill(1))
-    this.#keepTable({ ...sampleTable(setIds.length, slotCount), runs })
+    this.#keepTable({ ...sampleTable(setIds.length, slotCount), level: 5, runs })
     for (const owned of [[], runs]) {
       const rows = new MapRows()
       const ownership = new Ownership(new RowCatalog())
@@ -61,7 +65,8 @@ export class SlotMoveReplay {
     const setId = setIds[Number(set)]!
     if (kind === 'apply') expect(this.#apply(before, proposal), line).toBe(after)
     else if (kind === 'decide') expect(this.#decide(setId, before, after), line).toBe(proposal)
-    else if (['begin', 'abort', 'done', 'lose'].includes(kind)) {
+    else if (kind === 'inherit') expect(this.#inherit(before, proposal), line).toBe(after)
+    else if (['begin', 'abort', 'done', 'lose', 'split'].includes(kind)) {
       expect(this.#changeTable(kind, setId, before), line).toBe(after)
     } else return
     this.lines.add(line)
@@ -72,12 +77,15 @@ export class SlotMoveReplay {
     const epoch = table.epoch + 1
     const routers = [{ replicaId: 1, nodeId: '', address: '' }]
     const loss = { step: 'lose', setId, epoch: 0, zone: '', weight: 0, routers } as const
-    const changed =
-      kind === 'begin'
-        ? withMove(table, slot, setId, epoch)
-        : kind === 'lose'
-          ? judgeSet(table, loss, epoch, () => undefined)
-          : withMoveEnded(table, moveOf(table, slot)!, kind === 'done', epoch)
+    const slot = slotIn(table)
+    const changes = {
+      begin: () => withMove(table, slot, setId, epoch),
+      lose: () => judgeSet(table, loss, epoch, () => undefined),
+      split: () => withTenant(table, tenant, epoch),
+      done: () => withMoveEnded(table, moveOf(table, slot)!, true, epoch),
+      abort: () => withMoveEnded(table, moveOf(table, slot)!, false, epoch)
+    }
+    const changed = changes[kind as keyof typeof changes]()
     if (typeof changed === 'string') return changed
     this.seen.add(kind)
     return this.#keepTable({ ...('table' in changed ? changed.table : changed), epoch })
@@ -86,7 +94,10 @@ export class SlotMoveReplay {
   #decide(setId: string, log: string, table: string): string {
     const view = compileTable(this.#tables.get(table)!)
     const rows = this.#logs.get(log)!
-    const logged = loggedSlot(new Ownership(new RowCatalog()), rows)
+    const slot = slotIn(view.table!)
+    const ownership = new Ownership(new RowCatalog())
+    ownership.expect(view.table!)
+    const logged = loggedSlot(ownership, rows, slot)
     const move = view.move(slot)
     const first = move?.to === setId ? firstStep(view, slot, logged.state) : undefined
     if (first !== undefined) return `${steps.indexOf(first)},${move!.epoch},0`
@@ -95,15 +106,25 @@ export class SlotMoveReplay {
   }
 
   #apply(log: string, proposal: string): string {
-    const [number, move, epoch] = proposal.split(',').map(Number)
+    const [number, move, epoch, isSplit] = proposal.split(',').map(Number)
     const rows = this.#logs.get(log)!.copy()
     const ownership = new Ownership(new RowCatalog())
     const step = steps[number!]!
+    const slot = isSplit ? slotCount : 0
     if (ownership.step(rows, slotCount, slot, step, move!, epoch!)) this.seen.add(step)
     return this.#keepLog(ownership, rows)
   }
 
+  #inherit(log: string, epoch: string): string {
+    const rows = this.#logs.get(log)!.copy()
+    const ownership = new Ownership(new RowCatalog())
+    ownership.split(rows, slotCount, { prefix: tenant.prefix, epoch: Number(epoch) })
+    this.seen.add('inherit')
+    return this.#keepLog(ownership, rows)
+  }
+
   #keepTable(table: RoutingTable): string {
+    const slot = slotIn(table)
     const numberOf = (setId: string | undefined) => (setId ? setIds.indexOf(setId) : nobody)
     const { setId, slotEpoch } = compileTable(table).owner(slot)!
     const move = moveOf(table, slot)
@@ -114,7 +135,8 @@ export class SlotMoveReplay {
       slotEpoch,
       move?.epoch ?? 0,
       numberOf(move?.to),
-      lost
+      lost,
+      table.splits?.[0]?.epoch ?? 0
     ]
     this.#tables.set(fields.join(), table)
     return fields.join()
@@ -122,14 +144,16 @@ export class SlotMoveReplay {
 
   #keepLog(ownership: Ownership, rows: MapRows): string {
     ownership.flush(rows)
-    const { state, slotEpoch, move } = loggedSlot(ownership, rows)
-    const text = [states.indexOf(state), slotEpoch, move, ownership.routeEpoch(rows)].join()
+    const slot = slotIn(ownership.space(rows))
+    const { state, slotEpoch, move } = loggedSlot(ownership, rows, slot)
+    const routeEpoch = ownership.routeEpoch(rows)
+    const text = [states.indexOf(state), slotEpoch, move, routeEpoch, Number(slot > 0)].join()
     this.#logs.set(text, rows)
     return text
   }
 }
 
-function loggedSlot(ownership: Ownership, rows: MapRows) {
+function loggedSlot(ownership: Ownership, rows: MapRows, slot: number) {
   const state = ownership.state(rows, slot)
   return {
     slot,

@@ -5,10 +5,14 @@
  * acts on any table from its route epoch on, so it may be stale, and may go back after an election.
  * Its proposals wait in a queue, where they may be lost, or be applied long after the decision.
  *
+ * With SPLIT, a tenant may be added once (ADR 292). The model then follows the slot of one of its
+ * names: the parent until a table or a log has the split, and the split slot afterwards.
+ *
  * The property: a set that serves the slot is its owner in the newest table, and has every
  * acknowledged write, except those that only the lost replicas of the owner had.
  *
- * Not modelled: the copies of other sets, the contents of rows, and that a move ends.
+ * Not modelled: the copies of other sets, the contents of rows, and that a move ends. A seal that
+ * waits for the division of a split slot is a lost proposal here.
  */
 
 #ifndef SETS
@@ -24,8 +28,8 @@ mtype:state = { none, owned, sealed, importing, imported, gone };
 mtype:step = { import, rescue, finish, take, settle, seal, unseal, leave, drop, forget };
 
 /* All tables so far, by epoch. `since` is the slot epoch. `move` is the epoch at which the move to
- * the set `target` began, or 0. */
-typedef Table { byte owner = NOBODY, since, move, target = NOBODY, lost = NOBODY };
+ * the set `target` began, or 0. `split` is the epoch of the split, or 0. */
+typedef Table { byte owner = NOBODY, since, move, target = NOBODY, lost = NOBODY, split };
 Table tables[EPOCHS + 1];
 byte epoch = 1;
 #define NEWEST tables[epoch]
@@ -33,11 +37,13 @@ byte epoch = 1;
 /* A bit for each move whose target has told the arbiters that it has all data. */
 short reported;
 
-/* What each set has applied. `data` counts the writes that it has. */
-typedef Set { mtype:state is = none; byte own, move, route, data };
+/* What each set has applied. `data` counts the writes that it has. `hadParent`: it owned the parent
+ * at the split, and may own it still. */
+typedef Set { mtype:state is = none; byte own, move, route, data; bit split, hadParent };
 Set sets[SETS];
-/* A step, its move, and its epoch. For `finish`, the last field is the data that was copied. */
-chan proposals[SETS] = [2] of { mtype:step, byte, byte };
+/* A step, its move, and its epoch. For `finish`, the epoch is the data that was copied. The last
+ * field: the step names the split slot, and its entry carries the split. */
+chan proposals[SETS] = [2] of { mtype:step, byte, byte, bit };
 byte acknowledged;
 
 /* The planted errors. Spin must find a violation with each of them. */
@@ -67,16 +73,27 @@ byte acknowledged;
 #define IS_CANCELLED(s) (NEWEST.target == s)
 #endif
 
-/* The lines that models.test.ts replays against the code. */
-#define SHOW_TABLE(e) printf(" %d,%d,%d,%d,%d,%d", e, tables[e].owner, tables[e].since, tables[e].move, tables[e].target, tables[e].lost)
-#define SHOW_SET printf(" %d,%d,%d,%d", ME.is, ME.own, ME.move, ME.route)
+#ifdef SPLIT_DURING_MOVE
+#define MAY_SPLIT true
+#else
+#define MAY_SPLIT (NEWEST.move == 0)
+#endif
+#ifdef PARENT_SERVES_OLD_TABLE
+#define KEEPS_PARENT (ME.is == owned)
+#else
+#define KEEPS_PARENT false
+#endif
 
-/* The arbiters: src/core/roles/arbiter/moves.ts and sets.ts. */
+/* The lines that models.test.ts replays against the code. */
+#define SHOW_TABLE(e) printf(" %d,%d,%d,%d,%d,%d,%d", e, tables[e].owner, tables[e].since, tables[e].move, tables[e].target, tables[e].lost, tables[e].split)
+#define SHOW_SET printf(" %d,%d,%d,%d,%d", ME.is, ME.own, ME.move, ME.route, ME.split)
+
+/* The arbiters: src/core/roles/arbiter/moves.ts, sets.ts and tenants.ts. */
 
 inline nextTable() {
   tables[epoch + 1].owner = NEWEST.owner; tables[epoch + 1].since = NEWEST.since;
   tables[epoch + 1].move = NEWEST.move; tables[epoch + 1].target = NEWEST.target;
-  tables[epoch + 1].lost = NEWEST.lost;
+  tables[epoch + 1].lost = NEWEST.lost; tables[epoch + 1].split = NEWEST.split;
   epoch++
 }
 inline endMove() { NEWEST.move = 0; NEWEST.target = NOBODY }
@@ -101,6 +118,11 @@ end:
   :: d_step { epoch < EPOCHS && NEWEST.move != 0 && IS_REPORTED ->
        nextTable(); NEWEST.owner = NEWEST.target; NEWEST.since = epoch; endMove();
        printf("done 0"); showChange() }
+#ifdef SPLIT
+  :: d_step { epoch < EPOCHS && NEWEST.split == 0 && MAY_SPLIT ->
+       nextTable(); NEWEST.split = epoch;
+       printf("split 0"); showChange() }
+#endif
   /* The operator has switched the set off. Its survivor may lack the newest write. */
   :: atomic { epoch < EPOCHS && NEWEST.lost == NOBODY ->
        select (s : 0 .. SETS - 1);
@@ -157,15 +179,25 @@ inline apply() {
   fi
 }
 
+/* `split` of ownership.ts: the split slot inherits all that its parent has. */
+inline inherit() {
+  printf("inherit %d", s); SHOW_SET;
+  ME.split = 1; ME.hadParent = KEEPS_PARENT;
+  if :: NEWEST.split > ME.route -> ME.route = NEWEST.split :: else fi;
+  SHOW_SET; printf(" %d\n", NEWEST.split)
+}
+
 /* Old values of local variables would multiply the number of states. */
-inline clear() { v = 0; step = 0; m = 0; e = 0 }
+inline clear() { v = 0; step = 0; m = 0; e = 0; isSplit = 0 }
 
 proctype set(byte s) {
   byte v, m, e;
+  bit isSplit;
   mtype:step step;
 end:
   do
-  :: d_step { IS_ALIVE(s) && ME.is == owned ->
+  /* A command that names the parent is refused once the log has the split. */
+  :: d_step { IS_ALIVE(s) && (ME.is == owned || ME.hadParent) ->
        assert(NEWEST.owner == s && ME.data >= acknowledged) }
   :: d_step { IS_ALIVE(s) && ME.is == owned && ME.data < WRITES -> ME.data++; acknowledged = ME.data }
 
@@ -174,29 +206,37 @@ end:
        d_step {
          decide();
          printf("decide %d", s); SHOW_SET; SHOW_TABLE(v); printf(" %d,%d,%d\n", step, m, e);
-         if :: step != 0 -> proposals[s] ! step, m, e :: else fi;
+         if :: step != 0 -> proposals[s] ! step, m, e, VIEW.split != 0 :: else fi;
          clear() } }
-  :: d_step { IS_ALIVE(s) && empty(proposals[s]) && ME.is == owned && ME.move != 0 -> proposals[s] ! settle, 0, ME.own }
-  :: d_step { IS_ALIVE(s) && empty(proposals[s]) && ME.is == gone -> proposals[s] ! forget, 0, ME.own }
+  :: d_step { IS_ALIVE(s) && empty(proposals[s]) && ME.is == owned && ME.move != 0 -> proposals[s] ! settle, 0, ME.own, ME.split }
+  :: d_step { IS_ALIVE(s) && empty(proposals[s]) && ME.is == gone -> proposals[s] ! forget, 0, ME.own, ME.split }
   :: d_step { IS_ALIVE(s) && ME.is == imported -> reported = reported | 1 << ME.move }
 
   /* The old set seals the slot for any move that it has seen: slot-source.ts. */
   :: atomic { IS_ALIVE(s) && nfull(proposals[s]) && ME.is == owned ->
        anyTable();
-       if :: VIEW.move != 0 && VIEW.owner == s -> proposals[s] ! seal, VIEW.move, 0 :: else fi;
+       if :: VIEW.move != 0 && VIEW.owner == s -> proposals[s] ! seal, VIEW.move, 0, VIEW.split != 0 :: else fi;
        clear() }
   /* The new set copies data that no longer changes, from the old set or its survivor: slot-arrival.ts. */
   :: d_step { IS_ALIVE(s) && nfull(proposals[s]) && ME.is == importing ->
        e = tables[ME.move].owner;
-       if :: !IS_ALIVE(e) || IS_FROZEN(e) -> proposals[s] ! finish, ME.move, sets[e].data :: else fi;
+       isSplit = tables[ME.move].split != 0;
+       /* An old set that knows the split omits the name from the parent. */
+       m = (sets[e].split && !isSplit -> 0 : sets[e].data);
+       if :: !IS_ALIVE(e) || IS_FROZEN(e) -> proposals[s] ! finish, ME.move, m, isSplit :: else fi;
        clear() }
+  /* Any other entry of a leader with the new table carries the split too. */
+  :: d_step { IS_ALIVE(s) && NEWEST.split != 0 && !ME.split -> inherit() }
 
   :: d_step { IS_ALIVE(s) && nempty(proposals[s]) ->
-       proposals[s] ? step, m, e;
-       printf("apply %d", s); SHOW_SET; apply(); SHOW_SET; printf(" %d,%d,%d\n", step, m, e);
+       proposals[s] ? step, m, e, isSplit;
+       if :: isSplit && !ME.split -> inherit() :: else fi;
+       printf("apply %d", s); SHOW_SET;
+       if :: isSplit == ME.split -> apply() :: else fi;
+       SHOW_SET; printf(" %d,%d,%d,%d\n", step, m, e, isSplit);
        clear() }
   /* The proposal is lost with its leader. */
-  :: d_step { nempty(proposals[s]) -> proposals[s] ? step, m, e; clear() }
+  :: d_step { nempty(proposals[s]) -> proposals[s] ? step, m, e, isSplit; clear() }
   od
 }
 

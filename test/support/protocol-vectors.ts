@@ -100,6 +100,7 @@ export function protocolVectors(): string {
     })),
     table: tableVector(),
     routes: routesVector(),
+    routesWithSplits: routesVector(withSplits),
     keys: ['order-17', 'zoë'].map(key => ({ key, clientMsgId: idOfKey(key) }))
   }
   return `${JSON.stringify(vectors, hexOfBytes, 2)}\n`
@@ -137,11 +138,35 @@ function tableVector(): object {
   return { hex: base.encoded, delta: makeDelta(base, target), result: target.encoded }
 }
 
-/** A table with every part that precedes the tenants. */
-function routesVector(): object {
+/** Adds a removed tenant, a tenant with a longer prefix, and the parts that precede the splits. */
+function withSplits(table: RoutingTable): RoutingTable {
+  const key = { name: 'shop', hash: 'ab'.repeat(32), scopes: ['tokens'], tenant: 'globex' }
+  return {
+    ...table,
+    level: 5,
+    runs: [
+      ...table.runs,
+      { first: 16, count: 20, setId: 's1', slotEpoch: 4 },
+      { first: 36, count: 12, setId: 's2', slotEpoch: 6 }
+    ],
+    tenants: [...table.tenants, { id: 'globex', prefix: 'glo-', first: 32, count: 16 }],
+    splits: [
+      { prefix: 'gl', epoch: 2, tenant: 'gl', changedEpoch: 0 },
+      { prefix: 'glo-', epoch: 3, tenant: 'globex', changedEpoch: 3 }
+    ],
+    placements: [{ tenant: 'globex', sets: ['s2'], isExclusive: false }],
+    origin: { clusterId: 'ba9876543210', backupAtMs: 1_700_000_000_000, era: 1 },
+    settings: { version: 1, values: [{ name: 'cluster.isolateTenants', json: 'true' }] },
+    apiKeys: [{ ...key, createdAtMs: 1_700_000_000_000, expiresAtMs: 0, callsPerSecond: 0 }],
+    lineage: { mode: 'production', ancestors: ['ba9876543210'], takeoverEpoch: 2 }
+  }
+}
+
+/** A table with every part that precedes the tenants. @param change adds to it. */
+function routesVector(change = (table: RoutingTable) => table): object {
   const first = exampleTable.sets[0]!
   const { clientAddresses: _, ...process } = first.transfers[0]!
-  const table: RoutingTable = {
+  const declared: RoutingTable = {
     ...exampleTable,
     runs: [
       { first: 0, count: 6, setId: 's1', slotEpoch: 1 },
@@ -153,8 +178,10 @@ function routesVector(): object {
     grey: [{ version: '0.2.0', percent: 2.5, uids: ['ann'], prefixes: ['acme-'] }],
     tenants: [{ id: 'acme', prefix: 'acme-', first: 13, count: 3 }]
   }
+  const table = change(declared)
   const view = compileTable(table)
-  const keys = ['ann', 'bob', 'zoë', 'orders', 'acme-ann', 'acme-bob'].map(key => {
+  const ofSplits = (table.splits ?? []).flatMap(({ prefix }) => [`${prefix}ann`, `${prefix}bob`])
+  const keys = ['ann', 'bob', 'zoë', 'orders', 'acme-ann', 'acme-bob', ...ofSplits].map(key => {
     const slot = view.slotOf(key)
     const { setId, slotEpoch } = view.owner(slot)!
     return { key, slot, setId, slotEpoch }

@@ -1,7 +1,9 @@
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { placementText } from '@ringset/core/protocol/table/tenants/placements.ts'
 import {
   type Adoption,
   formerTable,
@@ -102,7 +104,7 @@ function wayText({ arrival, isStored }: Adoption): string {
 }
 
 function describe(table: RoutingTable): string[] {
-  const { clusterId, epoch, slotCount, runs, moves, grey, pins, tenants, sets, arbiters } = table
+  const { clusterId, epoch, runs, moves, grey, pins, tenants, sets, arbiters } = table
   const owned = (setId: string) =>
     runs.reduce((sum, run) => sum + (run.setId === setId ? run.count : 0), 0)
   const processes = sets.flatMap(set => [
@@ -129,7 +131,7 @@ function describe(table: RoutingTable): string[] {
     ])
   ])
   return [
-    `cluster ${paint(clusterId, 'bold')}  epoch ${paint(String(epoch), 'bold')}  ${slotCount} slots in ${counted(runs.length, 'run')}  ${counted(pins.length, 'pin')}`,
+    `cluster ${paint(clusterId, 'bold')}  epoch ${paint(String(epoch), 'bold')}  ${slotTotal(table)} slots in ${counted(runs.length, 'run')}  ${counted(pins.length, 'pin')}`,
     `arbiters: ${arbiters.map(({ replicaId, nodeId }) => `${replicaId} on ${nodeId}`).join(', ')}`,
     '',
     ...tableLines(
@@ -142,6 +144,7 @@ function describe(table: RoutingTable): string[] {
     ...tenants.map(({ id, prefix, first, count }) => {
       return `tenant ${id}: users "${prefix}…" in slots ${first}..${first + count - 1}`
     }),
+    ...(table.placements ?? []).map(placementText),
     ...pins.map(pin => `pin ${pin.match} ${pin.value} → ${pin.setId}`),
     ...grey.map(
       ({ version }) => `a rule for logic services of version ${version}: see \`ringset grey list\``

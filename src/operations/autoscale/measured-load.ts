@@ -1,5 +1,6 @@
 import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { tenantOfSlot } from '@ringset/core/protocol/table/tenants/placements.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   type ClusterStatus,
@@ -82,6 +83,9 @@ function setLoads(
   const table = sample.table!
   const owners = ownersOf(table.runs)
   const pinned = pinnedSlots(table)
+  const { placements = [] } = table
+  const isPlaced = (slot: number): boolean =>
+    placements.some(({ tenant }) => tenant === tenantOfSlot(table, slot)?.id)
   const nodes = new Map(sample.nodes.map(({ id, status }) => [id, status]))
   const isAlone = (node: string): boolean => {
     const { routers, arbiters, entries, transfers, logics } = nodes.get(node)!
@@ -99,8 +103,10 @@ function setLoads(
       connections: levelOf(`connections/${id}`),
       slots: Object.entries(history.slotSharesOf(router.leader!))
         .map(([slot, share]) => [Number(slot), share] as const)
-        .filter(([slot]) => owners[slot] === id && !pinned.has(slot)),
-      isReserved: table.pins.some(({ setId }) => setId === id),
+        .filter(([slot]) => owners[slot] === id && !pinned.has(slot) && !isPlaced(slot)),
+      isReserved:
+        table.pins.some(({ setId }) => setId === id) ||
+        placements.some(({ sets }) => sets.includes(id)),
       gateways: up.map(({ id, node }) => ({ id, node, isAlone: isAlone(node) })),
       connectionsEach: Math.min(watermarks.connections, connectionsWatermark * Math.min(...limits))
     }

@@ -5,8 +5,10 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
 import { messagesIn } from '@ringset/core/protocol/eras.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
 import { ancestorsOf } from '@ringset/core/protocol/table/lineage.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { rowContent } from '@ringset/core/raft/replica/row-format.ts'
 import type { SessionRange } from '@ringset/core/roles/router/leader/retention/archive.ts'
@@ -214,9 +216,11 @@ async function* storedMessages({
   for (const { id: set } of table.sets) {
     for await (const chunk of reader.chunks(set)) {
       yield reader.rows(groupFileName(set), chunk).flatMap(([key, row]) => {
-        const { slot, kind, id } = slotRowName(key)
-        if (kind !== timelineRows.name || owners[slot] !== set) return []
-        return { session: id.slice(0, id.lastIndexOf('/')), encoded: rowContent(timelineRows, row) }
+        const { kind, id } = slotRowName(key)
+        if (kind !== timelineRows.name) return []
+        const session = id.slice(0, id.lastIndexOf('/'))
+        if (owners[slotOfKey(parseSession(session).routingKey, table)] !== set) return []
+        return { session, encoded: rowContent(timelineRows, row) }
       })
     }
   }

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { clusterTagOf } from '@ringset/core/protocol/table/compile-table.ts'
 import { familyOf } from '@ringset/core/protocol/table/lineage.ts'
+import { declaredTenants } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { firstTable } from '@ringset/core/roles/arbiter/first-table.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
@@ -43,8 +44,8 @@ export function restoredTable(
   mustMatch('sets', setIds(config.sets), setIds(table.sets))
   const founding = withAllFounders(config)
   const fresh = firstTable({ ...bootstrapPlan(founding), clusterId }, arbiterFounders(founding))
-  const tenantsOf = ({ tenants }: RoutingTable) =>
-    tenants.map(({ id, prefix, count }) => ({ id, prefix, slots: count }))
+  const tenantsOf = (of: RoutingTable) =>
+    declaredTenants(of).map(({ id, prefix, count }) => ({ id, prefix, slots: count }))
   mustMatch('cluster.slotCount', fresh.slotCount, table.slotCount)
   mustMatch('cluster.tenants', tenantsOf(fresh), tenantsOf(table))
   return {

@@ -1,4 +1,5 @@
 import { counted } from '@ringset/core/base/counted.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
@@ -234,7 +235,9 @@ function nodesOf({ sample, status, history }: Observation, config: ClusterConfig
   })
 }
 
-function ringOf({ epoch, slotCount, runs, moves }: RoutingTable): Ring {
+function ringOf(table: RoutingTable): Ring {
+  const { epoch, runs, moves } = table
+  const slotCount = slotTotal(table)
   const joined: [number, string][] = []
   for (const { count, setId } of runs) {
     const last = joined.at(-1)

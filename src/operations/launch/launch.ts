@@ -173,7 +173,9 @@ function refuseToRedivide(folder: DataFolder, before: ClusterConfig, after: Clus
   if (before.nodes.every(({ id }) => !existsSync(folder.nodeFolder(id)))) return
   for (const field of ['slotCount', 'tenants'] as const) {
     if (isDeepStrictEqual(sorted(before.cluster[field]), sorted(after.cluster[field]))) continue
-    const text = `cluster.${field} is fixed at the first start; ${folder.configFile} contains the original value`
+    const hint =
+      field === 'tenants' ? '. `ringset tenant add` adds a tenant to the running cluster' : ''
+    const text = `cluster.${field} is fixed at the first start; ${folder.configFile} contains the original value${hint}`
     throw new RingsetError('CONFIG_INVALID', text)
   }
 }

@@ -1,7 +1,7 @@
 import { pause } from '@ringset/core/base/wait.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { type ArbiterCalls, pollMs } from '@ringset/server/services/control/arbiter-calls.ts'
-import { moveWaits } from './move-waits.ts'
+import { divisionWaits, moveWaits } from './move-waits.ts'
 
 /** For at most this number of moves, each poll waits for a newer table instead of a fixed time. */
 const fewMoves = 4
@@ -66,7 +66,7 @@ export class MovePoller {
       // Finds another node if the polled one is down or behind.
       const whole = await this.#arbiters.look(this.#epoch)
       this.#stillSinceMs = performance.now()
-      this.waits = moveWaits(whole.status)
+      this.waits = [...moveWaits(whole.status), ...divisionWaits(whole)]
       table = whole.table
     }
     this.#seen = Math.max(this.#seen, table?.epoch ?? 0)

@@ -1,4 +1,5 @@
 import { counted } from '@ringset/core/base/counted.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type {
   ClusterStatus,
   OutboxView,
@@ -15,6 +16,14 @@ export function moveWaits({ sets, moves }: ClusterStatus): string[] {
     if (involved.has(set.id) && set.router.leader === null) return [`${set.id} has no leader`]
     return targets.has(set.id) ? remainsOf(set) : []
   })
+}
+
+/** The sinks for which the slots of a new tenant, and their parents, may be waiting. */
+export function divisionWaits(cluster: { table: RoutingTable; status: ClusterStatus }): string[] {
+  if (cluster.table.splits === undefined) return []
+  return cluster.status.sinks
+    .filter(({ state, waiting, setAside }) => (state !== 'ok' && waiting > 0) || setAside > 0)
+    .map(({ id }) => `sink ${id} may lack events from before a tenant was added`)
 }
 
 /** Slots can leave a lost set only while the replica with its data responds. */

@@ -1,5 +1,5 @@
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import { slotOfKey, slotsOfRange } from '@ringset/core/protocol/table/slot-of.ts'
+import { slotOfKey, slotsOfRange, slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable, SlotRange } from '@ringset/core/protocol/table/table.ts'
 import { tenantNamed, tenantOfPrefix } from '@ringset/core/protocol/table/tenants.ts'
 import {
@@ -124,7 +124,7 @@ export class PinOperator {
       match === 'uid' ? [{ uid: value }] : []
     )
     const pins = [...tenants, ...users].map(pinned => viewOf(table, holderOf(table, pinned)))
-    return { slotCount: table.slotCount, pins }
+    return { slotCount: slotTotal(table), pins }
   }
 
   async #carry(

@@ -3,6 +3,7 @@ import { waitUntil } from '@ringset/core/base/wait.ts'
 import { pinName } from '@ringset/core/protocol/table/pins.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { placementText, sharedSets } from '@ringset/core/protocol/table/tenants/placements.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
@@ -275,8 +276,13 @@ function mustLeave(table: RoutingTable, id: string): void {
     const text = `there is no set ${id}; the sets are ${known.join(', ')}`
     throw new RingsetError('SET_UNKNOWN', text, { set: id })
   }
-  if (table.sets.every(set => set.id === id || set.state !== 'active')) {
+  if (sharedSets(table).every(set => set.id === id)) {
     throw new RingsetError('LAST_SET', `${id} is the last set that accepts slots`, { set: id })
+  }
+  const placement = table.placements?.find(({ sets }) => sets.includes(id))
+  if (placement !== undefined) {
+    const text = `${placementText(placement)}; \`ringset tenant move\` changes that`
+    throw new RingsetError('SET_PINNED', text, { set: id })
   }
   const pins = table.pins.filter(({ setId }) => setId === id)
   if (pins.length > 0) {

@@ -3,7 +3,14 @@ import { TokenBucket } from '@ringset/core/base/token-bucket.ts'
 import { pinNames, pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
 import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
+import { slotsOfRange, slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import {
+  placementAgainst,
+  placementText,
+  sharedSets
+} from '@ringset/core/protocol/table/tenants/placements.ts'
+import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
@@ -184,7 +191,8 @@ export class SlotOperator {
   }
 }
 
-function mustHave({ slotCount }: RoutingTable, slots: readonly number[]): void {
+function mustHave(table: RoutingTable, slots: readonly number[]): void {
+  const slotCount = slotTotal(table)
   const wrong = slots.find(slot => slot >= slotCount)
   if (wrong === undefined) return
   const text = `the cluster has no slot ${wrong}; its slots are 0 to ${slotCount - 1}`
@@ -192,6 +200,12 @@ function mustHave({ slotCount }: RoutingTable, slots: readonly number[]): void {
 }
 
 function mustBeFree(table: RoutingTable, slots: readonly number[], to: string): void {
+  for (const slot of slots) {
+    const placement = placementAgainst(table, slot, to)
+    if (placement === undefined) continue
+    const text = `slot ${slot} cannot be in ${to}: ${placementText(placement)}`
+    throw new RingsetError('SLOT_PINNED', text, { slot })
+  }
   const pinned = pinnedSlots(table)
   const held = slots.find(slot => (pinned.get(slot) ?? to) !== to)
   if (held === undefined) return
@@ -200,16 +214,28 @@ function mustBeFree(table: RoutingTable, slots: readonly number[], to: string): 
 }
 
 /**
- * The target set of each slot: the set of its pin, or else its set in the ring of the active sets.
+ * The target set of each slot: the set of its pin, or else its set in the ring of its tenant's
+ * sets, or of the shared sets. A split slot has the place of its original slot in a ring.
  */
 export function targetsOf(table: RoutingTable): string[] {
+  const { slotCount } = table
   const pinned = pinnedSlots(table)
-  const sets = table.sets.filter(({ state }) => state === 'active')
-  return targetOwners(table.slotCount, sets).map((to, slot) => pinned.get(slot) ?? to)
+  const shared = targetOwners(slotCount, sharedSets(table))
+  const targets = Array.from({ length: slotTotal(table) }, (_, slot) => shared[slot % slotCount]!)
+  for (const placement of table.placements ?? []) {
+    const ring = targetOwners(
+      slotCount,
+      table.sets.filter(({ id }) => placement.sets.includes(id))
+    )
+    for (const slot of slotsOfRange(tenantNamed(table, placement.tenant))) {
+      targets[slot] = ring[slot % slotCount]!
+    }
+  }
+  return targets.map((to, slot) => pinned.get(slot) ?? to)
 }
 
-/** @param targets the target set of each slot. */
-function planned(table: RoutingTable, targets: ReadonlyMap<number, string>): PlannedMove[] {
+/** The moves that are missing. Throws SLOT_MOVING. @param targets the target set of each slot. */
+export function planned(table: RoutingTable, targets: ReadonlyMap<number, string>): PlannedMove[] {
   const owners = ownersOf(table.runs)
   const conflict = table.moves.find(({ slot, to }) => to !== (targets.get(slot) ?? to))
   if (conflict !== undefined) {

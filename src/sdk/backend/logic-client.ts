@@ -9,6 +9,7 @@ import {
 } from '@ringset/core/protocol/packets/layouts.ts'
 import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { isBotUid, parseSession } from '@ringset/core/protocol/session.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { Tenant } from '@ringset/core/protocol/table/table.ts'
 import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
 import { findReaders } from '@ringset/core/roles/route/group-readers.ts'
@@ -127,7 +128,7 @@ export class BackendCalls {
   readonly #identity = new AppendIdentity()
   readonly #appends: OrderedAppends
   readonly #userData: UserDataCalls = {
-    slotCount: () => this.#env.table().table!.slotCount,
+    slotCount: () => slotTotal(this.#env.table().table!),
     call: async (key, kind, payload) => (await this.#call(key, kind, payload)).payload
   }
   /** For the services of this package, which keep their data in records. */
@@ -483,8 +484,7 @@ export class BackendCalls {
     payload: PayloadOf<K>
   ): Promise<Answer<K>> {
     return this.#start(options => {
-      const slot = typeof key === 'number' ? key : this.#env.table().slotOf(key)
-      this.#route.request({ slot }, kind, payload, options)
+      this.#route.request(typeof key === 'number' ? { slot: key } : { key }, kind, payload, options)
     })
   }
 

@@ -155,15 +155,16 @@ async function readRooms(
   uid: string,
   index: number,
   position: string,
-  slots: RoomSlots = { first: 0, count: calls.slotCount() }
+  slots?: RoomSlots
 ): Promise<PartPage> {
-  const first = Math.max(index, slots.first)
+  const first = Math.max(index, slots?.first ?? 0)
   const roomMessages: RoomJson[] = []
   let slot = first
   let after = position
   let bytes = 0
   let isPartial = false
-  while (slot < slots.first + slots.count) {
+  // A split may add slots between two calls.
+  while (slot < (slots ? slots.first + slots.count : calls.slotCount())) {
     if (slot >= first + pageSlots || bytes >= pageBytes) {
       return { roomMessages, isPartial, place: `${slot}/${after}` }
     }

@@ -234,8 +234,8 @@ describe('each cross-field rule', () => {
     'tenant-id-unique': c => Object.assign(c.cluster, { tenants: [tenant('a-'), tenant('b-')] }),
     'tenant-prefixes-apart': c =>
       Object.assign(c.cluster, { tenants: [tenant('acme-'), tenant('ac', 'ac')] }),
-    'tenants-below-half': c =>
-      Object.assign(c.cluster, { slotCount: 32, tenants: [tenant('a-'), tenant('b-', 'b')] }),
+    'tenants-leave-slots': c =>
+      Object.assign(c.cluster, { slotCount: 16, tenants: [tenant('a-'), tenant('b-', 'b')] }),
     'set-id-unique': c => c.sets.push({ id: 's1' }),
     'node-id-unique': c => c.nodes.push({ ...c.nodes[0]!, host: '127.0.0.2' }),
     'role-id-unique': c => c.nodes[0]!.roles.push({ role: 'logic', id: 'l1', set: 's1' }),

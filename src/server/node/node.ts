@@ -460,6 +460,7 @@ export class Node implements RunningNode {
       database: this.#database!
     }
     const administration = this.#administration!
+    const context = () => administration.context()
     return startControlServer({
       host: listenHostOf(node),
       port: node.controlPort,
@@ -468,7 +469,7 @@ export class Node implements RunningNode {
       log,
       onAdminCall: auditCalls(administration.audit, node.id),
       serveApi: async (operator, call) => (await administration.dispatcher()).serve(operator, call),
-      source: nodeControlSource(this.#parts, this.#roles!, services, this.#meter, {
+      source: nodeControlSource(this.#parts, this.#roles!, { ...services, context }, this.#meter, {
         state: () => (this.#stopping === undefined ? 'running' : 'stopping'),
         supervised: onRestart !== undefined,
         crash: downMs => crash(this.#folder, downMs),

@@ -44,6 +44,7 @@ const faultTexts: Readonly<Record<FaultKind, string>> = {
   takeTurns: 'successive leaders of a group are disconnected together with a minority',
   changeSets: 'an operator adds the spare set, moves slots to it and back, and removes it',
   addReplica: 'an operator adds a router replica, promotes it, and removes another one',
+  changeTenants: 'an operator adds a tenant, moves it to other sets, or removes it',
   changeUsers: 'an operator kicks, bans or unbans a user'
 }
 

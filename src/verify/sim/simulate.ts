@@ -3,8 +3,6 @@ import { Prng } from '@ringset/core/base/prng.ts'
 import { decodeMessage } from '@ringset/core/protocol/content/stored-message.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
 import { storeAfterMs } from '@ringset/core/roles/router/leader/delivery/receipts.ts'
-import { RowCatalog } from '@ringset/core/roles/router/state/rows/row-kind.ts'
-import { Sessions } from '@ringset/core/roles/router/state/sessions/sessions.ts'
 import { getMessage } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import { type JudgeName, judge } from '../check/check.ts'
 import type { HistoryLine } from '../check/history.ts'
@@ -17,6 +15,7 @@ import { SimFailure } from './invariants/invariants.ts'
 import { isMember } from './invariants/member-watch.ts'
 import { checkOrdinal } from './invariants/ordinals.ts'
 import { presenceProblem } from './invariants/presence-check.ts'
+import { freshState, rowsOf } from './invariants/router-rows.ts'
 import { compareRows } from './invariants/row-comparison.ts'
 import { checkService, unserved } from './invariants/service-check.ts'
 import type { Mark } from './marks.ts'
@@ -298,11 +297,8 @@ class Run {
       for (const setId of world.topology.setIds) {
         if (!sets.has(setId)) continue
         const leader = world.leadersOf(setId)[0]!
-        const rows = { get: (name: string) => leader.api.getRow(name) }
-        if (
-          msgid < new Sessions(new RowCatalog()).get(rows, slot, session).first &&
-          world.swarm.retention
-        )
+        const rows = rowsOf(leader.api)
+        if (world.swarm.retention && msgid < freshState().sessions.get(rows, slot, session).first)
           continue
         checkOrdinal(rows, slot, session, msgid)
         const row = getMessage(rows, slot, session, msgid)
@@ -321,7 +317,7 @@ class Run {
       const slot = view.slotOf(parseSession(session).routingKey)
       for (const { id } of view.table!.sets) {
         const { api } = world.leadersOf(id)[0]!
-        const row = getMessage({ get: key => api.getRow(key) }, slot, session, msgid)
+        const row = getMessage(rowsOf(api), slot, session, msgid)
         if (row === undefined || decodeMessage(row).body.length === 0) continue
         throw new SimFailure('amendments', `${id} keeps the recalled body of ${session} ${msgid}`)
       }

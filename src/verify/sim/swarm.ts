@@ -47,6 +47,7 @@ const lateKinds = ['lateRepeat', 'takeTurns'] as const
 const setsKind = 'changeSets'
 const newcomersKind = 'addReplica'
 const usersKind = 'changeUsers'
+const tenantsKind = 'changeTenants'
 export type FaultKind =
   | (typeof faultKinds)[number]
   | (typeof operationKinds)[number]
@@ -57,6 +58,7 @@ export type FaultKind =
   | typeof setsKind
   | typeof newcomersKind
   | typeof usersKind
+  | typeof tenantsKind
 
 /**
  * The properties of the world of one seed. They are random, so that each seed tests different
@@ -164,7 +166,6 @@ export function drawSwarm(seed: number): Swarm {
   const late = new Prng(seed, 'late')
   const belated = lateKinds.filter(() => late.below(5) === 0)
   const access = new Prng(seed, 'access')
-  const administered = access.below(4) === 0
   const pressed = pressureKinds.filter(() => pressure.below(4) === 0)
   const setCount = pick(shape, [1, 1, 1, 2, 2, 3])
   return {
@@ -205,7 +206,7 @@ export function drawSwarm(seed: number): Swarm {
       ...(newcomers > 0
         ? [{ kind: newcomersKind, everyMs: pick(replicas, [50, 200, 600]) } as const]
         : []),
-      ...(administered ? [{ kind: usersKind, everyMs: pick(access, [50, 200, 600]) } as const] : [])
+      ...drawAdministration(seed, access)
     ],
     repeats: pick(random, [0, 0, 0.01, 0.1]),
     lasting: operations.below(4) === 0,
@@ -218,6 +219,16 @@ export function drawSwarm(seed: number): Swarm {
     pushLoss: 0,
     tokenMs: pick(access, [0, 0, 0, 3_000, 6_000])
   }
+}
+
+/** The changes of users and tenants. */
+function drawAdministration(seed: number, access: Prng): Swarm['faults'] {
+  const tenants = new Prng(seed, 'tenants')
+  const everyMs = pick(tenants, [100, 300, 1_000])
+  const faults: Swarm['faults'][number][] = []
+  if (access.below(4) === 0) faults.push({ kind: usersKind, everyMs: pick(access, [50, 200, 600]) })
+  if (tenants.below(4) === 0) faults.push({ kind: tenantsKind, everyMs })
+  return faults
 }
 
 function drawFeatures(seed: number) {

@@ -139,3 +139,6 @@ function arbiterNode(replica: number): NodePlan {
 function upTo(count: number): number[] {
   return Array.from({ length: count }, (_, i) => i + 1)
 }
+
+/** The number of original slots in every world. */
+export const slotCount = 64

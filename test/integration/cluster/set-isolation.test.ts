@@ -146,7 +146,7 @@ beforeAll(async () => {
   const tenants = sets.map(set => ({ id: `of-${set}`, prefix: `${set}.`, slots: 1 }))
   test = await TestCluster.start({
     ...allowLoopback,
-    cluster: { name: 'isolation', slotCount: 64, tenants, isolateTenants: true },
+    cluster: { name: 'isolation', slotCount: 64, tenants: tenants.slice(1), isolateTenants: true },
     entry: { signIn: 'accounts' },
     push: { delayMs: 0, pauseMs: 0 },
     nodes: [
@@ -159,6 +159,8 @@ beforeAll(async () => {
     ]
   })
   cli = new CommandLine(test.directory, test.directory)
+  // One tenant is declared, and the other one is added.
+  await cli.json('tenant', 'add', tenants[0]!.id, '--prefix', tenants[0]!.prefix)
   for (const set of sets) {
     await cli.json('pin', 'add', '--tenant', `of-${set}`, '--set', set)
     await cli.json('pin', 'add', '--group', `club-${set}`, '--set', set)

@@ -75,11 +75,12 @@ class Vectors(unittest.TestCase):
         self.assertIsNone(apply_delta(decode_table(TABLE["result"]), TABLE["delta"]))
 
     def test_routes(self) -> None:
-        table = decode_table(bytes.fromhex(VECTORS["routes"]["table"]))
-        for vector in VECTORS["routes"]["keys"]:
-            slot = table.slot_of(vector["key"])
-            found = slot, table.owners[slot].set_id, table.owners[slot].slot_epoch
-            self.assertEqual(found, (vector["slot"], vector["setId"], vector["slotEpoch"]))
+        for routes in VECTORS["routes"], VECTORS["routesWithSplits"]:
+            table = decode_table(bytes.fromhex(routes["table"]))
+            for vector in routes["keys"]:
+                slot = table.slot_of(vector["key"])
+                found = slot, table.owners[slot].set_id, table.owners[slot].slot_epoch
+                self.assertEqual(found, (vector["slot"], vector["setId"], vector["slotEpoch"]))
 
     def test_damaged_tables(self) -> None:
         whole = TABLE["hex"]

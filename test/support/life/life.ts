@@ -22,6 +22,7 @@ export const lifeEvents = [
   'stopBot',
   'addSet',
   'removeSet',
+  'tryTenant',
   'importExport',
   'eraseGuest',
   'kill'
@@ -201,6 +202,16 @@ export class Life {
     const id = `t${`${this.#names++}`.padStart(4, '0')}`
     await this.#site.cli.json('set', 'add', id)
     this.#model.sets.push(id)
+  }
+
+  /** Makes a user or the group a tenant in one set, and undoes that. */
+  async tryTenant(): Promise<void> {
+    const prefix = this.#pick(['ann', 'team'])
+    const place = ['--set', this.#pick(this.#model.sets)]
+    await this.#site.cli.json('tenant', 'add', prefix, '--prefix', prefix, ...place)
+    await this.chat()
+    await this.check()
+    await this.#site.cli.json('tenant', 'remove', prefix)
   }
 
   async removeSet(): Promise<void> {

@@ -26,7 +26,7 @@ export const eventLimits = {
   pageBytes: 1024 * 1024,
   /** Batches of one sink and set that are delivered at the same time. */
   lanes: 16,
-  slots: 32_768,
+  slots: 0xffff,
   errorBytes: 512,
   reasonBytes: 64,
   /** Events that are set aside for one sink in one slot. At the limit, the slot's events wait. */

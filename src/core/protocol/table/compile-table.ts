@@ -1,5 +1,5 @@
 import { RingsetError } from '#base/errors.ts'
-import { slotOfKey } from './slot-of.ts'
+import { slotOfKey, slotTotal } from './slot-of.ts'
 import type { RoutingTable, SetEntry, SlotMove } from './table.ts'
 import { encodeTable, peekTable } from './table-codec.ts'
 import type { SlotOwner, TableView } from './table-view.ts'
@@ -22,10 +22,11 @@ export function compileTable(table: RoutingTable, encoded = encodeTable(table)):
 
 const runIndexes = new WeakMap<RoutingTable['runs'], Uint16Array>()
 
-function runIndexOf({ runs, slotCount }: RoutingTable): Uint16Array {
+function runIndexOf(table: RoutingTable): Uint16Array {
+  const { runs } = table
   const known = runIndexes.get(runs)
   if (known !== undefined) return known
-  const index = new Uint16Array(slotCount)
+  const index = new Uint16Array(slotTotal(table))
   for (const [number, { first, count }] of runs.entries()) index.fill(number, first, first + count)
   runIndexes.set(runs, index)
   return index

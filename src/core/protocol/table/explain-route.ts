@@ -1,7 +1,7 @@
 import { RingsetError } from '#base/errors.ts'
 import { type GreyMatch, GreyRules } from './grey-rules.ts'
 import { pinName, pinnedSlots, pinnersOf, pinsOf } from './pins.ts'
-import { tenantOf } from './slot-of.ts'
+import { slotTotal, tenantOf } from './slot-of.ts'
 import type { Pin, ProcessEntry, Tenant } from './table.ts'
 import type { TableView } from './table-view.ts'
 
@@ -47,7 +47,7 @@ export function explainRoute(view: TableView, uid: string): RouteExplanation {
   const pins = pinsOf(table, slot)
   const route = {
     slot,
-    slotCount: table.slotCount,
+    slotCount: slotTotal(table),
     slotEpoch,
     setId,
     pinnedTo: pinnedSlots(table).get(slot),

@@ -11,6 +11,9 @@ export const oldestLevel = 3
  */
 export const highestLevel = 5
 
+/** From this level on, tenants can be added to a running cluster, and placed in several sets. */
+export const splitsLevel = 5
+
 /** Whether all nodes can process what `level` has introduced. */
 export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: number): boolean {
   return level <= (table?.level ?? oldestLevel)

@@ -1,9 +1,13 @@
 import { slotOfKey, slotsOfRange } from './slot-of.ts'
 import type { Pin, RoutingTable } from './table.ts'
 
-type Pinned = Pick<RoutingTable, 'pins' | 'slotCount' | 'tenants'>
+type Pinned = Pick<RoutingTable, 'pins' | 'slotCount' | 'tenants' | 'splits'>
 
-const slotsOfPins = new WeakMap<readonly Pin[], ReadonlyMap<number, string>>()
+/** A split changes the slots of uids, so an entry is valid only for its number of splits. */
+const slotsOfPins = new WeakMap<
+  readonly Pin[],
+  { readonly splitCount: number; readonly slots: ReadonlyMap<number, string> }
+>()
 
 /**
  * The set of each pinned slot. A pin of a uid holds the whole slot of the uid, a pin of a tenant
@@ -12,12 +16,13 @@ const slotsOfPins = new WeakMap<readonly Pin[], ReadonlyMap<number, string>>()
  */
 export function pinnedSlots(table: Pinned): ReadonlyMap<number, string> {
   const known = slotsOfPins.get(table.pins)
-  if (known !== undefined) return known
+  const splitCount = table.splits?.length ?? 0
+  if (known?.splitCount === splitCount) return known.slots
   const slots = new Map<number, string>()
   for (const pin of table.pins) {
     for (const slot of slotsOfPin(table, pin)) if (!slots.has(slot)) slots.set(slot, pin.setId)
   }
-  slotsOfPins.set(table.pins, slots)
+  slotsOfPins.set(table.pins, { splitCount, slots })
   return slots
 }
 

@@ -20,6 +20,27 @@ export function runsOf(owners: readonly string[], slotEpochs: readonly number[])
   return runs
 }
 
+/** The parts of the runs with the slots from `from` up to, but without, `to`. */
+export function runsWithin(runs: readonly SlotRun[], from: number, to: number): SlotRun[] {
+  return runs.flatMap(run => {
+    const first = Math.max(run.first, from)
+    const count = Math.min(run.first + run.count, to) - first
+    return count > 0 ? { ...run, first, count } : []
+  })
+}
+
+/** The runs with further slots after their last one. `first` of the further runs is ignored. */
+export function appendRuns(runs: readonly SlotRun[], further: readonly SlotRun[]): SlotRun[] {
+  const all = [...runs]
+  for (const run of further) {
+    const last = all.at(-1)
+    if (last?.setId === run.setId && last.slotEpoch === run.slotEpoch) {
+      all[all.length - 1] = { ...last, count: last.count + run.count }
+    } else all.push({ ...run, first: last === undefined ? 0 : last.first + last.count })
+  }
+  return all
+}
+
 /** The owner of each slot, index = slot. */
 export function ownersOf(runs: readonly SlotRun[]): string[] {
   const owners: string[] = []

@@ -1,20 +1,56 @@
 import { firstWhere } from '#base/collections/lookup.ts'
 import { crc32OfString } from '#base/crc32.ts'
-import type { RoutingTable, SlotRange } from './table.ts'
+import type { RoutingTable, SlotRange, Split } from './table.ts'
 
-/** The parameters that determine the slot of a key. They never change in a cluster. */
+/** The parameters that determine the slot of a key. Only a further split changes the result. */
 export interface SlotSpace extends Pick<RoutingTable, 'slotCount'> {
   /** Sorted by prefix, as in the table. */
   readonly tenants: readonly SlotRange[]
+  readonly splits?: readonly Split[] | undefined
 }
 
 /** Slot of a uid, or of a group or room id. */
-export function slotOfKey(key: string, { slotCount, tenants }: SlotSpace): number {
+export function slotOfKey(key: string, space: SlotSpace): number {
+  const { slotCount, splits } = space
+  const original = originalSlotOf(key, space)
+  return splits === undefined ? original : original + slotCount * layerOf(key, splits)
+}
+
+/** The slot of a key without all splits. It never changes. */
+function originalSlotOf(key: string, { slotCount, tenants }: SlotSpace): number {
   const hash = crc32OfString(key)
-  const common = tenants[0]?.first
-  if (common === undefined) return hash & (slotCount - 1)
+  if (tenants.length === 0) return hash & (slotCount - 1)
   const tenant = tenantOf(key, tenants)
-  return tenant === undefined ? hash % common : tenant.first + (hash % tenant.count)
+  if (tenant !== undefined && tenant.first < slotCount) return tenant.first + (hash % tenant.count)
+  return hash % (tenants.find(({ first }) => first < slotCount)?.first ?? slotCount)
+}
+
+/** The number of the last split whose prefix a key has, from 1; 0 if there is none. */
+const layerOf = (key: string, splits: readonly Split[]): number =>
+  splits.findLastIndex(({ prefix }) => key.startsWith(prefix)) + 1
+
+/** The number of all slots: the original ones, and those of the splits. */
+export function slotTotal({ slotCount, splits }: Omit<SlotSpace, 'tenants'>): number {
+  return slotCount * (1 + (splits?.length ?? 0))
+}
+
+/** The slot that had the keys of this one before its split. @param slot not an original one. */
+export function parentSlot(slot: number, { slotCount, splits = [] }: SlotSpace): number {
+  const index = Math.floor(slot / slotCount) - 1
+  return (slot % slotCount) + slotCount * layerOf(splits[index]!.prefix, splits.slice(0, index))
+}
+
+/** An original slot and all slots that were split off it, ascending. @param slot any of them. */
+export function slotFamily(slot: number, { slotCount, splits = [] }: SlotSpace): number[] {
+  return Array.from({ length: 1 + splits.length }, (_, i) => (slot % slotCount) + i * slotCount)
+}
+
+/** The tenants that were declared before the first start. */
+export function declaredTenants<T extends SlotRange>(space: {
+  readonly slotCount: number
+  readonly tenants: readonly T[]
+}): T[] {
+  return space.tenants.filter(({ first }) => first < space.slotCount)
 }
 
 /**
@@ -35,7 +71,7 @@ export function slotsOfRange({ first, count }: SlotRange): number[] {
 
 /**
  * Assigns slots to each prefix from the end of the slot space, in the order of the table.
- * @param slotCount number of all slots, more than twice the assigned ones.
+ * @param slotCount number of original slots, more than the assigned ones.
  */
 export function reserveSlots<T extends { readonly prefix: string; readonly slots: number }>(
   slotCount: number,

@@ -178,7 +178,7 @@ describe('table codec', () => {
     ['a set weight of 0', { sets: [{ ...setOne, weight: 0 }, setTwo] }],
     ['a pin to an unknown set', { pins: [{ match: 'uid', value: 'alice', setId: 's3' }] }],
     ['an empty pin', { pins: [{ match: 'uid', value: '', setId: 's1' }] }],
-    ['tenants with half of the slots', { tenants: [tenant('a-', 4, 4)] }],
+    ['tenants with all slots', { tenants: [tenant('a-', 0, 8)] }],
     ['a tenant without slots', { tenants: [tenant('a-', 8, 0)] }],
     ['a tenant away from the end', { tenants: [tenant('a-', 5, 2)] }],
     ['a gap between tenants', { tenants: [tenant('a-', 5, 1), tenant('b-', 7, 1)] }],

@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter } from '#base/bytes.ts'
 import { assert, RingsetError } from '#base/errors.ts'
 import {
+  bool,
   type Field,
   hundredths,
   id48,
@@ -13,10 +14,11 @@ import {
   uint
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
-import { highestLevel, oldestLevel } from './feature-level.ts'
+import { highestLevel, oldestLevel, splitsLevel } from './feature-level.ts'
 import { lineageField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
+import { type Additions, joinAdditions, separateAdditions } from './tenants/additions.ts'
 
 /** A set, the runs or the pins of a decoded table. */
 interface TablePart {
@@ -181,6 +183,23 @@ function layoutOf(pool: StringPool, level: number) {
   return struct({ ...common, apiKeys, lineage: optional(lineageField) } as typeof common)
 }
 
+/** The last section of a table. It exists only if the table has splits or placements. */
+function additionsLayoutOf(pool: StringPool) {
+  const id = pool.text(tableLimits.idBytes)
+  const prefix = pool.text(tableLimits.tenantPrefixBytes)
+  const split = struct({ prefix, epoch: uint(), tenant: id, changedEpoch: uint() })
+  const placement = struct({ tenant: id, sets: list(id, tableLimits.sets), isExclusive: bool() })
+  const pin = struct({ match: oneOf(['tenant']), value: id, setId: id })
+  return struct({
+    splits: list(split, tableLimits.splits),
+    runs: runsField(list(struct({ count: uint(), setId: id, slotEpoch: uint() }))),
+    moves: list(struct({ slot: uint(), to: id, epoch: uint() }), tableLimits.moves),
+    tenants: list(struct({ id, prefix, first: uint(), count: uint() }), tableLimits.tenants),
+    pins: list(pin, tableLimits.tenants),
+    placements: list(placement, tableLimits.tenants)
+  }) as Field<Additions>
+}
+
 const settingText = text(tableLimits.settingsBytes)
 export const settingsField = list(
   struct({ name: settingText, json: settingText }),
@@ -272,7 +291,9 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   writer.varint(table.epoch)
   writer.u8(Math.log2(table.slotCount))
   writer.varint(table.level)
-  layoutOf(pool, table.level).write(writer, table as Mutable<Required<RoutingTable>>)
+  const { original, additions } = separateAdditions(table)
+  layoutOf(pool, table.level).write(writer, original as Mutable<Required<RoutingTable>>)
+  if (additions !== undefined) additionsLayoutOf(pool).write(writer, additions)
   return writer
 }
 
@@ -287,7 +308,9 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   }
   const slotCount = 2 ** exponent
   const level = reader.varint()
-  return { ...head, slotCount, level, ...layoutOf(pool, level).read(reader) }
+  const original = { ...head, slotCount, level, ...layoutOf(pool, level).read(reader) }
+  if (level < splitsLevel || reader.remaining === 0) return original
+  return joinAdditions(original, additionsLayoutOf(pool).read(reader))
 }
 
 /**

@@ -1,6 +1,8 @@
 import { apiKeyLimits, validApiKey } from './api-keys.ts'
+import { splitsLevel } from './feature-level.ts'
 import { ancestorsMax } from './lineage.ts'
 import { ownersOf } from './runs.ts'
+import { declaredTenants, slotTotal } from './slot-of.ts'
 import type {
   GreyRule,
   ProcessEntry,
@@ -8,6 +10,7 @@ import type {
   RoutingTable,
   SetEntry,
   Settings,
+  Tenant,
   TransferEntry
 } from './table.ts'
 
@@ -15,6 +18,8 @@ import type {
 export const tableLimits = {
   /** Slot numbers have 16 bits, and the highest one means "no slot". */
   slotCount: 32_768,
+  /** The original slots and those of all splits. */
+  slotTotal: 0xffff,
   /** Epochs have 32 bits. */
   epoch: 0xffff_ffff,
   level: 0xffff,
@@ -31,7 +36,8 @@ export const tableLimits = {
   clientAddresses: 16,
   pins: 10_000,
   tenants: 64,
-  /** Per tenant: a pin moves all of them at once. */
+  splits: 64,
+  /** Per declared tenant: a pin moves all of them at once. */
   tenantSlots: 1_024,
   tenantPrefixBytes: 32,
   /** Slots that move at the same time. */
@@ -60,7 +66,7 @@ const printable = /^[^\p{Cc}\p{Cs}]*$/u
  * Whether `id` may name a set or a process: 1 to 64 of `A–Z a–z 0–9 . _ -`, the first a letter or
  * digit.
  */
-function validId(id: string): boolean {
+export function validId(id: string): boolean {
   return id.length <= tableLimits.idBytes && idPattern.test(id)
 }
 
@@ -90,7 +96,9 @@ export function tableFault(table: RoutingTable, valid?: RoutingTable): string | 
   return (
     setsFault(table, valid) ??
     runsFault(table, valid) ??
+    splitsFault(table) ??
     tenantsFault(table) ??
+    placementsFault(table) ??
     pinsFault(table) ??
     arbitersFault(table.arbiters) ??
     movesFault(table) ??
@@ -151,13 +159,14 @@ function setFault(set: SetEntry): string | undefined {
 
 function runsFault(table: RoutingTable, valid?: RoutingTable): string | undefined {
   const sets = new Set(table.sets.map(set => set.id))
+  const total = slotTotal(table)
   const isKnown =
-    table.runs === valid?.runs && table.slotCount === valid.slotCount && table.epoch >= valid.epoch
+    table.runs === valid?.runs && total === slotTotal(valid) && table.epoch >= valid.epoch
   if (isKnown && valid.sets.every(({ id }) => sets.has(id))) return undefined
   let next = 0
   let before: { setId: string; slotEpoch: number } | undefined
   for (const run of table.runs) {
-    if (run.first !== next || !whole(run.count, 1, table.slotCount - next)) {
+    if (run.first !== next || !whole(run.count, 1, total - next)) {
       return 'slot runs do not cover the slots without a gap'
     }
     if (!sets.has(run.setId)) return 'a slot run names an unknown set'
@@ -168,7 +177,7 @@ function runsFault(table: RoutingTable, valid?: RoutingTable): string | undefine
     before = run
     next += run.count
   }
-  return next === table.slotCount ? undefined : 'slot runs do not cover all slots'
+  return next === total ? undefined : 'slot runs do not cover all slots'
 }
 
 function pinsFault(table: RoutingTable): string | undefined {
@@ -187,22 +196,49 @@ function pinsFault(table: RoutingTable): string | undefined {
   return undefined
 }
 
-function tenantsFault({ tenants, slotCount }: RoutingTable): string | undefined {
+function splitsFault(table: RoutingTable): string | undefined {
+  const { splits, placements, level, epoch } = table
+  if ((splits ?? placements) && level < splitsLevel) return 'the feature level has no splits'
+  if (splits === undefined) return undefined
+  if (!whole(splits.length, 1, tableLimits.splits) || slotTotal(table) > tableLimits.slotTotal) {
+    return 'too few or many splits'
+  }
+  for (const [i, split] of splits.entries()) {
+    const hasEpochs = whole(split.epoch, 1, epoch) && whole(split.changedEpoch, 0, epoch)
+    if (!hasEpochs || !validPrefix(split.prefix) || !validId(split.tenant)) {
+      return 'a split is malformed'
+    }
+    if (splits.slice(0, i).some(({ prefix }) => prefix.startsWith(split.prefix))) {
+      return 'a split covers an earlier one'
+    }
+  }
+  return undefined
+}
+
+function tenantsFault(table: RoutingTable): string | undefined {
+  const { tenants, slotCount, splits } = table
   if (tenants.length === 0) return undefined
   if (tenants.length > tableLimits.tenants) return 'too many tenants'
   if (!ascending(tenants, tenant => tenant.prefix)) return 'tenants are not sorted by prefix'
   if (new Set(tenants.map(({ id }) => id)).size < tenants.length)
     return 'two tenants have the same id'
-  let next = tenants[0]!.first
-  if (!whole(next, Math.floor(slotCount / 2) + 1, slotCount)) {
-    return 'the tenants have at least half of the slots'
-  }
   for (const [i, { id, prefix, first, count }] of tenants.entries()) {
     if (!validId(id) || !validPrefix(prefix)) return 'a tenant is malformed'
     // Strings between a prefix and a key with this prefix also have the prefix, so comparing
     // neighbours is sufficient.
     if (tenants[i + 1]?.prefix.startsWith(prefix))
       return 'the prefix of a tenant begins with another one'
+    const split = splits?.[first / slotCount - 1]
+    const hasSplit = split?.prefix === prefix && split.tenant === id && count === slotCount
+    if (first >= slotCount && !hasSplit) return 'an added tenant lacks its split'
+  }
+  return declaredFault(declaredTenants(table), slotCount)
+}
+
+function declaredFault(tenants: readonly Tenant[], slotCount: number): string | undefined {
+  let next = tenants[0]?.first ?? slotCount
+  if (!whole(next, 1, slotCount)) return 'the tenants have all slots'
+  for (const { first, count } of tenants) {
     if (first !== next || !whole(count, 1, tableLimits.tenantSlots)) {
       return 'the slots of the tenants have gaps'
     }
@@ -211,19 +247,35 @@ function tenantsFault({ tenants, slotCount }: RoutingTable): string | undefined 
   return next === slotCount ? undefined : 'the slots of the tenants are not the last ones'
 }
 
+function placementsFault({ placements, tenants, sets }: RoutingTable): string | undefined {
+  if (placements === undefined) return undefined
+  const isValid =
+    placements.length > 0 &&
+    ascending(placements, ({ tenant }) => tenant) &&
+    placements.every(
+      placement =>
+        tenants.some(({ id }) => id === placement.tenant) &&
+        placement.sets.length > 0 &&
+        ascending(placement.sets, id => id) &&
+        placement.sets.every(setId => sets.some(({ id }) => id === setId))
+    )
+  return isValid ? undefined : 'a placement is malformed'
+}
+
 /** Whether `prefix` is valid for a tenant. */
 export function validPrefix(prefix: string): boolean {
   return prefix !== '' && validText(prefix, tableLimits.tenantPrefixBytes)
 }
 
-function movesFault({ moves, sets, runs, slotCount, epoch }: RoutingTable): string | undefined {
+function movesFault(table: RoutingTable): string | undefined {
+  const { moves, sets, runs, epoch } = table
   if (moves.length === 0) return undefined
   if (moves.length > tableLimits.moves) return 'too many moves'
   if (!ascending(moves, move => move.slot)) return 'moves are not sorted by slot'
   const known = new Set(sets.map(set => set.id))
   const owners = ownersOf(runs)
   for (const move of moves) {
-    if (!whole(move.slot, 0, slotCount - 1)) return 'a move has an unknown slot'
+    if (!whole(move.slot, 0, slotTotal(table) - 1)) return 'a move has an unknown slot'
     if (!whole(move.epoch, 1, epoch)) return 'a move has a later epoch'
     if (!known.has(move.to)) return 'a move names an unknown set'
     if (owners[move.slot] === move.to) return 'a slot moves to its own set'

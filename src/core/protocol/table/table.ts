@@ -14,14 +14,18 @@ export interface RoutingTable {
   readonly epoch: number
   /** Feature level, from 1: every node knows it. It never decreases. See feature-level.ts. */
   readonly level: number
-  /** A power of two that never changes. */
+  /** The number of original slots: a power of two that never changes. See also `splits`. */
   readonly slotCount: number
-  /** Ascending, gap-free, covering 0 … slotCount − 1. */
+  /** Ascending, gap-free, covering all slots: see `slotTotal`. */
   readonly runs: readonly SlotRun[]
   /** Sorted by match and value. */
   readonly pins: readonly Pin[]
-  /** Sorted by prefix. Never changes. */
+  /** Sorted by prefix. Those in the original slots never change. */
   readonly tenants: readonly Tenant[]
+  /** In the order of their creation; none is ever removed. Missing before the first one. */
+  readonly splits?: readonly TenantSplit[] | undefined
+  /** Sorted by tenant. Missing if there are none. */
+  readonly placements?: readonly Placement[] | undefined
   /** Slots that are moving to another set, ascending. `runs` still names their present owner. */
   readonly moves: readonly SlotMove[]
   /**
@@ -105,11 +109,41 @@ export interface SlotMove {
 }
 
 /**
- * Keys with a common prefix and separate slots. The slots of all tenants are at the end of the slot
- * space, without gaps, in the order of the table.
+ * Keys with a common prefix and separate slots. Tenants that were declared before the first start
+ * have the last original slots, without gaps, in the order of the table. A tenant that was added
+ * later has the slots of a `Split`.
  */
 export interface Tenant extends SlotRange {
   readonly id: string
+}
+
+/**
+ * Gives the keys with a prefix new slots, one for each original slot (ADR 292). The split with
+ * index i has the slots from (i + 1) × slotCount on. Its prefix may extend that of an earlier one.
+ */
+export interface Split {
+  readonly prefix: string
+  /** The epoch of the first table with this split. */
+  readonly epoch: number
+}
+
+/** A split, and the tenant for which it was made. It remains after the removal of the tenant. */
+export interface TenantSplit extends Split {
+  readonly tenant: string
+  /**
+   * The epoch at which the tenant was added or removed, while the handles of its users may still be
+   * stored as before that. Afterwards it is 0.
+   */
+  readonly changedEpoch: number
+}
+
+/** Keeps the slots of a tenant in some sets. */
+export interface Placement {
+  readonly tenant: string
+  /** Ascending; at least one. */
+  readonly sets: readonly string[]
+  /** These sets accept no other slots. */
+  readonly isExclusive: boolean
 }
 
 /** The slots from `first` that only keys with `prefix` use. No prefix begins with another one. */

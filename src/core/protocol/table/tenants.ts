@@ -1,8 +1,12 @@
 import { RingsetError } from '#base/errors.ts'
 import { tenantOf } from './slot-of.ts'
 import type { RoutingTable, Tenant } from './table.ts'
+import { tableLimits } from './table-rules.ts'
 
 type Tenants = Pick<RoutingTable, 'tenants'>
+
+/** For messages about a malformed name or prefix. */
+export const tenantRules = `the name of a tenant or set has 1 to ${tableLimits.idBytes} of A-Z a-z 0-9 . _ -, and a prefix has 1 to ${tableLimits.tenantPrefixBytes} bytes`
 
 /** Throws TENANT_UNKNOWN. */
 export function tenantNamed(table: Tenants, id: string): Tenant {

@@ -54,7 +54,11 @@ export const codeOfRefusal = {
   usedKey: 'API_KEY_EXISTS',
   tooManyKeys: 'TOO_MANY_API_KEYS',
   pinned: 'SLOT_PINNED',
-  unknownTenant: 'TENANT_UNKNOWN'
+  unknownTenant: 'TENANT_UNKNOWN',
+  oldLevel: 'FEATURE_DISABLED',
+  overlappingTenant: 'TENANT_OVERLAPS',
+  tooManyTenants: 'TOO_MANY_TENANTS',
+  fixedTenant: 'TENANT_IN_USE'
 } as const satisfies Record<Exclude<ArbiterResult, 'done'>, ErrorCode>
 
 /** Reports the results of changes to their callers. */

@@ -1,7 +1,9 @@
 import { pinnedSlots } from '#protocol/table/pins.ts'
 import { assignRuns, ownersOf } from '#protocol/table/runs.ts'
+import { slotTotal } from '#protocol/table/slot-of.ts'
 import type { RoutingTable, SlotMove } from '#protocol/table/table.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
+import { placementAgainst } from '#protocol/table/tenants/placements.ts'
 
 /** Why a slot cannot move. */
 export type MoveRefusal =
@@ -40,8 +42,8 @@ export function withMoves(
   const owners = ownersOf(table.runs)
   const begun: SlotMove[] = []
   for (const slot of slots) {
-    if (slot >= table.slotCount) return 'unknownSlot'
-    if ((pinned.get(slot) ?? to) !== to) return 'pinned'
+    if (slot >= slotTotal(table)) return 'unknownSlot'
+    if ((pinned.get(slot) ?? to) !== to || placementAgainst(table, slot, to)) return 'pinned'
     const move = moveOf(table, slot)
     if (move !== undefined && move.to !== to) return 'moving'
     if (move !== undefined || owners[slot] === to) continue

@@ -1,12 +1,29 @@
-import { type Field, hundredths, list, oneOf, struct, text, variant } from '#base/fields.ts'
-import type { GreyRule, RoutingTable } from '#protocol/table/table.ts'
+import {
+  bool,
+  type Field,
+  hundredths,
+  list,
+  oneOf,
+  struct,
+  text,
+  uint,
+  variant
+} from '#base/fields.ts'
+import type { GreyRule, Placement, RoutingTable } from '#protocol/table/table.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
 import { type RuleRefusal, withoutRules, withRule } from './grey.ts'
 import { type Pinned, type PinRefusal, withoutPin, withPin } from './pins.ts'
+import {
+  type TenantRefusal,
+  withoutTenant,
+  withPlacement,
+  withSettledSplit,
+  withTenant
+} from './tenants.ts'
 
 /**
- * Orders of operators about users: which set serves a user or a tenant, and which users get logics
- * of a version.
+ * Orders of operators about users: which tenants exist, which sets serve a user or a tenant, and
+ * which users get logics of a version.
  */
 export type Order =
   | ({ readonly type: 'pin'; readonly setId: string } & Pinned)
@@ -14,20 +31,36 @@ export type Order =
   | { readonly type: 'grey'; readonly rule: GreyRule }
   /** With an empty `version`: all rules. */
   | { readonly type: 'ungrey'; readonly version: string }
+  | TenantOrder
 
-export type OrderRefusal = PinRefusal | RuleRefusal
+export type TenantOrder =
+  | { readonly type: 'addTenant'; readonly id: string; readonly prefix: string }
+  | { readonly type: 'removeTenant'; readonly id: string }
+  | { readonly type: 'settleSplit'; readonly prefix: string; readonly changedEpoch: number }
+  | ({ readonly type: 'placeTenant' } & Placement)
+
+export type OrderRefusal = PinRefusal | RuleRefusal | TenantRefusal
 
 const { idBytes, pinBytes, versionBytes, greyNames } = tableLimits
 const pinned = { match: oneOf(['uid', 'tenant']), value: text(pinBytes) }
 const names = list(text(pinBytes), greyNames)
 const version = text(versionBytes)
 const rule = struct({ version, percent: hundredths(), uids: names, prefixes: names })
-export const orderField = variant({
-  pin: struct({ ...pinned, setId: text(idBytes) }),
-  unpin: struct(pinned),
-  grey: struct({ rule }),
-  ungrey: struct({ version })
-}) as Field<Order>
+const id = text(idBytes)
+const prefix = text(tableLimits.tenantPrefixBytes)
+export const orderField = variant(
+  {
+    pin: struct({ ...pinned, setId: id }),
+    unpin: struct(pinned),
+    grey: struct({ rule }),
+    ungrey: struct({ version }),
+    addTenant: struct({ id, prefix }),
+    removeTenant: struct({ id }),
+    settleSplit: struct({ prefix, changedEpoch: uint() }),
+    placeTenant: struct({ tenant: id, sets: list(id, tableLimits.sets), isExclusive: bool() })
+  },
+  { addTenant: 12, removeTenant: 13, settleSplit: 14, placeTenant: 15 }
+) as Field<Order>
 
 /**
  * The table after an order. Returns the same object when there is no change.
@@ -47,11 +80,33 @@ export function withOrder(
       return withRule(table, order.rule)
     case 'ungrey':
       return withoutRules(table, order.version)
+    case 'addTenant':
+      return withTenant(table, order, epoch)
+    case 'removeTenant':
+      return withoutTenant(table, order.id, epoch)
+    case 'settleSplit':
+      return withSettledSplit(table, order)
+    case 'placeTenant':
+      return withPlacement(table, order)
   }
 }
 
 /** The subject of an order: of two orders in one entry, the later one counts. */
 export function subjectOf(order: Order): string {
-  if (order.type === 'grey') return `grey/${order.rule.version}`
-  return order.type === 'ungrey' ? `grey/${order.version}` : `${order.match}/${order.value}`
+  switch (order.type) {
+    case 'pin':
+    case 'unpin':
+      return `${order.match}/${order.value}`
+    case 'grey':
+      return `grey/${order.rule.version}`
+    case 'ungrey':
+      return `grey/${order.version}`
+    case 'addTenant':
+    case 'removeTenant':
+      return `existence/${order.id}`
+    case 'settleSplit':
+      return `split/${order.prefix}`
+    case 'placeTenant':
+      return `placement/${order.tenant}`
+  }
 }

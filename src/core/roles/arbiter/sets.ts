@@ -1,6 +1,7 @@
 import { assert } from '#base/errors.ts'
 import type { ReplicaEntry, RouterEntry, RoutingTable, SetEntry } from '#protocol/table/table.ts'
 import { processCount, tableFault, tableLimits, validReplica } from '#protocol/table/table-rules.ts'
+import { sharedSets } from '#protocol/table/tenants/placements.ts'
 import { type RowFormat, rowContent, storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { SetChange } from './arbiter-commands.ts'
@@ -170,13 +171,17 @@ function lost(table: RoutingTable, set: SetEntry, { routers }: SetChange): Judge
 }
 
 /** Why a set cannot be removed. */
-function heldBack({ sets, pins }: RoutingTable, set: SetEntry): SetRefusal | undefined {
-  if (sets.every(({ id, state }) => id === set.id || state !== 'active')) return 'lastSet'
-  return pins.some(({ setId }) => setId === set.id) ? 'pinnedSet' : undefined
+function heldBack(table: RoutingTable, set: SetEntry): SetRefusal | undefined {
+  if (sharedSets(table).every(({ id }) => id === set.id)) return 'lastSet'
+  return isPinned(table, set.id) ? 'pinnedSet' : undefined
+}
+
+function isPinned({ pins, placements = [] }: RoutingTable, id: string): boolean {
+  return pins.some(({ setId }) => setId === id) || placements.some(({ sets }) => sets.includes(id))
 }
 
 function removed(table: RoutingTable, set: SetEntry, clean: boolean): JudgedSet | SetRefusal {
-  if (table.pins.some(({ setId }) => setId === set.id)) return 'pinnedSet'
+  if (isPinned(table, set.id)) return 'pinnedSet'
   // No router of a lost set can report that it is clean.
   const left = set.state === 'lost' || (set.state === 'draining' && clean)
   if (!left || inUse(table, set.id)) return 'setNotEmpty'

@@ -43,9 +43,8 @@ export class CompoundRequest<K extends RequestKind> {
     payload: PayloadOf<S>,
     onDone: RequestOptions<S>['onDone']
   ): void {
-    const slot = this.#env.table().slotOf(key)
     const deadlineMs = Math.max(this.#deadlineAtMs - this.#env.nowMs(), 1)
-    this.#route.request({ slot }, kind, payload, { deadlineMs, meter: this.#meter, onDone })
+    this.#route.request({ key }, kind, payload, { deadlineMs, meter: this.#meter, onDone })
   }
 
   /** Like `send`, but an error ends the whole request. */

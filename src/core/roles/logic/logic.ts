@@ -138,9 +138,9 @@ export class Logic implements Role {
       } else if (request.kind === 'ROOM_PUBLISH' && this.#hooked !== undefined) {
         this.#hooked.publish(this.#compound(this.#answering(from, request)), request.payload)
       } else {
-        const slot = view.slotOf(this.#checkedKey(request))
+        const key = this.#checkedKey(request)
         const options = this.#answering<ForwardedKind>(from, request)
-        this.#route.request({ slot }, request.kind, request.payload, options)
+        this.#route.request({ key }, request.kind, request.payload, options)
       }
     } catch (error) {
       if (!(error instanceof RingsetError) || error.code === 'INTERNAL') throw error
@@ -187,8 +187,7 @@ export class Logic implements Role {
     deadlineAtMs: number,
     { meter, onDone }: RequestOptions<'APPEND'>
   ): void {
-    const slot = this.#env.table().slotOf(routingKey)
-    this.#route.request({ slot }, 'APPEND', payload, {
+    this.#route.request({ key: routingKey }, 'APPEND', payload, {
       deadlineMs: Math.max(deadlineAtMs - this.#env.nowMs(), 1),
       meter,
       onDone: result => {
@@ -237,11 +236,11 @@ export class Logic implements Role {
   #readGroup(from: EndpointId, request: Packet<'GROUP_INFO' | 'GROUP_MEMBERS'>): void {
     const { kind, payload } = request
     const view = this.#env.table()
-    const home = view.slotOf(parseSession(payload.session).routingKey)
-    const setId = view.owner(home)?.setId ?? ''
+    const home = parseSession(payload.session).routingKey
+    const setId = view.owner(view.slotOf(home))?.setId ?? ''
     const asksCopy = this.#route.isDown(setId)
     const { onDone, ...options } = this.#answering<typeof kind>(from, request)
-    this.#route.request({ slot: asksCopy ? view.slotOf(payload.uid) : home }, kind, payload, {
+    this.#route.request({ key: asksCopy ? payload.uid : home }, kind, payload, {
       ...options,
       onDone: result =>
         onDone(asksCopy && result instanceof RingsetError ? outageError(setId) : result)
@@ -254,15 +253,15 @@ export class Logic implements Role {
     const view = this.#env.table()
     const options = this.#answering<typeof kind>(from, request)
     const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
-    this.#route.request({ slot: view.slotOf(payload.uid) }, kind, payload, {
+    this.#route.request({ key: payload.uid }, kind, payload, {
       ...options,
       onDone: result => {
         const isOutsider = result instanceof RingsetError && result.code === 'NOT_MEMBER'
         const deadlineMs = deadlineAtMs - this.#env.nowMs()
         if (!isOutsider || deadlineMs <= 0 || !hasLevel(view.table, visitorsLevel))
           return options.onDone(result)
-        const slot = view.slotOf(parseSession(payload.session).routingKey)
-        this.#route.request({ slot }, kind, payload, { ...options, deadlineMs })
+        const key = parseSession(payload.session).routingKey
+        this.#route.request({ key }, kind, payload, { ...options, deadlineMs })
       }
     })
   }
@@ -271,11 +270,11 @@ export class Logic implements Role {
   #searchOpenGroups(from: EndpointId, request: Packet<'SEARCH_OPEN'>): void {
     const { payload } = request
     const view = this.#env.table()
-    const slot = payload.sessions
-      .map(session => view.slotOf(parseSession(session).routingKey))
-      .find(home => !this.#route.isDown(view.owner(home)?.setId ?? ''))
-    if (slot !== undefined) {
-      this.#route.request({ slot }, 'SEARCH_OPEN', payload, this.#answering(from, request))
+    const key = payload.sessions
+      .map(session => parseSession(session).routingKey)
+      .find(home => !this.#route.isDown(view.owner(view.slotOf(home))?.setId ?? ''))
+    if (key !== undefined) {
+      this.#route.request({ key }, 'SEARCH_OPEN', payload, this.#answering(from, request))
       return
     }
     const isPartial = payload.sessions.length > 0

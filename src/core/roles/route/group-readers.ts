@@ -21,9 +21,9 @@ export function findReaders(
   onDone: (result: Readers | RingsetError) => void
 ): void {
   const deadlineAtMs = env.nowMs() + deadlineMs
-  const slot = env.table().slotOf(parseSession(session).routingKey)
+  const key = parseSession(session).routingKey
   const payload = { uid, session, after: 0, enough: groupLimits.readByMembers + 1 }
-  route.request({ slot }, 'GROUP_MEMBERS', payload, {
+  route.request({ key }, 'GROUP_MEMBERS', payload, {
     deadlineMs,
     meter,
     onDone: result => {
@@ -59,7 +59,7 @@ function askSets(
   if (open === 0) onDone({ read, unread })
   for (const uids of bySet.values()) {
     const payload = { ...request, uids }
-    route.request({ slot: table.slotOf(uids[0]!) }, 'GROUP_READERS', payload, {
+    route.request({ key: uids[0]! }, 'GROUP_READERS', payload, {
       deadlineMs,
       meter,
       onDone: result => {

@@ -12,7 +12,7 @@ interface Read {
   readonly options: RequestOptions<'HISTORY_READ'>
   readonly deadlineAtMs: number
   readonly homeSet: string
-  readonly slots: Readonly<Record<HistorySource, number>>
+  readonly keys: Readonly<Record<HistorySource, string>>
 }
 
 interface Silence {
@@ -45,27 +45,24 @@ export class HistoryReads {
   read(range: PayloadOf<'HISTORY_READ'>, options: RequestOptions<'HISTORY_READ'>): void {
     const view = this.#env.table()
     const { uid, session } = range
-    const slots = {
-      home: view.slotOf(parseSession(session).routingKey),
-      copy: view.slotOf(uid)
-    }
-    const homeSet = view.owner(slots.home)?.setId ?? ''
+    const keys = { home: parseSession(session).routingKey, copy: uid }
+    const homeSet = view.owner(view.slotOf(keys.home))?.setId ?? ''
     const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
-    const read: Read = { range, options, deadlineAtMs, homeSet, slots }
+    const read: Read = { range, options, deadlineAtMs, homeSet, keys }
     if (range.copy) this.#ask(read, 'copy')
-    else if (homeSet === view.owner(slots.copy)?.setId) this.#ask(read, 'home')
+    else if (homeSet === view.owner(view.slotOf(uid))?.setId) this.#ask(read, 'home')
     else if (this.#isSilent(read)) this.#ask(read, 'copy', 'home')
     else this.#ask(read, 'home', 'copy', 'home')
   }
 
   /** Tries one place after the other until one answers; the last one may use the remaining time. */
   #ask(read: Read, place: HistorySource, ...others: readonly HistorySource[]): void {
-    const { range, options, deadlineAtMs, homeSet, slots } = read
+    const { range, options, deadlineAtMs, homeSet, keys } = read
     const [next, ...rest] = others
     const leftMs = deadlineAtMs - this.#env.nowMs()
     const shareMs = Math.min(leftMs, options.deadlineMs / 2, timeoutMs)
     const payload = { ...range, copy: place === 'copy' }
-    this.#route.request({ slot: slots[place] }, 'HISTORY_READ', payload, {
+    this.#route.request({ key: keys[place] }, 'HISTORY_READ', payload, {
       ...options,
       deadlineMs: next === undefined ? leftMs : shareMs,
       onDone: result => {
@@ -89,14 +86,14 @@ export class HistoryReads {
    * Probes the home set in parallel to the read, so that no read has to wait to detect its
    * recovery.
    */
-  #isSilent({ homeSet, slots, range }: Read): boolean {
+  #isSilent({ homeSet, keys, range }: Read): boolean {
     const nowMs = this.#env.nowMs()
     const silence = this.#silences.get(homeSet)
     if (silence === undefined || nowMs >= silence.untilMs) return false
     if (nowMs < silence.probeAtMs) return true
     silence.probeAtMs = nowMs + probeEveryMs
     const payload = { sessions: [range.session] }
-    this.#route.request({ slot: slots.home }, 'LATEST', payload, {
+    this.#route.request({ key: keys.home }, 'LATEST', payload, {
       deadlineMs: timeoutMs,
       onDone: result => {
         if (isSilence(result)) this.#silent(homeSet)

@@ -118,8 +118,7 @@ export class OrderedAppends {
     const { minWindow = 0, ...message } = append.message
     const window = Math.max(order.window, minWindow)
     const payload = { ...message, order: { ...order, window, connSeq: 0 } }
-    const slot = this.#env.table().slotOf(queue.routingKey)
-    this.#route.request({ slot }, 'APPEND', payload, {
+    this.#route.request({ key: queue.routingKey }, 'APPEND', payload, {
       deadlineMs,
       onDone: result => {
         if (!(result instanceof RingsetError)) this.#finish(queue, append, result)

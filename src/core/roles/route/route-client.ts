@@ -94,7 +94,8 @@ export class RouteClient {
 
   /**
    * Sends `payload` to the leader of the target's set and retries until an answer, a final error or
-   * the deadline. A request for a slot of a set that is down ends with the next tick.
+   * the deadline. A request for a slot of a set that is down ends with the next tick. Throws
+   * NO_TABLE for a key without a table.
    */
   request<K extends RequestKind>(
     target: RouteTarget,
@@ -105,8 +106,9 @@ export class RouteClient {
     this.#requests++
     const nowMs = this.#env.nowMs()
     const { maxPending, maxPendingPerSet } = this.#options
-    const setId =
-      'setId' in target ? target.setId : (this.#env.table().owner(target.slot)?.setId ?? '')
+    const view = this.#env.table()
+    const place = 'key' in target ? { key: target.key, slot: view.slotOf(target.key) } : target
+    const setId = 'setId' in place ? place.setId : (view.owner(place.slot)?.setId ?? '')
     const quota = this.#quotas.of(setId, nowMs)
     if (this.#pending.size >= maxPending || quota.pending >= maxPendingPerSet) {
       options.onDone(new RingsetError('OVERLOADED', undefined, { retryAfterMs: 100 }))
@@ -114,7 +116,7 @@ export class RouteClient {
     }
     const pending = new Pending(
       ++this.#sequence,
-      target,
+      place,
       quota,
       kind,
       payload,
@@ -187,6 +189,7 @@ export class RouteClient {
     this.#outages.update()
     const view = this.#env.table()
     for (const pending of this.#pending.values()) {
+      if (pending.key !== undefined && view.table?.splits) pending.slot = view.slotOf(pending.key)
       if (pending.phase === 'sent' || pending.sentEpoch >= view.epoch) continue
       const moved =
         pending.setId === undefined && view.owner(pending.slot)?.setId !== pending.flow?.setId

@@ -21,10 +21,13 @@ export interface RouteEnv {
 }
 
 /**
- * By slot: the set that owns it, which may change during the request. By set: that set's group, for
- * requests that belong to no slot.
+ * By key: the set that owns the slot of a uid or another name; both may change during the request.
+ * By slot: the set that owns it. By set: that set's group, for requests that belong to no slot.
  */
-export type RouteTarget = { readonly slot: number } | { readonly setId: string }
+export type RouteTarget =
+  | { readonly key: string }
+  | { readonly slot: number }
+  | { readonly setId: string }
 
 /**
  * The answer packet, or an error: `error.outcome` tells whether the request may still take effect.

@@ -16,7 +16,9 @@ export class Pending implements PendingEntry {
   wakeAtMs = 0
   wakeTick = -1
   readonly sequence: number
-  readonly slot: number
+  /** If set, `slot` follows the table, because a split gives a key another slot. */
+  readonly key: string | undefined
+  slot: number
   /** Set for a request to a set's group instead of a slot's owner. */
   readonly setId: string | undefined
   /** Limits of the set that the request was for when it was created. */
@@ -53,7 +55,7 @@ export class Pending implements PendingEntry {
 
   constructor(
     sequence: number,
-    target: { readonly slot?: number; readonly setId?: string },
+    target: { readonly key?: string; readonly slot?: number; readonly setId?: string },
     quota: SetQuota,
     kind: RequestKind,
     payload: Packet['payload'],
@@ -62,6 +64,7 @@ export class Pending implements PendingEntry {
     onDone: (result: RouteResult<RequestKind>) => void
   ) {
     this.sequence = sequence
+    this.key = target.key
     this.slot = target.slot ?? noSlot
     this.setId = target.setId
     this.quota = quota

@@ -1,14 +1,23 @@
-import { slotOfKey } from '#protocol/table/slot-of.ts'
-import type { RoutingTable } from '#protocol/table/table.ts'
+import { runsWithin } from '#protocol/table/runs.ts'
+import { declaredTenants, slotOfKey } from '#protocol/table/slot-of.ts'
+import type { RoutingTable, SlotRun } from '#protocol/table/table.ts'
 
 /** The sets with slots of the tenant with this prefix: empty for no tenant, undefined for all. */
 export function setsOfPrefix(table: RoutingTable, prefix?: string): string[] {
-  return [...new Set(runsOf(table, prefix).map(({ setId }) => setId))]
+  if (prefix === undefined) return setsOf(table.runs)
+  // The slots of a removed tenant have users without a tenant.
+  const removed = (table.splits ?? []).filter(
+    split => prefix === '' && !table.tenants.some(tenant => tenant.prefix === split.prefix)
+  )
+  return setsOf([prefix, ...removed.map(split => split.prefix)].flatMap(one => runsOf(table, one)))
 }
+
+const setsOf = (runs: readonly SlotRun[]): string[] => [...new Set(runs.map(({ setId }) => setId))]
 
 /** A uid whose slot the set owns. Undefined if it has no slots. */
 export function keyInSet(table: RoutingTable, setId: string): string | undefined {
-  for (const prefix of ['', ...table.tenants.map(tenant => tenant.prefix)]) {
+  const { tenants, splits = [] } = table
+  for (const prefix of new Set(['', ...[...tenants, ...splits].map(({ prefix }) => prefix)])) {
     const runs = runsOf(table, prefix).filter(run => run.setId === setId)
     for (let i = 0; runs.length > 0 && i < 32 * table.slotCount; i++) {
       const key = `${prefix}#${i.toString(36)}`
@@ -19,9 +28,12 @@ export function keyInSet(table: RoutingTable, setId: string): string | undefined
   return undefined
 }
 
-function runsOf({ runs, tenants, slotCount }: RoutingTable, prefix: string | undefined) {
-  if (prefix === undefined) return runs
-  const common = { first: 0, count: tenants[0]?.first ?? slotCount }
-  const { first, count } = tenants.find(tenant => tenant.prefix === prefix) ?? common
-  return runs.filter(run => run.first < first + count && run.first + run.count > first)
+/** The runs of the slots that names with this prefix, and without a longer one, can have. */
+function runsOf(table: RoutingTable, prefix: string): SlotRun[] {
+  const { runs, slotCount, splits = [] } = table
+  const declared = declaredTenants(table)
+  const first = slotCount * (1 + splits.findIndex(split => split.prefix === prefix))
+  const common = { first, count: declared[0]?.first ?? slotCount }
+  const range = declared.find(tenant => tenant.prefix === prefix) ?? common
+  return runsWithin(runs, range.first, range.first + range.count)
 }

@@ -20,7 +20,7 @@ export class UserChanges {
   change(uid: string, change: UserChange, options: RequestOptions<'USER_CHANGE'>): void {
     const { deadlineMs, onDone } = options
     const deadlineAtMs = this.#env.nowMs() + deadlineMs
-    const place = { slot: this.#env.table().slotOf(uid) }
+    const place = { key: uid }
     const decide = (after: number): void => {
       const leftMs = deadlineAtMs - this.#env.nowMs()
       const payload = { uid, change, after }

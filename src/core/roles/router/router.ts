@@ -50,6 +50,7 @@ export class Router implements Role {
   readonly #machine: RouterMachine
   readonly #replica: ReplicaApi
   readonly #parts: RouterParts
+  readonly #admission: Admission
   readonly #hints = new LeaderHints()
   readonly #listing: Listing
   readonly #elections: ElectionQueue
@@ -62,6 +63,7 @@ export class Router implements Role {
   #ledTerm = 0
   #isQuiet = false
   #messages = 0
+  #splitCount = 0
   #stoppingSinceMs: number | undefined
 
   constructor(env: RoleEnv, options: RouterOptions) {
@@ -77,7 +79,14 @@ export class Router implements Role {
     const replica = this.#replica
     const machine = this.#machine
     const { work } = machine.catalog
-    const rows = { get: (key: string) => work.read(replica.getRow(key)) }
+    const rows = { get: (key: string) => work.read(replica.getRow(machine.keys.of(key))) }
+    const readRows: RouterParts['readRows'] = (range, done) =>
+      machine.keys.read(
+        range,
+        machine.ownership.newestSpace(rows),
+        (piece, next) => replica.readRows(piece, next),
+        done
+      )
     const hints = this.#hints
     const diskLow = (): boolean => options.diskLow?.() ?? false
     const calls = new SetCalls(env, hints)
@@ -91,6 +100,7 @@ export class Router implements Role {
       replica,
       machine,
       rows,
+      readRows,
       work,
       hints,
       calls,
@@ -102,6 +112,7 @@ export class Router implements Role {
     }
     this.#parts = parts
     const admission = new Admission(parts)
+    this.#admission = admission
     const arbiters = (): readonly EndpointId[] => arbitersOf(env.table(), options.arbiters)
     this.#listing = new Listing(parts)
     this.#elections = new ElectionQueue(env, admission)
@@ -123,6 +134,7 @@ export class Router implements Role {
     const announcement = () =>
       announcementOf(options, env.bootId, this.#stoppingSinceMs !== undefined)
     this.#announcer = new Announcer(env, arbiters, announcement, options.announceMs)
+    this.#followSpace()
   }
 
   #listener(): MachineListener {
@@ -156,7 +168,9 @@ export class Router implements Role {
       indexed: (slot, uid) => {
         if (this.#ledTerm !== 0) this.#leader.orderBuilder.examine({ slot, uid })
       },
-      membersChanged: ({ session }, uids) => {
+      membersChanged: (row, uids) => {
+        const { session } = row
+        this.#leader.groups.memberSlots.membersChanged(row, uids)
         this.#leader.delivery.groups.membersChanged(session, uids)
         this.#leader.notifier.groups.membersChanged(session, uids)
       },
@@ -229,8 +243,19 @@ export class Router implements Role {
 
   onTable(): void {
     this.#hints.prune(this.#env.table())
+    this.#followSpace()
     for (const part of this.#leaderParts) part.onTable?.()
     this.#steps.ticks.wake()
+  }
+
+  #followSpace(): void {
+    const { table } = this.#env.table()
+    if (table === undefined) return
+    this.#machine.keys.useSlotCount(table.slotCount)
+    this.#machine.ownership.expect(table)
+    const splitCount = table.splits?.length ?? 0
+    if (splitCount !== this.#splitCount) for (const part of this.#leaderParts) part.onSplit?.()
+    this.#splitCount = splitCount
   }
 
   flush(): void {
@@ -335,6 +360,7 @@ export class Router implements Role {
   #dispatch(from: EndpointId, received: Packet): void {
     if (actorOf(from) === undefined) throw new RingsetError('FORBIDDEN', 'an unknown sender')
     if (received.hop > hopsMax) throw new RingsetError('BAD_PACKET', 'too many hops')
+    if (isFrom(from, 'client')) this.#admission.noteLogicClient(received)
     const { requests, reads } = this.#leader
     switch (received.kind) {
       case 'RAFT':

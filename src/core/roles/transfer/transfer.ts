@@ -98,6 +98,7 @@ export class Transfer implements TransferRole {
   readonly traces: Traces
   readonly #cutOff: CutOff
   readonly #ticks: TickList
+  #splitCount = 0
 
   constructor(
     env: RoleEnv,
@@ -222,8 +223,12 @@ export class Transfer implements TransferRole {
     this.#caller.onTable()
     this.#rooms.onTable()
     const view = this.#env.table()
+    const splitCount = view.table?.splits?.length ?? 0
+    const hasNewSplit = splitCount !== this.#splitCount
+    this.#splitCount = splitCount
     for (const connection of this.#connections.all()) {
       if (connection.phase === 'new' || connection.phase === 'forwarded') continue
+      if (hasNewSplit) connection.slot = view.slotOf(connection.uid)
       const owner = view.owner(connection.slot)
       if (owner && owner.setId !== this.#options.setId) this.#redirect(connection, owner.setId)
     }

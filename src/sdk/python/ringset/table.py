@@ -8,6 +8,7 @@ from .wire import FRAME_BYTES, Reader
 
 _FORMAT = 2
 _DELTA = 0x80
+_SPLITS_LEVEL = 5
 _HASH_BYTES = 8
 _U32 = 0xFFFFFFFF
 
@@ -37,7 +38,9 @@ class Table:
     owners: list[Owner]
     """By slot."""
     tenants: dict[str, range]
-    """The slots of each prefix."""
+    """The original slots of each prefix that was declared before the first start."""
+    splits: list[str]
+    """The prefixes of the tenants that were added later, in their order."""
 
     @property
     def cluster_tag(self) -> int:
@@ -48,7 +51,10 @@ class Table:
         for prefix, slots in self.tenants.items():
             if key.startswith(prefix):
                 return slots[crc % len(slots)]
-        return crc % (len(self.owners) - sum(map(len, self.tenants.values())))
+        slot_count = len(self.owners) // (1 + len(self.splits))
+        numbers = (i + 1 for i, prefix in enumerate(self.splits) if key.startswith(prefix))
+        common = slot_count - sum(map(len, self.tenants.values()))
+        return max(numbers, default=0) * slot_count + crc % common
 
 
 def is_delta(data: bytes) -> bool:
@@ -95,19 +101,18 @@ def decode_table(data: bytes) -> Table:
     _require(content_hash(content) == int.from_bytes(stated, "big"), "has a wrong hash")
     reader = _TableReader(content)
     _require(reader.u8() == _FORMAT, "has an unknown format")
-    cluster_id, epoch, exponent, _level = reader.u48(), reader.uint(), reader.u8(), reader.uint()
+    cluster_id, epoch, exponent, level = reader.u48(), reader.uint(), reader.u8(), reader.uint()
     _require(exponent <= 15, "has too many slots")
     slot_count = 1 << exponent
     routers = dict(reader.one_set() for _ in range(reader.uint()))
-    owners: list[Owner] = []
-    for _ in range(reader.uint()):
-        count, owner = reader.uint(), Owner(reader.pooled(), reader.uint())
-        _require(count <= slot_count - len(owners) and owner.set_id in routers, "has a wrong run")
-        owners += [owner] * count
-    _require(len(owners) == slot_count, "has slots without an owner")
+    owners = reader.owners(slot_count, routers)
     reader.skip_to_tenants()
     tenants = dict(reader.tenant() for _ in range(reader.uint()))
-    return Table(data, cluster_id, epoch, routers, owners, tenants)
+    splits = reader.splits() if level >= _SPLITS_LEVEL else []
+    _require(slot_count * (1 + len(splits)) <= 0xFFFF, "has too many slots")
+    if splits:
+        owners += reader.owners(slot_count * len(splits), routers)
+    return Table(data, cluster_id, epoch, routers, owners, tenants, splits)
 
 
 class _TableReader(Reader):
@@ -135,6 +140,37 @@ class _TableReader(Reader):
         for _logic in range(self.uint()):
             self._skip_process()
         return set_id, [self._router() for _ in range(self.uint())]
+
+    def owners(self, slots: int, sets: dict[str, list[Router]]) -> list[Owner]:
+        owners: list[Owner] = []
+        for _run in range(self.uint()):
+            count, owner = self.uint(), Owner(self.pooled(), self.uint())
+            _require(count <= slots - len(owners) and owner.set_id in sets, "has a wrong run")
+            owners += [owner] * count
+        _require(len(owners) == slots, "has slots without an owner")
+        return owners
+
+    def splits(self) -> list[str]:
+        """Reads from the end of the tenants. Most tables end before the splits."""
+        if self.u8():  # The origin.
+            self.text(), self.uint(), self.uint()
+        if self.u8():  # The settings.
+            self.uint()
+            for _setting in range(self.uint()):
+                self.text(), self.text()
+        for _key in range(self.uint() if self.u8() else 0):
+            self.text(), self.text(), self._texts(), self.text()
+            self.uint(), self.uint(), self.uint()
+        if self.u8():  # The lineage.
+            self.u8(), self._texts(), self.u8() and self.uint()
+        splits = []
+        for _split in range(0 if self.is_at_end else self.uint()):
+            splits.append(self.pooled())
+            self.uint(), self.pooled(), self.uint()
+        return splits
+
+    def _texts(self) -> list[str]:
+        return [self.text() for _ in range(self.uint())]
 
     def skip_to_tenants(self) -> None:
         for _pin in range(self.uint()):

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { reserveSlots } from '@ringset/core/protocol/table/slot-of.ts'
+import { declaredTenants, reserveSlots } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { parse } from 'yaml'
 import { missingFileStore } from '../rules/file-rules.ts'
@@ -76,8 +76,10 @@ interface Difference extends Record<string, unknown> {
 /** The fields that were fixed at the first start, and differ in this configuration. */
 export function fixedDifferences(config: ClusterConfig, foundation: Foundation): Difference[] {
   const wanted = foundationOf(config)
-  const tenantsText = ({ tenants }: Foundation): string =>
-    tenants.map(({ id, prefix, count }) => `${id} "${prefix}" ${count}`).join(', ') || 'none'
+  const tenantsText = (of: Foundation): string =>
+    declaredTenants(of)
+      .map(({ id, prefix, count }) => `${id} "${prefix}" ${count}`)
+      .join(', ') || 'none'
   const pairs = [
     ['cluster.slotCount', wanted.slotCount, foundation.slotCount],
     ['cluster.tenants', tenantsText(wanted), tenantsText(foundation)],
@@ -117,8 +119,7 @@ const dependencies: readonly Dependency[] = [
     field: 'cluster.isolateTenants',
     isSerious: true,
     missing: (_, tenants) =>
-      tenants.length === 0 &&
-      'the cluster has no tenants, which are declared before its first start'
+      tenants.length === 0 && 'the cluster has no tenants; `ringset tenant add` adds one'
   },
   {
     field: 'retention.tenants',

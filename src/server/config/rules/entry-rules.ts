@@ -90,15 +90,11 @@ export const entryRules: Readonly<Record<string, Rule>> = {
   },
   'rule-names-exist': (config, report) => {
     const pools = rolesOf(config, 'transfer').map(({ role }) => role.pool)
-    const tenants = config.cluster.tenants.map(({ id }) => id)
-    const check = (i: number, field: string, name: string, known: readonly string[]): void => {
-      if (known.includes(name)) return
-      const text = `is ${name}, but there is only: ${[...new Set(known)].join(', ') || 'none'}`
-      report(['entry', 'rules', i, field], text)
-    }
-    for (const [i, { pool, tenant }] of config.entry.rules.entries()) {
-      check(i, 'pool', pool, pools)
-      if (tenant !== undefined) check(i, 'tenant', tenant, tenants)
+    // The tenant of a rule may have been added later, so only a running node can check it.
+    for (const [i, { pool }] of config.entry.rules.entries()) {
+      if (pools.includes(pool)) continue
+      const text = `is ${pool}, but there is only: ${[...new Set(pools)].join(', ') || 'none'}`
+      report(['entry', 'rules', i, 'pool'], text)
     }
   },
   'network-zone-exists': ({ entry, nodes }, report) => {

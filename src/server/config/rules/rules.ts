@@ -36,12 +36,12 @@ const rules: Readonly<Record<string, Rule>> = {
       )
     }
   },
-  'tenants-below-half': ({ cluster: { tenants, slotCount } }, report) => {
+  'tenants-leave-slots': ({ cluster: { tenants, slotCount } }, report) => {
     const slots = tenants.reduce((sum, tenant) => sum + tenant.slots, 0)
-    if (slots * 2 < slotCount) return
+    if (slots < slotCount) return
     report(
       ['cluster', 'tenants'],
-      `have ${slots} slots, which is not less than half of ${slotCount}`
+      `have ${slots} slots, which leaves none of ${slotCount} for other users`
     )
   },
   'set-id-unique': ({ sets }, report) => {

@@ -120,7 +120,7 @@ const rule = z.strictObject({
   }),
   tenant: label(63, {
     about: 'Condition: the user belongs to this tenant.',
-    tradeOff: 'None; it must be one of `cluster.tenants`.'
+    tradeOff: 'None; `ringset tenant list` must show it.'
   }),
   sdkFrom: version('Condition: the SDK has this version or a newer one.'),
   sdkBelow: version('Condition: the SDK is older than this version.'),

@@ -56,7 +56,7 @@ const tenant = z.strictObject({
   }),
   slots: z.int().min(1).max(1_024).meta({
     description:
-      'Number of slots that only these users use. All tenants together must have less than half of the slots.',
+      'Number of slots that only these users use. At least one slot must remain for all other users.',
     unit: 'count',
     tradeOff:
       'More slots spread a tenant that is not pinned over more sets, and leave fewer slots for all other users.'

@@ -30,6 +30,8 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   changeSet: ({ set, change }) => `${capital(change)} set ${set}`,
   addPin: ({ uid, tenant, set }) => `Pin ${uid || tenant} to ${set}`,
   removePin: ({ uid, tenant }) => `Remove the pin of ${uid || tenant}`,
+  changeTenant: ({ change, tenant, sets }) =>
+    `${capital(change)} tenant ${tenant}${sets.length > 0 ? ` in ${sets.join(', ')}` : ''}`,
   setGrey: ({ version }) => `Give version ${version} to some users`,
   undoGrey: ({ version }) => `End the grey release of ${version || 'all versions'}`,
   changeSettings: ({ set, unset, restoreVersion }) =>

@@ -4,6 +4,7 @@ import {
   type SetAsideEvent,
   type SlotPosition
 } from '@ringset/core/protocol/packets/event-kinds.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import { JournalReader } from '#services/adapters/events/journal-reader.ts'
 import type { ControlCalls } from '#services/control/control-source.ts'
 import {
@@ -38,7 +39,7 @@ export function eventCalls(
       if (positions.length > eventLimits.slots)
         throw new RingsetError('USAGE', 'too many positions')
       const page = await reader.read(fromMs, positions)
-      const reached = Array.from({ length: keeper.view().table!.slotCount }, (_, slot) => {
+      const reached = Array.from({ length: slotTotal(keeper.view().table!) }, (_, slot) => {
         return positions[slot] ?? 0
       })
       const events: string[] = []

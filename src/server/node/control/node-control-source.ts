@@ -3,6 +3,7 @@ import { pause } from '@ringset/core/base/wait.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
 import { explainRoute } from '@ringset/core/protocol/table/explain-route.ts'
 import { type ControlSource, changeOf, memberChanges } from '#services/control/control-source.ts'
+import type { ServiceContext } from '#services/foundation/context/context.ts'
 import type { Database } from '#storage/database.ts'
 import { archiveCalls } from '../backup/archive-calls.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
@@ -34,13 +35,14 @@ interface NodeServices {
   readonly exports: EventExports
   readonly history: History
   readonly database: Database
+  context(): Promise<ServiceContext>
 }
 
 /** The implementation of the control interface of this node. */
 export function nodeControlSource(
   parts: NodeParts,
   roles: NodeRoles,
-  { routes, backups, exports, history, database }: NodeServices,
+  { routes, backups, exports, history, database, context }: NodeServices,
   meter: ProcessMeter,
   steering: Steering
 ): ControlSource {
@@ -88,6 +90,11 @@ export function nodeControlSource(
     changeSet: async order => ({ epoch: await changes.changeSet(order) }),
     addPin: order => changes.pins.pin(order),
     removePin: order => changes.pins.unpin(order),
+    changeTenant: order => changes.pins.changeTenant(order),
+    visitTenant: async request => {
+      const { visitTenant } = await import('#services/features/team/visit-tenant.ts')
+      return await visitTenant(await context(), request)
+    },
     setGrey: order => changes.pins.setGrey(order),
     undoGrey: ({ version }) => changes.pins.undoGrey(version),
     getSettings: async () => changes.settings.get(),

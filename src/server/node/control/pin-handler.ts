@@ -3,9 +3,15 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
 import { pinNames, pinnedSlots, slotsOfPin } from '@ringset/core/protocol/table/pins.ts'
 import type { GreyRule, RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import { tableLimits, validGreyRule } from '@ringset/core/protocol/table/table-rules.ts'
+import {
+  tableLimits,
+  validGreyRule,
+  validId,
+  validPrefix
+} from '@ringset/core/protocol/table/table-rules.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { tenantNamed, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
+import { placementAgainst, placementText } from '@ringset/core/protocol/table/tenants/placements.ts'
+import { tenantNamed, tenantRules, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
 import type { Order } from '@ringset/core/roles/arbiter/orders.ts'
 import type { Pinned } from '@ringset/core/roles/arbiter/pins.ts'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
@@ -14,7 +20,7 @@ import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 type Carry = (order: Order, textOf: (refusal: ErrorCode) => string | undefined) => Promise<void>
 
 /**
- * Executes an operator's changes of pins and rules of grey releases at the arbiter of this node.
+ * Executes an operator's changes of pins, tenants and grey releases at the arbiter of this node.
  */
 export class PinHandler {
   readonly #view: () => TableView
@@ -37,6 +43,11 @@ export class PinHandler {
       if (pinned.match === 'tenant') tenantNamed(table, pinned.value)
       return hasPin(table, pinned)
     })
+  }
+
+  async changeTenant(request: RequestOf<'changeTenant'>): Promise<ResponseOf<'changeTenant'>> {
+    const { epoch } = await this.#change(tenantOrderOf(request), () => true)
+    return { epoch }
   }
 
   async setGrey({
@@ -84,7 +95,9 @@ const { versionBytes, greyNames, greyRules } = tableLimits
 const ruleText = `a rule has a version of at most ${versionBytes} bytes, 0 to 100 percent, and at most ${greyNames} users and prefixes`
 
 /** The pin of a slot, for messages. */
-export function pinnedText(table: RoutingTable, slot: number): string {
+export function pinnedText(table: RoutingTable, slot: number, setId: string): string {
+  const placement = placementAgainst(table, slot, setId)
+  if (placement) return `slot ${slot} cannot be in ${setId}: ${placementText(placement)}`
   return `slot ${slot} is pinned to set ${pinnedSlots(table).get(slot)} by ${pinNames(table, slot)}`
 }
 
@@ -98,8 +111,10 @@ function orderText(refusal: ErrorCode, order: Order, table: RoutingTable): strin
   if (refusal === 'TENANT_UNKNOWN') return tenantUnknown(table, order.value).message
   if (refusal === 'SLOT_PINNED') {
     const pinned = pinnedSlots(table)
-    const held = slots.find(slot => (pinned.get(slot) ?? setId) !== setId)
-    return held === undefined ? undefined : pinnedText(table, held)
+    const held = slots.find(
+      slot => (pinned.get(slot) ?? setId) !== setId || placementAgainst(table, slot, setId)
+    )
+    return held === undefined ? undefined : pinnedText(table, held, setId)
   }
   if (refusal === 'SLOT_MOVING') {
     const away = table.moves.find(({ slot, to }) => slots.includes(slot) && to !== setId)
@@ -110,6 +125,20 @@ function orderText(refusal: ErrorCode, order: Order, table: RoutingTable): strin
     return `there is no set ${setId}; the sets are ${known}`
   }
   return undefined
+}
+
+function tenantOrderOf(request: RequestOf<'changeTenant'>): Order {
+  const { change, tenant, prefix, sets, isExclusive, changedEpoch } = request
+  // A text above its limit could not be logged.
+  const hasPrefix = validPrefix(prefix) || change === 'place' || change === 'remove'
+  if (![tenant, ...sets].every(validId) || sets.length > tableLimits.sets || !hasPrefix) {
+    throw new RingsetError('USAGE', tenantRules)
+  }
+  if (change === 'add') return { type: 'addTenant', id: tenant, prefix }
+  if (change === 'place') return { type: 'placeTenant', tenant, sets, isExclusive }
+  if (change === 'remove') return { type: 'removeTenant', id: tenant }
+  if (change === 'settle') return { type: 'settleSplit', prefix, changedEpoch }
+  throw new RingsetError('USAGE', 'the change must be add, place, remove or settle')
 }
 
 function pinnedOf({ uid, tenant }: RequestOf<'removePin'>): Pinned {

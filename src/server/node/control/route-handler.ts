@@ -140,9 +140,8 @@ export class RouteHandler extends RouteRole {
    * The connections of a user, and whether the user is banned. Rejects with the code of the error.
    */
   async lookup(uid: string, deadlineMs = lookupMs): Promise<UserSight> {
-    const slot = this.#parts.keeper.view().slotOf(uid)
     const answer = await this.#ask<'LOOKUP'>(deadlineMs, options =>
-      this.route.request({ slot }, 'LOOKUP', { uids: [uid] }, options)
+      this.route.request({ key: uid }, 'LOOKUP', { uids: [uid] }, options)
     )
     return answer.payload.users[0]!
   }
@@ -153,8 +152,7 @@ export class RouteHandler extends RouteRole {
     kind: K,
     payload: PayloadOf<K>
   ): Promise<PayloadOf<AnswerKind<K>>> {
-    const slot = typeof key === 'number' ? key : this.#parts.keeper.view().slotOf(key)
-    return this.#call({ slot }, kind, payload)
+    return this.#call(typeof key === 'number' ? { slot: key } : { key }, kind, payload)
   }
 
   readonly callSet: CallSet = (setId, kind, payload) => this.#call({ setId }, kind, payload)

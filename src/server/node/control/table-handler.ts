@@ -1,6 +1,7 @@
 import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type ApiKey, validApiKey } from '@ringset/core/protocol/table/api-keys.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import type { Arbiter } from '@ringset/core/roles/arbiter/arbiter.ts'
@@ -91,7 +92,7 @@ export class TableHandler {
     const { changes } = this.#leading()
     const { table } = this.#parts.keeper.view()
     if (table === undefined) throw new RingsetError('NO_TABLE')
-    const wrong = slots.find(slot => slot >= table.slotCount)
+    const wrong = slots.find(slot => slot >= slotTotal(table))
     if (wrong !== undefined) throw slotUnknown(wrong)
     const named = slots.length === 0 ? table.moves.map(({ slot }) => slot) : slots
     // Without slots, sends an abort without effect: a node that is not the leader must not report
@@ -106,7 +107,7 @@ export class TableHandler {
 
   #moveText(refusal: ErrorCode, slot: number, to: string): string | undefined {
     const { table } = this.#parts.keeper.view()
-    if (refusal === 'SLOT_PINNED' && table !== undefined) return pinnedText(table, slot)
+    if (refusal === 'SLOT_PINNED' && table !== undefined) return pinnedText(table, slot, to)
     return moveText(refusal, slot, to)
   }
 
@@ -238,7 +239,7 @@ function setText(refusal: ErrorCode, setId: string): string | undefined {
   if (refusal === 'REPLICA_UNKNOWN') return `set ${setId} has no such replica`
   if (refusal === 'BAD_PACKET') return `the id, weight, zone or routers of set ${setId} are invalid`
   if (refusal === 'LAST_SET') return `${setId} is the last set that accepts slots`
-  if (refusal === 'SET_PINNED') return `users are pinned to set ${setId}`
+  if (refusal === 'SET_PINNED') return `users or tenants are held in set ${setId}`
   if (refusal === 'SET_NOT_EMPTY') return `set ${setId} is not empty`
   return undefined
 }

@@ -30,6 +30,7 @@ export function openContext(
     }
   })
   const tenants = () => keeper.view().table?.tenants
+  const splits = () => keeper.view().table?.splits
   return {
     config,
     clock,
@@ -37,7 +38,13 @@ export function openContext(
     metrics,
     records,
     budgets,
-    directory: new Directory({ records, cluster: config.cluster, wallMs: clock.wallMs, tenants }),
+    directory: new Directory({
+      records,
+      cluster: config.cluster,
+      wallMs: clock.wallMs,
+      tenants,
+      splits
+    }),
     accounts: new Accounts(records, clock.wallMs),
     table: () => keeper.view(),
     asUser: uid => new UserCalls(gateway, uid),

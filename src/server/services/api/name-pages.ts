@@ -1,5 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { namesPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { Call } from './method.ts'
 import { pageTokenOf, positionOf } from './page-token.ts'
 
@@ -18,7 +19,9 @@ export async function namePage(
 ): Promise<{ names: string[]; nextPageToken: string | undefined; isPartial: boolean }> {
   const { table } = call.table()
   if (table === undefined) throw new RingsetError('NO_TABLE')
-  const { first, count } = call.caller.tenant ?? { first: 0, count: table.slotCount }
+  const { first, count } = call.caller.tenant ?? { first: 0, count: slotTotal(table) }
+  // A split during a page adds slots, which the next page reads.
+  const endOf = (): number => first + (call.caller.tenant ? count : slotTotal(call.table().table!))
   const end = first + count
   const position = /^(\w+) (\d+) (.*)$/s.exec(positionOf(call, pageToken) || `${of} ${first} `)
   if (position?.[1] !== of) throw new RingsetError('BAD_REQUEST', 'pageToken is from another list')
@@ -51,6 +54,6 @@ export async function namePage(
   return {
     names,
     isPartial,
-    nextPageToken: slot < end ? pageTokenOf(call, `${of} ${slot} ${after}`) : undefined
+    nextPageToken: slot < endOf() ? pageTokenOf(call, `${of} ${slot} ${after}`) : undefined
   }
 }

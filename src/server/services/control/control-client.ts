@@ -42,6 +42,7 @@ const tableChanges: ReadonlySet<CallName> = new Set([
   'changeSet',
   'addPin',
   'removePin',
+  'changeTenant',
   'setGrey',
   'undoGrey',
   'addApiKey',
@@ -67,6 +68,7 @@ const changes: ReadonlySet<CallName> = new Set([
   'acceptArchiveLoss',
   'transferLeadership',
   'eraseReplica',
+  'visitTenant',
   'measureDeletion'
 ])
 export const defaultTimeoutMs = 5_000

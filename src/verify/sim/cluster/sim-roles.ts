@@ -28,7 +28,7 @@ import type { TrafficWatch } from '../invariants/traffic-watch.ts'
 import type { TransferWatch } from '../invariants/transfer-watch.ts'
 import { exponential } from '../swarm.ts'
 import type { Site, Tampering } from '../tampering.ts'
-import { arbiterGroup, type NodePlan, type RolePlan } from '../topology.ts'
+import { arbiterGroup, type NodePlan, type RolePlan, slotCount } from '../topology.ts'
 import { simEvents } from '../users/sim-exporter.ts'
 import { LaterVersion } from './later-version.ts'
 import type { SimGates } from './sim-gates.ts'
@@ -67,7 +67,6 @@ const raftBounds = {
 const downAfterMs = 3_000
 /** Short, so that leaders also move between the faults of a run. */
 export const balanceAfterMs = 1_000
-const slotCount = 64
 const trailingBytes = 64 * 1024 * 1024
 /** A tenant for users who exist in every world. */
 export const simTenant = { id: 'tenant', prefix: 'u1', slots: 6 }

@@ -10,6 +10,7 @@ import { disturbNetwork } from './network-faults.ts'
 import { changeMembers, handOver } from './operations.ts'
 import { addReplica } from './replica-operations.ts'
 import { abortMove, changeSets, moveSlots } from './slot-operations.ts'
+import { changeTenants } from './tenant-operations.ts'
 import { changeUser } from './user-operations.ts'
 
 const limitMs = 8_000
@@ -117,6 +118,7 @@ export class Fault {
       case 'moveSlots':
       case 'abortMove':
       case 'changeSets':
+      case 'changeTenants':
       case 'addReplica':
       case 'changeUsers':
       case 'handOver':
@@ -156,6 +158,7 @@ export class Fault {
     else if (kind === 'moveSlots') moveSlots(world, random)
     else if (kind === 'abortMove') abortMove(world, random)
     else if (kind === 'changeSets') changeSets(world, random)
+    else if (kind === 'changeTenants') changeTenants(world, random)
     else if (kind === 'addReplica') addReplica(world, random)
     else if (kind === 'changeUsers') changeUser(world, random)
     else handOver(world, random)

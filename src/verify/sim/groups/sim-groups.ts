@@ -5,14 +5,12 @@ import type { Cursor } from '@ringset/core/protocol/packets/layouts.ts'
 import { messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
 import { groupSession, parseSession } from '@ringset/core/protocol/session.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { Groups } from '@ringset/core/roles/router/state/groups/groups.ts'
 import { latestFor, type Member } from '@ringset/core/roles/router/state/groups/member.ts'
-import { RowCatalog } from '@ringset/core/roles/router/state/rows/row-kind.ts'
 import type { RowReader } from '@ringset/core/roles/router/state/rows/row-table.ts'
-import { Sessions } from '@ringset/core/roles/router/state/sessions/sessions.ts'
 import { getMessage, msgidsOf } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import type { ClusterContext } from '../cluster/sim-process.ts'
 import { SimFailure } from '../invariants/invariants.ts'
+import { freshState, rowsOf } from '../invariants/router-rows.ts'
 import { pick } from '../swarm.ts'
 import { type GroupContext, GroupDevice, type GroupPlan } from './group-device.ts'
 
@@ -187,11 +185,10 @@ export class SimGroups implements GroupPlan {
   #copy(session: string, setId: string): Copy | undefined {
     const [leader] = this.#world.leadersOf(setId)
     if (leader === undefined) return undefined
-    const rows = { get: (key: string) => leader.api.getRow(key) }
+    const rows = rowsOf(leader.api)
     const slot = this.#view().slotOf(parseSession(session).routingKey)
-    const catalog = new RowCatalog()
-    const row = new Sessions(catalog).get(rows, slot, session)
-    const groups = new Groups(catalog)
+    const { sessions, groups } = freshState()
+    const row = sessions.get(rows, slot, session)
     return {
       rows,
       slot,

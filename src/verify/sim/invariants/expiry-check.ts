@@ -3,23 +3,13 @@ import { hasDisappeared } from '@ringset/core/protocol/packets/retention-kinds.t
 import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
 import { PairParticipant } from '@ringset/core/roles/router/state/participants/pair-participant.ts'
 import { readStateOf } from '@ringset/core/roles/router/state/participants/participant.ts'
-import { RouterState } from '@ringset/core/roles/router/state/router-state.ts'
 import {
   getMessage,
   msgidsOf,
   readMessage
 } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import type { World } from '../world.ts'
-
-const ignore = (): void => {}
-const noListener = {
-  appended: ignore,
-  changed: ignore,
-  queued: ignore,
-  registered: ignore,
-  ended: ignore,
-  unregistered: ignore
-}
+import { freshState, rowsOf } from './router-rows.ts'
 
 /**
  * Describes what must still happen to the conversations with a policy: expired messages are gone
@@ -64,8 +54,8 @@ export function expiryProblem(world: World): string | undefined {
 function copyIn(world: World, setId: string, slot: number, session: string) {
   const [leader] = world.leadersOf(setId)
   if (leader === undefined) return undefined
-  const rows = { get: (key: string) => leader.api.getRow(key) }
-  const { sessions, groups, retention } = new RouterState(noListener)
+  const rows = rowsOf(leader.api)
+  const { sessions, groups, retention } = freshState()
   const row = sessions.get(rows, slot, session)
   const { first, latest, state } = row
   const messages = [...msgidsOf(rows, slot, session, latest, first)].flatMap(

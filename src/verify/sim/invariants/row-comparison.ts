@@ -1,8 +1,10 @@
 import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
 import { readChunk } from '@ringset/server/storage/rows/snapshot-chunk.ts'
+import { arbiterGroup } from '../topology.ts'
 import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
 import { isMember } from './member-watch.ts'
+import { checkRowOwners } from './router-rows.ts'
 
 type Node = World['nodes'][number]
 
@@ -31,6 +33,10 @@ export function compareRows(world: World, group: string): boolean {
   )
   if (members.some(({ index }) => index !== applied)) return false
   const [first, ...others] = members
+  if (group !== arbiterGroup) {
+    const view = world.nodes.find(({ retired }) => !retired)!.keeper.view()
+    checkRowOwners(view, group, first!.rows.keys())
+  }
   for (const other of others) {
     const differences = differencesOf(first!, other)
     if (differences.length === 0) continue

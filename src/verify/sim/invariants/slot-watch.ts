@@ -4,6 +4,7 @@ import type { SimContext } from '../context.ts'
 import type { MoveStep } from '../faults/move-steps.ts'
 import type { StepKiller } from '../faults/step-killer.ts'
 import type { Site } from '../tampering.ts'
+import { slotCount } from '../topology.ts'
 import { SimFailure } from './invariants.ts'
 
 interface SlotContext extends SimContext {
@@ -65,6 +66,7 @@ export class SlotWatch {
     if (state === 'gone' && before?.state !== 'sealed') marks.hit('arrival of a slot called off')
     if (state !== 'owned') return
     if (before?.state === 'imported') marks.hit('slot moved')
+    if (before?.state === 'imported' && slot >= slotCount) marks.hit('split slot moved')
     for (const [other, { state: elsewhere }] of states) {
       if (other === group || elsewhere !== 'owned') continue
       throw new SimFailure('ownership', `slot ${slot} is owned by both ${group} and ${other}`)

@@ -17,6 +17,7 @@ import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import type { Site } from '../tampering.ts'
 import type { SetProgress } from '../users/heartbeat-check.ts'
 import { SimFailure } from './invariants.ts'
+import { rowsOf } from './router-rows.ts'
 import type { SlotWatch } from './slot-watch.ts'
 
 interface TrafficContext extends ClusterContext {
@@ -49,7 +50,7 @@ export class TrafficWatch {
   readonly #used = new Map<string, number>()
   readonly #machines = new Map<string, RouterMachine>()
   /** Router → a function that returns the epoch since which it owns a slot. */
-  readonly #ownership = new Map<EndpointId, (slot: number) => number>()
+  readonly #ownership = new Map<EndpointId, (slot: number) => number | undefined>()
 
   constructor(world: TrafficContext) {
     this.#world = world
@@ -61,7 +62,7 @@ export class TrafficWatch {
       for (const { group, replicaId, api } of replicas) {
         if (group !== setId || !api.leading()) continue
         const { presence } = this.#machines.get(`${group}/${replicaId}`)!
-        return presence.routes({ get: key => api.getRow(key) }, slot, uid)
+        return presence.routes(rowsOf(api), slot, uid)
       }
     }
     return undefined
@@ -92,7 +93,7 @@ export class TrafficWatch {
     const [leader] = this.#world.leadersOf(view.owner(slot)?.setId ?? '')
     if (leader === undefined) return undefined
     const { ownership } = this.#machines.get(`${leader.group}/${leader.replicaId}`)!
-    const rows = { get: (key: string) => leader.api.getRow(key) }
+    const rows = rowsOf(leader.api)
     if (ownership.state(rows, slot) !== 'owned') return undefined
     const latest = new Map<string, number>()
     for (const session of sessions) {
@@ -110,7 +111,7 @@ export class TrafficWatch {
     if (leader === undefined) return undefined
     const { group, replicaId, api } = leader
     const { sessions } = this.#machines.get(`${group}/${replicaId}`)!
-    return sessions.get({ get: key => api.getRow(key) }, slot, session)
+    return sessions.get(rowsOf(api), slot, session)
   }
 
   sent(from: EndpointId, to: EndpointId, sent: Packet): void {
@@ -214,9 +215,12 @@ export class TrafficWatch {
     const { group, replicaId } = site
     this.#world.slotWatch.machine(machine, site)
     this.#machines.set(`${group}/${replicaId}`, machine)
-    this.#ownership.set(routerEndpoint(group, replicaId), slot =>
-      machine.ownership.slotEpoch({ get: key => api().getRow(key) }, slot)
-    )
+    this.#ownership.set(routerEndpoint(group, replicaId), slot => {
+      const { ownership } = machine
+      const rows = rowsOf(api())
+      // A split changes a slot too, without a new epoch.
+      return ownership.newestSpace(rows).splits ? undefined : ownership.slotEpoch(rows, slot)
+    })
     this.#dedup(machine, api)
     this.#presence(machine)
     this.#dispensed(machine, api)

@@ -14,6 +14,8 @@ import { bodyOf } from '../message-body.ts'
 import { exponential } from '../swarm.ts'
 import { simRooms } from './room-listener.ts'
 
+export const simSequences = ['sequence-0', 'sequence-1', 'sequence-2']
+
 const deadlineMs = 8_000
 const thinkMs = 30
 const burstMax = 12
@@ -63,15 +65,14 @@ export class SimBackend extends RouteRole {
     else if (choice < 6) this.#latest(this.#pick(this.#sessions))
     else if (choice < 7) this.#history(this.#pick(this.#world.sessions))
     else if (choice < 8) this.#latest(this.#pick(this.#world.sessions))
-    else this.#sequence(`sequence-${this.#env.random.below(3)}`)
+    else this.#sequence(simSequences[this.#env.random.below(simSequences.length)]!)
   }
 
   #configureRoom(): void {
     this.#hasConfiguredRoom = true
     const [, room] = simRooms
     const change = { room, nonce: this.#env.random.id48(), keep: 5, ban: [], unban: [] }
-    const slot = this.#env.table().slotOf(room)
-    this.route.request({ slot }, 'ROOM_CHANGE', change, { deadlineMs, onDone: () => {} })
+    this.route.request({ key: room }, 'ROOM_CHANGE', change, { deadlineMs, onDone: () => {} })
   }
 
   #pick(sessions: readonly string[]): string {
@@ -123,9 +124,8 @@ export class SimBackend extends RouteRole {
 
   /** @param onDone gets the number of connections of the user. Not called if the read fails. */
   lookup(uid: string, onDone: (connections: number) => void): void {
-    const slot = this.#env.table().slotOf(uid)
     this.route.request(
-      { slot },
+      { key: uid },
       'LOOKUP',
       { uids: [uid] },
       {
@@ -146,9 +146,8 @@ export class SimBackend extends RouteRole {
     answerOf: (payload: PayloadOf<AnswerKind<K>>) => unknown
   ): void {
     const routedBy = f === 'sequence.next' ? key : parseSession(key).routingKey
-    const slot = this.#env.table().slotOf(routedBy)
     this.#run<K>(f, key, request, answerOf, options =>
-      this.route.request({ slot }, kind, payload, options)
+      this.route.request({ key: routedBy }, kind, payload, options)
     )
   }
 

@@ -39,6 +39,7 @@ interface Stream {
  */
 export class SimExporter extends RouteRole {
   readonly #env: RoleEnv
+  readonly #hasExpiry: boolean
   readonly #sinks: EventOptions['sinks']
   readonly #streams = new Map<string, Stream>()
   /** Slot → its events, as text. */
@@ -54,6 +55,7 @@ export class SimExporter extends RouteRole {
     super(env)
     this.#sinks = simEvents(swarm).sinks
     this.#env = env
+    this.#hasExpiry = swarm.retention
   }
 
   /** @param acks the acknowledged messages, as `SESSION MSGID`. */
@@ -116,6 +118,7 @@ export class SimExporter extends RouteRole {
     }
     if (fact.type === 'gap') fail('stands for lost events')
     if (fact.type === 'message') {
+      if (!message && !this.#hasExpiry) fail('lacks its message')
       if (message && decodeMessage(message).msgid !== fact.msgid) fail('has another message')
       if (sink === 'archive' && message) this.#archived.add(`${fact.session} ${fact.msgid}`)
     }

@@ -77,12 +77,27 @@ export const operationErrors = {
   SLOT_PINNED: refusal(
     149,
     'The slot is pinned to another set.',
-    '`ringset pin list` shows the pin. `ringset pin remove` removes it.'
+    '`ringset pin list` and `ringset tenant list` show what holds it. `ringset pin remove` removes a pin, and `ringset tenant move` changes the sets of a tenant.'
   ),
   TENANT_UNKNOWN: refusal(
     160,
     'The cluster has no such tenant.',
-    '`ringset pin list` shows the tenants. Tenants and their prefixes are declared in `cluster.tenants` before the first start and cannot be added later.'
+    '`ringset tenant list` shows the tenants. `ringset tenant add` adds one.'
+  ),
+  TENANT_OVERLAPS: refusal(
+    912,
+    'Another tenant has this name, or some of the names with this prefix.',
+    '`ringset tenant list` shows the prefixes, also those of removed tenants. Choose another name or prefix.'
+  ),
+  TOO_MANY_TENANTS: refusal(
+    913,
+    'The cluster has no slot numbers left for another tenant.',
+    'A removed tenant can be added again with its prefix. Further prefixes need another cluster.'
+  ),
+  TENANT_IN_USE: refusal(
+    914,
+    'The tenant has API keys, or was declared before the first start.',
+    'Revoke its keys with `ringset key revoke`. A declared tenant cannot be removed.'
   ),
   EPOCH_NOT_KEPT: refusal(
     875,

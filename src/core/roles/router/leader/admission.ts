@@ -5,6 +5,7 @@ import type { LeaderHint } from '#protocol/packets/layouts.ts'
 import type { PacketHeader } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { ReplicaApi } from '#raft/replica/replica-api.ts'
+import type { RowPage, RowRange } from '#raft/replica/store.ts'
 import type { RouterState } from '../state/router-state.ts'
 import type { RowReader } from '../state/rows/row-table.ts'
 import type { RowWork } from '../state/rows/row-work.ts'
@@ -30,9 +31,11 @@ export interface RouterParts {
   readonly env: RoleEnv
   readonly setId: string
   readonly replicaId: number
-  readonly replica: ReplicaApi
+  readonly replica: Omit<ReplicaApi, 'getRow' | 'readRows'>
   readonly machine: RouterState
   readonly rows: RowReader
+  /** Like `ReplicaApi.readRows`. A range within one slot has only the rows of that slot. */
+  readRows(range: RowRange, done: (page: RowPage) => void): void
   readonly work: RowWork
   readonly hints: LeaderHints
   readonly calls: SetCalls
@@ -61,6 +64,7 @@ export function isBehind({ env, machine, rows }: RouterParts): boolean {
  */
 export class Admission {
   readonly #parts: RouterParts
+  readonly #ofLogicClients = new WeakSet<PacketHeader>()
 
   constructor(parts: RouterParts) {
     this.#parts = parts
@@ -72,7 +76,8 @@ export class Admission {
    */
   refusal(request: PacketHeader, slot: number): ErrorCode | undefined {
     const { replica, machine, rows } = this.#parts
-    if (request.slot !== slot) return 'BAD_PACKET'
+    const misrouted = request.slot === slot ? undefined : this.#misrouted(request, slot)
+    if (misrouted !== undefined) return misrouted
     const asked = request.slotEpoch
     if (!replica.leading()) {
       return asked > this.#knownEpoch(slot) ? 'ROUTER_BEHIND' : this.leadership()
@@ -130,6 +135,46 @@ export class Admission {
     if (code !== 'MOVED' && code !== 'STALE_SLOT') return undefined
     const owner = env.table().owner(slot)
     return owner === undefined ? undefined : hints.get(owner.setId)
+  }
+
+  /**
+   * The slot that a request means, if it may go to the home of a session or to the slot of a user.
+   * The caller may know other splits than this router.
+   */
+  homeOrOwn(request: PacketHeader, home: number, own: number): number {
+    if (request.slot === home) return home
+    const { table } = this.#parts.env.table()
+    const isCurrent = request.epoch >= (table?.splits?.at(-1)?.epoch ?? 0)
+    if (request.slot === own && isCurrent) return own
+    return (request.slot - home) % table!.slotCount === 0 ? home : own
+  }
+
+  /**
+   * The answer to a request that names another slot than this router has computed. The two may know
+   * different splits. Undefined: the request has been given its slot, and is checked as usual.
+   */
+  #misrouted(request: PacketHeader, slot: number): ErrorCode | undefined {
+    const { env, setId } = this.#parts
+    const view = env.table()
+    const { slotCount = 0, splits = [] } = view.table ?? {}
+    if ((request.slot - slot) % slotCount !== 0) return 'BAD_PACKET'
+    if (request.slot > slot) return request.epoch > view.epoch ? 'ROUTER_BEHIND' : 'BAD_PACKET'
+    const split = splits[Math.floor(slot / slotCount) - 1]
+    if (split === undefined) return 'BAD_PACKET'
+    if (request.epoch < split.epoch || !this.#ofLogicClients.has(request)) return 'STALE_SLOT'
+    const owner = view.owner(slot)!
+    if (owner.setId !== setId) return 'VERSION_TOO_OLD'
+    request.slot = slot
+    request.slotEpoch = owner.slotEpoch
+    return undefined
+  }
+
+  /**
+   * Notes that a request is from a logic client. One of an earlier version skips the splits of its
+   * table, and names the original slot. It is served while the name's slot is in the same set.
+   */
+  noteLogicClient(request: PacketHeader): void {
+    if (this.#parts.env.table().table?.splits !== undefined) this.#ofLogicClients.add(request)
   }
 
   #notOurs(asked: number, slot: number): ErrorCode {

@@ -1,6 +1,7 @@
 import { TickList } from '#base/collections/tick-list.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import type { RouterLimits } from '../limits.ts'
+import { SlotDivider } from '../moves/slot-divider.ts'
 import { SlotMover } from '../moves/slot-mover.ts'
 import type { EventOptions } from '../router-options.ts'
 import type { Admission, RouterParts } from './admission.ts'
@@ -61,6 +62,8 @@ export interface LeaderPart {
   onLeadership(leading: boolean): void
   /** The process has adopted a newer routing table. */
   onTable?(): void
+  /** That table has a further split, so the slots of some names have changed. Precedes `onTable`. */
+  onSplit?(): void
   /** Handles timeouts and background work, only on the leader. See `Ticking`. */
   tick?(nowMs: number): number
   /** Gives the commands and reads of this turn to the replica. May be called several times. */
@@ -100,8 +103,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     replica,
     work: parts.work,
     limits,
-    tenantsToTell: () =>
-      machine.ownership.tenants(rows).length > 0 ? [] : (env.table().table?.tenants ?? []),
+    loggedSpace: () => machine.ownership.space(rows),
     settle: (caller, request, result) => requests.settle(caller, request, result)
   })
   const clock = new DeletionClock(parts, limits, proposals)
@@ -166,6 +168,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     erasureRequests: new ErasureRequests({ ...shared, groups, eraser }),
     initialOwnership: new InitialOwnership(parts, proposals),
     balancer: new LeaderBalancer(parts, ports.balance),
+    divider: new SlotDivider(shared),
     mover: new SlotMover(moving, puller, ports.arbiters)
   } satisfies Record<string, LeaderPart>
 }

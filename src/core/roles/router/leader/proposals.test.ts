@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { ByteReader } from '#base/bytes.ts'
 import { compileTable, emptyTableView } from '#protocol/table/compile-table.ts'
 import { highestLevel } from '#protocol/table/feature-level.ts'
-import type { SlotRange } from '#protocol/table/table.ts'
+import type { Tenant } from '#protocol/table/table.ts'
 import type { Refusal } from '#raft/raft-api.ts'
 import type { ProposeOutcome, ReplicaApi } from '#raft/replica/replica-api.ts'
 import { defaultRouterLimits } from '../limits.ts'
@@ -16,7 +16,7 @@ import { Proposals } from './proposals.ts'
 function harness(
   refusals: readonly (Refusal | undefined)[],
   entryCommands: number,
-  tenants: readonly SlotRange[] = [],
+  tenants: readonly Tenant[] = [],
   voters = [1, 2, 3]
 ) {
   const env = new FakeRoleEnv('router/s1/1')
@@ -40,7 +40,7 @@ function harness(
     replica,
     work: new RowWork(),
     limits: { ...defaultRouterLimits, entryCommands },
-    tenantsToTell: () => tenants,
+    loggedSpace: () => ({ slotCount: 0, tenants: [] }),
     settle: () => {}
   })
   const results: unknown[] = []
@@ -61,7 +61,7 @@ function harness(
       view = emptyTableView
     },
     knowTable: (level = highestLevel) => {
-      view = compileTable({ ...oneSetTable().table!, level })
+      view = compileTable({ ...oneSetTable().table!, level, tenants })
     }
   }
 }
@@ -135,7 +135,7 @@ describe('the commands of a turn', () => {
   })
 
   it('use the slots and tenants of the table at the time of writing', () => {
-    const tenants = [{ prefix: 'acme-', first: 60, count: 4 }]
+    const tenants = [{ id: 'acme', prefix: 'acme-', first: 60, count: 4 }]
     const { proposals, headers, propose, knowNoTable, knowTable } = harness([], 9, tenants)
     knowNoTable()
     propose(1)
@@ -143,7 +143,7 @@ describe('the commands of a turn', () => {
     propose(2)
     proposals.submit()
     expect(headers().map(({ slotCount }) => slotCount)).toEqual([0, 64])
-    expect(headers()[1]!.tenants).toEqual(tenants)
+    expect(headers()[1]!.tenants).toEqual([{ prefix: 'acme-', first: 60, count: 4 }])
   })
 
   it('are never logged in another term of leadership than that of their writing', () => {

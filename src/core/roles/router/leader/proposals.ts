@@ -5,7 +5,7 @@ import type { EndpointId } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { hasLevel, oldestLevel } from '#protocol/table/feature-level.ts'
-import type { SlotRange } from '#protocol/table/table.ts'
+import { declaredTenants, type SlotSpace, slotTotal } from '#protocol/table/slot-of.ts'
 import type { Refusal } from '#raft/raft-api.ts'
 import type { ProposeOutcome, ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { RouterLimits } from '../limits.ts'
@@ -27,9 +27,9 @@ type Done = (result: unknown) => void
 interface OpenEntry {
   /**
    * The number of slots of the cluster. It is 0 if the entry was begun before a table was known; it
-   * then cannot hold commands for a slot.
+   * then cannot hold commands for a slot. A split changes it, and so ends the entry.
    */
-  readonly slotCount: number
+  readonly slotTotal: number
   readonly commands: Waiting[]
   /** The encoded entry; undefined until it is closed. */
   data: Buffer | undefined
@@ -39,11 +39,11 @@ type Waiting = { readonly caller: EndpointId; readonly request: Packet } | Done
 
 interface ProposalsOptions {
   readonly env: RoleEnv
-  readonly replica: ReplicaApi
+  readonly replica: Omit<ReplicaApi, 'getRow' | 'readRows'>
   readonly work: RowWork
   readonly limits: RouterLimits
-  /** Tenants that are not in the log yet. */
-  tenantsToTell(): readonly SlotRange[]
+  /** The slot space in the log. An entry carries what the table has beyond it. */
+  loggedSpace(): SlotSpace
   /** A request's command was applied, or certainly or possibly was not (`CommandError`). */
   settle(caller: EndpointId, request: Packet, result: unknown): void
 }
@@ -109,17 +109,29 @@ export class Proposals {
     ) {
       return undefined
     }
-    const slotCount = env.table().table?.slotCount ?? 0
+    const { table } = env.table()
+    const total = table === undefined ? 0 : slotTotal(table)
     if (open === undefined) {
-      beginEntry(this.#writer, slotCount, this.#options.tenantsToTell())
-      this.#open = { slotCount, commands: [], data: undefined }
+      this.#beginEntry(table)
+      this.#open = { slotTotal: total, commands: [], data: undefined }
       this.hasWork = true
-    } else if (open.slotCount !== slotCount || this.#isFull(open)) {
+    } else if (open.slotTotal !== total || this.#isFull(open)) {
       this.#close(open)
       return this.open()
     }
     this.#commandAt = this.#writer.length
     return this.#writer
+  }
+
+  /**
+   * Entries carry the tenants and splits of the table until the leader sees them applied. So no
+   * command is applied before the split by which its slots were computed.
+   */
+  #beginEntry(table: SlotSpace | undefined): void {
+    const logged = this.#options.loggedSpace()
+    const tenants = table === undefined || logged.tenants.length > 0 ? [] : declaredTenants(table)
+    const hasNewSplit = (table?.splits?.length ?? 0) > (logged.splits?.length ?? 0)
+    beginEntry(this.#writer, table?.slotCount ?? 0, tenants, hasNewSplit ? table!.splits : [])
   }
 
   /** The last written command answers `request`. */

@@ -1,3 +1,5 @@
+import { routingKeyOf } from '#protocol/session.ts'
+import { slotOfKey } from '#protocol/table/slot-of.ts'
 import type { RouterParts } from '../leader/admission.ts'
 
 /**
@@ -40,11 +42,18 @@ export class OutboxScanner {
       outbox.next = Math.max(outbox.next, firstBlock)
       while (outbox.next <= last && left > 0) {
         const items = channels.block(rows, targetSet, outbox.next)
-        for (const { slot } of items) outbox.newest.set(slot, outbox.next++)
+        for (const item of items) outbox.newest.set(this.#homeOf(item), outbox.next++)
         left -= items.length
       }
       if (outbox.next <= last) this.#level = false
     }
+  }
+
+  /** An item has the slot that its session had when the item was added. */
+  #homeOf({ slot, session }: { readonly slot: number; readonly session: string }): number {
+    const space = this.#parts.machine.ownership.newestSpace(this.#parts.rows)
+    const name = space.splits && routingKeyOf(session)
+    return name === undefined ? slot : slotOfKey(name, space)
   }
 
   /**

@@ -39,10 +39,8 @@ class Stage {
         env,
         calls: new SetCalls(env as never, hints as never),
         rows: {},
-        replica: {
-          readRows: (_: unknown, found: (page: unknown) => void) =>
-            found({ rows: keys.map(key => [key, Buffer.alloc(0)]), more: false })
-        },
+        readRows: (_: unknown, found: (page: unknown) => void) =>
+          found({ rows: keys.map(key => [key, Buffer.alloc(0)]), more: false }),
         machine: {
           sessions: { get: () => ({ latest: 0 }) },
           catalog: { namesOf: () => ['presence'] }

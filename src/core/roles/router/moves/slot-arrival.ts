@@ -3,6 +3,7 @@ import { encodeMessage } from '#protocol/content/stored-message.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { SessionRange } from '#protocol/packets/layouts.ts'
 import { isGroup } from '#protocol/session.ts'
+import { slotFamily } from '#protocol/table/slot-of.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import { cursorOf } from '../leader/channels/base-pieces.ts'
 import type { Proposals } from '../leader/proposals.ts'
@@ -271,7 +272,9 @@ export class SlotArrival {
         const session = slotRowName(key).id
         if (!isGroup(session)) return { session, targetSets: routes.route(session).targetSets }
         const { slots } = parts.machine.groups.info(parts.rows, { ...this.head, session })
-        const sets = new Set(slots.map(slot => parts.env.table().owner(slot)!.setId))
+        const view = parts.env.table()
+        const all = slots.flatMap(slot => slotFamily(slot, view.table!))
+        const sets = new Set(all.map(slot => view.owner(slot)!.setId))
         return { session, targetSets: [...sets].filter(setId => setId !== parts.setId) }
       })
       writeCommand(writer, 'breakSessions', { ...this.head, era: this.#era, sessions })
@@ -286,7 +289,7 @@ export class SlotArrival {
     const prefix = `${slotPrefix(this.head.slot)}/${kind}`
     const range = { after: from || `${prefix}/`, before: `${prefix}0`, maxBytes: changeBytes }
     this.#reading = true
-    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+    this.#ports.parts.readRows(range, ({ rows, more }) => {
       this.#reading = false
       const keys = rows.map(([key]) => key)
       const last = more ? keys.at(-1) : undefined

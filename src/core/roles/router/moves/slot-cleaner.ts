@@ -88,7 +88,7 @@ export class SlotCleaner {
     this.#busy = true
     const before = `${slotPrefix(this.slot)}0`
     const range = { after: this.#after, before, maxBytes: pageBytes }
-    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+    this.#ports.parts.readRows(range, ({ rows, more }) => {
       this.#busy = false
       this.#found = this.#keysOf(rows)
       this.#after = rows.at(-1)?.[0] ?? this.#after
@@ -139,7 +139,7 @@ export class SlotCleaner {
 
   #readLeftOver(range: RowRange): void {
     this.#busy = true
-    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+    this.#ports.parts.readRows(range, ({ rows, more }) => {
       this.#busy = false
       for (const [key] of rows) this.#keys.push(key)
       this.#leftOver = more ? { ...range, after: rows.at(-1)![0] } : undefined

@@ -101,6 +101,12 @@ export class SlotMover {
     this.hasWork = true
   }
 
+  /** Begins all cleaning again, because the cleaners know the former slots of sessions. */
+  onSplit(): void {
+    this.#cleaners.clear()
+    this.#outboxes.forget()
+  }
+
   /** Takes the steps that have become possible in this turn. True when there may be proposals. */
   resume(): boolean {
     this.tick()

@@ -61,7 +61,7 @@ export class SlotSettler implements RenewalCaller {
     this.#busy = true
     const prefix = `${slotPrefix(this.slot)}/${this.#kinds[0]}`
     const range = { after: this.#after ?? `${prefix}/`, before: `${prefix}0`, maxBytes: pageBytes }
-    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+    this.#ports.parts.readRows(range, ({ rows, more }) => {
       this.#busy = false
       if (this.#stopped) return
       for (const [key, value] of rows) {
@@ -76,10 +76,9 @@ export class SlotSettler implements RenewalCaller {
   }
 
   #renew(session: string): void {
-    const { slot } = this.#ports.routes.route(session)
     this.#open++
     this.#statesToSend.push(session)
-    this.#puller.renew(slot, session, this)
+    this.#puller.renew(session, this)
   }
 
   /**

@@ -7,16 +7,18 @@ import { nextOrBreak } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { hardLimits, type Message } from '#protocol/packets/layouts.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
+import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
 import type { RowPage } from '#raft/replica/store.ts'
 import { holdExpiry, readBase } from '../leader/channels/base-pieces.ts'
 import { headerOf } from '../leader/replies.ts'
 import type { SharedPorts } from '../leader/shared-ports.ts'
 import { isCommandError } from '../state/commands/command.ts'
-import { slotGroupRows } from '../state/groups/group-copies.ts'
+import { listingRows, slotGroupRows } from '../state/groups/group-copies.ts'
 import { isPiece } from '../state/retention/bases.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import { copyOf } from '../state/sessions/session-state.ts'
 import { firstMessage } from '../state/sessions/timelines.ts'
+import { inheritedRows } from '../state/splits/apply-splits.ts'
 import { sessionsOfPage } from '../state/users/user-index.ts'
 import { proposeStep } from './step-proposal.ts'
 
@@ -169,7 +171,9 @@ export class SlotSource {
   #seal(from: EndpointId, request: SlotRead): void {
     const { machine, rows } = this.#ports.parts
     const { slot, epoch: move } = request.payload
-    if (this.#ports.survives() || machine.ownership.state(rows, slot) === 'sealed') {
+    const isSealed = this.#ports.survives() || machine.ownership.state(rows, slot) === 'sealed'
+    // The new set asks again until the division of the slot has ended.
+    if (isSealed || machine.divisions.holds(rows, slot)) {
       this.#answer(from, request, {})
       return
     }
@@ -193,11 +197,20 @@ export class SlotSource {
     const own = `${prefix}/session/`
     const sessions: Answer['sessions'] = []
     const groups = `${prefix}/${slotGroupRows.name}/`
-    this.#gather(from, request, [own, groups, `${prefix}/user-page/`], {
+    const listings = `${prefix}/${listingRows}/`
+    // The division of a split slot may have been lost with its set. Its users name its groups too.
+    const mayBeUndivided = this.#ports.survives() && this.#ports.parts.env.table().table!.splits
+    const ranges = [...(mayBeUndivided ? [listings] : []), own, groups, `${prefix}/user-page/`]
+    this.#gather(from, request, ranges, {
       take: (range, [key, value]) => {
         const { id } = slotRowName(key)
         if (range === own) sessions.push(this.#ownState(slot, id))
-        else sessions.push(...this.#copiesOf(slot, range === groups ? [id] : sessionsOfPage(value)))
+        else if (range === listings) {
+          const session = id.split('/', 2).join('/')
+          if (sessions.at(-1)?.session !== session)
+            sessions.push(...this.#copiesOf(slot, [session]))
+        } else
+          sessions.push(...this.#copiesOf(slot, range === groups ? [id] : sessionsOfPage(value)))
       },
       answer: next => ({ sessions, next })
     })
@@ -225,7 +238,8 @@ export class SlotSource {
 
   #rows(from: EndpointId, request: SlotRead, move: 'copied' | 'appended'): void {
     const prefix = slotPrefix(request.payload.slot)
-    const rows: Answer['rows'] = []
+    const { slot, after } = request.payload
+    const rows: Answer['rows'] = move === 'copied' && after === '' ? this.#unloggedRows(slot) : []
     const ranges = this.#ports.parts.machine.catalog.namesOf(move).map(kind => `${prefix}/${kind}/`)
     this.#gather(from, request, ranges, {
       take: (_, [key, value]) => {
@@ -233,6 +247,16 @@ export class SlotSource {
       },
       answer: next => ({ rows, next })
     })
+  }
+
+  /** What a slot would have inherited, if the survivor of a lost set lacks its split. */
+  #unloggedRows(slot: number): Answer['rows'] {
+    const { env, machine, rows } = this.#ports.parts
+    const table = env.table().table!
+    const logged = Math.max(slotTotal(machine.ownership.space(rows)), table.slotCount)
+    let source = slot
+    while (source >= logged) source = parentSlot(source, table)
+    return source === slot ? [] : inheritedRows(machine.catalog, rows, source, slot)
   }
 
   /**
@@ -267,7 +291,7 @@ export class SlotSource {
     let open = asked.length
     const read = (range: string, at: number): void => {
       const bounds = { after: whole ? range : after, before: endOf(range), maxBytes }
-      this.#ports.parts.replica.readRows(bounds, found => {
+      this.#ports.parts.readRows(bounds, found => {
         pages[at] = found
         open--
         if (open > 0) return

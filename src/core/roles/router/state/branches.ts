@@ -82,6 +82,8 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
       name: 'former-logs',
       version: 1,
       move: 'copied',
+      of: 'slot',
+      inheritedId: String,
       extraBytes: row => 64 * formerKept.branches * row.logs.length,
       blank: key => ({ key, dirty: false, logs: [] }),
       ...storedAs(struct({ logs: list(formerLog) }))

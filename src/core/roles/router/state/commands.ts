@@ -1,6 +1,6 @@
 import { type ByteReader, type ByteWriter, putU16, putU48 } from '#base/bytes.ts'
 import { assert, RingsetError } from '#base/errors.ts'
-import type { SlotRange } from '#protocol/table/table.ts'
+import type { SlotRange, Split } from '#protocol/table/table.ts'
 import { amendArchived, append } from './commands/append.ts'
 import { channelCommands } from './commands/channel-commands.ts'
 import type { Command, Handler } from './commands/command.ts'
@@ -14,10 +14,11 @@ import { userCommands } from './commands/user-commands.ts'
 import { erasureCommands } from './erasure/erasure-commands.ts'
 import { journalCommands } from './journal/journal-commands.ts'
 import { setAsideCommands } from './journal/set-aside-commands.ts'
-import { tenantSlots } from './ownership.ts'
+import { splitList, tenantSlots } from './ownership.ts'
 import { recordCommands } from './records/record-commands.ts'
 import { archiveCommands } from './retention/archive-commands.ts'
 import { roomCommands } from './rooms/room-commands.ts'
+import { divisionCommands } from './splits/division-commands.ts'
 
 /** All commands of a router's log. Each is declared in the file of its subject, in `commands/`. */
 export const commands = {
@@ -36,7 +37,8 @@ export const commands = {
   ...roomCommands,
   ...journalCommands,
   ...setAsideCommands,
-  ...slotCommands
+  ...slotCommands,
+  ...divisionCommands
 } satisfies Record<string, Handler>
 
 /** Only versions before 1.1.0 have written these numbers. */
@@ -95,6 +97,8 @@ export function writeCommand<K extends CommandName>(
 export const entryVersion = 1
 /** An entry that adds the tenants of the cluster to the log: their list follows the header. */
 const tenantsVersion = 2
+/** Like `tenantsVersion`, and the splits of the cluster follow. Only feature level 5 has them. */
+const splitsVersion = 3
 
 /** Offset of the time in the header: after the version. */
 const wallMsAt = 1
@@ -106,25 +110,32 @@ export interface EntryHeader {
   readonly wallMs: number
   readonly slotCount: number
   readonly count: number
-  /** The slots of each tenant, if the entry has them; they never change. */
+  /** The slots of each declared tenant, if the entry has them; they never change. */
   readonly tenants: readonly SlotRange[]
+  /** All splits of the table by which the commands were written, if the entry has them. */
+  readonly splits: readonly Split[]
 }
 
 /**
  * Writes the header of an entry.
  * @param tenants those of the cluster, while the group's log may not have them yet; otherwise none.
+ * @param splits the same for the splits.
  */
 export function beginEntry(
   writer: ByteWriter,
   slotCount: number,
-  tenants: readonly SlotRange[] = []
+  tenants: readonly SlotRange[] = [],
+  splits: readonly Split[] = []
 ): void {
+  const version =
+    splits.length > 0 ? splitsVersion : tenants.length > 0 ? tenantsVersion : entryVersion
   writer.reset()
-  writer.u8(tenants.length === 0 ? entryVersion : tenantsVersion)
+  writer.u8(version)
   writer.u48(0)
   writer.u32(slotCount)
   writer.u16(0)
-  if (tenants.length > 0) tenantSlots.write(writer, [...tenants])
+  if (version >= tenantsVersion) tenantSlots.write(writer, [...tenants])
+  if (version >= splitsVersion) splitList.write(writer, [...splits])
 }
 
 /** The finished entry, in a newly allocated buffer. */
@@ -137,10 +148,12 @@ export function finishEntry(writer: ByteWriter, count: number, wallMs: number): 
 
 export function readEntryHeader(reader: ByteReader): EntryHeader {
   const version = reader.u8()
-  const hasTenants = version === tenantsVersion
-  if (version !== entryVersion) assert(hasTenants, 'the entry is of a known version', { version })
+  const isKnown = version >= entryVersion && version <= splitsVersion
+  if (!isKnown) assert(isKnown, 'the entry is of a known version', { version })
   const wallMs = reader.u48()
   const slotCount = reader.u32()
   const count = reader.u16()
-  return { wallMs, slotCount, count, tenants: hasTenants ? tenantSlots.read(reader) : [] }
+  const tenants = version >= tenantsVersion ? tenantSlots.read(reader) : []
+  const splits = version >= splitsVersion ? splitList.read(reader) : []
+  return { wallMs, slotCount, count, tenants, splits }
 }

@@ -19,6 +19,8 @@ export class Eras extends SlotTable<EraRow> {
     super(catalog, {
       ...format,
       move: 'copied',
+      of: 'slot',
+      inheritedId: String,
       blank: key => ({ key, dirty: false, era: 0 }),
       ...storedAs(format.codec)
     })

@@ -49,17 +49,17 @@ describe('the ownership of slots', () => {
     const ownership = owned(rows)
     ownership.flush(rows)
     const plain = rows.dump()
-    expect(ownership.space(rows, slotCount, [])).toEqual({ slotCount, tenants: [] })
+    expect(ownership.spaceOfEntry(rows, slotCount, [])).toEqual({ slotCount, tenants: [] })
     ownership.flush(rows)
     expect(rows.dump()).toEqual(plain)
     const tenants = [{ prefix: 'acme-', first: 6, count: 2 }]
     const space = { slotCount, tenants }
-    expect(ownership.space(rows, slotCount, tenants)).toEqual(space)
-    expect(ownership.space(rows, slotCount, [])).toEqual(space)
+    expect(ownership.spaceOfEntry(rows, slotCount, tenants)).toEqual(space)
+    expect(ownership.spaceOfEntry(rows, slotCount, [])).toEqual(space)
     ownership.flush(rows)
     const again = new Ownership(new RowCatalog())
-    expect(again.tenants(rows)).toEqual(tenants)
-    expect([again.routeEpoch(rows), again.state(rows, 3), again.slotCount(rows)]).toEqual([
+    expect(again.space(rows).tenants).toEqual(tenants)
+    expect([again.routeEpoch(rows), again.state(rows, 3), again.space(rows).slotCount]).toEqual([
       0,
       'owned',
       8
@@ -67,7 +67,7 @@ describe('the ownership of slots', () => {
     again.raiseRouteEpoch(rows, 9)
     again.flush(rows)
     again.reset()
-    expect([again.routeEpoch(rows), again.tenants(rows)]).toEqual([9, tenants])
+    expect([again.routeEpoch(rows), again.space(rows).tenants]).toEqual([9, tenants])
   })
 
   it('never treats a slot that was here before as one of the first table', () => {

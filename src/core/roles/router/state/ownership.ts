@@ -3,8 +3,8 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { assert } from '#base/errors.ts'
 import { list, struct, uint } from '#base/fields.ts'
 import { uid } from '#protocol/packets/layouts.ts'
-import type { SlotSpace } from '#protocol/table/slot-of.ts'
-import type { SlotRange, SlotRun } from '#protocol/table/table.ts'
+import { parentSlot, type SlotSpace, slotOfKey, slotTotal } from '#protocol/table/slot-of.ts'
+import type { SlotRange, SlotRun, Split } from '#protocol/table/table.ts'
 import { type RowFormat, rowContent, storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import { groupPrefix } from './rows/row-keys.ts'
@@ -43,9 +43,13 @@ export type SlotStep = (typeof slotSteps)[number]
 /** The slots of each tenant. */
 export const tenantSlots = list(struct({ prefix: uid, first: uint(), count: uint() }))
 
+/** The splits of a cluster, in their order. */
+export const splitList = list(struct({ prefix: uid, epoch: uint() }))
+
+const noSpace: SlotSpace = { slotCount: 0, tenants: [] }
 const slotsPerRow = 256
 const writer = new ByteWriter(4_096)
-/** One row with the slot count, the route epoch and the tenants, and one per page of slots. */
+/** One row with the route epoch and the slot space, and one per page of slots. */
 const format: RowFormat = { name: 'ownership', version: 1 }
 const metaKey = `${groupPrefix}/${format.name}`
 const pageKey = (page: number): string => `${metaKey}/${page}`
@@ -58,7 +62,10 @@ export class Ownership implements RowCache {
   #states = new Uint8Array(0)
   #epochs = new Float64Array(0)
   #moves = new Float64Array(0)
-  #tenants: readonly SlotRange[] = []
+  /** Its `slotCount` is 0 before the group has its first slots. */
+  #space = noSpace
+  /** The space of this process's table. No command depends on it. */
+  #expected = noSpace
   #routeEpoch = 0
   #loaded = false
   #metaDirty = false
@@ -76,33 +83,84 @@ export class Ownership implements RowCache {
     catalog.addGroupRows(format, this)
   }
 
-  /** The number of slots of the cluster; 0 before the group has its first slots. */
-  slotCount(rows: RowReader): number {
+  /** The mapping of keys to slots according to the log. */
+  space(rows: RowReader): SlotSpace {
     if (!this.#loaded) this.#load(rows)
-    return this.#states.length
-  }
-
-  /** The tenants in the log; none before they are logged, and in a cluster without tenants. */
-  tenants(rows: RowReader): readonly SlotRange[] {
-    if (!this.#loaded) this.#load(rows)
-    return this.#tenants
+    return this.#space
   }
 
   /**
-   * The mapping of keys to slots according to the log.
-   * @param logged tenants in the entry that is being applied; stored permanently.
+   * The mapping of keys to slots for the entry that is being applied.
+   * @param logged tenants in that entry; stored permanently.
    */
-  space(rows: RowReader, slotCount: number, logged: readonly SlotRange[]): SlotSpace {
-    if (this.tenants(rows).length === 0 && logged.length > 0) {
-      this.#tenants = logged
+  spaceOfEntry(rows: RowReader, slotCount: number, logged: readonly SlotRange[]): SlotSpace {
+    if (this.space(rows).tenants.length === 0 && logged.length > 0) {
+      this.#space = { ...this.#space, tenants: logged }
       this.#metaDirty = true
     }
-    return { slotCount, tenants: this.#tenants }
+    return this.#space.slotCount === slotCount ? this.#space : { ...this.#space, slotCount }
+  }
+
+  /**
+   * Tells the space of this process's table. Until the log has a split of that table, the slots of
+   * the split show the state that they will inherit, so that their users are served meanwhile.
+   */
+  expect(space: SlotSpace): void {
+    this.#expected = space
+  }
+
+  /** The space of the log or that of the table, whichever has more splits. */
+  newestSpace(rows: RowReader): SlotSpace {
+    const logged = this.space(rows)
+    return (logged.splits?.length ?? 0) >= (this.#expected.splits?.length ?? 0)
+      ? logged
+      : this.#expected
+  }
+
+  /**
+   * Adds the next split (ADR 292). Each new slot begins with the state, the epoch and the move of
+   * its parent, as if it had always existed and had taken the same steps.
+   */
+  split(rows: RowReader, slotCount: number, { prefix, epoch }: Split): void {
+    this.#begin(rows, slotCount)
+    const first = this.#states.length
+    this.#space = { ...this.#space, splits: [...(this.#space.splits ?? []), { prefix, epoch }] }
+    const added = new Array<number>(slotCount).fill(0)
+    this.#states = Uint8Array.from([...this.#states, ...added])
+    this.#epochs = Float64Array.from([...this.#epochs, ...added])
+    this.#moves = Float64Array.from([...this.#moves, ...added])
+    this.#counts[stateNumbers.none]! += slotCount
+    for (let slot = first; slot < first + slotCount; slot++) {
+      const parent = parentSlot(slot, this.#space)
+      this.#set(
+        slot,
+        slotStates[this.#states[parent]!]!,
+        this.#epochs[parent]!,
+        this.#moves[parent]!
+      )
+    }
+    this.raiseRouteEpoch(rows, epoch)
+  }
+
+  /** Whether a name belongs to a slot. @param slot its slot at some time. */
+  holds(rows: RowReader, slot: number, name: string): boolean {
+    const space = this.space(rows)
+    return space.splits === undefined || slotOfKey(name, space) === slot
+  }
+
+  /**
+   * The slot of a name according to the log.
+   * @param slot its slot at some time, by an older or a newer table.
+   */
+  loggedSlot(rows: RowReader, slot: number, name: string): number {
+    const space = this.space(rows)
+    if (space.splits !== undefined) return slotOfKey(name, space)
+    return slot % (space.slotCount || this.#expected.slotCount || slot + 1)
   }
 
   state(rows: RowReader, slot: number): SlotState {
-    if (!this.#loaded) this.#load(rows)
-    return slotStates[this.#states[slot] ?? 0]!
+    const at = this.#indexOf(rows, slot)
+    return slotStates[this.#states[at] ?? 0]!
   }
 
   /**
@@ -110,8 +168,8 @@ export class Ownership implements RowCache {
    * epoch of its move.
    */
   slotEpoch(rows: RowReader, slot: number): number {
-    if (!this.#loaded) this.#load(rows)
-    return this.#epochs[slot] ?? 0
+    const at = this.#indexOf(rows, slot)
+    return this.#epochs[at] ?? 0
   }
 
   /**
@@ -119,8 +177,16 @@ export class Ownership implements RowCache {
    * that move and is not settled yet.
    */
   move(rows: RowReader, slot: number): number {
+    const at = this.#indexOf(rows, slot)
+    return this.#moves[at] ?? 0
+  }
+
+  /** The slot itself, or its parent while the log lacks its split: see `expect`. */
+  #indexOf(rows: RowReader, slot: number): number {
     if (!this.#loaded) this.#load(rows)
-    return this.#moves[slot] ?? 0
+    if (slot < this.#states.length) return slot
+    const isExpected = slot >= this.#expected.slotCount && slot < slotTotal(this.#expected)
+    return isExpected ? this.#indexOf(rows, parentSlot(slot, this.#expected)) : slot
   }
 
   /**
@@ -142,9 +208,11 @@ export class Ownership implements RowCache {
   /**
    * Why a command for the slot must not execute here, or undefined. Checked again at apply, because
    * a seal may commit in between.
+   * @param name the name for which the caller has computed the slot, perhaps before a split.
    */
-  refusal(rows: RowReader, slot: number, slotEpoch: number): ErrorCode | undefined {
+  refusal(rows: RowReader, slot: number, slotEpoch: number, name?: string): ErrorCode | undefined {
     if (!this.#loaded) this.#load(rows)
+    if (name !== undefined && !this.holds(rows, slot, name)) return 'STALE_SLOT'
     const state = this.#states[slot] ?? 0
     const own = this.#epochs[slot] ?? 0
     if (state === stateNumbers.owned) {
@@ -163,7 +231,7 @@ export class Ownership implements RowCache {
     this.#begin(rows, slotCount)
     let taken = 0
     for (const { first, count, slotEpoch } of runs) {
-      assert(first + count <= slotCount, 'a run ends inside the table')
+      assert(first + count <= this.#states.length, 'a run ends inside the table')
       for (let slot = first; slot < first + count; slot++) {
         // A slot that was here and left has an epoch.
         if (this.#states[slot] !== stateNumbers.none || this.#epochs[slot] !== 0) continue
@@ -188,7 +256,7 @@ export class Ownership implements RowCache {
     epoch: number
   ): boolean {
     this.#begin(rows, slotCount)
-    assert(slot < slotCount, 'a step belongs to a slot of the table', { slot })
+    assert(slot < this.#states.length, 'a step belongs to a slot of the table', { slot })
     const state = slotStates[this.#states[slot]!]!
     const own = this.#epochs[slot]!
     const same = this.#moves[slot] === move
@@ -257,9 +325,11 @@ export class Ownership implements RowCache {
   flush(rows: Rows): void {
     if (this.#dirtyPages.size === 0 && !this.#metaDirty) return
     writer.reset()
-    writer.varint(this.#states.length)
-    if (this.#routeEpoch > 0 || this.#tenants.length > 0) writer.varint(this.#routeEpoch)
-    if (this.#tenants.length > 0) tenantSlots.write(writer, [...this.#tenants])
+    const { slotCount, tenants, splits } = this.#space
+    writer.varint(slotCount)
+    if (this.#routeEpoch > 0 || tenants.length > 0) writer.varint(this.#routeEpoch)
+    if (tenants.length > 0 || splits !== undefined) tenantSlots.write(writer, [...tenants])
+    if (splits !== undefined) splitList.write(writer, [...splits])
     rows.put(metaKey, storedRow(format, writer.finish()))
     for (const page of this.#dirtyPages) {
       writer.reset()
@@ -291,8 +361,11 @@ export class Ownership implements RowCache {
 
   #begin(rows: RowReader, slotCount: number): void {
     if (!this.#loaded) this.#load(rows)
-    if (this.#states.length === 0) this.#size(slotCount)
-    assert(this.#states.length === slotCount, 'the slot count never changes')
+    if (this.#states.length === 0) {
+      this.#space = { ...this.#space, slotCount }
+      this.#size(slotCount)
+    }
+    assert(this.#space.slotCount === slotCount, 'the slot count never changes')
   }
 
   #size(slotCount: number): void {
@@ -312,12 +385,16 @@ export class Ownership implements RowCache {
     const meta = rows.get(metaKey)
     const reader = meta === undefined ? undefined : new ByteReader(rowContent(format, meta))
     const slotCount = reader?.varint() ?? 0
-    const length = Math.ceil(slotCount / slotsPerRow)
+    const routeEpoch = reader?.remaining ? reader.varint() : 0
+    const tenants = reader?.remaining ? tenantSlots.read(reader) : []
+    const splits = reader?.remaining ? splitList.read(reader) : undefined
+    const space = { slotCount, tenants, splits }
+    const length = Math.ceil(slotTotal(space) / slotsPerRow)
     const pages = Array.from({ length }, (_, page) => rows.get(pageKey(page)))
     this.#loaded = true
-    this.#routeEpoch = reader !== undefined && reader.remaining > 0 ? reader.varint() : 0
-    this.#tenants = reader !== undefined && reader.remaining > 0 ? tenantSlots.read(reader) : []
-    this.#size(slotCount)
+    this.#routeEpoch = routeEpoch
+    this.#space = space
+    this.#size(slotTotal(space))
     for (const [page, bytes] of pages.entries()) {
       if (bytes === undefined) continue
       this.#readPage(new ByteReader(rowContent(format, bytes)), page * slotsPerRow)

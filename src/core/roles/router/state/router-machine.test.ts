@@ -396,7 +396,7 @@ describe('channels', () => {
 it('an entry of an unknown version or with an unknown command breaks an invariant', () => {
   const harness = home()
   const newer = entryOf(ownAll)
-  newer[0] = 3
+  newer[0] = 4
   expect(() => harness.machine.apply(9, newer, harness.rows)).toThrow('known version')
   const strange = entryOf(w => w.u8(255))
   expect(() => harness.machine.apply(9, strange, harness.rows)).toThrow('unknown command')

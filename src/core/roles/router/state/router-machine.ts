@@ -4,6 +4,7 @@ import { handlerOf, readEntryHeader } from './commands.ts'
 import { RouterState } from './router-state.ts'
 import type { RowReader } from './rows/row-table.ts'
 import { CountedRows } from './rows/row-work.ts'
+import { applySplits } from './splits/apply-splits.ts'
 
 /** Applies log entries to the state of a set: see docs/architecture.md. */
 export class RouterMachine extends RouterState implements StateMachine {
@@ -15,12 +16,15 @@ export class RouterMachine extends RouterState implements StateMachine {
    */
   apply(index: number, data: Buffer, stored: Rows): unknown[] {
     const { work } = this.catalog
-    if (this.#counted?.rows !== stored) this.#counted = new CountedRows(stored, work)
+    if (this.#counted?.rows !== stored) this.#counted = new CountedRows(stored, work, this.keys)
     const rows = this.#counted
     this.index = index
     const reader = new ByteReader(data)
-    const { wallMs, slotCount, count, tenants } = readEntryHeader(reader)
-    const entry = { data, rows, wallMs, space: this.ownership.space(rows, slotCount, tenants) }
+    const { wallMs, slotCount, count, tenants, splits } = readEntryHeader(reader)
+    this.keys.useSlotCount(slotCount)
+    let space = this.ownership.spaceOfEntry(rows, slotCount, tenants)
+    if (splits.length > 0) space = applySplits(this, rows, slotCount, splits)
+    const entry = { data, rows, wallMs, space }
     const results: unknown[] = []
     for (let i = 0; i < count; i++) {
       const startBytes = work.bytes
@@ -37,13 +41,15 @@ export class RouterMachine extends RouterState implements StateMachine {
    * Attempts the reads of an entry. Commands have no length, so this ends at the first one without
    * a plan.
    */
-  plan(data: Buffer, rows: RowReader, attempt: Attempt): void {
+  plan(data: Buffer, stored: RowReader, attempt: Attempt): void {
     const reader = new ByteReader(data)
     const { slotCount, count } = readEntryHeader(reader)
     // The log has the tenants before it assigns slots. Without them, a plan would look for a user
     // in the wrong slot, and leave that row in the cache.
-    if (this.ownership.slotCount(rows) === 0) return
-    const space = { slotCount, tenants: this.ownership.tenants(rows) }
+    const space = this.ownership.space(stored)
+    if (space.slotCount === 0) return
+    this.keys.useSlotCount(slotCount)
+    const rows = { get: (key: string) => stored.get(this.keys.of(key)) }
     const planning = { state: this, rows, space, attempt }
     for (let i = 0; i < count; i++) {
       const { plan } = handlerOf(reader.u8())

@@ -20,6 +20,7 @@ import { Retention } from './retention/retention.ts'
 import { StoredBytes } from './retention/stored-bytes.ts'
 import { Rooms } from './rooms/rooms.ts'
 import { RowCatalog } from './rows/row-kind.ts'
+import { StoredKeys } from './rows/stored-keys.ts'
 import { Sequences } from './sequences.ts'
 import { Dedup } from './sessions/dedup.ts'
 import { Gaps } from './sessions/gaps.ts'
@@ -29,6 +30,7 @@ import { isContact } from './sessions/read-cursors.ts'
 import { countMessage } from './sessions/session-state.ts'
 import { type SessionRow, Sessions } from './sessions/sessions.ts'
 import { timelineRows } from './sessions/timelines.ts'
+import { Divisions } from './splits/divisions.ts'
 import { Access } from './users/access.ts'
 import { Presence } from './users/presence.ts'
 import { StoredOrders } from './users/stored-orders.ts'
@@ -73,7 +75,9 @@ export interface MachineListener extends RecordListener {
 export class RouterState {
   readonly listener: MachineListener
   readonly catalog: RowCatalog
+  readonly keys: StoredKeys
   readonly ownership: Ownership
+  readonly divisions: Divisions
   readonly counters: CountersTable
   readonly eras: Eras
   readonly sessions: Sessions
@@ -108,10 +112,12 @@ export class RouterState {
     const catalog = new RowCatalog(cacheBytes)
     this.listener = listener
     this.catalog = catalog
+    this.keys = new StoredKeys(catalog)
     this.ownership = new Ownership(catalog)
+    this.divisions = new Divisions(catalog, this.ownership)
     this.counters = new CountersTable(catalog)
     this.eras = new Eras(catalog)
-    this.sessions = new Sessions(catalog)
+    this.sessions = new Sessions(catalog, this.ownership)
     catalog.addSlotRows(timelineRows)
     catalog.addSlotRows(importedCopyRows)
     this.dedup = new Dedup(catalog, this.sessions)
@@ -127,17 +133,17 @@ export class RouterState {
     this.access = new Access(catalog)
     this.users = new UserIndex(catalog, (slot, uid) => listener.indexed?.(slot, uid))
     this.sequences = new Sequences(catalog)
-    this.rooms = new Rooms(catalog)
-    this.journal = new Journal(catalog, this.eras)
+    this.rooms = new Rooms(catalog, this.divisions)
+    this.journal = new Journal(catalog, this.eras, this.divisions)
     this.members = new Members(this)
     this.groups = new Groups(catalog)
-    this.copies = new GroupCopies(catalog, this.ownership, this.sessions)
+    this.copies = new GroupCopies(catalog, this)
     this.amendments = new Amendments(catalog)
     this.settings = new UserSettings(catalog)
     this.retention = new Retention(catalog)
     this.storedBytes = new StoredBytes(catalog, this.ownership)
-    this.erasures = new Erasures(catalog)
-    this.records = new Records(catalog, listener)
+    this.erasures = new Erasures(catalog, this.ownership)
+    this.records = new Records(catalog, this.keys, listener)
     this.orders = new StoredOrders(this)
   }
 

@@ -1,5 +1,6 @@
 import { struct, uint } from '#base/fields.ts'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
+import { rowOwners } from './rows/row-owners.ts'
 import { type RowReader, SlotTable } from './rows/row-table.ts'
 
 /**
@@ -28,6 +29,7 @@ export class Sequences extends SlotTable<SequenceRow> {
       name: 'sequence',
       version: 1,
       move: 'copied',
+      of: rowOwners.name,
       blank: key => ({ key, dirty: false, ceiling: 0 }),
       ...storedAs(struct({ ceiling: uint() }))
     })

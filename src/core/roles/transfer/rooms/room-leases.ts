@@ -26,7 +26,6 @@ interface Home {
 
 interface RoomLease {
   readonly room: LocalRoom
-  readonly slot: number
   slotEpoch: number
   home: Home
   isAsking: boolean
@@ -58,8 +57,7 @@ export class RoomLeases {
 
   /** The room is dropped when its home has confirmed that it has no listeners here. */
   add(room: LocalRoom): void {
-    const slot = this.#env.table().slotOf(room.name)
-    const entry = { room, slot, ...this.#placeOf(slot), isAsking: false }
+    const entry = { room, ...this.#placeOf(room), isAsking: false }
     this.#entries.set(room.name, entry)
     entry.home.rooms.add(entry)
     entry.home.due.add(entry)
@@ -88,10 +86,10 @@ export class RoomLeases {
   onTable(): void {
     const view = this.#env.table()
     for (const entry of this.#entries.values()) {
-      if (view.owner(entry.slot)?.slotEpoch === entry.slotEpoch) continue
+      if (view.owner(view.slotOf(entry.room.name))?.slotEpoch === entry.slotEpoch) continue
       entry.home.rooms.delete(entry)
       entry.home.due.delete(entry)
-      Object.assign(entry, this.#placeOf(entry.slot))
+      Object.assign(entry, this.#placeOf(entry.room))
       entry.home.rooms.add(entry)
       entry.home.due.add(entry)
     }
@@ -107,8 +105,9 @@ export class RoomLeases {
     }
   }
 
-  #placeOf(slot: number): Pick<RoomLease, 'home' | 'slotEpoch'> {
-    const { setId = '', slotEpoch = 0 } = this.#env.table().owner(slot) ?? {}
+  #placeOf({ name }: LocalRoom): Pick<RoomLease, 'home' | 'slotEpoch'> {
+    const view = this.#env.table()
+    const { setId = '', slotEpoch = 0 } = view.owner(view.slotOf(name)) ?? {}
     const nowMs = this.#env.nowMs()
     const home = this.#homes.get(setId) ?? {
       rooms: new Set(),
@@ -123,7 +122,7 @@ export class RoomLeases {
   }
 
   #ask(entry: RoomLease, home: Home): void {
-    const { room, slot } = entry
+    const { room } = entry
     const listeners = room.size
     home.due.delete(entry)
     home.rooms.delete(entry)
@@ -133,7 +132,7 @@ export class RoomLeases {
     entry.isAsking = true
     if (listeners === 0) room.isSubscribed = false
     const payload = { room: room.name, listeners, ...room.confirmed }
-    this.#route.request({ slot }, 'ROOM_LEASE', payload, {
+    this.#route.request({ key: room.name }, 'ROOM_LEASE', payload, {
       deadlineMs: leaseDeadlineMs,
       onDone: result => {
         home.requests--

@@ -6,6 +6,7 @@ import type {
   SetAsideEvent,
   SlotPosition
 } from '@ringset/core/protocol/packets/event-kinds.ts'
+import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { CallSet } from './exporter.ts'
 
@@ -99,7 +100,7 @@ export class JournalReader {
   #allSlots(): SlotPosition[] {
     const { table } = this.#view()
     if (table === undefined) throw new RingsetError('NO_TABLE')
-    return Array.from({ length: table.slotCount }, (_, slot) => ({ slot, position: 0 }))
+    return Array.from({ length: slotTotal(table) }, (_, slot) => ({ slot, position: 0 }))
   }
 
   #bySet(positions: readonly SlotPosition[]): [string, SlotPosition[]][] {

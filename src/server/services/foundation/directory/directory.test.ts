@@ -297,3 +297,60 @@ describe('while a set is down', () => {
     expect((await directory.fullProfile('new'))!.handle).toBe(last)
   })
 })
+
+describe('a tenant that is added or removed', () => {
+  function changing() {
+    const { store, cluster } = setUp()
+    const split = { prefix: 'acme-', epoch: 2, tenant: 'acme', changedEpoch: 0 }
+    const table = { tenants: [] as typeof tenants, splits: [split] }
+    const directory = new Directory({
+      records: store.records,
+      cluster,
+      wallMs: store.wallMs,
+      tenants: () => table.tenants,
+      splits: () => table.splits
+    })
+    const change = (exists: boolean, changedEpoch: number): void => {
+      Object.assign(table, { tenants: exists ? tenants : [], splits: [{ ...split, changedEpoch }] })
+    }
+    const find = async (text: string, prefix: string) =>
+      (await directory.search(prefix, text)).profiles.map(({ uid }) => uid)
+    return { store, directory, change, find }
+  }
+
+  it('keeps the handles of its users, also before they are stored again', async () => {
+    const { directory, change, find } = changing()
+    await directory.update('acme-ann', { handle: 'ann', name: 'Ann Lee' })
+    change(true, 3)
+    expect((await directory.resolve('ann@acme')).uid).toBe('acme-ann')
+    expect(await codeOf(directory.resolve('ann'))).toBe('USER_UNKNOWN')
+    expect(await codeOf(directory.update('acme-bob', { handle: 'ann' }))).toBe('HANDLE_TAKEN')
+    expect(await find('lee', '')).toEqual([])
+    expect((await directory.search('acme-', 'lee')).isPartial).toBe(true)
+    expect(await directory.reindex('acme-ann')).toBeUndefined()
+    change(true, 0)
+    expect(await find('lee', 'acme-')).toEqual(['acme-ann'])
+    expect(await codeOf(directory.update('acme-bob', { handle: 'ann' }))).toBe('HANDLE_TAKEN')
+    await directory.update('zoe', { handle: 'ann' })
+    change(false, 4)
+    expect(await directory.reindex('acme-ann')).toMatch(/^ann.+/)
+    change(false, 0)
+    expect((await directory.resolve('ann')).uid).toBe('zoe')
+    expect(await find('lee', '')).toEqual(['acme-ann'])
+  })
+
+  it.each([true, false])(
+    'keeps no name of a removed profile (stored again: %s)',
+    async isStored => {
+      const { store, directory, change } = changing()
+      await directory.update('acme-ann', { handle: 'ann', name: 'Ann Lee' })
+      change(true, 3)
+      if (isStored) await directory.reindex('acme-ann')
+      if (isStored) change(true, 0)
+      await directory.remove('acme-ann')
+      expect(
+        [...store.stored.values()].filter(record => JSON.stringify(record).includes('acme-ann'))
+      ).toEqual([])
+    }
+  )
+})

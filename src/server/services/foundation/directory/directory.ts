@@ -7,7 +7,7 @@ import type { Profile, ProfileChange } from '@ringset/core/protocol/records/prof
 import { nameWords } from '@ringset/core/protocol/search/words.ts'
 import { checkUid, isUid } from '@ringset/core/protocol/session.ts'
 import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
-import type { Tenant } from '@ringset/core/protocol/table/table.ts'
+import type { Tenant, TenantSplit } from '@ringset/core/protocol/table/table.ts'
 import { LRUCache } from 'lru-cache'
 import type { Collection } from '../records/collection.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'
@@ -19,7 +19,8 @@ import {
   handlesFor,
   type NameHints,
   nameFrom,
-  normalHandle
+  normalHandle,
+  skeletonOf
 } from './names.ts'
 import { listTermOf, matches, spellingsOf } from './people-index.ts'
 import { checkedPicture, type Picture } from './pictures.ts'
@@ -47,6 +48,8 @@ export interface DirectoryOptions {
   wallMs(): number
   /** Sorted by prefix. Undefined without a routing table. */
   tenants(): readonly Tenant[] | undefined
+  /** Those of the routing table, if it has any. */
+  splits?(): readonly TenantSplit[] | undefined
 }
 
 /** A profile as its user and operators see it. */
@@ -78,7 +81,11 @@ export class Directory {
 
   constructor(options: DirectoryOptions) {
     this.#options = options
-    this.#store = new ProfileStore({ ...options, prefixOf: uid => this.prefixOf(uid) })
+    this.#store = new ProfileStore({
+      ...options,
+      prefixOf: uid => this.prefixOf(uid),
+      formerPrefixes: prefix => this.#formerPrefixes(prefix)
+    })
     options.records.onErase(uid => this.remove(uid))
     this.#wanted = options.records.collection(directoryRecords.wantedHandle)
     options.records.onDue(this.#wanted, async ({ owner, value }) => {
@@ -145,7 +152,9 @@ export class Directory {
       isPartial ||= read.hasGaps
     } while (isPartial && uids.length > 0 && found.length < searchResults)
     const isExact = ({ handle }: Profile): number => Number(handle === normalHandle(text.trim()))
+    isPartial ||= this.#formerPrefixes(prefix).length > 0
     const profiles = found
+      .filter(({ uid }) => this.prefixOf(uid) === prefix)
       .filter(profile => spellingsOf(profile).some(words => matches(query, words)))
       .sort((a, b) => isExact(b) - isExact(a))
     const hasMore = uids.length > 0 || profiles.length > searchResults
@@ -161,9 +170,15 @@ export class Directory {
     const { entries, next, isPartial } = await this.#store.index.list(prefix, after, listedPerPage)
     const { found, hasGaps } = await readAvailable(entries, async ({ uid, term }) => {
       const profile = await this.#listed(uid)
-      return profile && listTermOf(profile) === term ? profile : undefined
+      const isCurrent = profile && listTermOf(profile) === term && this.prefixOf(uid) === prefix
+      return isCurrent ? profile : undefined
     })
-    return { profiles: found, isPartial: isPartial || hasGaps, ...(next !== undefined && { next }) }
+    const isChanging = this.#formerPrefixes(prefix).length > 0
+    return {
+      profiles: found,
+      isPartial: isPartial || hasGaps || isChanging,
+      ...(next !== undefined && { next })
+    }
   }
 
   /**
@@ -275,6 +290,22 @@ export class Directory {
     await this.#change(uid, before => before && { ...before, [label]: isSet || undefined })
   }
 
+  /**
+   * Moves the handle and the search terms of a user to the user's present tenant, after a tenant was
+   * added or removed. Repeating it is harmless.
+   * @returns the new handle, if another user has the former one there.
+   */
+  async reindex(uid: string): Promise<string | undefined> {
+    const taken = await this.#store.reindex(uid)
+    if (taken === undefined) return undefined
+    for (const given of handlesFor({ uid, name: taken.name, userName: taken.handle })) {
+      if (skeletonOf(given) === skeletonOf(taken.handle)) continue
+      const profile = await this.#replaceHandle(uid, taken.handle, given)
+      if (profile !== undefined) return (await this.reindex(uid)) ?? profile.handle
+    }
+    throw new RingsetError('HANDLE_TAKEN')
+  }
+
   /** Deletes a profile, and frees its handle. */
   async remove(uid: string): Promise<void> {
     await this.#change(uid, () => undefined)
@@ -313,6 +344,18 @@ export class Directory {
     if (viewer === undefined || this.prefixOf(viewer) === this.prefixOf(uid)) return profile
     const label = tenantOf(uid, this.#tenants())?.id ?? noTenant
     return { ...profile, handle: `${stored.handle}@${label}` }
+  }
+
+  /**
+   * The other prefixes under which the users of a tenant may still be stored, until `reindex` has
+   * run for all of them. @param prefix empty for the users without a tenant.
+   */
+  #formerPrefixes(prefix: string): string[] {
+    const changed = (this.#options.splits?.() ?? []).filter(split => split.changedEpoch > 0)
+    const removed = changed.map(split => split.prefix).filter(one => this.prefixOf(one) !== one)
+    if (prefix === '') return removed
+    if (!changed.some(split => split.prefix === prefix)) return []
+    return ['', ...removed.filter(one => prefix.startsWith(one))]
   }
 
   #prefixNamed(label: string): string | undefined {

@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { RingsetError } from '@ringset/core/base/errors.ts'
+import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
 import {
   directoryRecords,
@@ -22,6 +22,8 @@ export interface ProfileStoreOptions {
   wallMs(): number
   /** The prefix of the tenant of a user; empty without a tenant. */
   prefixOf(uid: string): string
+  /** The other prefixes under which users with this one may still have claims and entries. */
+  formerPrefixes(prefix: string): readonly string[]
 }
 
 /**
@@ -58,15 +60,44 @@ export class ProfileStore {
 
   /** The user whose handle is this one or looks like it. */
   async holderOf(prefix: string, handle: string): Promise<Item<StoredProfile> | undefined> {
-    const { items, isPartial } = await this.#handles.list(claimOwner(prefix, handle), {
-      tenant: prefix
-    })
-    for (const claim of items) {
-      const profile = await this.#profiles.get(claim.value)
-      if (holds(profile?.value, handle)) return profile
+    for (const scope of [prefix, ...this.#options.formerPrefixes(prefix)]) {
+      const { items, isPartial } = await this.#handles.list(claimOwner(scope, handle), {
+        tenant: scope
+      })
+      for (const claim of items) {
+        const profile = await this.#profiles.get(claim.value)
+        if (this.#holdsIn(prefix, profile, handle)) return profile
+      }
+      if (isPartial) throw new RingsetError('SET_UNAVAILABLE')
     }
-    if (isPartial) throw new RingsetError('SET_UNAVAILABLE')
     return undefined
+  }
+
+  /** Whether a profile confirms a claim. The claims of a user who has changed tenant do not count. */
+  #holdsIn(prefix: string, profile: Item<StoredProfile> | undefined, handle: string): boolean {
+    return holds(profile?.value, handle) && this.#options.prefixOf(profile!.owner) === prefix
+  }
+
+  /**
+   * Claims the handle of a user, and writes the entries, under the user's present prefix. It deletes
+   * those under former ones.
+   * @returns the profile if another user has its handle there; nothing has changed then.
+   */
+  async reindex(uid: string): Promise<StoredProfile | undefined> {
+    return compareAndSet<StoredProfile | undefined>(async () => {
+      const stored = await this.#profiles.get(uid)
+      if (!stored?.value.handle) return undefined
+      const { value: profile, version } = stored
+      const isClaimed = await this.#claim(uid, profile.handle).catch(ignoring('HANDLE_TAKEN'))
+      if (isClaimed === undefined) return profile
+      const changes = [
+        this.#profiles.putting('', profile, { version }),
+        ...this.#copyChanges(this.#options.prefixOf(uid), uid, undefined, profile)
+      ]
+      if (!isClaimed || !(await this.#options.records.write(uid, changes))) return conflict
+      await this.#reconcile(uid, [{ name: profile.name, handle: profile.handle }])
+      return undefined
+    })
   }
 
   /** Undefined also if the picture has changed since the profile was read. */
@@ -94,6 +125,7 @@ export class ProfileStore {
       const profile = edit(stored?.value)
       if (JSON.stringify(profile) === JSON.stringify(stored?.value)) return profile
       const needsClaim = profile?.handle && !holds(stored?.value, profile.handle)
+      if (needsClaim) await this.#refuseFormerClaim(uid, profile.handle)
       const mayWrite = !needsClaim || (await this.#claim(uid, profile.handle))
       if (mayWrite && (await this.#write(uid, stored, profile, picture))) return profile
       return conflict
@@ -121,7 +153,7 @@ export class ProfileStore {
       profile ? { name: profile.name, handle: profile.handle } : []
     )
     const key = randomUUID()
-    changes.push(...this.#copyChanges(uid, before, profile))
+    changes.push(...this.#copyChanges(this.#options.prefixOf(uid), uid, before, profile))
     changes.push(this.#tasks.putting(key, names, { dueAtMs: wallMs() + taskRetryMs }))
     if (!(await records.write(uid, changes))) return false
     // After a failure, an entry point runs the task.
@@ -131,8 +163,12 @@ export class ProfileStore {
     return true
   }
 
-  #copyChanges(uid: string, before?: StoredProfile, profile?: StoredProfile): RecordChange[] {
-    const prefix = this.#options.prefixOf(uid)
+  #copyChanges(
+    prefix: string,
+    uid: string,
+    before?: StoredProfile,
+    profile?: StoredProfile
+  ): RecordChange[] {
     const copying = (handle: string, value?: string) =>
       this.#handles.copying({ owner: claimOwner(prefix, handle), value })
     return [
@@ -161,26 +197,35 @@ export class ProfileStore {
    * after a concurrent change. Rejects with HANDLE_TAKEN.
    */
   async #claim(uid: string, handle: string): Promise<boolean> {
-    const owner = claimOwner(this.#options.prefixOf(uid), handle)
+    const prefix = this.#options.prefixOf(uid)
+    const owner = claimOwner(prefix, handle)
     const claim = await this.#claims.get(owner)
     if (claim !== undefined && claim.value !== uid) {
       const holder = await this.#profiles.get(claim.value)
-      if (holds(holder?.value, handle)) throw new RingsetError('HANDLE_TAKEN')
+      if (this.#holdsIn(prefix, holder, handle)) throw new RingsetError('HANDLE_TAKEN')
       if (!(await this.#fence(holder))) return false
     }
     // Also an own claim is written: a concurrent removal of it must fail.
     return await this.#claims.put(owner, '', uid, { version: claim?.version ?? 0 })
   }
 
+  /** Rejects with HANDLE_TAKEN if the handle's user has not been through `reindex` yet. */
+  async #refuseFormerClaim(uid: string, handle: string): Promise<void> {
+    const prefix = this.#options.prefixOf(uid)
+    if (this.#options.formerPrefixes(prefix).length === 0) return
+    const holder = await this.holderOf(prefix, handle)
+    if (holder !== undefined && holder.owner !== uid) throw new RingsetError('HANDLE_TAKEN')
+  }
+
   /**
-   * Deletes the user's claim unless the profile has this handle. False after a concurrent change.
+   * Deletes the user's claim unless the profile confirms it. False after a concurrent change.
    */
-  async #release(uid: string, handle: string): Promise<boolean> {
-    const owner = claimOwner(this.#options.prefixOf(uid), handle)
+  async #release(prefix: string, uid: string, handle: string): Promise<boolean> {
+    const owner = claimOwner(prefix, handle)
     const claim = await this.#claims.get(owner)
     if (claim?.value !== uid) return true
     const holder = await this.#profiles.get(uid)
-    if (holds(holder?.value, handle)) return true
+    if (this.#holdsIn(prefix, holder, handle)) return true
     return (await this.#fence(holder)) && (await this.#claims.delete(owner, '', claim.version))
   }
 
@@ -203,13 +248,36 @@ export class ProfileStore {
       for (const term of wanted) touched.add(term)
       await this.index.write(prefix, uid, touched, wanted)
       const unused = names.filter(({ handle }) => handle !== '' && !holds(profile, handle))
-      const released = await Promise.all(unused.map(({ handle }) => this.#release(uid, handle)))
+      const released = await Promise.all(
+        unused.map(({ handle }) => this.#release(prefix, uid, handle))
+      )
+      for (const former of this.#options.formerPrefixes(prefix)) {
+        if (uid.startsWith(former)) released.push(await this.#leave(former, uid, touched, names))
+      }
       // These writes may have undone those of a later change.
       const present = await this.get(uid)
       if (derivedFrom(present) === derivedFrom(profile) && !released.includes(false)) return
       profile = present
       return conflict
     })
+  }
+
+  /**
+   * Deletes a user's entries and claims under a former prefix. A claim stays while it is the only
+   * one of the user's handle. False after a concurrent change.
+   */
+  async #leave(prefix: string, uid: string, terms: Set<string>, names: Names): Promise<boolean> {
+    const { records, prefixOf } = this.#options
+    await this.index.write(prefix, uid, terms, [])
+    const changes = this.index.copying(prefix, uid, [...terms], [])
+    const profile = await this.get(uid)
+    for (const handle of new Set(names.flatMap(({ handle }) => handle || []))) {
+      const present = await this.#claims.get(claimOwner(prefixOf(uid), handle))
+      if (holds(profile, handle) && present?.value !== uid) continue
+      if (!(await this.#release(prefix, uid, handle))) return false
+      changes.push(this.#handles.copying({ owner: claimOwner(prefix, handle) }))
+    }
+    return changes.length === 0 || (await records.write(uid, changes))
   }
 }
 

@@ -59,6 +59,7 @@ class Stage {
       }
     } as unknown as Proposals
     this.routes = {
+      homeSlot: (session: string) => this.slots.get(session),
       route: (session: string) => ({
         slot: this.slots.get(session),
         members: ['a', 'b'],
@@ -133,7 +134,7 @@ describe('copies to bring up to date with their home set', () => {
   it('are dropped once no member here needs them', () => {
     const stage = new Stage()
     const reported = caller()
-    stage.puller.renew(2, stage.session(2, 'x'), reported)
+    stage.puller.renew(stage.session(2, 'x'), reported)
     stage.localMembers = 0
     expect(stage.tick()).toEqual([])
     expect(reported.level).toBe(1)
@@ -143,7 +144,7 @@ describe('copies to bring up to date with their home set', () => {
   it('are dropped also when an answer arrives later, and nothing of it is logged', () => {
     const stage = new Stage()
     const reported = caller()
-    stage.puller.renew(2, stage.session(2, 'x'), reported)
+    stage.puller.renew(stage.session(2, 'x'), reported)
     const [asked] = stage.tick()
     stage.localMembers = 0
     stage.answer(asked!, [2, 3])
@@ -155,7 +156,7 @@ describe('copies to bring up to date with their home set', () => {
   it('are pulled until the home set has no more messages', () => {
     const stage = new Stage()
     const reported = caller()
-    stage.puller.renew(2, stage.session(2, 'x'), reported)
+    stage.puller.renew(stage.session(2, 'x'), reported)
     stage.answer(stage.tick()[0]!, [2, 3])
     expect(stage.filled).toEqual([{ localMembers: 1, messages: 2 }])
     expect(reported.level).toBe(0)
@@ -169,7 +170,7 @@ describe('copies to bring up to date with their home set', () => {
     const reported = caller()
     const session = stage.gap(2, 'x')
     const [before] = stage.tick()
-    stage.puller.renew(2, session, reported)
+    stage.puller.renew(session, reported)
     stage.answer(before!, [])
     expect(reported.level).toBe(0)
     stage.answer(stage.tick()[0]!, [])
@@ -180,8 +181,8 @@ describe('copies to bring up to date with their home set', () => {
     const stage = new Stage()
     const one = caller()
     const other = caller()
-    for (const name of ['x', 'y']) stage.puller.renew(2, stage.session(2, name), one)
-    stage.puller.renew(2, stage.session(2, 'y'), other)
+    for (const name of ['x', 'y']) stage.puller.renew(stage.session(2, name), one)
+    stage.puller.renew(stage.session(2, 'y'), other)
     stage.puller.withdraw(one)
     const asked = stage.tick()
     expect(asked.map(({ packet }) => packet.payload.session)).toEqual([stage.session(2, 'y')])
@@ -205,7 +206,7 @@ describe('copies to bring up to date with their home set', () => {
       count: () => 0
     }
     Object.assign(stage.parts.machine, { ownership })
-    Object.assign(stage.parts.replica, {
+    Object.assign(stage.parts, {
       readRows: (_: unknown, found: (read: unknown) => void) =>
         found({ rows: [['0001/user-page/0/a', Buffer.from([1, ...page.copy()])]], more: false })
     })
@@ -233,7 +234,7 @@ describe('gaps', () => {
     const stage = new Stage()
     for (let i = 0; i < 100; i++) stage.gap(2, `dead-${i}`)
     const mine = stage.gap(3, 'mine')
-    stage.puller.renew(4, stage.session(4, 'z'), { renewed: () => {} })
+    stage.puller.renew(stage.session(4, 'z'), { renewed: () => {} })
     const asked = stage.tick()
     const sets = setsOf(asked)
     expect(['s2', 's3', 's4'].map(set => count(sets, set))).toEqual([16, 1, 1])

@@ -17,7 +17,7 @@ export interface RenewalCaller {
   renewed(): void
 }
 
-interface Renewal extends Copy {
+interface Renewal {
   /** A caller that requested the copy several times is listed several times. */
   readonly callers: readonly RenewalCaller[]
 }
@@ -70,9 +70,9 @@ export class GapPuller {
   }
 
   /** Brings a copy up to date with the state of its home set at the time of the call. */
-  renew(slot: number, session: string, caller: RenewalCaller): void {
+  renew(session: string, caller: RenewalCaller): void {
     const callers = [...(this.#renewals.get(session)?.callers ?? []), caller]
-    this.#renewals.set(session, { slot, session, callers })
+    this.#renewals.set(session, { callers })
     this.#queue.add(session)
     // A pull in progress is cancelled, because the home set may answer it by an older table.
     const pull = this.#pulls.get(session)
@@ -86,7 +86,7 @@ export class GapPuller {
     for (const [session, renewal] of this.#renewals) {
       const callers = renewal.callers.filter(other => other !== caller)
       if (callers.length === 0) this.#renewals.delete(session)
-      else this.#renewals.set(session, { ...renewal, callers })
+      else this.#renewals.set(session, { callers })
     }
   }
 
@@ -101,7 +101,7 @@ export class GapPuller {
 
   #beginPulls(): void {
     const { env, replica } = this.#parts
-    if (!replica.leading()) return
+    if (!replica.leading() || env.table().table === undefined) return
     const nowMs = env.nowMs()
     this.#expire(nowMs)
     const places = this.#places()
@@ -121,7 +121,8 @@ export class GapPuller {
   }
 
   #wanted(session: string): Copy | undefined {
-    return this.#gaps().get(session) ?? this.#renewals.get(session)
+    const isWanted = this.#gaps().has(session) || this.#renewals.has(session)
+    return isWanted ? { slot: this.#routes.homeSlot(session), session } : undefined
   }
 
   /**

@@ -48,7 +48,7 @@ export class RestrictionSender {
   }
 
   #readPage(): void {
-    const { env, replica } = this.#parts
+    const { env, readRows } = this.#parts
     const term = this.#term
     if (term.open > 0 || env.table().table === undefined) return
     if (term.pages.length === 0 && env.nowMs() >= term.passAtMs) this.#beginPass(term)
@@ -57,9 +57,12 @@ export class RestrictionSender {
     const { slot, after } = page
     const before = `${slotRowKey(slot, taskRows.name, '').slice(0, -1)}0`
     term.open++
-    replica.readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
+    readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
       term.open--
       if (term !== this.#term) return
+      // After a split, the count of a slot includes the tasks of the other part.
+      if (rows.length === 0 && after === slotRowKey(slot, taskRows.name, ''))
+        term.slots.delete(slot)
       if (more) term.pages.push({ slot, after: rows.at(-1)![0] })
       for (const [, row] of rows) this.#complete(term, { slot, ...decodeRow(taskRows, row) })
     })

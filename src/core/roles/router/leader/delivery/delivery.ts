@@ -85,6 +85,11 @@ export class Delivery {
   }
 
   /** A user has a new connection, or has lost one. */
+  onSplit(): void {
+    this.groups.onSplit()
+    this.hasWork = true
+  }
+
   connectionsChanged(slot: number, uid: string): void {
     this.groups.connectionsChanged(slot, uid)
     this.hasWork = true

@@ -90,7 +90,7 @@ export class Eraser {
     const key = `${view.epoch} ${counts}`
     if (key === this.#ownershipKey) return
     this.#ownershipKey = key
-    for (let slot = 0; slot < (view.table?.slotCount ?? 0); slot++) {
+    for (let slot = 0; view.owner(slot) !== undefined; slot++) {
       if (view.owner(slot)?.setId === setId) this.examine(slot)
     }
   }
@@ -116,7 +116,7 @@ export class Eraser {
         if (this.#runs.has(uid) || slots.every(other => this.#isDown(other))) continue
         if (this.#isFull()) return
         const user = { slot, uid }
-        const steps = this.#eraseRooms(user, 0, slots)
+        const steps = this.#eraseRooms(user, 0, this.#allSlots(slots))
         this.#runs.set(uid, { user, beginsAtMs: 0, steps, step: undefined, dueAtMs: 0 })
       }
       this.#unexamined.delete(slot)
@@ -161,7 +161,7 @@ export class Eraser {
   }
 
   *#erase(user: UserRef, { beginsAtMs, position: first }: Erasure): Steps {
-    const { env, machine, rows } = this.#parts
+    const { machine, rows } = this.#parts
     const { slot, uid } = user
     let position = first
     for (const session of machine.users.sessions(rows, slot, uid, first)) {
@@ -173,9 +173,22 @@ export class Eraser {
       yield* this.#eraseSession(user, p2pSession(uid, peer), { beginsAtMs, position })
     }
     // No index leads from a user to rooms, so all slots of the cluster are asked.
-    yield* this.#eraseRooms(user, beginsAtMs, new Array(env.table().table!.slotCount).keys())
+    yield* this.#eraseRooms(user, beginsAtMs, this.#allSlots())
     yield* this.#awaitArchive(user)
     yield this.#command('finishErasure', { ...user, beginsAtMs })
+  }
+
+  /**
+   * All slots, also those of a split that happens meanwhile.
+   * @param among limits them to the families of these slots, which may have been split since.
+   */
+  *#allSlots(among?: readonly number[]): Generator<number> {
+    const { env } = this.#parts
+    const { slotCount } = env.table().table!
+    const originals = among && new Set(among.map(slot => slot % slotCount))
+    for (let slot = 0; env.table().owner(slot) !== undefined; slot++) {
+      if (originals?.has(slot % slotCount) ?? true) yield slot
+    }
   }
 
   /**

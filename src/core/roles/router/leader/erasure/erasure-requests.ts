@@ -160,7 +160,7 @@ export class ErasureRequests {
     // The character `0` follows the slash that ends the prefix, so the range has all keys with that
     // prefix.
     const range = { after: prefix + after, before: `${prefix.slice(0, -1)}0`, maxBytes: 1_024 }
-    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+    this.#ports.parts.readRows(range, ({ rows, more }) => {
       const rooms = rows.map(([key]) => slotRowName(key).id)
       if (this.#admitted(from, request, slot)) this.#answerRooms(from, request, rooms, more)
     })

@@ -37,6 +37,10 @@ export class AudienceCache {
     return this.#audiences.size === 0
   }
 
+  sessions(): string[] {
+    return [...this.#audiences.keys()]
+  }
+
   find(session: string): Audience | undefined {
     return this.#audiences.get(session)
   }

@@ -76,6 +76,12 @@ export class GroupDelivery {
     if (!leading) this.#backlogs.clear()
   }
 
+  /** Drops all audiences, because their listeners know their former slots. */
+  onSplit(): void {
+    for (const session of this.#audiences.sessions()) this.membersChanged(session, undefined)
+    this.#changedUsers.clear()
+  }
+
   /** Schedules the messages of a group from this one on. */
   add({ slot, session }: GroupRef, msgid: number): void {
     const known = this.#backlogs.get(session)

@@ -16,6 +16,7 @@ import type { RouterParts } from '../admission.ts'
 import { hasDeactivated } from '../conversations/append-check.ts'
 import type { Proposals } from '../proposals.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import { MemberSlots } from './member-slots.ts'
 import { prepareChange } from './prepare-change.ts'
 
 type Settle = (result: unknown, changed: boolean) => void
@@ -23,8 +24,8 @@ type Settle = (result: unknown, changed: boolean) => void
 /** The commands of a group that are being logged. */
 interface Unapplied {
   commands: number
-  /** The slots of the users that these commands may add. */
-  readonly slots: Set<number>
+  /** The users that these commands may add. */
+  readonly uids: Set<string>
   introducing: boolean
 }
 
@@ -34,6 +35,7 @@ interface Unapplied {
  */
 export class GroupRequests {
   hasWork = false
+  readonly memberSlots: MemberSlots
   readonly #parts: RouterParts
   readonly #proposals: Proposals
   readonly #limits: RouterLimits
@@ -42,6 +44,7 @@ export class GroupRequests {
   readonly #paused: (() => void)[] = []
 
   constructor(parts: RouterParts, proposals: Proposals, limits: RouterLimits) {
+    this.memberSlots = new MemberSlots(parts)
     this.#limits = limits
     this.#parts = parts
     this.#proposals = proposals
@@ -68,13 +71,13 @@ export class GroupRequests {
     const { introducedEpoch } = machine.groups.home(rows, group)
     const sets = new Set<string>()
     const moved: number[] = []
-    for (const slot of machine.groups.info(rows, group).slots) {
+    for (const slot of this.memberSlots.of(group)) {
       const owner = table.owner(slot)!
       sets.add(owner.setId)
       if (owner.slotEpoch > introducedEpoch) moved.push(slot)
     }
-    for (const slot of this.#unapplied.get(group.session)?.slots ?? []) {
-      sets.add(table.owner(slot)!.setId)
+    for (const uid of this.#unapplied.get(group.session)?.uids ?? []) {
+      sets.add(table.owner(table.slotOf(uid))!.setId)
     }
     if (moved.length > 0) this.#introduceAgain(group, slotEpoch, moved)
     sets.delete(setId)
@@ -130,7 +133,7 @@ export class GroupRequests {
     const { session } = payload
     const slots = new Set(joiningUsers(payload).map(uid => env.table().slotOf(uid)))
     const unapplied = this.#begin(session)
-    for (const slot of slots) unapplied.slots.add(slot)
+    for (const uid of joiningUsers(payload)) unapplied.uids.add(uid)
     const targetSets = this.targetSets({ slot, session }, slotEpoch)
     const writer = this.#proposals.open()
     if (writer === undefined) {
@@ -162,7 +165,9 @@ export class GroupRequests {
    */
   #introduceFrom(command: CommandOf<'introduceAgain'>, from: number): void {
     const { env, machine, rows } = this.#parts
-    const writer = this.#proposals.open()
+    // After a split, the owners lack its slots.
+    const isOutdated = env.table().table!.splits?.some(({ epoch }) => epoch > command.epoch)
+    const writer = isOutdated ? undefined : this.#proposals.open()
     if (writer === undefined) return
     if (machine.groups.info(rows, command).isLarge) {
       writeCommand(writer, 'introduceSome', { ...command, from })
@@ -191,7 +196,7 @@ export class GroupRequests {
   #begin(session: string): Unapplied {
     const unapplied = this.#unapplied.get(session) ?? {
       commands: 0,
-      slots: new Set(),
+      uids: new Set(),
       introducing: false
     }
     unapplied.commands++

@@ -1,3 +1,4 @@
+import { slotTotal } from '#protocol/table/slot-of.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { presenceRows } from '../../state/users/presence.ts'
 import type { RouterParts } from '../admission.ts'
@@ -62,8 +63,8 @@ export class OnlineUsers {
    * one pass is enough.
    */
   #read(uids: Set<string>, firstSlot: number, after?: string): void {
-    const { env, machine, replica, rows } = this.#parts
-    const { slotCount } = env.table().table!
+    const { machine, readRows, rows } = this.#parts
+    const slotCount = slotTotal(machine.ownership.newestSpace(rows))
     const isHere = (slot: number) =>
       ['owned', 'sealed'].includes(machine.ownership.state(rows, slot))
     let slot = firstSlot
@@ -76,7 +77,7 @@ export class OnlineUsers {
       before: `${prefix.slice(0, -1)}0`,
       maxBytes: pageBytes
     }
-    replica.readRows(range, page => {
+    readRows(range, page => {
       if (this.#uids !== uids) return
       for (const [key] of page.rows) uids.add(slotRowName(key).id)
       if (page.more) this.#read(uids, slot, page.rows.at(-1)![0])

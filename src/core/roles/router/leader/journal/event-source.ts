@@ -190,6 +190,7 @@ export class EventSource {
         due.delete(slot)
         continue
       }
+      if (journal.awaitsParent(rows, slot, sink)) continue
       const { generation, position, scanAfter, scanEra: era } = journal.cursor(rows, slot, sink)
       const start = hasPositions ? { era, position, scanAfter } : undefined
       const at = { slot, slotEpoch: ownership.slotEpoch(rows, slot), generation, position, start }
@@ -229,7 +230,7 @@ export class EventSource {
     const after = at.scanAfter || slotRowKey(at.slot, kinds[0]!, '')
     const { kind } = slotRowName(after)
     const before = `${slotRowKey(at.slot, kind, '').slice(0, -1)}0`
-    this.#ports.parts.replica.readRows({ after, before, maxBytes: scanBytes }, found => {
+    this.#ports.parts.readRows({ after, before, maxBytes: scanBytes }, found => {
       const last = page.addStored(found, after)
       const next = kinds[kinds.indexOf(kind) + 1]
       if (last !== undefined || next === undefined) done(last)

@@ -1,4 +1,5 @@
 import { restMs } from '#base/collections/tick-list.ts'
+import { slotTotal } from '#protocol/table/slot-of.ts'
 import type { EventOptions } from '../../router-options.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
@@ -65,7 +66,7 @@ export class JournalUpkeep {
     const passedMs = Math.min(trimStepMs + env.nowMs() - this.#trimAtMs, 3 * trimStepMs)
     this.#trimAtMs = env.nowMs() + trimStepMs
     this.#configure()
-    const slotCount = machine.ownership.slotCount(rows)
+    const slotCount = slotTotal(machine.ownership.space(rows))
     const roundMs = Math.min(
       trimRoundMs,
       Math.max(this.#options.keepMs || trimRoundMs, trimRoundMinMs)
@@ -140,10 +141,10 @@ export class JournalUpkeep {
   }
 
   #sweepSlot(slot: number, after: string): void {
-    const { replica, machine, rows } = this.#ports.parts
+    const { readRows, machine, rows } = this.#ports.parts
     const { journal, presence, ownership } = machine
     const before = `${slotRowKey(slot, reportedRows.name, '').slice(0, -1)}0`
-    replica.readRows({ after, before, maxBytes: sweepBytes }, page => {
+    readRows({ after, before, maxBytes: sweepBytes }, page => {
       const proceed = (isApplied: boolean): void => {
         if (isApplied && page.more) {
           this.#sweepSlot(slot, page.rows.at(-1)![0])

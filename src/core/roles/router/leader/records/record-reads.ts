@@ -87,13 +87,13 @@ export function* findLocalRecords(
 
 /** A read of a range of rows, as a step of a long read. */
 export function* readPage(
-  { replica, work }: RouterParts,
+  { readRows, work }: RouterParts,
   range: { after: string; before: string; maxBytes: number }
 ): Generator<Wait, RowPage> {
   let page: RowPage = { rows: [], more: false }
   if (range.after >= range.before) return page
   yield resume =>
-    replica.readRows(range, read => {
+    readRows(range, read => {
       page = read
       resume()
     })

@@ -16,7 +16,7 @@ import { hasLevel } from '#protocol/table/feature-level.ts'
 import type { RowPage } from '#raft/replica/store.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { recordQuotaLevel } from '../../state/records/record-counts.ts'
-import { decodeRecord, duePrefix, recordRows } from '../../state/records/records.ts'
+import { decodeRecord, duePrefix, recordOwner, recordRows } from '../../state/records/records.ts'
 import {
   groupPrefix,
   numberOf,
@@ -82,7 +82,7 @@ export class RecordRequests {
       return
     }
     const range = { after, before: groupPrefix, maxBytes: scanPageBytes }
-    parts.replica.readRows(range, page => {
+    parts.readRows(range, page => {
       const rows = page.rows.slice(0, recordLimits.page)
       const more = page.more || rows.length < page.rows.length
       const records = rows
@@ -129,7 +129,7 @@ export class RecordRequests {
    */
   #findDue(from: EndpointId, request: Due): ErrorCode | undefined {
     const { admission, parts, replies } = this.#ports
-    const refusal = admission.leadership()
+    const refusal = parts.env.table().epoch === 0 ? 'NO_TABLE' : admission.leadership()
     if (refusal !== undefined) return refusal
     const { after } = request.payload
     if (after === '') {
@@ -141,9 +141,7 @@ export class RecordRequests {
       this.#earliestMs = Number.POSITIVE_INFINITY
     }
     const range = { after: duePrefix + after, before: `${duePrefix}~`, maxBytes: duePageBytes }
-    parts.replica.readRows(range, page =>
-      replies.ok(from, request, 'RECORDS_DUE_OK', this.#dueIn(page))
-    )
+    parts.readRows(range, page => replies.ok(from, request, 'RECORDS_DUE_OK', this.#dueIn(page)))
     return undefined
   }
 
@@ -163,7 +161,8 @@ export class RecordRequests {
       if (dueAtMs > nowMs) return { records, next: '' }
       const isHeld = dueAtMs > this.#ports.clock.wallMs()
       if (isHeld && dueAtMs < recentMs) return { records, next: sortable(recentMs + 1_000) }
-      const isOwned = machine.ownership.state(rows, slotRowName(rowKey).slot) === 'owned'
+      const slot = env.table().slotOf(recordOwner.nameOf(slotRowName(rowKey).id))
+      const isOwned = machine.ownership.state(rows, slot) === 'owned'
       const row = isOwned ? rows.get(rowKey) : undefined
       const record = row && decodeRecord(rowKey, row)
       if (record?.dueAtMs !== dueAtMs) continue

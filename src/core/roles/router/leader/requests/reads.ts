@@ -442,7 +442,8 @@ export class Reads {
         checkUid(uid)
         // A visitor asks the home.
         const home = this.#routes.homeSlot(session)
-        const slot = isGroup(session) && request.slot === home ? home : this.#slotOf(uid)
+        const own = this.#slotOf(uid)
+        const slot = isGroup(session) ? this.#admission.homeOrOwn(request, home, own) : own
         return { code: this.#admission.refusal(request, slot), slot }
       }
       case 'RETENTION': {
@@ -468,7 +469,7 @@ export class Reads {
     if (!isGroup(payload.session)) throw new RingsetError('BAD_SESSION')
     if (kind === 'GROUP_READERS')
       return this.#checkAll(request, payload.uids, uid => this.#slotOf(uid))
-    const slot = request.slot === home ? home : this.#slotOf(payload.uid)
+    const slot = this.#admission.homeOrOwn(request, home, this.#slotOf(payload.uid))
     const code = this.#admission.refusal(request, slot)
     const isOutsider =
       !code && slot !== home && !this.#groups.hasMember(payload.session, payload.uid)

@@ -16,7 +16,7 @@ interface Pending {
 
 interface Allocation {
   readonly name: string
-  readonly slot: number
+  slot: number
   /** Slot epoch at the time when the range was raised. */
   slotEpoch: number
   next: number
@@ -102,7 +102,7 @@ export class SequenceAllocator {
     const { slot, slotEpoch } = pending.request
     const { machine, rows } = this.#ports.parts
     // The slot may have left in the meantime, and its new set may have assigned higher numbers.
-    const moved = machine.ownership.refusal(rows, slot, slotEpoch)
+    const moved = machine.ownership.refusal(rows, slot, slotEpoch, name)
     const allocation = this.#allocation(name, pending.request)
     if (moved !== undefined) this.#answerError(pending, moved)
     else if (allocation === undefined) this.#answerError(pending, 'OVERLOADED')
@@ -135,8 +135,7 @@ export class SequenceAllocator {
       // The slot has been in another set since then: the remaining numbers are below those assigned
       // there.
       if (known.slotEpoch !== slotEpoch) known.last = known.next - 1
-      known.slotEpoch = slotEpoch
-      return known
+      return Object.assign(known, { slot, slotEpoch })
     }
     if (this.#allocations.size >= allocationsMax && !this.#makeRoom()) return undefined
     const fresh: Allocation = {

@@ -41,7 +41,7 @@ export function measureDeletion(
   limits: DeletionLimits,
   done: (extent: DeletionExtent) => void
 ): void {
-  const { env, machine, replica, rows } = parts
+  const { env, machine, readRows, rows } = parts
   const wallMs = env.wallMs() + limits.retention.graceMs
   const endMs = env.nowMs() + budgetMs
   const owned = [...machine.ownership.slotsIn(rows, 'owned')]
@@ -65,22 +65,19 @@ export function measureDeletion(
   const scan = (slot: number, after?: string): void => {
     const prefix = `${slotPrefix(slot)}/session`
     const policy = inheritedPolicy(parts, limits, slot)
-    replica.readRows(
-      { after: after ?? `${prefix}/`, before: `${prefix}0`, maxBytes: pageBytes },
-      page => {
-        for (const [key] of page.rows) {
-          const row = machine.sessions.peek(rows, slot, slotRowName(key).id)
-          const losesArchived =
-            givesUpArchive && machine.retention.archivedRange(rows, row) !== undefined
-          const archived = losesArchived ? machine.retention.base(rows, row).state.ordinal : 0
-          const count = archived + expiredMessages(parts, policy, row, wallMs)
-          messages += count
-          conversations += Number(count > 0)
-        }
-        if (page.more) scan(slot, page.rows.at(-1)![0])
-        else scanNext()
+    readRows({ after: after ?? `${prefix}/`, before: `${prefix}0`, maxBytes: pageBytes }, page => {
+      for (const [key] of page.rows) {
+        const row = machine.sessions.peek(rows, slot, slotRowName(key).id)
+        const losesArchived =
+          givesUpArchive && machine.retention.archivedRange(rows, row) !== undefined
+        const archived = losesArchived ? machine.retention.base(rows, row).state.ordinal : 0
+        const count = archived + expiredMessages(parts, policy, row, wallMs)
+        messages += count
+        conversations += Number(count > 0)
       }
-    )
+      if (page.more) scan(slot, page.rows.at(-1)![0])
+      else scanNext()
+    })
   }
   for (let i = 0; i < slotsAtOnce; i++) scanNext()
 }

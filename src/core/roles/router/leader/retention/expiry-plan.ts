@@ -44,12 +44,16 @@ function missesArchive(
  * The time before which all sinks have the messages of a session. An event that is set aside holds
  * only its own session.
  */
-function exportedBeforeMs({ machine: { journal }, rows }: RouterParts, row: SessionRow): number {
-  const refusedAtMs = journal.setAside(rows, row.slot).flatMap(({ item: { fact } }) => {
-    if (fact.type !== 'message' || fact.session !== row.session) return []
-    const message = readMessage(rows, row, fact.msgid)
-    return message ? storedAtMs(message) : []
-  })
+function exportedBeforeMs({ machine, rows }: RouterParts, row: SessionRow): number {
+  const { journal, divisions } = machine
+  const slots = [row.slot, ...divisions.lineOf(rows, row.slot).map(({ parent }) => parent)]
+  const refusedAtMs = slots
+    .flatMap(slot => journal.setAside(rows, slot))
+    .flatMap(({ item: { fact } }) => {
+      if (fact.type !== 'message' || fact.session !== row.session) return []
+      const message = readMessage(rows, row, fact.msgid)
+      return message ? storedAtMs(message) : []
+    })
   return Math.min(journal.exportedBeforeMs(rows, row.slot), ...refusedAtMs)
 }
 

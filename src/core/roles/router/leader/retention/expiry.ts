@@ -98,12 +98,12 @@ export class Expiry {
    * over all deleted rows before it.
    */
   #readSchedule(term: Term): void {
-    const { env, replica } = this.#ports.parts
+    const { env, readRows } = this.#ports.parts
     const after = scheduleKey(term.nextMs, '')
     const before = `${schedulePrefix.slice(0, -1)}0`
     term.nextMs = Number.POSITIVE_INFINITY
     term.open++
-    replica.readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
+    readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
       term.open--
       const wallMs = this.#ports.clock.wallMs()
       const found = rows.map(([key]) => readScheduleKey(key))
@@ -251,12 +251,12 @@ export class Expiry {
 
   /** Goes through the deduplication rows of the session, a page at a time. */
   #expireSenders(term: Term, step: Step, last: string): void {
-    const { env, replica } = this.#ports.parts
+    const { env, readRows } = this.#ports.parts
     const { slot, slotEpoch, session } = step
     const prefix = slotRowKey(slot, 'dedup', session)
     const range = { after: `${prefix}/${last}`, before: `${prefix}0`, maxBytes: pageBytes }
     term.open++
-    replica.readRows(range, ({ rows, more }) => {
+    readRows(range, ({ rows, more }) => {
       const writer = term === this.#term ? this.#ports.proposals.open() : undefined
       if (writer === undefined) {
         term.open--

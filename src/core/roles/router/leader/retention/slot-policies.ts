@@ -6,6 +6,8 @@ import {
   policyFor,
   stricterPolicy
 } from '#protocol/stricter-limits.ts'
+import { slotTotal } from '#protocol/table/slot-of.ts'
+import { tenantOfSlot } from '#protocol/table/tenants/placements.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { isLimited } from '../../state/retention/retention.ts'
@@ -21,8 +23,8 @@ const scansMax = 64
 const checkEveryMs = 250
 
 function tenantOf({ env }: RouterParts, slot: number): string | undefined {
-  const tenants = env.table().table?.tenants ?? []
-  return tenants.find(({ first, count }) => first <= slot && slot < first + count)?.id
+  const { table } = env.table()
+  return table && tenantOfSlot(table, slot)?.id
 }
 
 /** The policy that the settings give to the sessions of a slot. */
@@ -71,13 +73,15 @@ export class SlotPolicies {
     if (this.#open > 0 || env.nowMs() < this.#checkAtMs) return
     this.#checkAtMs = env.nowMs() + checkEveryMs
     const { retention, storedBytesPerUser: quotaBytes } = this.#ports.limits
-    if (table === undefined) return
+    if (table === undefined || slotTotal(table) > slotTotal(machine.ownership.space(rows))) return
     if (
       this.grace.want([
         retention.maxAgeMs,
         retention.maxCount,
         retention.tenants,
-        retention.archiveRemoved
+        retention.archiveRemoved,
+        // The users of a tenant change their policy when it is added or removed.
+        retention.tenants.map(({ tenant }) => table.tenants.some(({ id }) => id === tenant))
       ])
     ) {
       this.#emptyInEpoch = machine.counters.get(rows).sessions === 0 ? epoch : -1
@@ -91,7 +95,7 @@ export class SlotPolicies {
     const changed: ({ slot: number } & RetentionPolicy)[] = []
     const unscheduled: number[] = []
     let isComplete = true
-    for (let slot = 0; slot < table.slotCount; slot++) {
+    for (let slot = 0; slot < slotTotal(table); slot++) {
       if (view.owner(slot)?.setId !== setId) continue
       if (machine.ownership.state(rows, slot) !== 'owned') {
         isComplete = false
@@ -148,10 +152,10 @@ export class SlotPolicies {
     after: string,
     done: (isDone: boolean) => void
   ): void {
-    const { env, replica } = this.#ports.parts
+    const { env, readRows, replica } = this.#ports.parts
     const term = replica.term()
     const before = `${slotPrefix(owned.slot)}/session0`
-    replica.readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
+    readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
       const leads = replica.leading() && replica.term() === term
       const writer = leads ? this.#ports.proposals.open() : undefined
       if (writer === undefined) return done(false)

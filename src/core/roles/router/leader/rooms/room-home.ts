@@ -83,7 +83,8 @@ export class RoomHome {
 
   onTable(): void {
     const { env, setId } = this.#ports.parts
-    this.#subscriptions.retain(slot => env.table().owner(slot)?.setId === setId)
+    const view = env.table()
+    this.#subscriptions.retain(room => view.owner(view.slotOf(room))?.setId === setId)
   }
 
   tick(): number {
@@ -97,8 +98,8 @@ export class RoomHome {
   flush(): void {
     this.hasWork = false
     const { env, machine, rows } = this.#ports.parts
-    for (const [{ room, slot, listeners, gateways }, news] of this.#news) {
-      const settingsId = machine.rooms.settings(rows, slot, room).id
+    for (const [{ room, listeners, gateways }, news] of this.#news) {
+      const settingsId = machine.rooms.settings(rows, env.table().slotOf(room), room).id
       const broadcast = packet('ROOM_BROADCAST', { room, listeners, settingsId, ...news })
       for (const gateway of gateways.keys()) env.send(gateway, broadcast)
       env.metrics.count('router_room_broadcasts_total', gateways.size)

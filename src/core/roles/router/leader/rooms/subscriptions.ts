@@ -16,7 +16,6 @@ interface Lease {
 /** The gateways with listeners of one room. */
 export interface Audience {
   readonly room: string
-  readonly slot: number
   /** The number of listeners at all gateways. */
   listeners: number
   /**
@@ -48,10 +47,10 @@ export class Subscriptions {
 
   /** Returns the id of the gateway's lease, or undefined if there are too many subscriptions. */
   report(gateway: EndpointId, request: Packet<'ROOM_LEASE'>): number | undefined {
-    const { slot, sequence, bootId, payload } = request
+    const { sequence, bootId, payload } = request
     const { room, listeners } = payload
     const lease = this.#renew(gateway, bootId)
-    const audience = this.#audiences.get(room) ?? { room, slot, listeners: 0, gateways: new Map() }
+    const audience = this.#audiences.get(room) ?? { room, listeners: 0, gateways: new Map() }
     const known = audience.gateways.get(gateway)
     if (known !== undefined && sequence < known.sequence) return lease.id
     if (listeners === 0) this.#remove(gateway, audience)
@@ -73,9 +72,9 @@ export class Subscriptions {
   }
 
   /** Forgets the rooms of slots that have left. The gateways follow the same table. */
-  retain(isOwn: (slot: number) => boolean): void {
+  retain(isOwn: (room: string) => boolean): void {
     for (const audience of this.#audiences.values()) {
-      if (isOwn(audience.slot)) continue
+      if (isOwn(audience.room)) continue
       for (const gateway of audience.gateways.keys()) this.#remove(gateway, audience)
     }
   }

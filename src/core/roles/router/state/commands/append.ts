@@ -17,7 +17,7 @@ import {
   messageKinds,
   plainHeader
 } from '#protocol/packets/message-header.ts'
-import { isGroup } from '#protocol/session.ts'
+import { isGroup, routingKeyOf } from '#protocol/session.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import {
   type ArchivedTarget,
@@ -238,7 +238,8 @@ function executeAppend(
   const { data, rows, wallMs } = entry
   const sent = readAppend(reader, data)
   const { slot, localMembers, targetSets, session, clientMsgId, order } = sent
-  const refusal = state.ownership.refusal(rows, slot, sent.slotEpoch)
+  const name = entry.space.splits && routingKeyOf(session)
+  const refusal = state.ownership.refusal(rows, slot, sent.slotEpoch, name)
   if (refusal !== undefined) return commandError(refusal)
 
   const row = state.sessions.get(rows, slot, session)

@@ -193,16 +193,18 @@ function importItem(
 function takeIntroduction(
   state: RouterState,
   entry: AppliedEntry,
-  { slot, localMembers }: Copy,
+  { localMembers, slot: given }: Copy,
   { uid, session }: Introduction
 ): 'done' | 'wait' {
   if (localMembers === 0) return 'done'
   const { gaps, ownership, sessions } = state
   const { rows } = entry
+  const row = sessions.get(rows, given, session)
+  const { slot } = row
   const home = ownership.state(rows, slot)
   const canPull = home === 'owned' || (home !== 'sealed' && gaps.hasRoom(rows, session))
   if (!canPull || !acceptsIntroductions(state, entry, uid)) return 'wait'
-  const isNew = introduceMember(state, entry, sessions.get(rows, slot, session), uid)
+  const isNew = introduceMember(state, entry, row, uid)
   if (isNew && home !== 'owned') gaps.open(rows, slot, session, 0, 1, state.index)
   return 'done'
 }
@@ -219,7 +221,7 @@ function extendCopy(
 ): 'done' | 'wait' {
   const { gaps, members, ownership, sessions } = state
   const { rows, space } = entry
-  const { slot, session } = copy
+  const { session } = copy
   // An introduction in the same batch may have made the copy of a group necessary.
   const localMembers = isGroup(session)
     ? Number(state.copies.isNeeded(rows, copy))
@@ -229,7 +231,8 @@ function extendCopy(
     gaps.close(rows, session)
     return 'done'
   }
-  const row = sessions.get(rows, slot, session)
+  const row = sessions.get(rows, copy.slot, session)
+  const { slot } = row
   const msgid = new ByteReader(message).varint()
   const home = ownership.state(rows, slot)
   if (members.leaving(rows, row, localMembers, space)) return 'wait'

@@ -4,7 +4,8 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { assert } from '#base/errors.ts'
 import { blob, type Field, list, u16, uint } from '#base/fields.ts'
 import { hardLimits, name } from '#protocol/packets/layouts.ts'
-import type { SlotSpace } from '#protocol/table/slot-of.ts'
+import { parseSession } from '#protocol/session.ts'
+import { type SlotSpace, slotOfKey } from '#protocol/table/slot-of.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { RouterState } from '../router-state.ts'
 import type { Planning } from './message-rows.ts'
@@ -56,17 +57,33 @@ export function command<T>({ apply, ...declared }: Declaration<T>): Command<T> {
 /** The first fields of a command that only the owner of the slot executes. */
 export const owned = { slot: u16(), slotEpoch: uint() }
 
+/** The usual values of `names` of a command. */
+export const namesIn = {
+  uid: ({ uid }: { readonly uid: string }) => [uid],
+  session: ({ session }: { readonly session: string }) => [parseSession(session).routingKey],
+  /** The command concerns the slot itself. */
+  none: () => []
+}
+
 /**
- * Declares a command with the fields `owned`. It is refused unless the group owns the slot in that
- * epoch when the entry is applied (I-3).
+ * Declares a command with the fields `owned`. It is refused unless, when the entry is applied, the
+ * group owns the slot in that epoch, and no split has taken one of its names out of the slot (I-3).
  */
-export function ownerCommand<T extends { slot: number; slotEpoch: number }>(
-  declared: Declaration<T>
-): Command<T> {
+export function ownerCommand<T extends { slot: number; slotEpoch: number }>({
+  names,
+  ...declared
+}: Declaration<T> & {
+  /** The names whose slot the command's `slot` is. */
+  names(command: NoInfer<T>, space: SlotSpace): readonly string[]
+}): Command<T> {
   return command<T>({
     ...declared,
     apply(state, fields, entry) {
-      const refusal = state.ownership.refusal(entry.rows, fields.slot, fields.slotEpoch)
+      const { rows, space } = entry
+      const { slot, slotEpoch } = fields
+      const stray =
+        space.splits && names(fields, space).find(name => slotOfKey(name, space) !== slot)
+      const refusal = state.ownership.refusal(rows, slot, slotEpoch, stray)
       return refusal === undefined ? declared.apply(state, fields, entry) : commandError(refusal)
     }
   })

@@ -1,6 +1,7 @@
 import { struct, u8, u16, uint } from '#base/fields.ts'
 import { session } from '#protocol/packets/layouts.ts'
-import { parseSession } from '#protocol/session.ts'
+import { namesOfSession, parseSession } from '#protocol/session.ts'
+import { slotOfKey } from '#protocol/table/slot-of.ts'
 import { PairParticipant } from '../participants/pair-participant.ts'
 import { readStateOf } from '../participants/participant.ts'
 import { advanceCursor } from '../sessions/read-cursors.ts'
@@ -33,6 +34,7 @@ export const cursorCommands = {
    */
   read: ownerCommand({
     number: 20,
+    names: ({ session, position }) => [namesOfSession(session)[position]!],
     layout,
     plan,
     apply(state, command, entry) {
@@ -67,6 +69,11 @@ export const cursorCommands = {
    */
   receipt: ownerCommand({
     number: 22,
+    // The leader may have chosen the slot of either member.
+    names: ({ slot, session }, space) =>
+      namesOfSession(session).some(uid => slotOfKey(uid, space) === slot)
+        ? []
+        : namesOfSession(session),
     layout,
     plan,
     apply(state, command, { rows, space }) {

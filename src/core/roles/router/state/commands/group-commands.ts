@@ -41,6 +41,7 @@ import {
   type CommandError,
   command,
   commandError,
+  namesIn,
   owned,
   ownerCommand
 } from './command.ts'
@@ -91,6 +92,7 @@ export const groupCommands = {
    */
   groupChange: ownerCommand({
     number: 162,
+    names: namesIn.session,
     layout: changeLayout,
     apply: changeGroup
   }),
@@ -102,6 +104,7 @@ export const groupCommands = {
   largeGroupChange: ownerCommand({
     number: 38,
     level: largeGroupsLevel,
+    names: namesIn.session,
     layout: struct({ ...changeFields, membersMax: uint(), largeAbove: uint() }),
     apply: changeGroup
   }),
@@ -109,6 +112,7 @@ export const groupCommands = {
   /** Introduces the members of slots that have moved: their former set may have been lost. */
   introduceAgain: ownerCommand({
     number: 33,
+    names: namesIn.session,
     layout: struct({ ...owned, ...placement, session }),
     apply(state, { slot, epoch, owners, session }, entry) {
       const { groups, sessions } = state
@@ -129,6 +133,7 @@ export const groupCommands = {
   introduceSome: ownerCommand({
     number: 39,
     level: largeGroupsLevel,
+    names: namesIn.session,
     layout: struct({ ...owned, ...placement, session, from: u16() }),
     apply(state, { slot, epoch, owners, session, from }, entry) {
       const { groups, sessions } = state
@@ -171,6 +176,7 @@ export const groupCommands = {
   restateSome: ownerCommand({
     number: 41,
     level: largeGroupsLevel,
+    names: namesIn.session,
     layout: struct({ ...owned, session, targetSets: list(name) }),
     apply(state, { slot, session, targetSets }, entry) {
       const { groups, sessions } = state
@@ -190,6 +196,7 @@ export const groupCommands = {
   /** Moves the read cursor of a member forward. `slot` is that of the member. */
   groupRead: ownerCommand({
     number: 34,
+    names: namesIn.uid,
     layout: struct({ ...owned, homeSlot: u16(), session, uid, msgid: uint() }),
     apply(state, { slot, homeSlot, session, uid, msgid }, entry): ReadState {
       const { rows } = entry
@@ -212,6 +219,7 @@ export const groupCommands = {
   /** Executes THREAD_MARK. `slot` is that of the member. */
   markThread: ownerCommand({
     number: 45,
+    names: namesIn.uid,
     layout: struct({
       ...owned,
       homeSlot: u16(),
@@ -240,6 +248,7 @@ export const groupCommands = {
    */
   markLeftGroups: ownerCommand({
     number: 37,
+    names: namesIn.uid,
     layout: struct({ ...owned, uid, left: list(struct({ slot: u16(), session })) }),
     apply({ groups, users }, { slot, uid, left }, { rows }) {
       const stillLeft = left.filter(group => !isPresent(groups.member(rows, group, uid)))

@@ -18,12 +18,20 @@ import { timelineRow } from '../sessions/timelines.ts'
 import { contentRefusal } from '../threads/thread-rules.ts'
 import { announce, beginEra } from './append.ts'
 import { applyMessage } from './apply-message.ts'
-import { type AppliedEntry, commandError, owned, ownerCommand, routing } from './command.ts'
+import {
+  type AppliedEntry,
+  commandError,
+  namesIn,
+  owned,
+  ownerCommand,
+  routing
+} from './command.ts'
 
 export const importCommands = {
   /** Executes IMPORT. Each message takes exactly one msgid, so that later ones can refer to it. */
   appendImported: ownerCommand({
     number: 200,
+    names: namesIn.session,
     layout: struct({ ...owned, ...routing, ...importedBatch }),
     apply(state, command, entry) {
       const { slot, session, localMembers, targetSets, messages } = command

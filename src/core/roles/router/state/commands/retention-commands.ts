@@ -10,7 +10,7 @@ import {
   expiryOutcome,
   retentionPolicy
 } from '#protocol/packets/retention-kinds.ts'
-import { isGroup } from '#protocol/session.ts'
+import { isGroup, parseSession } from '#protocol/session.ts'
 import { rulesOf } from '../participants/session-rules.ts'
 import { MessageFiles } from '../records/message-files.ts'
 import { firstAfter, installBase } from '../retention/bases.ts'
@@ -27,6 +27,7 @@ import {
   type AppliedEntry,
   command,
   commandError,
+  namesIn,
   owned,
   ownerCommand,
   routing
@@ -64,6 +65,7 @@ export const retentionCommands = {
    */
   scheduleSessions: ownerCommand({
     number: 99,
+    names: ({ sessions }) => sessions.map(id => parseSession(id).routingKey),
     layout: struct({ ...owned, sessions: list(session), isLast: bool() }),
     apply(state, { slot, slotEpoch, sessions, isLast }, entry) {
       const { retention } = state
@@ -98,8 +100,10 @@ export const retentionCommands = {
       const { rows, wallMs, space } = entry
       const { slot, session, first, outcome, targetSets } = change
       rows.delete(scheduleKey(change.dueMs, session))
-      if (ownership.refusal(rows, slot, change.slotEpoch) !== undefined) {
-        const stays = ['owned', 'sealed'].includes(ownership.state(rows, slot))
+      const { routingKey } = parseSession(session)
+      if (ownership.refusal(rows, slot, change.slotEpoch, routingKey) !== undefined) {
+        const home = ownership.loggedSlot(rows, slot, routingKey)
+        const stays = ['owned', 'sealed'].includes(ownership.state(rows, home))
         if (stays) retention.putDue(rows, session, wallMs + retryMs)
         if (stays) state.listener.scheduled?.(wallMs + retryMs)
         return done
@@ -123,6 +127,7 @@ export const retentionCommands = {
   /** Deletes the deduplication rows of those of these senders that have been silent. */
   expireSenders: ownerCommand({
     number: 101,
+    names: namesIn.session,
     layout: struct({
       ...owned,
       session,
@@ -150,6 +155,7 @@ export const retentionCommands = {
    */
   sessionTimer: ownerCommand({
     number: 160,
+    names: namesIn.session,
     layout: struct({ ...owned, targetSets: list(name), session, uid, version: uint(), ...limits }),
     apply(state, { slot, session, uid, version, targetSets, maxAgeMs, maxCount }, entry) {
       const { retention } = state
@@ -193,6 +199,7 @@ export const retentionCommands = {
   /** One step of a timer, for the messages that have expired at `atMs`. */
   disappear: ownerCommand({
     number: 161,
+    names: namesIn.session,
     layout: struct({ ...owned, ...routing, session, atMs: uint() }),
     apply(state, { slot, session, atMs, localMembers, targetSets }, entry) {
       const { timers } = state.retention

@@ -11,7 +11,8 @@ import { session, uid } from '#protocol/packets/layouts.ts'
 import { p2pSession } from '#protocol/session.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { RouterState } from '../router-state.ts'
-import { commandError, owned, ownerCommand } from './command.ts'
+import { restrictionOwner } from '../rows/row-owners.ts'
+import { commandError, namesIn, owned, ownerCommand } from './command.ts'
 
 const done = { done: true }
 
@@ -56,6 +57,7 @@ function changeSettings(
 function settingsCommand(number: number, hasTask: boolean) {
   return ownerCommand({
     number,
+    names: namesIn.uid,
     layout: settingsChange,
     apply: (state, change, { rows }) => changeSettings(state, rows, change, hasTask)
   })
@@ -75,6 +77,7 @@ export const settingsCommands = {
   settingsWithLevel: ownerCommand({
     number: 210,
     level: notifyFeatureLevel,
+    names: namesIn.uid,
     layout: struct({ ...changeFields, notify: notifyLevel, hasTask: bool() }),
     apply: (state, { notify, hasTask, ...change }, { rows }) =>
       changeSettings(state, rows, { ...change, patch: { ...change.patch, notify } }, hasTask)
@@ -83,6 +86,7 @@ export const settingsCommands = {
   /** Ends a task, because the other slot has the settings of this version. */
   endRestrictionTask: ownerCommand({
     number: 144,
+    names: namesIn.uid,
     layout: struct({ ...owned, uid, session, version: uint() }),
     apply({ settings }, task, { rows }) {
       const version = settings.of(rows, task, task.session)?.version ?? 0
@@ -94,6 +98,7 @@ export const settingsCommands = {
   /** Adds `count` conversations to the stored order of a user. */
   buildOrder: ownerCommand({
     number: 190,
+    names: namesIn.uid,
     layout: struct({ ...owned, uid, count: uint() }),
     apply({ orders }, { slot, uid, count }, entry) {
       orders.build(entry, { slot, uid }, count)
@@ -103,6 +108,7 @@ export const settingsCommands = {
 
   privacy: ownerCommand({
     number: 57,
+    names: namesIn.uid,
     layout: struct(privacyFields),
     apply({ settings }, change, { rows, wallMs }) {
       settings.changePrivacy(rows, change.slot, change, wallMs)
@@ -117,6 +123,7 @@ export const settingsCommands = {
   privacyWithLevel: ownerCommand({
     number: 211,
     level: notifyFeatureLevel,
+    names: namesIn.uid,
     layout: struct({ ...privacyFields, homeSlot: u16(), notify: notifyLevel }),
     apply(state, change, { rows, wallMs }) {
       const { settings, eras, sessions } = state
@@ -135,6 +142,7 @@ export const settingsCommands = {
    */
   restrict: ownerCommand({
     number: 58,
+    names: ({ session, uid }) => [restrictionOwner(session, uid)],
     layout: struct({ ...owned, uid, session, version: uint(), blocked: bool(), clearedTo: uint() }),
     apply({ settings }, change, { rows }) {
       settings.restrict(rows, change.slot, change)

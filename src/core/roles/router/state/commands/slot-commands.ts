@@ -5,6 +5,7 @@ import { eraMessages, isBreak, isNext } from '#protocol/eras.ts'
 import { base, hardLimits, name, session, sessionState } from '#protocol/packets/layouts.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
+import { slotFamily } from '#protocol/table/slot-of.ts'
 import { slotSteps } from '../ownership.ts'
 import { countAsSeen, dropBase } from '../retention/bases.ts'
 import type { RouterState } from '../router-state.ts'
@@ -57,8 +58,10 @@ export const slotCommands = {
     number: 10,
     layout: struct({ step: oneOf(slotSteps), slot: u16(), move: uint(), epoch: uint() }),
     apply(state, { step, slot, move, epoch }, { rows, space }) {
-      const { ownership, gaps, branches, formerLogs } = state
+      const { ownership, gaps, branches, formerLogs, divisions } = state
+      if (step === 'seal' && divisions.holds(rows, slot)) return { done: false }
       const done = ownership.step(rows, space.slotCount, slot, step, move, epoch)
+      if (done && (step === 'leave' || step === 'drop')) divisions.forget(rows, slot)
       // The gaps of the slot's sessions are closed: a lost set may have announced messages that
       // were lost with it.
       if (done && step === 'take') gaps.closeHome(rows, slot)
@@ -304,13 +307,16 @@ function replaceRow(
  * @param slot the slot that has left. The row may be a copy that one of its users needed.
  */
 function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: SlotRowName): void {
-  const { move } = state.catalog.slotRows(name.kind).kind
+  const { move, of } = state.catalog.slotRows(name.kind).kind
   switch (move) {
     case 'copied':
     case 'appended':
-    case 'discarded':
-      if (name.slot === slot) replaceRow(state, entry, name, undefined)
+    case 'discarded': {
+      // A split may have taken the row out of the slot since the leader has listed it.
+      const isHeld = of === 'slot' || state.ownership.holds(entry.rows, slot, of.nameOf(name.id))
+      if (name.slot === slot && isHeld) replaceRow(state, entry, name, undefined)
       break
+    }
     case 'derived':
       break
     case 'session':
@@ -342,7 +348,13 @@ function dropSession(
 ): void {
   const home = state.ownership.state(rows, row.slot)
   if (isGroup(row.session)) state.copies.dropSlots(rows, row)
-  else row.localMembers &= ~membersIn(row.session, slot, space)
+  else {
+    // An aborted move from before a split has also brought the members in the slots of that split.
+    for (const member of slotFamily(slot, space)) {
+      const hasLeft = ['gone', 'none'].includes(state.ownership.state(rows, member))
+      if (hasLeft) row.localMembers &= ~membersIn(row.session, member, space)
+    }
+  }
   if (row.slot === slot) row.senders = ''
   if (row.localMembers !== 0 || home === 'owned' || home === 'sealed') {
     state.sessions.touch(row)

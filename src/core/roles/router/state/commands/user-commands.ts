@@ -3,7 +3,14 @@ import type { DisconnectReason } from '#protocol/packets/event-kinds.ts'
 import { name, route, signInIds, uid, userChanges } from '#protocol/packets/layouts.ts'
 import { branchesLevel } from '../branches.ts'
 import type { RouterState } from '../router-state.ts'
-import { type AppliedEntry, command, commandError, owned, ownerCommand } from './command.ts'
+import {
+  type AppliedEntry,
+  command,
+  commandError,
+  namesIn,
+  owned,
+  ownerCommand
+} from './command.ts'
 
 const userChange = struct({ ...owned, uid, change: oneOf(userChanges), after: uint() })
 
@@ -12,6 +19,7 @@ export const userCommands = {
   /** Stores a connection, and the sign-in to which it belongs. */
   register: ownerCommand({
     number: 120,
+    names: namesIn.uid,
     layout: struct({ ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() }),
     apply(state, fields, entry) {
       const { access, presence, listener } = state
@@ -31,6 +39,7 @@ export const userCommands = {
   /** Executes END_SIGN_INS. A repetition has no effect. */
   endSignIns: ownerCommand({
     number: 121,
+    names: namesIn.uid,
     layout: struct({ ...owned, uid, ids: signInIds }),
     apply(state, { slot, uid, ids }, entry) {
       const { access, presence, listener } = state
@@ -49,6 +58,7 @@ export const userCommands = {
 
   unregister: ownerCommand({
     number: 3,
+    names: namesIn.uid,
     layout: struct({ ...owned, uid, route }),
     apply(state, { slot, uid, route }, entry) {
       state.listener.unregistered(route)
@@ -81,6 +91,7 @@ export const userCommands = {
   /** Ends all connections of a user, revokes tokens, or bans and unbans the user. */
   userChange: ownerCommand({
     number: 18,
+    names: namesIn.uid,
     layout: userChange,
     apply: (state, fields, entry) => changeUser(state, entry, fields)
   }),
@@ -91,6 +102,7 @@ export const userCommands = {
    */
   revokeUser: ownerCommand({
     number: 180,
+    names: namesIn.uid,
     layout: userChange,
     apply(state, fields, entry) {
       const { slot, uid } = fields
@@ -106,6 +118,7 @@ export const userCommands = {
 
   visibility: ownerCommand({
     number: 21,
+    names: namesIn.uid,
     layout: struct({ ...owned, uid, visible: bool(), changes: uint() }),
     apply: ({ access }, { slot, uid, visible, changes }, { rows }) =>
       access.setVisibility(rows, slot, uid, { visible, changes })
@@ -113,6 +126,7 @@ export const userCommands = {
 
   raiseSequence: ownerCommand({
     number: 8,
+    names: ({ name }) => [name],
     layout: struct({ ...owned, name, step: uint() }),
     apply: ({ sequences, eras }, { slot, name, step }, { rows }) =>
       sequences.raise(rows, slot, name, step, eras.get(rows, slot))

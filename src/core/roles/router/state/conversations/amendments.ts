@@ -18,6 +18,7 @@ import { isGroup, positionOf } from '#protocol/session.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import { type ErasedRun, erasedRuns, withErased } from '../erasure/erased-runs.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { kindOf, readMessage, replaceMessage, type SessionRef } from '../sessions/timelines.ts'
 import { LateAmendments } from './late-amendments.ts'
@@ -91,6 +92,7 @@ export class Amendments {
       name: 'amended-message',
       version: 1,
       move: 'derived',
+      of: rowOwners.session,
       extraBytes: row => 200 + 48 * row.edits.length + 80 * row.reactionCount,
       isScanned: true,
       blank: key => ({
@@ -122,6 +124,7 @@ export class Amendments {
       name: 'amended-session',
       version: 1,
       move: 'derived',
+      of: rowOwners.session,
       extraBytes: row => 48 * (row.pins.length + row.erased.length),
       blank: key => ({ key, dirty: false, asOf: 0, oldestTarget: 0, pins: [], erased: [] }),
       read: (row, reader) => {

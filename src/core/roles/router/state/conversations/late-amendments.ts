@@ -2,6 +2,7 @@ import { list, uint } from '#base/fields.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { readMessage, type SessionRef } from '../sessions/timelines.ts'
 
@@ -20,6 +21,7 @@ export class LateAmendments {
       name: 'late-amendments',
       version: 1,
       move: 'derived',
+      of: rowOwners.session,
       extraBytes: row => 8 * row.msgids.length,
       blank: key => ({ key, dirty: false, msgids: [] }),
       read: (row, reader) => Object.assign(row, { msgids: msgidList.read(reader) }),
@@ -31,6 +33,7 @@ export class LateAmendments {
       name: 'late-session',
       version: 1,
       move: 'derived',
+      of: rowOwners.session,
       blank: key => ({ key, dirty: false, newest: 0 }),
       read: (row, reader) => Object.assign(row, { newest: reader.varint() }),
       write: ({ newest }, writer) => {

@@ -4,6 +4,7 @@ import { encodeRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import { slotRowKey } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
 export interface RestrictionTask {
@@ -16,6 +17,7 @@ export const taskRows = {
   name: 'restriction-task',
   version: 1,
   move: 'copied',
+  of: rowOwners.member,
   codec: struct({ uid, session })
 } as const
 
@@ -31,6 +33,8 @@ export class RestrictionTasks {
       name: 'restriction-count',
       version: 1,
       move: 'copied',
+      of: 'slot',
+      inheritedId: String,
       blank: key => ({ key, dirty: false, count: 0 }),
       ...storedAs(struct({ count: uint() }))
     })

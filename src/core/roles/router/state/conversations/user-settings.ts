@@ -17,6 +17,7 @@ import { uid } from '#protocol/packets/layouts.ts'
 import type { NotifyLevel } from '#protocol/push/notify-level.ts'
 import { parseSession, peerOf } from '#protocol/session.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { RestrictionTasks } from './restriction-tasks.ts'
 
@@ -75,6 +76,7 @@ export class UserSettings {
       name: 'privacy',
       version: 1,
       move: 'copied',
+      of: rowOwners.name,
       extraBytes: row => 80 * row.blocked.length,
       blank: key => ({
         key,
@@ -101,6 +103,7 @@ export class UserSettings {
       name: 'settings',
       version: 1,
       move: 'copied',
+      of: rowOwners.member,
       extraBytes: () => 100,
       blank: key => ({ key, dirty: false, settings: defaultConversationSettings }),
       read: (row, reader) => {
@@ -116,6 +119,7 @@ export class UserSettings {
       name: 'restriction',
       version: 1,
       move: 'copied',
+      of: rowOwners.restricted,
       blank: key => ({ key, dirty: false, version: 0, blocked: false, clearedTo: 0 }),
       ...storedAs(struct({ version: uint(), blocked: bool(), clearedTo: uint() }))
     })

@@ -7,7 +7,13 @@ import { type Message, name, session, uid } from '#protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '#protocol/packets/message-header.ts'
 import { erasureTask, recordKey } from '#protocol/packets/record-kinds.ts'
 import { appendOwnMessage, beginEra } from '../commands/append.ts'
-import { type AppliedEntry, commandError, owned, ownerCommand } from '../commands/command.ts'
+import {
+  type AppliedEntry,
+  commandError,
+  namesIn,
+  owned,
+  ownerCommand
+} from '../commands/command.ts'
 import { noBody } from '../conversations/amendments.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
@@ -32,6 +38,7 @@ export const erasureCommands = {
   /** Bans the user. An erasure that is running begins again. `after`: as in `userChange`. */
   beginErasure: ownerCommand({
     number: 111,
+    names: namesIn.uid,
     layout: struct({ ...owned, uid, after: uint() }),
     apply({ access, erasures, journal, presence, listener }, { slot, uid, after }, entry) {
       const { rows, wallMs } = entry
@@ -55,6 +62,7 @@ export const erasureCommands = {
   /** Withdraws some messages of the user at the home of a session, from a msgid on. See ERASE. */
   eraseMessages: ownerCommand({
     number: 112,
+    names: namesIn.session,
     layout: struct({ ...owned, targetSets: list(name), session, uid, from: uint() }),
     apply(state, { slot, targetSets, session, uid, from }, entry) {
       const row = state.sessions.get(entry.rows, slot, session)
@@ -79,6 +87,7 @@ export const erasureCommands = {
   /** Resets the settings of a session in the user's slot, and hides its remaining messages. */
   eraseSettings: ownerCommand({
     number: 113,
+    names: namesIn.uid,
     layout: struct({ ...ofErasure, homeSlot: u16(), session, clearedTo: uint(), position: uint() }),
     apply(state, { slot, uid, beginsAtMs, homeSlot, session, clearedTo, position }, { rows }) {
       const { erasures, eras, sessions, settings } = state
@@ -96,6 +105,7 @@ export const erasureCommands = {
 
   eraseRoomMessages: ownerCommand({
     number: 114,
+    names: ({ rooms }) => rooms,
     layout: struct({ ...owned, rooms: list(name), uid }),
     apply({ rooms, eras }, { slot, rooms: names, uid }, { rows, wallMs }) {
       for (const room of names) {
@@ -113,6 +123,7 @@ export const erasureCommands = {
   /** Stores the slots whose rooms are left. `beginsAtMs` is 0 once the erasure has finished. */
   postponeRooms: ownerCommand({
     number: 191,
+    names: namesIn.uid,
     layout: struct({ ...ofErasure, slots: list(u16()) }),
     apply({ erasures }, { slot, uid, beginsAtMs, slots }, { rows }) {
       const user = { slot, uid }
@@ -124,6 +135,7 @@ export const erasureCommands = {
 
   finishErasure: ownerCommand({
     number: 115,
+    names: namesIn.uid,
     layout: struct(ofErasure),
     apply(
       { access, eras, erasures, journal, records, settings },

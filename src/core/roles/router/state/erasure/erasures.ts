@@ -1,7 +1,9 @@
 import { list, struct, u16, uint, type ValueOf } from '#base/fields.ts'
 import { uid } from '#protocol/packets/layouts.ts'
 import type { UserRef } from '../conversations/user-settings.ts'
+import type { Ownership } from '../ownership.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
 /** One slot has at most this many unfinished erasures. */
@@ -27,12 +29,16 @@ export class Erasures {
   readonly #running: SlotTable<Row & { erasures: Erasure[] }>
   readonly #postponed: SlotTable<Row & { users: Postponed[] }>
   readonly #finished: SlotTable<Row & { atMs: number }>
+  readonly #ownership: Ownership
 
-  constructor(catalog: RowCatalog) {
+  constructor(catalog: RowCatalog, ownership: Ownership) {
+    this.#ownership = ownership
     this.#running = new SlotTable<Row & { erasures: Erasure[] }>(catalog, {
       name: 'erasures',
       version: 1,
       move: 'copied',
+      of: 'slot',
+      inheritedId: String,
       extraBytes: row => 150 * row.erasures.length,
       blank: key => ({ key, dirty: false, erasures: [] }),
       read: (row, reader) => Object.assign(row, { erasures: erasureList.read(reader) }),
@@ -42,6 +48,8 @@ export class Erasures {
       name: 'postponed-erasures',
       version: 1,
       move: 'copied',
+      of: 'slot',
+      inheritedId: String,
       extraBytes: row => row.users.reduce((sum, { slots }) => sum + 150 + 8 * slots.length, 0),
       blank: key => ({ key, dirty: false, users: [] }),
       read: (row, reader) => Object.assign(row, { users: postponedList.read(reader) }),
@@ -51,13 +59,14 @@ export class Erasures {
       name: 'erased-user',
       version: 1,
       move: 'copied',
+      of: rowOwners.name,
       blank: key => ({ key, dirty: false, atMs: 0 }),
       ...storedAs(struct({ atMs: uint() }))
     })
   }
 
   ofSlot(rows: RowReader, slot: number): readonly Erasure[] {
-    return this.#running.peek(rows, slot, `${slot}`).erasures
+    return this.#own(rows, slot, this.#running.peek(rows, slot, `${slot}`).erasures)
   }
 
   of(rows: RowReader, { slot, uid }: UserRef): Erasure | undefined {
@@ -65,7 +74,7 @@ export class Erasures {
   }
 
   postponedIn(rows: RowReader, slot: number): readonly Postponed[] {
-    return this.#postponed.peek(rows, slot, `${slot}`).users
+    return this.#own(rows, slot, this.#postponed.peek(rows, slot, `${slot}`).users)
   }
 
   isPostponed(rows: RowReader, { slot, uid }: UserRef): boolean {
@@ -78,7 +87,7 @@ export class Erasures {
    */
   postpone(rows: RowReader, { slot, uid }: UserRef, slots: number[]): void {
     const row = this.#postponed.ofSlot(rows, slot, `${slot}`)
-    row.users = row.users.filter(user => user.uid !== uid)
+    row.users = this.#own(rows, slot, row.users).filter(user => user.uid !== uid)
     if (slots.length > 0) row.users.push({ uid, slots })
     this.#postponed.touch(row)
   }
@@ -99,7 +108,12 @@ export class Erasures {
 
   #replace(rows: RowReader, { slot, uid }: UserRef, added: readonly Erasure[]): void {
     const row = this.#running.ofSlot(rows, slot, `${slot}`)
-    row.erasures = [...row.erasures.filter(erasure => erasure.uid !== uid), ...added]
+    row.erasures = [...this.ofSlot(rows, slot).filter(erasure => erasure.uid !== uid), ...added]
     this.#running.touch(row)
+  }
+
+  /** After a split, both slots have the whole list, and each uses the entries of its users. */
+  #own<T extends { uid: string }>(rows: RowReader, slot: number, all: readonly T[]): T[] {
+    return all.filter(({ uid }) => this.#ownership.holds(rows, slot, uid))
   }
 }

@@ -5,8 +5,10 @@ import type { Rows } from '#raft/replica/state-machine.ts'
 import type { Ownership } from '../ownership.ts'
 import { slotRowKey } from '../rows/row-keys.ts'
 import type { Row, RowCatalog, SlotRowKind } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { SessionRow, Sessions } from '../sessions/sessions.ts'
+import type { Divisions } from '../splits/divisions.ts'
 import type { GroupRef } from './groups.ts'
 
 interface CopyRow extends Row {
@@ -22,7 +24,23 @@ export interface ListingRow extends Row {
 }
 
 /** One empty row for each group that a slot needs. Its id is the session. */
-export const slotGroupRows: SlotRowKind = { name: 'slot-group', version: 1, move: 'copied' }
+export const slotGroupRows: SlotRowKind = {
+  name: 'slot-group',
+  version: 1,
+  move: 'copied',
+  of: 'slot'
+}
+
+/** The kind of which a user has one row for each group in the index. */
+export const listingRows = 'group-listing'
+
+interface State {
+  readonly ownership: Ownership
+  readonly sessions: Sessions
+  readonly divisions: Divisions
+  /** The index of the entry that is being applied. */
+  readonly index: number
+}
 
 const slotList = list(u16())
 
@@ -30,17 +48,16 @@ const slotList = list(u16())
 export class GroupCopies {
   readonly listings: SlotTable<ListingRow>
   readonly #copies: SlotTable<CopyRow>
-  readonly #ownership: Ownership
-  readonly #sessions: Sessions
+  readonly #state: State
 
-  constructor(catalog: RowCatalog, ownership: Ownership, sessions: Sessions) {
-    this.#ownership = ownership
-    this.#sessions = sessions
+  constructor(catalog: RowCatalog, state: State) {
+    this.#state = state
     catalog.addSlotRows(slotGroupRows)
     this.#copies = new SlotTable<CopyRow>(catalog, {
       name: 'group-copy',
       version: 1,
       move: 'derived',
+      of: rowOwners.session,
       extraBytes: row => 8 * row.slots.length,
       blank: key => ({ key, dirty: false, slots: [] }),
       read: (row, reader) => {
@@ -51,9 +68,10 @@ export class GroupCopies {
       }
     })
     this.listings = new SlotTable<ListingRow>(catalog, {
-      name: 'group-listing',
+      name: listingRows,
       version: 1,
       move: 'copied',
+      of: rowOwners.member,
       blank: key => ({ key, dirty: false, listed: false, readTo: 0 }),
       read: (row, reader) => Object.assign(row, { listed: true, readTo: reader.varint() }),
       write: ({ listed, readTo }, writer) => {
@@ -73,6 +91,9 @@ export class GroupCopies {
 
   /** Records that a slot needs the copy. @returns false if that was known. */
   addSlot(rows: Rows, row: SessionRow, slot: number): boolean {
+    const { divisions, sessions, index } = this.#state
+    // A division in progress may have found that the slot does not need the group.
+    if (divisions.holds(rows, slot)) divisions.change(rows, slot, { changedIndex: index })
     const copy = this.#copy(rows, row)
     if (copy.slots.includes(slot)) return false
     copy.slots.push(slot)
@@ -80,8 +101,16 @@ export class GroupCopies {
     const key = slotRowKey(slot, slotGroupRows.name, row.session)
     rows.put(key, storedRow(slotGroupRows, Buffer.alloc(0)))
     row.localMembers = 1
-    this.#sessions.touch(row)
+    sessions.touch(row)
     return true
+  }
+
+  /** Records that a slot does not need the copy, because the slots that were split off it do. */
+  removeSlot(rows: Rows, row: SessionRow, slot: number): void {
+    const copy = this.#copy(rows, row)
+    copy.slots = copy.slots.filter(other => other !== slot)
+    this.#copies.touch(copy)
+    rows.delete(slotRowKey(slot, slotGroupRows.name, row.session))
   }
 
   /** Forgets the slots that have left. */
@@ -93,7 +122,7 @@ export class GroupCopies {
   }
 
   #isHere(rows: RowReader, slot: number): boolean {
-    const state = this.#ownership.state(rows, slot)
+    const state = this.#state.ownership.state(rows, slot)
     return state !== 'gone' && state !== 'none'
   }
 

@@ -11,6 +11,7 @@ import {
 import { uid } from '#protocol/packets/layouts.ts'
 import { isGroup } from '#protocol/session.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 import { allMembers, Threads } from '../threads/threads.ts'
@@ -166,6 +167,7 @@ export class Groups {
       name: groupInfoRows,
       version: 1,
       move: 'derived',
+      of: rowOwners.session,
       extraBytes: ({ settings, slots, requests }) =>
         1_000 + settings.description.length + 8 * slots.length + 80 * requests.length,
       blank: key => ({ key, dirty: false, ...blankInfo(), ...noRoster() }),
@@ -185,6 +187,7 @@ export class Groups {
       name: 'group-roster',
       version: 1,
       move: 'derived',
+      of: rowOwners.session,
       extraBytes: row => 200 + 320 * row.members.size,
       blank: key => ({ key, dirty: false, members: new Map() }),
       read: ({ members }, reader) => {
@@ -198,6 +201,7 @@ export class Groups {
       name: 'group-activity',
       version: 1,
       move: 'derived',
+      of: rowOwners.session,
       extraBytes: row => 8 * row.mentions.length,
       blank: key => ({ key, dirty: false, sentTo: 0, mentions: [], pacedAtMs: 0 }),
       read: (row, reader) => {
@@ -213,6 +217,7 @@ export class Groups {
       name: 'group-home',
       version: 1,
       move: 'copied',
+      of: rowOwners.session,
       blank: key => ({ key, dirty: false, invite: '', inviteUntilMs: 0, introducedEpoch: 0 }),
       ...storedAs(struct({ invite: inviteCode, inviteUntilMs: uint(), introducedEpoch: uint() }))
     })
@@ -220,6 +225,7 @@ export class Groups {
       name: 'group-outsider',
       version: 1,
       move: 'copied',
+      of: rowOwners.session,
       blank: key => ({ key, dirty: false, excludedUntilMs: 0, requestedAtMs: 0 }),
       read: (row, reader) => Object.assign(row, outsiderFields.read(reader)),
       write: (row, writer) => {
@@ -470,6 +476,7 @@ function bucketTable(catalog: RowCatalog): SlotTable<BucketRow> {
     name: 'group-bucket',
     version: 1,
     move: 'derived',
+    of: rowOwners.session,
     extraBytes: row => 100 + row.packed.length,
     blank: key => ({ key, dirty: false, packed: noMembers }),
     read: (row, reader) => {
@@ -484,6 +491,7 @@ function stagedTable(catalog: RowCatalog): SlotTable<StagedRow> {
     name: 'group-staged',
     version: 1,
     move: 'derived',
+    of: rowOwners.session,
     blank: key => ({ key, dirty: false, ...nothingStaged }),
     read: (row, reader) => Object.assign(row, stagedFields.read(reader)),
     write: (row, writer) => {

@@ -38,6 +38,13 @@ export class Restatements {
     return this.all(rows).find(item => item.session === group.session)?.next
   }
 
+  /** Corrects the home slots after a split. */
+  readdress(rows: RowReader, homeOf: (session: string) => number): void {
+    const row = this.#table.ofGroup(rows)
+    row.items = row.items.map(item => ({ ...item, slot: homeOf(item.session) }))
+    this.#table.touch(row)
+  }
+
   set(rows: RowReader, { slot, session }: SessionRef, next: number | undefined): void {
     const row = this.#table.ofGroup(rows)
     const others = row.items.filter(item => item.session !== session)

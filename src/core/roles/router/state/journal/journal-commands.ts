@@ -2,8 +2,8 @@ import { list, record, struct, u16, uint } from '#base/fields.ts'
 import { progressFields } from '#protocol/packets/event-kinds.ts'
 import { name, uid } from '#protocol/packets/layouts.ts'
 import { notificationFields } from '#protocol/push/notification-kinds.ts'
-import { slotOfKey } from '#protocol/table/slot-of.ts'
-import { command, owned, ownerCommand } from '../commands/command.ts'
+import { slotOfKey, slotTotal } from '#protocol/table/slot-of.ts'
+import { command, namesIn, owned, ownerCommand } from '../commands/command.ts'
 import { journalSettings } from './journal-rows.ts'
 
 /** The commands for the journal: see docs/build/events.md. */
@@ -15,7 +15,7 @@ export const journalCommands = {
       journal.settings.touch(Object.assign(journal.settings.ofGroup(rows), settings))
       if (settings.enabled) return { done: true }
       // The journal will lack events, so an archive that returns must scan the slots again.
-      for (let slot = 0; slot < space.slotCount; slot++) {
+      for (let slot = 0; slot < slotTotal(space); slot++) {
         if (ownership.state(rows, slot) !== 'owned') continue
         const head = journal.head(rows, slot)
         if (head.cursors.length > 0) journal.heads.touch(Object.assign(head, { cursors: [] }))
@@ -70,6 +70,7 @@ export const journalCommands = {
    */
   trimJournal: ownerCommand({
     number: 93,
+    names: namesIn.none,
     layout: struct({ ...owned, expiredTo: uint(), forcedTo: uint() }),
     apply({ journal }, { slot, expiredTo, forcedTo }, { rows }) {
       const head = journal.head(rows, slot)
@@ -110,6 +111,7 @@ export const journalCommands = {
   /** Adds the events of connections that have ended with their gateway, or with a slot move. */
   reportLostConnections: ownerCommand({
     number: 94,
+    names: ({ uids }) => uids,
     layout: struct({ ...owned, uids: list(uid) }),
     apply({ journal, presence }, { slot, uids }, entry) {
       for (const uid of uids) {

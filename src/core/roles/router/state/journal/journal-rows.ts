@@ -4,12 +4,18 @@ import { type JournalItem, journalItem, setAsideFields } from '#protocol/packets
 import { device, hardLimits, name } from '#protocol/packets/layouts.ts'
 import { slotRowKey, sortable } from '../rows/row-keys.ts'
 import { type CachedRowKind, type Row, type SlotRowKind, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 
 /** Block n has the positions n × 32 + 1 to n × 32 + 32, without those that were deleted. */
 export const blockItems = 32
 export const blockOf = (position: number): number => Math.floor((position - 1) / blockItems)
 
-export const blockRows: SlotRowKind = { name: 'journal-block', version: 1, move: 'appended' }
+export const blockRows: SlotRowKind = {
+  name: 'journal-block',
+  version: 1,
+  move: 'appended',
+  of: 'slot'
+}
 export const blockKey = (slot: number, block: number): string =>
   slotRowKey(slot, blockRows.name, sortable(block))
 
@@ -67,6 +73,7 @@ export const headRows: CachedRowKind<HeadRow> & SlotRowKind = {
   name: 'journal',
   version: 1,
   move: 'copied',
+  of: 'slot',
   extraBytes: row => 300 + 2 * row.tail.length + 150 * row.cursors.length,
   blank: key => ({
     key,
@@ -114,6 +121,7 @@ export const setAsideRows: CachedRowKind<SetAsideRow> & SlotRowKind = {
   name: 'journal-aside',
   version: 1,
   move: 'copied',
+  of: 'slot',
   extraBytes: row => 600 * row.events.length,
   blank: key => ({ key, dirty: false, events: [] }),
   read(row, reader) {
@@ -135,6 +143,7 @@ export const reportedRows: CachedRowKind<ReportedRow> & SlotRowKind = {
   name: 'journal-presence',
   version: 1,
   move: 'copied',
+  of: rowOwners.name,
   extraBytes: row => 200 * row.connections.length,
   blank: key => ({ key, dirty: false, connections: [] }),
   read(row, reader) {

@@ -10,6 +10,7 @@ import type { Rows } from '#raft/replica/state-machine.ts'
 import type { Eras } from '../eras.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
+import type { Divisions } from '../splits/divisions.ts'
 import {
   blockItems,
   blockKey,
@@ -53,8 +54,10 @@ export class Journal {
   readonly #reported: SlotTable<ReportedRow>
   readonly #setAside: SlotTable<SetAsideRow>
   readonly #eras: Eras
+  readonly #divisions: Divisions
 
-  constructor(catalog: RowCatalog, eras: Eras) {
+  constructor(catalog: RowCatalog, eras: Eras, divisions: Divisions) {
+    this.#divisions = divisions
     this.heads = new SlotTable(catalog, headRows)
     this.settings = new GroupTable(catalog, settingsRows)
     this.#reported = new SlotTable(catalog, reportedRows)
@@ -251,7 +254,17 @@ export class Journal {
 
   /** Like `archivedBeforeMs`, for the events of messages and for all sinks. */
   exportedBeforeMs(rows: RowReader, slot: number): number {
-    return this.#timeAfter(rows, slot, this.exportedTo(rows, slot))
+    const parents = this.#divisions.lineOf(rows, slot).map(({ parent }) => parent)
+    return Math.min(
+      ...[slot, ...parents].map(one => this.#timeAfter(rows, one, this.exportedTo(rows, one)))
+    )
+  }
+
+  /** Whether a sink lacks events from before the split of a slot, which precede those of the slot. */
+  awaitsParent(rows: RowReader, slot: number, sink: string): boolean {
+    return this.#divisions
+      .lineOf(rows, slot)
+      .some(({ parent, position }) => this.cursor(rows, parent, sink).position < position)
   }
 
   #timeAfter(rows: RowReader, slot: number, position: number): number {

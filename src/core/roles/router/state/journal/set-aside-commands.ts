@@ -6,7 +6,7 @@ import {
   type SlotPosition
 } from '#protocol/packets/event-kinds.ts'
 import { name } from '#protocol/packets/layouts.ts'
-import { command, owned, ownerCommand } from '../commands/command.ts'
+import { command, namesIn, owned, ownerCommand } from '../commands/command.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import type { Journal } from './journal.ts'
 
@@ -69,6 +69,7 @@ export const setAsideCommands = {
   /** Deletes the events from before a time, and counts them as missed. */
   trimSetAside: ownerCommand({
     number: 173,
+    names: namesIn.none,
     layout: struct({ ...owned, beforeMs: uint() }),
     apply({ journal }, { slot, beforeMs }, { rows }) {
       for (const sink of new Set(journal.setAside(rows, slot).map(event => event.sink))) {

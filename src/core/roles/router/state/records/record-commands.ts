@@ -7,6 +7,7 @@ export const recordCommands = {
   /** Executes RECORDS_WRITE. */
   writeRecords: ownerCommand({
     number: 116,
+    names: ({ owner }) => [owner],
     layout: struct({ ...owned, ...recordWrite }),
     apply: ({ records }, write, entry) => ({ isApplied: records.write(entry, write) })
   }),
@@ -15,6 +16,7 @@ export const recordCommands = {
   writeCountedRecords: ownerCommand({
     number: 250,
     level: recordQuotaLevel,
+    names: ({ owner }) => [owner],
     layout: struct({ ...owned, ...recordWrite, quotas: list(uint(), recordLimits.changes) }),
     apply({ records }, write, entry) {
       if (records.exceedsQuota(entry.rows, write)) return commandError('STORAGE_QUOTA_EXCEEDED')

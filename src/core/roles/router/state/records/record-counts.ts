@@ -28,6 +28,7 @@ export class RecordCounts {
       name: 'record-count',
       version: 1,
       move: 'copied',
+      of: { nameOf: id => id.slice(collectionPrefixOf(id).length) },
       blank: key => ({ key, dirty: false, count: 0 }),
       read: (row, reader) => Object.assign(row, { count: reader.varint() }),
       write: ({ count }, writer) => count > 0 && writer.varint(count)

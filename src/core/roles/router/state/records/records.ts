@@ -10,17 +10,28 @@ import { decodeRow, encodeRow, storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import { groupPrefix, slotRowKey, slotRowName, sortable } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import type { RowOwner } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import type { StoredKeys } from '../rows/stored-keys.ts'
 import { Deactivated } from '../users/deactivated.ts'
 import { collectionPrefixOf, RecordCounts } from './record-counts.ts'
 
 /** A slot recognises a repetition of this many of its last writes, for this time. */
 export const recentWrites = { count: 256, ageMs: 60_000 } as const
 
+/** Ends the owner and the key in the id of a row. It sorts before all characters of both. */
+export const recordSeparator = '\x01'
+
+export const recordOwner = {
+  nameOf: id => id.slice(0, id.indexOf(recordSeparator)),
+  endOf: id => `${id.slice(0, id.indexOf(recordSeparator))}\x02`
+} satisfies RowOwner
+
 export const recordRows = {
   name: 'record',
   version: 1,
   move: 'copied',
+  of: recordOwner,
   codec: struct({ version: id48(), content: recordContent })
 } as const
 
@@ -31,9 +42,6 @@ export const duePrefix = `${groupPrefix}/${dueRows.name}/`
 /** One empty row for each record with `isLocalKey`, ordered by the key and then the owner. */
 const localRows = { name: 'record-local', version: 1 } as const
 export const localPrefix = `${groupPrefix}/${localRows.name}/`
-
-/** Ends the owner and the key in the id of a row. It sorts before all characters of both. */
-export const recordSeparator = '\x01'
 
 export interface RecordOwner {
   readonly slot: number
@@ -75,7 +83,10 @@ export class Records {
   readonly #writes: SlotTable<WritesRow>
   readonly #listener: RecordListener
 
-  constructor(catalog: RowCatalog, listener: RecordListener) {
+  readonly #keys: StoredKeys
+
+  constructor(catalog: RowCatalog, keys: StoredKeys, listener: RecordListener) {
+    this.#keys = keys
     this.#listener = listener
     this.deactivated = new Deactivated(catalog)
     this.#counts = new RecordCounts(catalog)
@@ -88,6 +99,8 @@ export class Records {
       name: 'record-writes',
       version: 1,
       move: 'copied',
+      of: 'slot',
+      inheritedId: String,
       blank: key => ({ key, dirty: false, writes: [] }),
       extraBytes: row => 64 * row.writes.length,
       ...storedAs(struct({ writes: list(struct({ id: id48(), atMs: uint() })) }))
@@ -185,9 +198,11 @@ export class Records {
     const oldMs = dueOf(rows.get(rowKey))
     const newMs = dueOf(row)
     if (oldMs === newMs) return
-    if (oldMs > 0) rows.delete(`${duePrefix}${sortable(oldMs)}/${rowKey}`)
+    // The index has the stored key, which a split of the slot does not change.
+    const storedKey = this.#keys.of(rowKey)
+    if (oldMs > 0) rows.delete(`${duePrefix}${sortable(oldMs)}/${storedKey}`)
     if (newMs === 0) return
-    rows.put(`${duePrefix}${sortable(newMs)}/${rowKey}`, storedRow(dueRows, Buffer.alloc(0)))
+    rows.put(`${duePrefix}${sortable(newMs)}/${storedKey}`, storedRow(dueRows, Buffer.alloc(0)))
     this.#listener.recordDue?.(newMs)
   }
 }

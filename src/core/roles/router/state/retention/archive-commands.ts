@@ -6,7 +6,7 @@ import { name, session, uid } from '#protocol/packets/layouts.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import { storedRow } from '#raft/replica/row-format.ts'
 import { appendOwnMessage, beginEra } from '../commands/append.ts'
-import { command, owned, ownerCommand } from '../commands/command.ts'
+import { command, namesIn, owned, ownerCommand } from '../commands/command.ts'
 import { getMessage } from '../sessions/timelines.ts'
 import { erasesReactions, senderTombstone, tombstoneKey, tombstoneRows } from './tombstones.ts'
 
@@ -48,6 +48,7 @@ export const archiveCommands = {
   /** Stores the tombstones of these messages. It precedes their expiry. */
   keepTombstones: ownerCommand({
     number: 141,
+    names: namesIn.session,
     layout: struct({ ...owned, session, msgids: list(uint()) }),
     apply(_, { slot, session, msgids }, { rows }) {
       for (const msgid of msgids) {
@@ -62,6 +63,7 @@ export const archiveCommands = {
   /** Like `eraseMessages`, for messages that the leader has found in the archive. */
   eraseArchived: ownerCommand({
     number: 142,
+    names: namesIn.session,
     layout: struct({
       ...owned,
       targetSets: list(name),

@@ -6,6 +6,7 @@ import { storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import { groupPrefix, numberOf, slotPrefix, sortable } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
 import { newState, type OwnState, type SessionRow } from '../sessions/sessions.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
@@ -125,6 +126,8 @@ export class Retention {
       name: 'slot-retention',
       version: 1,
       move: 'copied',
+      of: 'slot',
+      inheritedId: slotPrefix,
       blank: key => ({
         key,
         dirty: false,
@@ -139,6 +142,7 @@ export class Retention {
       name: 'retention',
       version: 1,
       move: 'copied',
+      of: rowOwners.session,
       blank: key => ({
         key,
         dirty: false,
@@ -156,12 +160,15 @@ export class Retention {
       name: 'archive-use',
       version: 1,
       move: 'copied',
+      of: 'slot',
+      inheritedId: slotPrefix,
       blank: key => ({ key, dirty: false, isUsed: false, behindAtMs: 0 }),
       ...storedAs(struct({ isUsed: bool(), behindAtMs: uint() }))
     })
     this.bases = new SlotTable<BaseRow>(catalog, {
       ...baseRows,
       move: 'derived',
+      of: rowOwners.session,
       extraBytes: () => 300,
       blank: key => ({ key, dirty: false, first: 0, readableFrom: 1, state: newState() }),
       read: (row, reader) => Object.assign(row, baseFields.read(reader)),

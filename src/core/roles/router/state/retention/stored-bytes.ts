@@ -5,6 +5,7 @@ import { hasDisappeared } from '#protocol/packets/retention-kinds.ts'
 import { type SlotSpace, slotOfKey } from '#protocol/table/slot-of.ts'
 import type { Ownership } from '../ownership.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
 
 /** The bytes that a message counts in addition to its body. */
@@ -41,6 +42,7 @@ export class StoredBytes {
       name: 'stored-bytes',
       version: 1,
       move: 'copied',
+      of: rowOwners.name,
       blank: key => ({ key, dirty: false, usedBytes: 0, sinceMs: 0 }),
       ...storedAs(struct({ usedBytes: uint(), sinceMs: uint() }))
     })

@@ -2,6 +2,7 @@ import { list, struct, uint, type ValueOf } from '#base/fields.ts'
 import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
 import { type ErasedRun, erasedRuns } from '../erasure/erased-runs.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
@@ -62,6 +63,7 @@ export class Timers {
       name: 'timers',
       version: 1,
       move: 'copied',
+      of: rowOwners.session,
       extraBytes: row => 100 * row.timers.length,
       blank: key => ({ key, dirty: false, timers: [] }),
       read: (row, reader) => Object.assign(row, { timers: timerList.read(reader) }),
@@ -71,6 +73,7 @@ export class Timers {
       name: 'stubs',
       version: 1,
       move: 'derived',
+      of: rowOwners.session,
       extraBytes: row => 48 * row.runs.length,
       blank: key => ({ key, dirty: false, runs: [] }),
       read: (row, reader) => Object.assign(row, { runs: erasedRuns.read(reader) }),

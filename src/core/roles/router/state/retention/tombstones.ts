@@ -4,13 +4,19 @@ import { messageKinds } from '#protocol/packets/message-header.ts'
 import { disappearanceIn, expiryIn } from '#protocol/packets/retention-kinds.ts'
 import { slotRowKey, sortable } from '../rows/row-keys.ts'
 import type { SlotRowKind } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 
 /**
  * Copies of the expired messages that remove other messages from the archive. The home keeps them,
  * because a rewound archive or an old backup would otherwise show what they have removed.
  */
-export const tombstoneRows: SlotRowKind = { name: 'tombstone', version: 1, move: 'copied' }
+export const tombstoneRows: SlotRowKind = {
+  name: 'tombstone',
+  version: 1,
+  move: 'copied',
+  of: rowOwners.session
+}
 
 /** Whether the erasure of a user has made this message to remove reactions. */
 export function erasesReactions({ header, deviceId, clientMsgId }: Message): boolean {

@@ -25,6 +25,7 @@ export function senderRefusal(settings: RoomSettings, uid: string): ErrorCode | 
 export const roomCommands = {
   roomPublish: ownerCommand({
     number: 72,
+    names: ({ room }) => [room],
     layout: struct({ ...owned, ...roomPublication, isFromUser: bool() }),
     apply({ rooms, eras }, publication, { rows, wallMs }) {
       const { slot, room, uid, type, body, isFromUser } = publication
@@ -41,6 +42,7 @@ export const roomCommands = {
   /** Changes the settings of a room, and returns them. */
   roomChange: ownerCommand({
     number: 73,
+    names: ({ room }) => [room],
     layout: struct({ ...owned, ...roomChange }),
     apply({ rooms, eras }, change, { rows, wallMs }) {
       const { slot, room } = change

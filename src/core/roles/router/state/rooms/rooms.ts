@@ -9,7 +9,9 @@ import {
 } from '#protocol/packets/room-kinds.ts'
 import { newestWithin } from '#protocol/room.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import type { Divisions } from '../splits/divisions.ts'
 
 /** The ids of each era begin at a multiple of this number, which is more than a slot can use. */
 const eraIds = 2 ** 40
@@ -74,16 +76,22 @@ export class Rooms {
   readonly #ranges: SlotTable<RangeRow>
   readonly #messages: SlotTable<MessageRow>
 
-  constructor(catalog: RowCatalog) {
+  readonly #divisions: Divisions
+
+  constructor(catalog: RowCatalog, divisions: Divisions) {
+    this.#divisions = divisions
     this.#counters = new SlotTable<CounterRow>(catalog, {
       ...common,
       name: 'room-counter',
+      of: 'slot',
+      inheritedId: String,
       blank: key => ({ key, dirty: false, newestId: 0 }),
       ...storedAs(struct({ newestId: uint() }))
     })
     this.#requests = new SlotTable<RequestsRow>(catalog, {
       ...common,
       name: 'room-requests',
+      of: 'slot',
       extraBytes: row => 96 * row.requests.length,
       blank: key => ({ key, dirty: false, requests: [] }),
       ...storedAs(struct({ requests: list(struct({ hash: id48(), id: uint(), atMs: uint() })) }))
@@ -91,6 +99,7 @@ export class Rooms {
     this.#settings = new SlotTable<SettingsRow>(catalog, {
       ...common,
       name: 'room-settings',
+      of: rowOwners.name,
       extraBytes: row => 96 * (1 + row.settings.banned.length),
       blank: key => ({ key, dirty: false, settings: defaultSettings }),
       read: (row, reader) => Object.assign(row, { settings: roomSettings.read(reader) }),
@@ -100,6 +109,7 @@ export class Rooms {
     this.#ranges = new SlotTable<RangeRow>(catalog, {
       ...common,
       name: keepingRoomRows,
+      of: rowOwners.name,
       blank: key => ({ key, dirty: false, first: 0, end: 0 }),
       read: range.read,
       write: (row, writer) => row.end > 0 && range.write(row, writer)
@@ -107,6 +117,7 @@ export class Rooms {
     this.#messages = new SlotTable<MessageRow>(catalog, {
       ...common,
       name: 'room-message',
+      of: rowOwners.beforeNumber,
       extraBytes: row => 256 + (row.message?.body.length ?? 0),
       blank: key => ({ key, dirty: false, message: undefined }),
       read: (row, reader) => Object.assign(row, { message: roomMessage.read(reader) }),
@@ -137,6 +148,17 @@ export class Rooms {
     if (row.requests.push({ hash, id, atMs }) > requestsPerRow) row.requests.shift()
     this.#requests.touch(row)
     return { id, atMs }
+  }
+
+  /** Gives a split slot a copy of the recent requests, which it has shared with `source` so far. */
+  copyRequests(rows: RowReader, source: number, slot: number): void {
+    if (this.#counters.peek(rows, slot, `${slot}`).newestId === 0) return
+    for (let i = 0; i < requestRows; i++) {
+      const { requests } = this.#requests.peek(rows, source, `${source}/${i}`)
+      if (requests.length === 0) continue
+      const row = this.#requests.ofSlot(rows, slot, `${slot}/${i}`)
+      this.#requests.touch(Object.assign(row, { requests: [...requests] }))
+    }
   }
 
   settings(rows: RowReader, slot: number, room: string): RoomSettings {
@@ -212,7 +234,8 @@ export class Rooms {
   }
 
   #requestsRow(rows: RowReader, slot: number, hash: number): RequestsRow {
-    return this.#requests.ofSlot(rows, slot, `${slot}/${hash % requestRows}`)
+    const keeper = this.#divisions.sourceOf(rows, slot)
+    return this.#requests.ofSlot(rows, keeper, `${keeper}/${hash % requestRows}`)
   }
 }
 

@@ -1,6 +1,7 @@
 import { type Field, list } from '#base/fields.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 import type { Row, RowCatalog } from './row-kind.ts'
+import { type RowOwner, rowOwners } from './row-owners.ts'
 import type { RowReader } from './row-table.ts'
 import { SlotTable } from './row-table.ts'
 
@@ -17,13 +18,14 @@ export class ListTable<T> {
     name: string,
     move: 'derived' | 'copied',
     item: Field<T>,
-    { isScanned = false } = {}
+    { isScanned = false, of = rowOwners.session as RowOwner } = {}
   ) {
     const field = list(item)
     this.#table = new SlotTable<ListRow<T>>(catalog, {
       name,
       version: 1,
       move,
+      of,
       isScanned,
       extraBytes: row => (typeof row.items[0] === 'number' ? 8 : 100) * row.items.length,
       blank: key => ({ key, dirty: false, items: [] }),

@@ -4,6 +4,7 @@ import { assert } from '#base/errors.ts'
 import type { Codec } from '#base/fields.ts'
 import type { RowFormat } from '#raft/replica/row-format.ts'
 import type { LiveRow, Rows } from '#raft/replica/state-machine.ts'
+import type { RowOwner } from './row-owners.ts'
 import { RowWork } from './row-work.ts'
 
 /** What a table keeps about a row in its cache. */
@@ -42,6 +43,13 @@ export type MoveRule = Move['move']
 /** A kind of row whose keys are `<slot>/<name>/<id>`. */
 export type SlotRowKind = RowFormat &
   Move & {
+    /**
+     * Whose row it is. The row of a name follows that name into a split slot (ADR 292). A row of
+     * the `slot` itself stays.
+     */
+    readonly of: RowOwner | 'slot'
+    /** For a row of the slot itself that a split slot begins with a copy of: its id. */
+    inheritedId?(slot: number): string
     /** The counter that has the number of these rows. Slot moves keep it correct. */
     readonly counter?: 'users'
     /**
@@ -118,6 +126,7 @@ export class RowCatalog {
   readonly #changed = new Queue<RowCache>()
   readonly #groupNames = new Set<string>()
   readonly #slotRows = new Map<string, DeclaredSlotRows>()
+  #slotKinds: readonly SlotRowKind[] | undefined
 
   /** Begins without tables. @param cacheBytes the memory for the decoded rows of all kinds. */
   constructor(cacheBytes = defaultCacheBytes, work = new RowWork()) {
@@ -153,6 +162,7 @@ export class RowCatalog {
     const { name } = kind
     assert(!this.#slotRows.has(name), 'a kind of row is declared once', { name })
     this.#slotRows.set(name, { kind, evict: id => cache?.evict(id) })
+    this.#slotKinds = undefined
     if (cache !== undefined) this.addCache(cache)
   }
 
@@ -167,12 +177,17 @@ export class RowCatalog {
     return [...this.#groupNames, ...this.#slotRows.keys()]
   }
 
+  /** The kinds of the rows of slots, in the order of their keys. */
+  slotKinds(): readonly SlotRowKind[] {
+    this.#slotKinds ??= [...this.#slotRows.values()]
+      .map(({ kind }) => kind)
+      .sort((a, b) => (`${a.name}/` < `${b.name}/` ? -1 : 1))
+    return this.#slotKinds
+  }
+
   /** The names of the kinds with this rule, in the order of their keys. */
   namesOf(move: MoveRule): string[] {
-    return [...this.#slotRows.values()]
-      .filter(({ kind }) => kind.move === move)
-      .map(({ kind }) => kind.name)
-      .sort((a, b) => (`${a}/` < `${b}/` ? -1 : 1))
+    return this.slotKinds().flatMap(kind => (kind.move === move ? kind.name : []))
   }
 
   flush(rows: Rows): void {
@@ -184,7 +199,16 @@ export class RowCatalog {
 
   /** Keeps the caches within their budget. It is called only between entries. */
   trim(): void {
-    if (this.#youngBytes < this.#cacheBytes / 2) return
+    if (this.#youngBytes >= this.#cacheBytes / 2) this.#rotate()
+  }
+
+  /** Drops the decoded rows of all tables. It is called only between entries. */
+  dropDecoded(): void {
+    this.#rotate()
+    this.#rotate()
+  }
+
+  #rotate(): void {
     this.#youngBytes = 0
     for (const cache of this.#caches) cache.rotate?.()
   }

@@ -54,31 +54,33 @@ export class RowWork implements WorkMeter {
   }
 }
 
-/** The rows of the entries that are applied, with a count of the reads. */
+/** The rows of the entries that are applied, under their stored keys, with a count of the work. */
 export class CountedRows implements Rows {
   readonly rows: Rows
   readonly #work: RowWork
+  readonly #keys: { of(key: string): string }
 
-  constructor(rows: Rows, work: RowWork) {
+  constructor(rows: Rows, work: RowWork, keys: { of(key: string): string }) {
+    this.#keys = keys
     this.rows = rows
     this.#work = work
   }
 
   get(key: string): Buffer | undefined {
-    return this.#work.read(this.rows.get(key))
+    return this.#work.read(this.rows.get(this.#keys.of(key)))
   }
 
   put(key: string, value: Buffer | LiveRow): void {
-    this.rows.put(key, value)
+    this.rows.put(this.#keys.of(key), value)
   }
 
   add(key: string, value: Buffer): void {
     this.#work.bytes += prices.writtenRow
-    this.rows.add(key, value)
+    this.rows.add(this.#keys.of(key), value)
   }
 
   delete(key: string): void {
     this.#work.bytes += prices.writtenRow
-    this.rows.delete(key)
+    this.rows.delete(this.#keys.of(key))
   }
 }

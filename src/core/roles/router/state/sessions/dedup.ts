@@ -2,6 +2,7 @@ import { type ByteReader, ByteWriter } from '#base/bytes.ts'
 import { firstWhere } from '#base/collections/lookup.ts'
 import { firstKeyId } from '#protocol/message-key.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { noRows, type RowReader, SlotTable } from '../rows/row-table.ts'
 import {
   findSender,
@@ -66,6 +67,7 @@ export class Dedup extends SlotTable<DedupRow> {
       name: 'dedup',
       version: 1,
       move: 'copied',
+      of: rowOwners.session,
       extraBytes: row => 700 + 24 * row.msgids.length,
       blank: key => ({ key, dirty: false, ...blankState() }),
       read: readDedup,

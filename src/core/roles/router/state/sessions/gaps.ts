@@ -98,6 +98,13 @@ export class Gaps extends GroupTable<GapsRow> {
     this.touch(row)
   }
 
+  /** Corrects the home slots after a split. */
+  readdress(rows: RowReader, homeOf: (session: string) => number): void {
+    const row = this.ofGroup(rows)
+    for (const [session, gap] of row.gaps) row.gaps.set(session, { ...gap, slot: homeOf(session) })
+    this.touch(row)
+  }
+
   /** No member needs the copy any more. */
   close(rows: RowReader, session: string): void {
     const row = this.ofGroup(rows)

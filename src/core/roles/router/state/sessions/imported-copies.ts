@@ -13,6 +13,7 @@ export const importedCopyRows = {
   name: 'imported-copy',
   version: 1,
   move: 'discarded',
+  of: 'slot',
   codec: uint()
 } as const
 

@@ -1,7 +1,10 @@
 import type { ByteReader, ByteWriter } from '#base/bytes.ts'
 import { hardLimits, type SessionState } from '#protocol/packets/layouts.ts'
+import { routingKeyOf } from '#protocol/session.ts'
+import type { Ownership } from '../ownership.ts'
 import { slotRowKey } from '../rows/row-keys.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { hasSenderRows } from './recent-senders.ts'
 
@@ -62,13 +65,15 @@ export const sessionKey = (slot: number, session: string): string =>
   slotRowKey(slot, kindName, session)
 
 export class Sessions extends SlotTable<SessionRow> {
+  readonly #ownership: Ownership
   #period = 1
 
-  constructor(catalog: RowCatalog) {
+  constructor(catalog: RowCatalog, ownership: Ownership) {
     super(catalog, {
       name: kindName,
       version: 1,
       move: 'session',
+      of: rowOwners.session,
       extraBytes: row => stateBytes + row.senders.length,
       blank: key => ({
         key,
@@ -85,10 +90,19 @@ export class Sessions extends SlotTable<SessionRow> {
       read: readSession,
       write: writeSession
     })
+    this.#ownership = ownership
   }
 
+  /**
+   * The row of a session. Its `slot` is always the home according to the log.
+   * @param slot the home by any table, also one from before or after a split.
+   */
   get(rows: RowReader, slot: number, session: string): SessionRow {
-    return this.ofSlot(rows, slot, session)
+    const cached = this.cached(session)
+    if (cached !== undefined) return cached
+    const name = routingKeyOf(session)
+    const home = name === undefined ? slot : this.#ownership.loggedSlot(rows, slot, name)
+    return this.load(rows, session, sessionKey(home, session))
   }
 
   /** The row of a session; undefined unless it is in the cache. */

@@ -8,6 +8,7 @@ import { rowContent, storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import { slotPrefix, sortable } from '../rows/row-keys.ts'
 import type { SlotRowKind } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import { putVarint, varintBytes } from '../rows/varint.ts'
 
@@ -15,7 +16,12 @@ import { putVarint, varintBytes } from '../rows/varint.ts'
  * The content of a row is a `message` exactly as packets encode it, so that bytes are copied and
  * never encoded again.
  */
-export const timelineRows: SlotRowKind = { name: 'timeline', version: 1, move: 'message' }
+export const timelineRows: SlotRowKind = {
+  name: 'timeline',
+  version: 1,
+  move: 'message',
+  of: rowOwners.session
+}
 
 export const timelineKey = (slot: number, session: string, msgid: number): string =>
   `${slotPrefix(slot)}/timeline/${session}/${sortable(msgid)}`

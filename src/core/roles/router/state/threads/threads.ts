@@ -6,6 +6,7 @@ import { isGroup, parseSession } from '#protocol/session.ts'
 import type { Attempt } from '#raft/replica/state-machine.ts'
 import { ListTable } from '../rows/list-table.ts'
 import type { RowCatalog } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 
@@ -81,7 +82,7 @@ export class Threads {
   constructor(catalog: RowCatalog) {
     this.replies = new ListTable(catalog, 'thread-replies', 'derived', reply, { isScanned: true })
     this.involvements = new ListTable(catalog, 'thread-involvements', 'derived', involvement)
-    this.marks = new ListTable(catalog, 'thread-marks', 'copied', mark)
+    this.marks = new ListTable(catalog, 'thread-marks', 'copied', mark, { of: rowOwners.member })
     this.mentions = new ListTable(catalog, 'group-mentions', 'derived', mention)
     this.#blocks = new ListTable(catalog, 'thread-blocks', 'derived', block)
     this.#omitted = new ListTable(catalog, 'thread-block', 'derived', uint())

@@ -8,6 +8,7 @@ import {
   visibility
 } from '#protocol/packets/layouts.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
 type Answer = PayloadOf<'USER_CHANGE_OK'>
@@ -54,6 +55,7 @@ export class Access extends SlotTable<AccessRow> {
       name: 'access',
       version: 1,
       move: 'copied',
+      of: rowOwners.name,
       extraBytes: row => 8 * row.endedSignIns.length,
       blank: key => ({
         key,

@@ -3,6 +3,7 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { uint } from '#base/fields.ts'
 import { type Route, route as routeField } from '#protocol/packets/layouts.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { Transfers } from './transfers.ts'
 
@@ -49,6 +50,7 @@ export class Presence extends SlotTable<PresenceRow> {
       version: 1,
       // Connections end with the move.
       move: 'discarded',
+      of: rowOwners.name,
       extraBytes: row => routeBytes * (row.routes.length + row.lastReplaced.length),
       blank: key => ({ key, dirty: false, routes: [], lastReplaced: noRoutes }),
       read: readPresence,

@@ -11,6 +11,7 @@ import type { Participant } from '../participants/participant.ts'
 import { rulesOf } from '../participants/session-rules.ts'
 import { slotRowKey } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { SessionRow, Sessions } from '../sessions/sessions.ts'
 import type { UserIndex } from './user-index.ts'
@@ -60,7 +61,12 @@ const pinnedMs = 2 ** 48
 /** Keys have the distance to this time, in 13 hex digits, so that the newest comes first. */
 const endMs = 2 ** 52 - 1
 const timeDigits = 13
-const positionRows = { name: 'order-position', version: 1, move: 'discarded' } as const
+const positionRows = {
+  name: 'order-position',
+  version: 1,
+  move: 'discarded',
+  of: rowOwners.escapedUid
+} as const
 const positionValue = Buffer.of(positionRows.version)
 const hashList = list(u16())
 const hashOf = (uid: string): number => hashValue(extendHash(emptyHash, uid)) & 0xffff
@@ -117,6 +123,7 @@ export class StoredOrders {
       name: 'order',
       version: 1,
       move: 'discarded',
+      of: rowOwners.name,
       blank: key => ({ key, dirty: false, pairs: 0, groups: 0, isComplete: false, size: 0 }),
       ...storedAs(struct({ pairs: uint(), groups: uint(), isComplete: bool(), size: uint() }))
     })
@@ -124,6 +131,7 @@ export class StoredOrders {
       name: 'order-time',
       version: 1,
       move: 'discarded',
+      of: rowOwners.member,
       blank: key => ({ key, dirty: false, atMs: undefined }),
       read: (row, reader) => Object.assign(row, { atMs: reader.varint() }),
       write: ({ atMs }, writer) => {

@@ -4,6 +4,7 @@ import { isGroup } from '#protocol/session.ts'
 import { decodeRow } from '#raft/replica/row-format.ts'
 import type { Attempt } from '#raft/replica/state-machine.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
 export const userRows = 'user'
@@ -63,6 +64,7 @@ export class UserIndex {
       name: userRows,
       version: 1,
       move: 'copied',
+      of: rowOwners.name,
       counter: 'users',
       blank: key => ({ key, dirty: false, sessionCount: 0, groupCount: 0 }),
       ...storedAs(struct({ sessionCount: uint(), groupCount: added(uint(), 0) }))
@@ -72,6 +74,7 @@ export class UserIndex {
         ...userPage,
         name,
         move: 'copied',
+        of: rowOwners.afterNumber,
         extraBytes: row => memoryOf(row.sessions),
         blank: key => ({ key, dirty: false, sessions: [] }),
         ...storedAs(userPage.codec)
@@ -82,6 +85,7 @@ export class UserIndex {
       name: 'user-left-runs',
       version: 1,
       move: 'discarded',
+      of: rowOwners.name,
       extraBytes: row => 48 * row.runs.length,
       blank: key => ({ key, dirty: false, runs: [] }),
       read: (row, reader) => Object.assign(row, { runs: runList.read(reader) }),
@@ -93,6 +97,7 @@ export class UserIndex {
       name: 'user-left-group',
       version: 1,
       move: 'discarded',
+      of: rowOwners.member,
       blank: key => ({ key, dirty: false, position: undefined }),
       read: (row, reader) => Object.assign(row, { position: reader.varint() }),
       write: ({ position }, writer) => {

@@ -1,0 +1,186 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { slotsText } from '@ringset/operations/operators/slot-list.ts'
+import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
+import {
+  TenantOperator,
+  type TenantPlace,
+  type TenantPlan,
+  type TenantReport
+} from '@ringset/operations/operators/tenant-operator.ts'
+import type { Command } from 'commander'
+import { exitCodes } from '../../failure.ts'
+import { type ClusterOptions, withCluster, withExample, withPace } from '../../options.ts'
+import { planLines, progressText } from '../../output/plan-lines.ts'
+import { withProgress } from '../../output/progress-line.ts'
+import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
+import { withControl } from '../../target.ts'
+
+interface TenantOptions extends ClusterOptions, MovePace {
+  readonly dryRun?: true
+  readonly set?: string[]
+  readonly site?: string
+  readonly own?: true
+  readonly anywhere?: true
+}
+
+export function configureTenant(command: Command): void {
+  withExample(command, 'ringset tenant add acme --prefix acme- --dry-run', 'ringset tenant list')
+  const add = command
+    .command('add')
+    .argument('<tenant>', 'name of the tenant')
+    .description('make the users, groups and rooms with a prefix a tenant, also existing ones')
+    .requiredOption('--prefix <prefix>', 'the beginning of their names')
+  withCluster(withPlan(withPlace(add)), 'ringset tenant add acme --prefix acme- --set s3 --own')
+  add.action((id: string, options: TenantOptions & { prefix: string }) =>
+    carry(options, operator => operator.planAdd(id, options.prefix, placeOf(options)))
+  )
+  const move = command
+    .command('move')
+    .argument('<tenant>', 'name of the tenant')
+    .description('move a tenant to some sets or to a site, and keep it there')
+    .option('--anywhere', 'return it to the shared sets')
+  withCluster(withPlan(withPlace(move)), 'ringset tenant move acme --site paris')
+  move.action((id: string, options: TenantOptions) => {
+    if ([options.set, options.site, options.anywhere].filter(Boolean).length !== 1) {
+      throw new RingsetError('USAGE', 'give exactly one of: --set, --site, --anywhere')
+    }
+    return carry(options, operator => operator.planMove(id, placeOf(options)))
+  })
+  const remove = command
+    .command('remove')
+    .argument('<tenant>', 'name of the tenant')
+    .description('undo the addition of a tenant; its users keep all their data')
+  withCluster(withPlan(remove), 'ringset tenant remove acme --dry-run')
+  remove.action((id: string, options: TenantOptions) =>
+    carry(options, operator => operator.planRemove(id))
+  )
+  const list = command.command('list').description('show the tenants, and the sets of their slots')
+  withCluster(list, 'ringset tenant list')
+  list.action(runList)
+}
+
+function withPlace(command: Command): Command {
+  return command
+    .option('--set <sets>', 'its sets, separated by commas', text => text.split(','))
+    .option('--site <site>', 'the sets that have their home in this site or zone')
+    .option('--own', 'move all other users out of these sets, and keep them out')
+}
+
+function withPlan(command: Command): Command {
+  withPace(command)
+  return command.option('--dry-run', 'print the plan and change nothing')
+}
+
+/** Throws USAGE. */
+function placeOf({ set: sets, site, own }: TenantOptions): TenantPlace {
+  if (sets && site) throw new RingsetError('USAGE', 'give --set or --site, not both')
+  if (own && !sets && !site) throw new RingsetError('USAGE', '--own needs --set or --site')
+  return { sets, site, isExclusive: own }
+}
+
+async function carry(
+  options: TenantOptions,
+  planOf: (operator: TenantOperator) => Promise<TenantPlan>
+): Promise<void> {
+  const { json, dryRun, atOnce, perSecond } = options
+  await withControl(options, async control => {
+    const operator = new TenantOperator(control)
+    const plan = await planOf(operator)
+    if (!json) for (const line of tenantPlanLines(plan)) print(line)
+    if (dryRun) return json && printJson(plan)
+    const report = await withProgress('Ctrl-C stops; the same command continues', (line, signal) =>
+      operator.carry(plan, {
+        atOnce,
+        perSecond,
+        signal,
+        onUsers: count => line.show(`the handles of ${counted(count, 'user')} are done`),
+        onProgress: progress => line.show(progressText(progress))
+      })
+    )
+    if (json) printJson(report)
+    else for (const line of reportLines(plan, report)) print(line)
+    if (report.isComplete) return
+    note('the work is not complete; repeat the command to continue')
+    process.exitCode = exitCodes.refused
+  })
+}
+
+function tenantPlanLines(plan: TenantPlan): string[] {
+  const { tenant, orders, reindexes, moves } = plan
+  const placed = orders.flatMap(order => {
+    if (order.type !== 'placeTenant') return []
+    if (order.sets.length === 0) return `tenant ${tenant} may be in all shared sets`
+    const others = order.isExclusive ? 'no other users' : 'other users too'
+    return `tenant ${tenant} is kept in ${order.sets.join(', ')}, with ${others}`
+  })
+  return [
+    ...effectLines(plan),
+    ...(reindexes && !plan.names ? ['an earlier command has not finished the handles'] : []),
+    ...placed,
+    ...(orders.at(-1)!.type === 'addTenant' ? ['no slot moves'] : planLines(moves)),
+    ...(moves.length > 0 && orders[0]!.type !== 'removeTenant' ? [oldClients] : [])
+  ]
+}
+
+const oldClients =
+  'logic clients before 2.1.0 are refused for names of an added tenant that have moved; upgrade them first'
+
+/** What changes for the users who join or leave the tenant. */
+function effectLines({ tenant, prefix, orders, names, isIsolated, hasRetention }: TenantPlan) {
+  if (names === undefined) return []
+  const joins = orders[0]!.type === 'addTenant'
+  const who = `${counted(names.users, 'user')} and ${counted(names.groups, 'group')}`
+  const examples = names.examples.length > 0 ? `, such as ${clean(names.examples.join(', '))}` : ''
+  const isolation = joins
+    ? `they can no longer write to users, groups and rooms without "${prefix}", nor these to them; all keep their conversations, and stay in their groups`
+    : 'they can reach all users, groups and rooms without a tenant, and be reached by them'
+  return [
+    `${who} with the prefix "${prefix}" ${joins ? 'join' : 'leave'} tenant ${tenant}${examples}`,
+    isIsolated
+      ? `tenants are isolated: ${isolation}`
+      : 'tenants are not isolated: all users can write to each other as before',
+    joins
+      ? `the search for people shows them only each other; other users reach them as @HANDLE@${tenant}`
+      : 'their handles count in the whole cluster again; a user whose handle is taken gets a new one',
+    ...(joins ? [] : ['the team links of the tenant end']),
+    ...(hasRetention
+      ? [
+          `their retention policy becomes that of the ${joins ? 'tenant' : 'cluster'}; a stricter one applies after its grace period`
+        ]
+      : [])
+  ]
+}
+
+function reportLines({ tenant, orders }: TenantPlan, report: TenantReport): string[] {
+  const { moved, total, seconds, aborted, newHandles, isComplete } = report
+  const done =
+    { addTenant: 'added', removeTenant: 'removed' }[orders[0]!.type as string] ?? 'placed'
+  return [
+    ...Object.entries(newHandles).map(([uid, handle]) => clean(`${uid} is now @${handle}`)),
+    ...(total > 0 ? [`${moved} of ${total} slots moved in ${seconds.toFixed(1)} s`] : []),
+    ...(aborted.length > 0 ? [`aborted, not moved: ${slotsText(aborted)}`] : []),
+    ...(isComplete ? [`tenant ${tenant} is ${done}`] : [])
+  ]
+}
+
+async function runList(options: ClusterOptions): Promise<void> {
+  const tenants = await withControl(options, control => new TenantOperator(control).list())
+  if (options.json) return printJson({ tenants })
+  if (tenants.length === 0) return print('there are no tenants; `ringset tenant add` adds one')
+  const rows = tenants.map(view => [
+    view.tenant,
+    view.prefix,
+    view.state,
+    `${view.sets.join(', ') || 'any'}${view.isExclusive ? ' (own)' : ''}`,
+    Object.entries(view.owners)
+      .sort()
+      .map(([id, count]) => `${count} in ${id}`)
+      .join(', ')
+  ])
+  for (const line of tableLines(['tenant', 'prefix', 'state', 'sets', 'slots'], rows)) print(line)
+  for (const { tenant, state, misplaced } of tenants) {
+    const isOpen = state === 'adding' || state === 'removing' || misplaced > 0
+    if (isOpen) note(`the last command for ${tenant} is not complete; repeat it to continue`)
+  }
+}

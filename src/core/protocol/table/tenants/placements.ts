@@ -1,0 +1,33 @@
+import type { Placement, RoutingTable, SetEntry, Tenant } from '../table.ts'
+
+type Placed = Pick<RoutingTable, 'tenants' | 'placements'>
+
+/** The tenant that has a slot; undefined for the slots of the users without one. */
+export function tenantOfSlot({ tenants }: Placed, slot: number): Tenant | undefined {
+  return tenants.find(({ first, count }) => first <= slot && slot < first + count)
+}
+
+/** The placement that keeps a slot out of a set; undefined if the set may own it. */
+export function placementAgainst(
+  table: Placed,
+  slot: number,
+  setId: string
+): Placement | undefined {
+  if (table.placements === undefined) return undefined
+  const id = tenantOfSlot(table, slot)?.id
+  return table.placements.find(({ tenant, sets, isExclusive }) =>
+    tenant === id ? !sets.includes(setId) : isExclusive && sets.includes(setId)
+  )
+}
+
+/** The active sets that no tenant has for itself. */
+export function sharedSets({ sets, placements = [] }: RoutingTable): SetEntry[] {
+  const exclusive = placements.flatMap(placement => (placement.isExclusive ? placement.sets : []))
+  return sets.filter(({ id, state }) => state === 'active' && !exclusive.includes(id))
+}
+
+/** For messages: `tenant acme is placed in s2, s3`. */
+export function placementText({ tenant, sets, isExclusive }: Placement): string {
+  const names = sets.join(', ')
+  return `tenant ${tenant} ${isExclusive ? `has ${names} for itself` : `is placed in ${names}`}`
+}

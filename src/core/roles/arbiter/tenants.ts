@@ -1,0 +1,148 @@
+import { hasLevel, splitsLevel } from '#protocol/table/feature-level.ts'
+import { pinnedSlots } from '#protocol/table/pins.ts'
+import { appendRuns, runsWithin } from '#protocol/table/runs.ts'
+import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
+import type { Placement, RoutingTable, TenantSplit } from '#protocol/table/table.ts'
+import { tableLimits, validId, validPrefix } from '#protocol/table/table-rules.ts'
+import { placementAgainst, sharedSets } from '#protocol/table/tenants/placements.ts'
+import type { PinRefusal } from './pins.ts'
+
+/** Why a tenant cannot be added, placed or removed. */
+export type TenantRefusal =
+  | PinRefusal
+  | 'oldLevel'
+  | 'overlappingTenant'
+  | 'tooManyTenants'
+  | 'fixedTenant'
+  | 'lastSet'
+
+/**
+ * The table with a further tenant (ADR 292). Each of its slots begins with the owner and the
+ * ownership epoch of the slot that has had its keys, so nothing moves. A tenant that was removed
+ * gets its former slots again. Returns the same object if the tenant exists.
+ * @param epoch of the new table.
+ */
+export function withTenant(
+  table: RoutingTable,
+  { id, prefix }: { readonly id: string; readonly prefix: string },
+  epoch: number
+): RoutingTable | TenantRefusal {
+  const { slotCount, tenants, splits = [] } = table
+  if (!validId(id) || !validPrefix(prefix)) return 'malformed'
+  if (tenants.some(other => other.id === id && other.prefix === prefix)) return table
+  if (!hasLevel(table, splitsLevel)) return 'oldLevel'
+  const overlaps =
+    tenants.some(other => other.id === id || prefix.startsWith(other.prefix)) ||
+    [...tenants, ...splits].some(
+      other => other.prefix !== prefix && other.prefix.startsWith(prefix)
+    )
+  if (overlaps) return 'overlappingTenant'
+  if (tenants.length >= tableLimits.tenants) return 'tooManyTenants'
+  const split = splits.some(other => other.prefix === prefix)
+    ? table
+    : withSplit(table, { prefix, epoch, tenant: id, changedEpoch: epoch })
+  if (typeof split === 'string') return split
+  const index = split.splits!.findIndex(other => other.prefix === prefix)
+  const tenant = { id, prefix, first: (index + 1) * slotCount, count: slotCount }
+  return {
+    ...withChangedSplit(split, prefix, { tenant: id, changedEpoch: epoch }),
+    tenants: [...tenants, tenant].sort((a, b) => (a.prefix < b.prefix ? -1 : 1))
+  }
+}
+
+function withSplit(table: RoutingTable, split: TenantSplit): RoutingTable | TenantRefusal {
+  const next = { ...table, splits: [...(table.splits ?? []), split] }
+  if (next.splits.length > tableLimits.splits || slotTotal(next) > tableLimits.slotTotal) {
+    return 'tooManyTenants'
+  }
+  // The sets may have copied a moving slot with all its keys, or without those of the split.
+  if (table.moves.length > 0) return 'moving'
+  const first = parentSlot(slotTotal(table), next)
+  const inherited = runsWithin(table.runs, first, first + table.slotCount)
+  return { ...next, runs: appendRuns(table.runs, inherited) }
+}
+
+/**
+ * The table without an added tenant, its placement and its pin. Its slots remain, as slots of
+ * users without a tenant. Returns the same object if there is no such tenant.
+ * @param epoch of the new table.
+ */
+export function withoutTenant(
+  table: RoutingTable,
+  id: string,
+  epoch: number
+): RoutingTable | TenantRefusal {
+  const tenant = table.tenants.find(other => other.id === id)
+  if (tenant === undefined) return table
+  const hasKeys = table.apiKeys?.some(key => key.tenant === id)
+  if (tenant.first < table.slotCount || hasKeys) return 'fixedTenant'
+  return {
+    ...withChangedSplit(withoutPlacement(table, id), tenant.prefix, { changedEpoch: epoch }),
+    tenants: table.tenants.filter(other => other !== tenant),
+    pins: table.pins.filter(({ match, value }) => match !== 'tenant' || value !== id)
+  }
+}
+
+/**
+ * Notes that the handles of the users with a prefix are stored as the change of `changedEpoch`
+ * requires. It has no effect after a later change.
+ */
+export function withSettledSplit(
+  table: RoutingTable,
+  { prefix, changedEpoch }: Pick<TenantSplit, 'prefix' | 'changedEpoch'>
+): RoutingTable {
+  const split = table.splits?.find(other => other.prefix === prefix)
+  if (changedEpoch === 0 || split?.changedEpoch !== changedEpoch) return table
+  return withChangedSplit(table, prefix, { changedEpoch: 0 })
+}
+
+function withChangedSplit(
+  table: RoutingTable,
+  prefix: string,
+  change: Partial<TenantSplit>
+): RoutingTable {
+  const splits = table.splits!.map(split =>
+    split.prefix === prefix ? { ...split, ...change } : split
+  )
+  return { ...table, splits }
+}
+
+/**
+ * The table with the sets of a tenant replaced; without sets, it has no placement. No move begins:
+ * the operator paces them. Returns the same object when there is no change.
+ */
+export function withPlacement(
+  table: RoutingTable,
+  wanted: Placement
+): RoutingTable | TenantRefusal {
+  const { tenant, isExclusive } = wanted
+  if (!table.tenants.some(({ id }) => id === tenant)) return 'unknownTenant'
+  const rest = withoutPlacement(table, tenant)
+  if (wanted.sets.length === 0) return rest
+  if (!hasLevel(table, splitsLevel)) return 'oldLevel'
+  const sets = [...new Set(wanted.sets)].sort()
+  const known = table.placements?.find(other => other.tenant === tenant)
+  if (known?.isExclusive === isExclusive && known.sets.join() === sets.join()) return table
+  for (const setId of sets) {
+    const state = table.sets.find(({ id }) => id === setId)?.state
+    if (state === undefined) return 'unknownSet'
+    if (state !== 'active') return state === 'lost' ? 'lostSet' : 'drainingSet'
+  }
+  const others = rest.placements ?? []
+  const rivals = others.filter(other => isExclusive || other.isExclusive)
+  if (rivals.some(other => other.sets.some(setId => sets.includes(setId)))) return 'pinned'
+  const placements = [...others, { tenant, sets, isExclusive }]
+  const next = { ...table, placements: placements.sort((a, b) => (a.tenant < b.tenant ? -1 : 1)) }
+  if (sharedSets(next).length === 0) return 'lastSet'
+  for (const [slot, setId] of pinnedSlots(next)) {
+    if (placementAgainst(next, slot, setId) !== undefined) return 'pinned'
+  }
+  return next.moves.some(({ slot, to }) => placementAgainst(next, slot, to)) ? 'moving' : next
+}
+
+function withoutPlacement(table: RoutingTable, tenant: string): RoutingTable {
+  const { placements: all = [], ...rest } = table
+  const placements = all.filter(other => other.tenant !== tenant)
+  if (placements.length === all.length) return table
+  return placements.length === 0 ? rest : { ...rest, placements }
+}

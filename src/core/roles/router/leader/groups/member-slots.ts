@@ -1,0 +1,72 @@
+import { type SlotSpace, slotFamily, slotOfKey } from '#protocol/table/slot-of.ts'
+import { formerMembersPerBucket, formerMembersPerShard } from '../../state/groups/group-events.ts'
+import type { GroupRef } from '../../state/groups/groups.ts'
+import { isPresent } from '../../state/groups/member.ts'
+import type { RouterParts } from '../admission.ts'
+
+/** One call reads this many members of a large group. An empty row counts as a few. */
+const membersPerCall = 2_048
+const rowCost = 4
+
+/** The slots of the members in the roster, as far as it was read. */
+interface Count {
+  readonly splitCount: number
+  readonly slots: Set<number>
+  /** The bucket at which the roster continues; undefined at its end. */
+  next: number | undefined
+  /** The roster may have forgotten former members, whose sets still have copies. */
+  mayLackMembers: boolean
+}
+
+/**
+ * The slots whose sets need the messages of a group. The group lists the slots that its members had
+ * when they joined. After a split these are not exact, so the roster is read instead (ADR 292).
+ */
+export class MemberSlots {
+  readonly #parts: RouterParts
+  /** The key is the cached row with the group's data, so the row cache bounds this one too. */
+  readonly #counts = new WeakMap<object, Count>()
+
+  constructor(parts: RouterParts) {
+    this.#parts = parts
+  }
+
+  /** The slots of all present and former members, and perhaps other slots of their families. */
+  of(group: GroupRef): Iterable<number> {
+    const { env, machine, rows } = this.#parts
+    const table = env.table().table!
+    const info = machine.groups.info(rows, group)
+    if (table.splits === undefined) return info.slots
+    let count = this.#counts.get(info)
+    if (count?.splitCount !== table.splits.length) {
+      count = { splitCount: table.splits.length, slots: new Set(), next: 0, mayLackMembers: false }
+      this.#counts.set(info, count)
+    }
+    this.#continue(count, group, info.isLarge, table)
+    if (count.next === undefined && !count.mayLackMembers) return count.slots
+    return new Set(info.slots.flatMap(slot => slotFamily(slot, table)))
+  }
+
+  /** Notes that these users have joined or left. Undefined: any user. */
+  membersChanged(group: GroupRef, uids: readonly string[] | undefined): void {
+    const { env, machine, rows } = this.#parts
+    const { table } = env.table()
+    if (table?.splits === undefined) return
+    const info = machine.groups.info(rows, group)
+    if (uids === undefined) this.#counts.delete(info)
+    else for (const uid of uids) this.#counts.get(info)?.slots.add(slotOfKey(uid, table))
+  }
+
+  #continue(count: Count, group: GroupRef, isLarge: boolean, space: SlotSpace): void {
+    const { machine, rows } = this.#parts
+    const formerMax = isLarge ? formerMembersPerBucket : formerMembersPerShard
+    for (let work = 0; count.next !== undefined && (!isLarge || work < membersPerCall); ) {
+      const { members, next } = machine.groups.page(rows, group, count.next)
+      for (const { uid } of members) count.slots.add(slotOfKey(uid, space))
+      // A member who joins again leaves room in a row that has already forgotten others.
+      count.mayLackMembers ||= 2 * members.filter(one => !isPresent(one)).length >= formerMax
+      count.next = next
+      work += rowCost + members.length
+    }
+  }
+}

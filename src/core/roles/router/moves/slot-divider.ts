@@ -1,0 +1,169 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import { parseSession } from '#protocol/session.ts'
+import { slotOfKey, slotTotal } from '#protocol/table/slot-of.ts'
+import type { SharedPorts } from '../leader/shared-ports.ts'
+import { type CommandOf, writeCommand } from '../state/commands.ts'
+import { listingRows, slotGroupRows } from '../state/groups/group-copies.ts'
+import { slotRowKey } from '../state/rows/row-keys.ts'
+import { mayEndDivision } from '../state/splits/division-commands.ts'
+import { divisionPrefix } from '../state/splits/divisions.ts'
+
+/** Divisions in progress at once. Each has one read or one command in progress. */
+const runsMax = 8
+const pageBytes = 16 * 1024
+const needsPerEntry = 200
+/** The pause after a pass over the divisions, in which some had to wait. */
+const passPauseMs = 200
+
+/** A step calls `resume` when it has ended. */
+type Steps<T = void> = Generator<(resume: () => void) => void, T>
+type Need = CommandOf<'divideGroups'>['needs'][number]
+
+/** The work of one term. */
+const newTerm = () => ({
+  /** The number of slots for which all divisions have ended. */
+  dividedTotal: 0,
+  /** The original slots that this pass has yet to visit. */
+  queue: [] as number[],
+  runs: 0,
+  passAtMs: 0
+})
+type Term = ReturnType<typeof newTerm>
+
+/**
+ * Logs the splits of the table, and makes their slots independent of their parents: see
+ * `Divisions`. It reads which groups the users of each slot have, and no messages.
+ */
+export class SlotDivider {
+  readonly #ports: SharedPorts
+  #term = newTerm()
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#term = newTerm()
+  }
+
+  tick(): number {
+    const { env, machine, rows } = this.#ports.parts
+    const term = this.#term
+    const space = machine.ownership.newestSpace(rows)
+    if (space.splits === undefined || slotTotal(space) === term.dividedTotal) return restMs
+    const isIdle = term.runs + term.queue.length === 0
+    if (isIdle && env.nowMs() >= term.passAtMs) this.#run(term, this.#beginPass(term))
+    for (let left = runsMax - term.runs; left > 0 && term.queue.length > 0; left--) {
+      this.#run(term, this.#divide(term.queue.shift()!))
+    }
+    return term.runs + term.queue.length > 0 ? 0 : restMs
+  }
+
+  #run(term: Term, steps: Steps): void {
+    const resume = (): void => {
+      const step = term === this.#term ? steps.next().value : undefined
+      if (step !== undefined) step(resume)
+      else {
+        term.runs--
+        term.passAtMs = this.#ports.parts.env.nowMs() + passPauseMs
+      }
+    }
+    term.runs++
+    resume()
+  }
+
+  *#beginPass(term: Term): Steps {
+    const { machine, rows } = this.#ports.parts
+    const total = slotTotal(machine.ownership.space(rows))
+    if (total < slotTotal(machine.ownership.newestSpace(rows))) {
+      // Any entry carries the splits. An idle set has no other.
+      yield* this.#propose('routeEpoch', { epoch: 0 })
+      return
+    }
+    const originals = [...(yield* this.#ids(divisionPrefix, id => id))].map(Number)
+    if (originals.length === 0) term.dividedTotal = total
+    term.queue = originals.sort((a, b) => a - b)
+  }
+
+  *#divide(original: number): Steps {
+    const { machine, rows } = this.#ports.parts
+    const { divisions, ownership } = machine
+    const { parts, changedIndex, hasGroups } = divisions.of(rows, original)
+    const slots = [...new Set(parts.flatMap(({ parent, slot }) => [parent, slot]))]
+    // The settling of a slot finds its groups by the rows that a division changes.
+    const isAtRest = (slot: number): boolean =>
+      ownership.state(rows, slot) === 'owned' && ownership.move(rows, slot) === 0
+    if (!slots.every(isAtRest)) return
+    const needs = hasGroups ? [] : yield* this.#corrections(slots)
+    for (let isLast = hasGroups; !isLast; ) {
+      const some = needs.splice(0, needsPerEntry)
+      isLast = needs.length === 0
+      const command = { original, changedIndex, needs: some, isLast }
+      if (!(yield* this.#propose('divideGroups', command))) return
+    }
+    if (mayEndDivision(machine, rows, original)) yield* this.#propose('endDivision', { original })
+  }
+
+  /**
+   * The differences between the groups that these slots name and those that they need. Additions
+   * are first, so that a copy is never without a slot.
+   */
+  *#corrections(slots: readonly number[]): Steps<Need[]> {
+    const { machine, rows } = this.#ports.parts
+    const space = machine.ownership.space(rows)
+    const named = new Map<number, Set<string>>()
+    for (const slot of slots) {
+      named.set(slot, yield* this.#ids(slotRowKey(slot, slotGroupRows.name, ''), id => id))
+    }
+    const all = new Set([...named.values()].flatMap(sessions => [...sessions]))
+    const needs: Need[] = []
+    for (const [slot, sessions] of all.size === 0 ? [] : named) {
+      const prefix = slotRowKey(slot, listingRows, '')
+      const listed = yield* this.#ids(prefix, id => id.split('/', 2).join('/'))
+      for (const session of all) {
+        const isHome = slotOfKey(parseSession(session).routingKey, space) === slot
+        const isNeeded = isHome || listed.has(session)
+        if (isNeeded !== sessions.has(session)) needs.push({ slot, session, isNeeded })
+      }
+    }
+    // If the table has got another split meanwhile, the listings lack its users. The command then
+    // follows that split in the log, and has no effect.
+    return needs.sort((a, b) => Number(b.isNeeded) - Number(a.isNeeded))
+  }
+
+  /** The distinct results of `convert` for the ids of all rows with a prefix. */
+  *#ids(prefix: string, convert: (id: string) => string): Steps<Set<string>> {
+    const found = new Set<string>()
+    const before = `${prefix.slice(0, -1)}0`
+    for (let after: string | undefined = prefix; after !== undefined; ) {
+      const range = { after, before, maxBytes: pageBytes }
+      yield resume =>
+        this.#ports.parts.readRows(range, ({ rows, more }) => {
+          for (const [key] of rows) found.add(convert(key.slice(prefix.length)))
+          after = more ? rows.at(-1)![0] : undefined
+          resume()
+        })
+    }
+    return found
+  }
+
+  /** @returns whether the command had its effect. */
+  *#propose<K extends 'routeEpoch' | 'divideGroups' | 'endDivision'>(
+    name: K,
+    command: CommandOf<K>
+  ): Steps<boolean> {
+    const { parts, proposals } = this.#ports
+    const writer = proposals.open()
+    if (writer === undefined) return false
+    writeCommand(writer, name, command)
+    let isDone = false
+    yield resume => {
+      proposals.own(result => {
+        isDone = (result as { done?: boolean }).done === true
+        resume()
+      })
+      parts.env.flushIn(0)
+    }
+    return isDone
+  }
+}

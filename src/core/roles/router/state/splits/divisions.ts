@@ -1,0 +1,81 @@
+import { bool, list, struct, u16, uint, type ValueOf } from '#base/fields.ts'
+import type { Ownership } from '../ownership.ts'
+import { groupPrefix } from '../rows/row-keys.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader } from '../rows/row-table.ts'
+
+/** A split slot. The journal of its `parent` has its events up to `position`. */
+const part = struct({ slot: u16(), parent: u16(), position: uint() })
+export type DivisionPart = ValueOf<typeof part>
+
+/**
+ * - `changedIndex`: the last entry that has split one of the slots, or has listed a group in one.
+ * - `hasGroups`: each slot names the groups that it needs.
+ */
+const fields = struct({ parts: list(part), changedIndex: uint(), hasGroups: bool() })
+export type Division = ValueOf<typeof fields>
+
+const name = 'division'
+export const divisionPrefix = `${groupPrefix}/${name}/`
+const noParts: readonly DivisionPart[] = []
+
+/**
+ * Original slot → those of its split slots that still depend on their parents (ADR 292). A parent
+ * names the groups of its part, and has its earlier events and its requests to rooms. Neither may
+ * leave the set before the leader has divided these.
+ */
+export class Divisions {
+  readonly #table: GroupTable<Row & Division>
+  readonly #ownership: Ownership
+
+  constructor(catalog: RowCatalog, ownership: Ownership) {
+    this.#ownership = ownership
+    this.#table = new GroupTable<Row & Division>(catalog, {
+      name,
+      version: 1,
+      blank: key => ({ key, dirty: false, parts: [], changedIndex: 0, hasGroups: false }),
+      read: (row, reader) => Object.assign(row, fields.read(reader)),
+      write: (row, writer) => row.parts.length > 0 && fields.write(writer, row)
+    })
+  }
+
+  /** The division of the family of a slot; it has no parts if none is pending. Needs a split. */
+  of(rows: RowReader, slot: number): Readonly<Division> {
+    return this.#row(rows, slot)
+  }
+
+  change(rows: RowReader, slot: number, change: Partial<Division>): void {
+    this.#table.touch(Object.assign(this.#row(rows, slot), change))
+  }
+
+  /** Whether a slot is a part or a parent in a pending division. */
+  holds(rows: RowReader, slot: number): boolean {
+    return this.#parts(rows, slot).some(part => part.slot === slot || part.parent === slot)
+  }
+
+  /** The part that a slot is, and those of its ancestors, while their division is pending. */
+  lineOf(rows: RowReader, slot: number): readonly DivisionPart[] {
+    const own = this.#parts(rows, slot).find(part => part.slot === slot)
+    return own === undefined ? noParts : [own, ...this.lineOf(rows, own.parent)]
+  }
+
+  /** The oldest slot on which a slot still depends; the slot itself if there is none. */
+  sourceOf(rows: RowReader, slot: number): number {
+    return this.lineOf(rows, slot).at(-1)?.parent ?? slot
+  }
+
+  /** Notes that a slot has left with a move from before its split. */
+  forget(rows: RowReader, slot: number): void {
+    const parts = this.#parts(rows, slot)
+    if (!parts.some(part => part.slot === slot)) return
+    this.change(rows, slot, { parts: parts.filter(part => part.slot !== slot) })
+  }
+
+  #parts(rows: RowReader, slot: number): readonly DivisionPart[] {
+    return this.#ownership.space(rows).splits === undefined ? noParts : this.#row(rows, slot).parts
+  }
+
+  #row(rows: RowReader, slot: number): Row & Division {
+    return this.#table.ofGroup(rows, `${slot % this.#ownership.space(rows).slotCount}`)
+  }
+}

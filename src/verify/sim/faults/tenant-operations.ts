@@ -1,0 +1,56 @@
+import type { Prng } from '@ringset/core/base/prng.ts'
+import type { TenantOrder } from '@ringset/core/roles/arbiter/orders.ts'
+import type { Mark } from '../marks.ts'
+import { pick } from '../swarm.ts'
+import { simRooms } from '../users/room-listener.ts'
+import { simSequences } from '../users/sim-backend.ts'
+import type { World } from '../world.ts'
+import { atArbiter } from './slot-operations.ts'
+
+/**
+ * Adds a tenant for names that are in use, places it, moves some of its slots, or removes it and
+ * moves them back. The prefixes have one or two characters, so that some extend others.
+ */
+export function changeTenants(world: World, random: Prng): void {
+  const names = [
+    ...world.devices.map(({ uid }) => uid),
+    ...(world.groups?.keys ?? []),
+    ...(world.amender?.keys ?? []),
+    ...simRooms,
+    ...simSequences
+  ]
+  const prefix = pick(random, names).slice(0, pick(random, [1, 2, 2]))
+  const setId = pick(random, world.topology.firstSets)
+  const [choice, at] = [random.below(8), random.float()]
+  const isExclusive = random.below(3) === 0
+  const moved = names.filter(() => random.below(2) === 0)
+  atArbiter(world, ({ changes }, view) => {
+    const { table } = view
+    if (table === undefined) return
+    const order = (given: TenantOrder, mark: Mark): void =>
+      changes.order(given, refusal => {
+        if (refusal === undefined) world.marks.hit(mark)
+      })
+    const split = table.splits?.[Math.floor(at * table.splits.length)]
+    const tenant = table.tenants.find(other => other.prefix === split?.prefix)
+    if (split === undefined || choice < 2) {
+      order(
+        { type: 'addTenant', id: `t${Buffer.from(prefix).toString('hex')}`, prefix },
+        'tenant added'
+      )
+    } else if (tenant !== undefined && choice === 2) {
+      order({ type: 'removeTenant', id: tenant.id }, 'tenant removed')
+    } else if (tenant !== undefined && choice === 3) {
+      order({ type: 'placeTenant', tenant: tenant.id, sets: [setId], isExclusive }, 'tenant placed')
+    } else {
+      const placed = table.placements?.find(placement => placement.tenant === tenant?.id)
+      for (const name of moved.filter(name => name.startsWith(split.prefix))) {
+        const slot = view.slotOf(name)
+        const original = slot % table.slotCount
+        const to = tenant ? (placed?.sets[0] ?? setId) : view.owner(original)!.setId
+        // Sometimes the other users of the slot leave instead.
+        changes.move(choice === 4 ? original : slot, to, () => {})
+      }
+    }
+  })
+}

@@ -1,0 +1,51 @@
+import { type SlotSpace, slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
+import { RouterState } from '@ringset/core/roles/router/state/router-state.ts'
+import { groupPrefix, slotRowName } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import type { RowReader } from '@ringset/core/roles/router/state/rows/row-table.ts'
+import { slotCount } from '../topology.ts'
+import { SimFailure } from './invariants.ts'
+
+const ignore = (): void => {}
+
+/** Tables with empty caches, so that a check sees the stored rows. */
+export function freshState(): RouterState {
+  const state = new RouterState({
+    appended: ignore,
+    changed: ignore,
+    queued: ignore,
+    registered: ignore,
+    ended: ignore,
+    unregistered: ignore
+  })
+  state.keys.useSlotCount(slotCount)
+  return state
+}
+
+const { keys, catalog } = freshState()
+
+/** The rows of a router, by the keys that its tables use. */
+export function rowsOf(api: ReplicaApi): RowReader {
+  return { get: key => api.getRow(keys.of(key)) }
+}
+
+/**
+ * Checks that each kind of row names the owner of its rows correctly, and that a set at rest has no
+ * rows of the users and names of other sets.
+ */
+export function checkRowOwners(view: TableView, setId: string, stored: Iterable<string>): void {
+  const space: SlotSpace = view.table!
+  for (const key of stored) {
+    if (key >= groupPrefix) continue
+    const { slot: prefix, kind, id } = slotRowName(key)
+    const { of, move } = catalog.slotRows(kind).kind
+    const slot = of === 'slot' ? prefix : slotOfKey(of.nameOf(id), space)
+    const fail = (text: string): never => {
+      throw new SimFailure('rows', `${setId} has ${JSON.stringify(key)}, ${text}`)
+    }
+    if (of !== 'slot' && slot % slotCount !== prefix) fail(`whose owner is in slot ${slot}`)
+    const owner = view.owner(slot)!.setId
+    if (move === 'copied' && owner !== setId) fail(`whose slot ${slot} is in ${owner}`)
+  }
+}
