@@ -208,7 +208,13 @@ const layers = {
   ],
   'server/services/control': ['core/base', 'core/protocol/table', 'net', 'server/config'],
   'server/services/pki': ['core/base', 'server/config', 'net', 'server/services/control'],
-  'operations/operators': ['core/base', 'core/protocol/table', 'net', 'server/services/control'],
+  'operations/operators': [
+    'core/base',
+    'core/protocol/table',
+    'core/roles/arbiter',
+    'net',
+    'server/services/control'
+  ],
   'operations/deploy': ['core/base', 'server/config', 'net', 'server/services/pki'],
   'operations/launch': [
     'core/base',

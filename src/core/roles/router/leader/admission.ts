@@ -71,7 +71,8 @@ export class Admission {
   }
 
   /**
-   * Why a request must be refused; undefined if it may be executed.
+   * Why a request must be refused; undefined if it may be executed. Read the slot of the request
+   * only afterwards, because that of an earlier logic client may be corrected.
    * @param slot as this router has computed it from the key of the request.
    */
   refusal(request: PacketHeader, slot: number): ErrorCode | undefined {

@@ -112,6 +112,9 @@ export class SlotSource {
     const state = machine.ownership.state(rows, slot)
     if (state === 'sealed' && machine.ownership.move(rows, slot) === move.epoch) return undefined
     if (state !== 'owned') return 'MOVED'
+    // Until its division has ended, a slot names groups of which the new set must get no copy.
+    const isLogged = slotTotal(machine.ownership.space(rows)) >= slotTotal(view.table!)
+    if (!isLogged || machine.divisions.holds(rows, slot)) return 'OVERLOADED'
     return part === 'rows' ? 'BAD_PACKET' : undefined
   }
 
@@ -171,9 +174,7 @@ export class SlotSource {
   #seal(from: EndpointId, request: SlotRead): void {
     const { machine, rows } = this.#ports.parts
     const { slot, epoch: move } = request.payload
-    const isSealed = this.#ports.survives() || machine.ownership.state(rows, slot) === 'sealed'
-    // The new set asks again until the division of the slot has ended.
-    if (isSealed || machine.divisions.holds(rows, slot)) {
+    if (this.#ports.survives() || machine.ownership.state(rows, slot) === 'sealed') {
       this.#answer(from, request, {})
       return
     }
@@ -198,9 +199,8 @@ export class SlotSource {
     const sessions: Answer['sessions'] = []
     const groups = `${prefix}/${slotGroupRows.name}/`
     const listings = `${prefix}/${listingRows}/`
-    // The division of a split slot may have been lost with its set. Its users name its groups too.
-    const mayBeUndivided = this.#ports.survives() && this.#ports.parts.env.table().table!.splits
-    const ranges = [...(mayBeUndivided ? [listings] : []), own, groups, `${prefix}/user-page/`]
+    const pages = `${prefix}/user-page/`
+    const ranges = this.#mayBeUndivided() ? [listings, own, pages] : [own, groups, pages]
     this.#gather(from, request, ranges, {
       take: (range, [key, value]) => {
         const { id } = slotRowName(key)
@@ -214,6 +214,14 @@ export class SlotSource {
       },
       answer: next => ({ sessions, next })
     })
+  }
+
+  /**
+   * Whether a division may have been lost with this set. The groups of a slot then follow from the
+   * listings of its users, and not from the slot's own rows.
+   */
+  #mayBeUndivided(): boolean {
+    return this.#ports.survives() && this.#ports.parts.env.table().table!.splits !== undefined
   }
 
   /** If the new set needed another base after the seal, users would wait for all its pieces. */
@@ -240,7 +248,10 @@ export class SlotSource {
     const prefix = slotPrefix(request.payload.slot)
     const { slot, after } = request.payload
     const rows: Answer['rows'] = move === 'copied' && after === '' ? this.#unloggedRows(slot) : []
-    const ranges = this.#ports.parts.machine.catalog.namesOf(move).map(kind => `${prefix}/${kind}/`)
+    const ranges = this.#ports.parts.machine.catalog
+      .namesOf(move)
+      .filter(kind => kind !== slotGroupRows.name || !this.#mayBeUndivided())
+      .map(kind => `${prefix}/${kind}/`)
     this.#gather(from, request, ranges, {
       take: (_, [key, value]) => {
         rows.push({ key, value })

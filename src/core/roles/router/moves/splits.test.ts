@@ -93,6 +93,19 @@ describe('after the split of a slot', () => {
     expect(left).toEqual([])
   })
 
+  it('a parent that moves at once takes no group of the tenant along', () => {
+    const world = new RouterWorld(before, ['s1', 's2'])
+    const change = { ...blankChange, action: 'create' as const, uids: [] }
+    const creation = { session: 'group/acme-team', uid: 'acme-ann', id: 1, change }
+    world.ask(leader, 'GROUP_CHANGE', creation, world.routedBy('acme-team'))
+    const neighbour = Array.from({ length: 999 }, (_, i) => `user-${i}`).find(
+      uid => before.slotOf(uid) === before.slotOf('acme-ann')
+    )!
+    world.adopt(withAcme(before))
+    world.move(neighbour, 's2')
+    expect([...world.leader('s2').disk.rows.keys()].filter(key => key.includes('acme'))).toEqual([])
+  })
+
   it('its slots are not sealed while a sink lacks earlier events', () => {
     const events = { keepMs: 60_000, backlogMs: 60_000, sinks: [{ id: 'hook', isArchive: false }] }
     const world = new RouterWorld(before, ['s1', 's2'], { events })

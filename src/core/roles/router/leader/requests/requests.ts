@@ -380,11 +380,12 @@ export class Requests {
 
   #onRetention(from: EndpointId, request: Packet<'RETENTION'>, policy: RetentionPolicy): void {
     const { admission, groups, limits, routes } = this.#with
-    const { slot, slotEpoch, payload } = request
+    const { payload } = request
     const { uid, session, version } = payload
     checkRetention(payload)
     const route = routes.route(session)
     if (!this.#admitted(from, request, route.slot)) return
+    const { slot, slotEpoch } = request
     const isUser = !isBackEnd(from)
     if (admission.isBanned(from, uid)) throw new RingsetError('BANNED')
     if (isUser && !limits.retention.usersMaySet) {
