@@ -6,7 +6,7 @@ import { Ownership, type SlotStep } from '@ringset/core/roles/router/state/owner
 import { expect } from 'vitest'
 import { moveOf, withMove, withMoveEnded } from '../../src/core/roles/arbiter/moves.ts'
 import { judgeSet } from '../../src/core/roles/arbiter/sets.ts'
-import { withTenant } from '../../src/core/roles/arbiter/tenants.ts'
+import { withTenant } from '../../src/core/roles/arbiter/tenants/tenants.ts'
 import { firstStep, lastStep } from '../../src/core/roles/router/moves/next-step.ts'
 import { RowCatalog } from '../../src/core/roles/router/state/rows/row-kind.ts'
 import { MapRows } from '../support/map-rows.ts'

@@ -88,7 +88,7 @@ byte acknowledged;
 #define SHOW_TABLE(e) printf(" %d,%d,%d,%d,%d,%d,%d", e, tables[e].owner, tables[e].since, tables[e].move, tables[e].target, tables[e].lost, tables[e].split)
 #define SHOW_SET printf(" %d,%d,%d,%d,%d", ME.is, ME.own, ME.move, ME.route, ME.split)
 
-/* The arbiters: src/core/roles/arbiter/moves.ts, sets.ts and tenants.ts. */
+/* The arbiters: src/core/roles/arbiter/moves.ts, sets.ts and tenants/tenants.ts. */
 
 inline nextTable() {
   tables[epoch + 1].owner = NEWEST.owner; tables[epoch + 1].since = NEWEST.since;

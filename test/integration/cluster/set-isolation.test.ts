@@ -143,7 +143,7 @@ beforeAll(async () => {
   await once(webhook.listen(hookPort, '127.0.0.1'), 'listening')
   provider = await TestProvider.start(entry, {})
   endpoint = await PushEndpoint.start()
-  const tenants = sets.map(set => ({ id: `of-${set}`, prefix: `${set}.`, slots: 1 }))
+  const tenants = sets.map(set => ({ id: `of-${set}`, prefix: `${set}.`, slots: 2 }))
   test = await TestCluster.start({
     ...allowLoopback,
     cluster: { name: 'isolation', slotCount: 64, tenants: tenants.slice(1), isolateTenants: true },

@@ -19,7 +19,7 @@ import {
   withPlacement,
   withSettledSplit,
   withTenant
-} from './tenants.ts'
+} from './tenants/tenants.ts'
 
 /**
  * Orders of operators about users: which tenants exist, which sets serve a user or a tenant, and

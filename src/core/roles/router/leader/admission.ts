@@ -2,7 +2,7 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { actorOf } from '#protocol/endpoint.ts'
 import type { LeaderHint } from '#protocol/packets/layouts.ts'
-import type { PacketHeader } from '#protocol/packets/packet.ts'
+import type { Packet, PacketHeader } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { RowPage, RowRange } from '#raft/replica/store.ts'
@@ -142,11 +142,13 @@ export class Admission {
    * The slot that a request means, if it may go to the home of a session or to the slot of a user.
    * The caller may know other splits than this router.
    */
-  homeOrOwn(request: PacketHeader, home: number, own: number): number {
+  homeOrOwn(request: Packet, home: number, own: number): number {
     if (request.slot === home) return home
     const { table } = this.#parts.env.table()
     const isCurrent = request.epoch >= (table?.splits?.at(-1)?.epoch ?? 0)
-    if (request.slot === own && isCurrent) return own
+    // A logic client asks the home about a group, and an earlier one names its original slot.
+    const asksHome = request.kind.startsWith('GROUP_') && this.#ofLogicClients.has(request)
+    if (request.slot === own && isCurrent && !asksHome) return own
     return (request.slot - home) % table!.slotCount === 0 ? home : own
   }
 

@@ -62,7 +62,9 @@ export interface LeaderPart {
   onLeadership(leading: boolean): void
   /** The process has adopted a newer routing table. */
   onTable?(): void
-  /** That table has a further split, so the slots of some names have changed. Precedes `onTable`. */
+  /**
+   * That table has a further split, so the slots of some names have changed. Precedes `onTable`.
+   */
   onSplit?(): void
   /** Handles timeouts and background work, only on the leader. See `Ticking`. */
   tick?(nowMs: number): number

@@ -9,7 +9,7 @@ import { blankChange } from '#protocol/packets/group-layouts.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
-import { withTenant } from '../../arbiter/tenants.ts'
+import { withTenant } from '../../arbiter/tenants/tenants.ts'
 import { beginEntry, finishEntry } from '../state/commands.ts'
 import { RouterMachine } from '../state/router-machine.ts'
 
@@ -21,6 +21,12 @@ function withAcme({ table }: TableView): TableView {
   const next = withTenant(table!, { id: 'acme', prefix: 'acme-' }, epoch) as RoutingTable
   return compileTable({ ...next, epoch })
 }
+
+/** A user without a tenant who has the same original slot. */
+const neighbourOf = (name: string): string =>
+  Array.from({ length: 999 }, (_, i) => `user-${i}`).find(
+    uid => before.slotOf(uid) === before.slotOf(name)
+  )!
 
 describe('after the split of a slot', () => {
   it('a command that was written by the older table has no effect', () => {
@@ -89,6 +95,18 @@ describe('after the split of a slot', () => {
     )
     world.pass(200)
     expect(world.carried.filter(({ packet }) => packet.kind === 'CHANNEL')).toEqual([])
+    // An earlier logic client names the original slot, which may be that of the asking user too.
+    const slot = before.slotOf('acme-team')
+    const uid = neighbourOf('acme-team')
+    const header = { slot, slotEpoch: 1, epoch: world.view.epoch }
+    const info = world.ask(
+      leader,
+      'GROUP_MEMBERS',
+      { session, uid, after: 0, enough: 9 },
+      header,
+      'client/c1'
+    )
+    expect(codeOf(info)).toBe('VERSION_TOO_OLD')
     const left = [...world.leader('s1').disk.rows.keys()].filter(key => /^0.*acme/.test(key))
     expect(left).toEqual([])
   })
@@ -98,11 +116,8 @@ describe('after the split of a slot', () => {
     const change = { ...blankChange, action: 'create' as const, uids: [] }
     const creation = { session: 'group/acme-team', uid: 'acme-ann', id: 1, change }
     world.ask(leader, 'GROUP_CHANGE', creation, world.routedBy('acme-team'))
-    const neighbour = Array.from({ length: 999 }, (_, i) => `user-${i}`).find(
-      uid => before.slotOf(uid) === before.slotOf('acme-ann')
-    )!
     world.adopt(withAcme(before))
-    world.move(neighbour, 's2')
+    world.move(neighbourOf('acme-ann'), 's2')
     expect([...world.leader('s2').disk.rows.keys()].filter(key => key.includes('acme'))).toEqual([])
   })
 

@@ -291,8 +291,8 @@ export class Directory {
   }
 
   /**
-   * Moves the handle and the search terms of a user to the user's present tenant, after a tenant was
-   * added or removed. Repeating it is harmless.
+   * Moves the handle and the search terms of a user to the user's present tenant, after a tenant
+   * was added or removed. Repeating it is harmless.
    * @returns the new handle, if another user has the former one there.
    */
   async reindex(uid: string): Promise<string | undefined> {

@@ -73,14 +73,16 @@ export class ProfileStore {
     return undefined
   }
 
-  /** Whether a profile confirms a claim. The claims of a user who has changed tenant do not count. */
+  /**
+   * Whether a profile confirms a claim. The claims of a user who has changed tenant do not count.
+   */
   #holdsIn(prefix: string, profile: Item<StoredProfile> | undefined, handle: string): boolean {
     return holds(profile?.value, handle) && this.#options.prefixOf(profile!.owner) === prefix
   }
 
   /**
-   * Claims the handle of a user, and writes the entries, under the user's present prefix. It deletes
-   * those under former ones.
+   * Claims the handle of a user, and writes the entries, under the user's present prefix. It
+   * deletes those under former ones.
    * @returns the profile if another user has its handle there; nothing has changed then.
    */
   async reindex(uid: string): Promise<StoredProfile | undefined> {

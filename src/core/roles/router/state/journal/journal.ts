@@ -260,7 +260,9 @@ export class Journal {
     )
   }
 
-  /** Whether a sink lacks events from before the split of a slot, which precede those of the slot. */
+  /**
+   * Whether a sink lacks events from before the split of a slot, which precede those of the slot.
+   */
   awaitsParent(rows: RowReader, slot: number, sink: string): boolean {
     return this.#divisions
       .lineOf(rows, slot)

@@ -10,8 +10,9 @@ import type { RowReader } from '../rows/row-table.ts'
 /** The commands that make split slots independent of their parents: see `Divisions`. */
 export const divisionCommands = {
   /**
-   * Corrects which slots of a family need which groups. It has no effect if the division has changed
-   * since the leader began to read the slots, at `changedIndex`. `isLast`: no correction is left.
+   * Corrects which slots of a family need which groups. It has no effect if the division has
+   * changed since the leader began to read the slots, at `changedIndex`. `isLast`: no correction is
+   * left.
    */
   divideGroups: command({
     number: 230,

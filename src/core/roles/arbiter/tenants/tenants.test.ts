@@ -7,9 +7,9 @@ import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
 import { tableFault } from '#protocol/table/table-rules.ts'
 import { separateAdditions } from '#protocol/table/tenants/additions.ts'
-import { withMove, withMoveEnded } from './moves.ts'
-import { type Order, withOrder } from './orders.ts'
-import { judgeSet } from './sets.ts'
+import { withMove, withMoveEnded } from '../moves.ts'
+import { type Order, withOrder } from '../orders.ts'
+import { judgeSet } from '../sets.ts'
 
 const runs = [
   { first: 0, count: 30, setId: 's1', slotEpoch: 1 },

@@ -5,7 +5,7 @@ import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
 import type { Placement, RoutingTable, TenantSplit } from '#protocol/table/table.ts'
 import { tableLimits, validId, validPrefix } from '#protocol/table/table-rules.ts'
 import { placementAgainst, sharedSets } from '#protocol/table/tenants/placements.ts'
-import type { PinRefusal } from './pins.ts'
+import type { PinRefusal } from '../pins.ts'
 
 /** Why a tenant cannot be added, placed or removed. */
 export type TenantRefusal =
