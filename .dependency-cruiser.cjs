@@ -215,6 +215,12 @@ const layers = {
     'net',
     'server/services/control'
   ],
+  'operations/zones': [
+    'core/base',
+    'core/protocol/table',
+    'server/services/control',
+    'operations/operators'
+  ],
   'operations/deploy': ['core/base', 'server/config', 'net', 'server/services/pki'],
   'operations/launch': [
     'core/base',
@@ -256,6 +262,7 @@ const layers = {
     'server/services/pki'
   ],
   'operations/doctor': [
+    'operations/zones',
     'core/base',
     'core/protocol/table',
     'core/protocol',
@@ -382,6 +389,7 @@ const layers = {
     'server/config',
     'server/services/control',
     'operations/operators',
+    'operations/zones',
     'sdk/backend',
     'operations/launch',
     'verify/follow',

@@ -115,6 +115,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/cluster/transfer.ts')).configureTransfer
   },
   {
+    name: 'zone',
+    summary: 'drain a zone or a site, or end its drain',
+    load: async () => (await import('./commands/cluster/zone.ts')).configureZone
+  },
+  {
     heading: 'Distribute users',
     name: 'set',
     summary: 'add, remove or recover a set',
@@ -170,6 +175,11 @@ export const commandTable: readonly CommandEntry[] = [
     name: 'token',
     summary: 'create a connect token for a user',
     load: async () => (await import('./commands/users/token.ts')).configureToken
+  },
+  {
+    name: 'request',
+    summary: 'call a handler as a user',
+    load: async () => (await import('./commands/integrations/request.ts')).configureRequest
   },
   {
     name: 'profile',

@@ -628,8 +628,9 @@ const arbiterScript: readonly ArbiterCommand[] = [
   },
   { type: 'keyScopes', hash: 'ab'.repeat(32), scopes: ['tokens'] },
   { type: 'level', level: 5 },
+  { type: 'zone', change: { step: 'drain', drained: { zone: 'east', nodes: ['n1'] } } },
   { type: 'order', order: { type: 'addTenant', id: 'acme', prefix: 'acme-' } },
-  { type: 'order', order: { type: 'settleSplit', prefix: 'acme-', changedEpoch: 1_000_026 } },
+  { type: 'order', order: { type: 'settleSplit', prefix: 'acme-', changedEpoch: 1_000_027 } },
   {
     type: 'order',
     order: { type: 'placeTenant', tenant: 'acme', sets: ['s1'], isExclusive: false }

@@ -158,7 +158,8 @@ function withSplits(table: RoutingTable): RoutingTable {
     origin: { clusterId: 'ba9876543210', backupAtMs: 1_700_000_000_000, era: 1 },
     settings: { version: 1, values: [{ name: 'cluster.isolateTenants', json: 'true' }] },
     apiKeys: [{ ...key, createdAtMs: 1_700_000_000_000, expiresAtMs: 0, callsPerSecond: 0 }],
-    lineage: { mode: 'production', ancestors: ['ba9876543210'], takeoverEpoch: 2 }
+    lineage: { mode: 'production', ancestors: ['ba9876543210'], takeoverEpoch: 2 },
+    drainedZones: [{ zone: 'paris', nodes: ['n1'] }]
   }
 }
 

@@ -47,6 +47,7 @@ const lateKinds = ['lateRepeat', 'takeTurns'] as const
 const setsKind = 'changeSets'
 const newcomersKind = 'addReplica'
 const usersKind = 'changeUsers'
+const zonesKind = 'drainZone'
 const tenantsKind = 'changeTenants'
 export type FaultKind =
   | (typeof faultKinds)[number]
@@ -58,6 +59,7 @@ export type FaultKind =
   | typeof setsKind
   | typeof newcomersKind
   | typeof usersKind
+  | typeof zonesKind
   | typeof tenantsKind
 
 /**
@@ -206,7 +208,9 @@ export function drawSwarm(seed: number): Swarm {
       ...(newcomers > 0
         ? [{ kind: newcomersKind, everyMs: pick(replicas, [50, 200, 600]) } as const]
         : []),
-      ...drawAdministration(seed, access)
+      ...sometimes(usersKind, access, [50, 200, 600]),
+      ...sometimes(zonesKind, new Prng(seed, 'zones'), [500, 1_500, 4_000]),
+      ...sometimes(tenantsKind, new Prng(seed, 'tenants'), [100, 300, 1_000])
     ],
     repeats: pick(random, [0, 0, 0.01, 0.1]),
     lasting: operations.below(4) === 0,
@@ -221,14 +225,9 @@ export function drawSwarm(seed: number): Swarm {
   }
 }
 
-/** The changes of users and tenants. */
-function drawAdministration(seed: number, access: Prng): Swarm['faults'] {
-  const tenants = new Prng(seed, 'tenants')
-  const everyMs = pick(tenants, [100, 300, 1_000])
-  const faults: Swarm['faults'][number][] = []
-  if (access.below(4) === 0) faults.push({ kind: usersKind, everyMs: pick(access, [50, 200, 600]) })
-  if (tenants.below(4) === 0) faults.push({ kind: tenantsKind, everyMs })
-  return faults
+/** The fault in a quarter of the seeds, with one of these mean times. */
+function sometimes(kind: FaultKind, random: Random, timesMs: number[]): Swarm['faults'] {
+  return random.below(4) === 0 ? [{ kind, everyMs: pick(random, timesMs) }] : []
 }
 
 function drawFeatures(seed: number) {

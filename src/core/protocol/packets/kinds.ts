@@ -15,6 +15,7 @@ import {
   type ValueOf
 } from '#base/fields.ts'
 import { deviceClasses } from '../device-class.ts'
+import { handlerKinds } from '../handlers/handler-kinds.ts'
 import { messageOrder } from '../message-order.ts'
 import { notificationKinds } from '../push/notification-kinds.ts'
 import { shareMax } from '../share.ts'
@@ -250,6 +251,7 @@ export const kinds = {
   ...recordKinds,
   ...groupKinds,
   ...hookKinds,
+  ...handlerKinds,
 
   // Router and transfer
   /** `interest`: in a large group, that of these connections as far as the leader knows. */
@@ -380,6 +382,8 @@ export const kinds = {
   MOVE_REPORT_OK: kind(115, empty),
   /** A related cluster owns a store. `knownEpoch`: of the table before the store was read. */
   TAKEOVER_REPORT: kind(148, struct({ knownEpoch: uint() })),
+  /** The node of this observer is in a drained zone, but the table does not list it there. */
+  ZONE_REPORT: kind(219, struct({ zone: text(64) })),
   NEWEST_EPOCH: kind(54, empty),
   NEWEST_EPOCH_OK: kind(55, struct({ epoch: uint() })),
 

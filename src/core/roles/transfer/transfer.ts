@@ -29,6 +29,7 @@ import { PageRounds } from './delivery/page-rounds.ts'
 import { repeatAfterMs } from './delivery/push-repeats.ts'
 import { addressesOf } from './gateway-addresses.ts'
 import { GatewayList } from './gateway-list.ts'
+import { HandlerRequests, isForHandlers } from './handlers/handler-requests.ts'
 import { Instance } from './instance.ts'
 import { ClientRequests } from './requests/client-requests.ts'
 import { LogicCaller, type LogicResult } from './requests/logic-caller.ts'
@@ -96,6 +97,7 @@ export class Transfer implements TransferRole {
   readonly #connections = new ConnectionTable()
   readonly departure: Departure
   readonly traces: Traces
+  readonly handlers: HandlerRequests
   readonly #cutOff: CutOff
   readonly #ticks: TickList
   #splitCount = 0
@@ -134,6 +136,7 @@ export class Transfer implements TransferRole {
     this.#fanOut = fanOut
     this.#requests = new ClientRequests(env, links, this.#route, this.#caller, fanOut, options)
     this.#rooms = new Rooms(env, links, this.#route, this.#caller, fanOut)
+    this.handlers = new HandlerRequests(env, links, options)
     const { pushes, repeats } = this.#requests
     this.#rounds = new PageRounds({
       pushes,
@@ -153,14 +156,23 @@ export class Transfer implements TransferRole {
     this.departure = new Departure(env, links, this.#connections, {
       id,
       setId,
+      nodeId,
       standbys: options.standbys,
       stopMs: times.drainMs,
       watch: (connection, atMs) => this.#watch(connection, atMs),
-      announce: () => this.#announcer.announceNow()
+      announce: () => this.#announcer.announceNow(),
+      // Without the arbiters, the table cannot show that a gateway has failed.
+      isDoubted: other =>
+        !this.#announcer.heard && this.#cutOff.missesOnly(other, this.#instance.silentMs)
     })
     this.#cutOff = new CutOff(env, this.departure, { setId, nodeId, renewMs: times.renewMs })
     const maintenance = { tick: () => this.#maintain() }
-    this.#ticks = new TickList([...this.#requests.ticking(), this.#rooms, maintenance])
+    this.#ticks = new TickList([
+      ...this.#requests.ticking(),
+      this.#rooms,
+      this.handlers,
+      maintenance
+    ])
   }
 
   /** Identifies this run of the gateway in routes and leases. */
@@ -208,6 +220,8 @@ export class Transfer implements TransferRole {
     else if (isForConnections(received)) this.#onRouterPacket(from, received)
     else if (kind === 'ROOM_BROADCAST') this.#rooms.onBroadcast(from, received)
     else if (isFrom(from, 'logic')) this.#caller.onPacket(from, received)
+    else if (isForHandlers(received))
+      this.handlers.onPacket(from, received, this.departure.stopping)
     else if (!this.#announcer.onPacket(received)) this.#route.onPacket(from, received)
   }
 
@@ -215,6 +229,7 @@ export class Transfer implements TransferRole {
     this.#cutOff.onPeer(peer, up)
     this.#route.onPeer(peer, up)
     this.#caller.onPeer(peer, up)
+    if (!up) this.handlers.instances.remove(peer)
   }
 
   onTable(): void {
@@ -222,6 +237,7 @@ export class Transfer implements TransferRole {
     this.#route.onTable()
     this.#caller.onTable()
     this.#rooms.onTable()
+    this.handlers.instances.onTable()
     const view = this.#env.table()
     const splitCount = view.table?.splits?.length ?? 0
     const hasNewSplit = splitCount !== this.#splitCount
@@ -246,7 +262,7 @@ export class Transfer implements TransferRole {
     if (phase !== 'asked') {
       for (const connection of this.#connections.all()) this.#end(connection)
     }
-    const idle = this.#connections.size === 0 && this.#caller.pending === 0
+    const idle = this.#connections.size + this.#caller.pending + this.handlers.pending === 0
     return idle || phase === 'late'
   }
 
@@ -285,6 +301,7 @@ export class Transfer implements TransferRole {
     const table = this.#options.limits.isolatesTenants ? this.#env.table().table : undefined
     const request = table === undefined ? received : withinTenant(table, connection.uid, received)
     if (request === undefined) this.#requests.refuse(connection, received, 'OUTSIDE_TENANT', 0)
+    else if (request.kind === 'REQUEST') this.handlers.serve(connection, request)
     else if (!this.#rooms.serve(connection, request)) this.#requests.serve(connection, request)
   }
 

@@ -23,6 +23,14 @@ class Router:
 
 
 @dataclass(frozen=True)
+class Gateway:
+    id: str
+    node_id: str
+    address: str
+    is_up: bool
+
+
+@dataclass(frozen=True)
 class Owner:
     set_id: str
     slot_epoch: int
@@ -41,6 +49,8 @@ class Table:
     """The original slots of each prefix that was declared before the first start."""
     splits: list[str]
     """The prefixes of the tenants that were added later, in their order."""
+    gateways: dict[str, list[Gateway]]
+    """By set."""
 
     @property
     def cluster_tag(self) -> int:
@@ -112,7 +122,7 @@ def decode_table(data: bytes) -> Table:
     _require(slot_count * (1 + len(splits)) <= 0xFFFF, "has too many slots")
     if splits:
         owners += reader.owners(slot_count * len(splits), routers)
-    return Table(data, cluster_id, epoch, routers, owners, tenants, splits)
+    return Table(data, cluster_id, epoch, routers, owners, tenants, splits, reader.gateways)
 
 
 class _TableReader(Reader):
@@ -120,6 +130,7 @@ class _TableReader(Reader):
 
     def __init__(self, data: bytes) -> None:
         super().__init__(data)
+        self.gateways: dict[str, list[Gateway]] = {}
         self._pool: list[str] = []
 
     def pooled(self) -> str:
@@ -134,11 +145,12 @@ class _TableReader(Reader):
 
     def one_set(self) -> tuple[str, list[Router]]:
         set_id, _zone, _state, _weight = self.pooled(), self.pooled(), self.u8(), self.uint()
+        self.gateways[set_id] = []
         for _gateway in range(self.uint()):
-            self._skip_process()
+            self.gateways[set_id].append(Gateway(*self._process()))
             self.pooled_list()
         for _logic in range(self.uint()):
-            self._skip_process()
+            self._process()
         return set_id, [self._router() for _ in range(self.uint())]
 
     def owners(self, slots: int, sets: dict[str, list[Router]]) -> list[Owner]:
@@ -163,6 +175,8 @@ class _TableReader(Reader):
             self.uint(), self.uint(), self.uint()
         if self.u8():  # The lineage.
             self.u8(), self._texts(), self.u8() and self.uint()
+        for _zone in range(self.uint() if self.u8() else 0):
+            self.text(), self._texts()
         splits = []
         for _split in range(0 if self.is_at_end else self.uint()):
             splits.append(self.pooled())
@@ -191,9 +205,10 @@ class _TableReader(Reader):
         role, _boot_id, state = self.u8(), self.u48(), self.u8()
         return Router(replica_id, node_id, address, is_voter=role == 0, is_up=state == 0)
 
-    def _skip_process(self) -> None:
-        self.pooled(), self.pooled(), self.u48(), self.pooled()
-        self.u8(), self.pooled(), self.uint()
+    def _process(self) -> tuple[str, str, str, bool]:
+        own_id, node_id, _boot_id, address = self.pooled(), self.pooled(), self.u48(), self.pooled()
+        state, _version, _weight = self.u8(), self.pooled(), self.uint()
+        return own_id, node_id, address, state == 0
 
 
 def _mix(x: int) -> int:

@@ -8,6 +8,7 @@ import type {
   RoutingTable,
   SetEntry
 } from '@ringset/core/protocol/table/table.ts'
+import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import type {
   ArbiterStatus,
@@ -16,7 +17,8 @@ import type {
   ReplicaStatus,
   RouterStatus
 } from './control-source.ts'
-import type { RelayView, SinkView } from './service-views.ts'
+import { handlerViews } from './handler-views.ts'
+import type { HandlerView, RelayView, SinkView } from './service-views.ts'
 
 export interface GroupView {
   /** Node id of the leader; null while there is none. */
@@ -138,6 +140,8 @@ export interface NodeView {
   readonly id: string
   /** Failure domain. Empty while no node that knows it responds. */
   readonly zone: string
+  /** Present if its zone is drained. */
+  readonly isDrained?: true
   /**
    * `starting`, `running`, `stopping`, `unreachable`, or `WRONG_NODE` when another process uses the
    * port.
@@ -172,11 +176,15 @@ export interface ClusterStatus {
   readonly sets: readonly SetView[]
   /** Slots that are moving between sets, ascending. */
   readonly moves: readonly MoveView[]
+  /** The names of the drained zones. Missing if there are none. */
+  readonly drainedZones?: readonly string[]
   readonly sinks: readonly SinkView[]
   /** Over all sets that have a leader. Missing without an archive. */
   readonly archive?: ArchiveHealth | undefined
   /** Present if the cluster has relays. */
   readonly relays?: readonly RelayView[]
+  /** Present if instances run handlers. */
+  readonly handlers?: readonly HandlerView[]
   /** Entry points of the nodes that respond. */
   readonly entries: readonly EntryView[]
   /** The address for users, if one is configured. */
@@ -190,6 +198,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
   const answered = sample.nodes.flatMap(node => node.status ?? [])
   const zones = zonesOf(sample)
   const relays = relayViews(sample)
+  const handlers = handlerViews(sample)
   const mode = modeOf(table ?? {})
   const listed = table && withoutRetired(table, sample)
   const setIds = new Set<string>(table?.sets.map(set => set.id))
@@ -209,14 +218,19 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     ),
     sets: [...setIds].sort().map(id => setView(id, answered, listed, zones)),
     moves: table === undefined ? [] : moveViews(table),
+    ...(table?.drainedZones && { drainedZones: table.drainedZones.map(({ zone }) => zone) }),
     archive: archiveView(answered),
     sinks: sinkViews(answered, mode),
     ...(relays.length > 0 && { relays }),
+    ...(handlers.length > 0 && { handlers }),
     entries: answered.flatMap(({ nodeId: node, entries }) =>
       entries.map(({ id, url, console }) => ({ id, node, url, console }))
     ),
     publicUrl: answered.find(({ publicUrl }) => publicUrl !== '')?.publicUrl,
-    nodes: sample.nodes.map(node => nodeView(node, zones))
+    nodes: sample.nodes.map(node => ({
+      ...nodeView(node, zones),
+      ...(isDrained(table, node.id) && { isDrained: true })
+    }))
   }
 }
 

@@ -50,6 +50,8 @@ const tableChanges: ReadonlySet<CallName> = new Set([
   'revokeApiKey',
   'takeOver',
   'changeSettings',
+  'drainZone',
+  'undrainZone',
   'drainTransfer',
   'undrainTransfer'
 ])

@@ -12,6 +12,7 @@ import { addReplica } from './replica-operations.ts'
 import { abortMove, changeSets, moveSlots } from './slot-operations.ts'
 import { changeTenants } from './tenant-operations.ts'
 import { changeUser } from './user-operations.ts'
+import { changeZone } from './zone-operations.ts'
 
 const limitMs = 8_000
 
@@ -121,6 +122,7 @@ export class Fault {
       case 'changeTenants':
       case 'addReplica':
       case 'changeUsers':
+      case 'drainZone':
       case 'handOver':
         this.#operate(kind, forMs)
         break
@@ -161,6 +163,7 @@ export class Fault {
     else if (kind === 'changeTenants') changeTenants(world, random)
     else if (kind === 'addReplica') addReplica(world, random)
     else if (kind === 'changeUsers') changeUser(world, random)
+    else if (kind === 'drainZone') changeZone(world, random)
     else handOver(world, random)
   }
 
