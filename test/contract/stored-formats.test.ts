@@ -537,17 +537,11 @@ routerScript.push(
 routerScript.push(slotStep('seal', 60, 0, home.slot))
 
 const splits = [{ prefix: 'club', epoch: 61 }]
-const splitSlot = club.slot + slotCount
-routerScript.push(step('routeEpoch', { epoch: 61 }))
 /** The entry with this index carries `splits`. */
-const splitIndex = routerScript.length
+const splitIndex = routerScript.push(step('routeEpoch', { epoch: 61 }))
+const needs = [{ slot: club.slot + slotCount, session: 'group/club', isNeeded: true }]
 routerScript.push(
-  step('divideGroups', {
-    original: club.slot,
-    changedIndex: splitIndex,
-    needs: [{ slot: splitSlot, session: 'group/club', isNeeded: true }],
-    isLast: true
-  }),
+  step('divideGroups', { original: club.slot, changedIndex: splitIndex, needs, isLast: true }),
   step('configureJournal', { enabled: false, sinks: [] }),
   step('endDivision', { original: club.slot })
 )
@@ -565,6 +559,7 @@ const gateway = {
 const newSet = { setId: 's3', epoch: 20, zone: 'z', weight: 150 }
 const routers = [{ replicaId: 2, ...node }]
 
+const inFirstSet = { sets: ['s1'], isExclusive: false }
 const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'bootstrap', table: encodeTable({ ...table.table!, level: oldestLevel }) },
   { type: 'announce', process: { ...gateway, bootId: 11 } },
@@ -631,10 +626,7 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'zone', change: { step: 'drain', drained: { zone: 'east', nodes: ['n1'] } } },
   { type: 'order', order: { type: 'addTenant', id: 'acme', prefix: 'acme-' } },
   { type: 'order', order: { type: 'settleSplit', prefix: 'acme-', changedEpoch: 1_000_027 } },
-  {
-    type: 'order',
-    order: { type: 'placeTenant', tenant: 'acme', sets: ['s1'], isExclusive: false }
-  },
+  { type: 'order', order: { type: 'placeTenant', tenant: 'acme', ...inFirstSet } },
   { type: 'order', order: { type: 'removeTenant', id: 'acme' } }
 ]
 
