@@ -220,7 +220,6 @@ export function drawSwarm(seed: number): Swarm {
     mixed: late.below(5) === 0,
     tenants: late.below(4) === 0,
     ...drawFeatures(seed),
-    pushLoss: 0,
     tokenMs: pick(access, [0, 0, 0, 3_000, 6_000])
   }
 }
@@ -232,6 +231,7 @@ function sometimes(kind: FaultKind, random: Random, timesMs: number[]): Swarm['f
 
 function drawFeatures(seed: number) {
   return {
+    pushLoss: 0,
     rooms: new Prng(seed, 'rooms').below(3) === 0,
     journal: new Prng(seed, 'journal').below(2) === 0,
     groups: new Prng(seed, 'groups').below(3) === 0,

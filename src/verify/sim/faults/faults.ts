@@ -64,7 +64,6 @@ export class Fault {
 
   do(kind: FaultKind): void {
     const random = this.#random
-    const { topology } = this.#world
     const node = this.#victim()
     const forMs = this.#duration()
     switch (kind) {
@@ -76,12 +75,12 @@ export class Fault {
         break
       case 'setLoss':
       case 'arbiterLoss': {
-        const group = kind === 'setLoss' ? pick(random, topology.setIds) : arbiterGroup
+        const group = kind === 'setLoss' ? pick(random, this.#world.topology.setIds) : arbiterGroup
         this.#loseAll(this.#group(group), forMs)
         break
       }
       case 'storm':
-        this.#storm(this.#group(pick(random, topology.groups)), 10 + random.below(60))
+        this.#storm(this.#group(pick(random, this.#world.topology.groups)), 10 + random.below(60))
         break
       case 'pause':
         node.pause()
