@@ -302,7 +302,8 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   writer.varint(table.level)
   const { original, additions } = separateAdditions(table)
   layoutOf(pool, table.level).write(writer, original as Mutable<Required<RoutingTable>>)
-  if (additions !== undefined) additionsLayoutOf(pool).write(writer, additions)
+  assert(additions === undefined || table.level >= splitsLevel, 'splits need their level')
+  if (table.level >= splitsLevel) optional(additionsLayoutOf(pool)).write(writer, additions)
   return writer
 }
 
@@ -318,8 +319,8 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const slotCount = 2 ** exponent
   const level = reader.varint()
   const original = { ...head, slotCount, level, ...layoutOf(pool, level).read(reader) }
-  if (level < splitsLevel || reader.remaining === 0) return original
-  return joinAdditions(original, additionsLayoutOf(pool).read(reader))
+  const additions = level < splitsLevel ? undefined : optional(additionsLayoutOf(pool)).read(reader)
+  return additions === undefined ? original : joinAdditions(original, additions)
 }
 
 /**

@@ -163,7 +163,7 @@ class _TableReader(Reader):
         return owners
 
     def splits(self) -> list[str]:
-        """Reads from the end of the tenants. Most tables end before the splits."""
+        """Reads from the end of the tenants."""
         if self.u8():  # The origin.
             self.text(), self.uint(), self.uint()
         if self.u8():  # The settings.
@@ -178,7 +178,7 @@ class _TableReader(Reader):
         for _zone in range(self.uint() if self.u8() else 0):
             self.text(), self._texts()
         splits = []
-        for _split in range(0 if self.is_at_end else self.uint()):
+        for _split in range(self.uint() if self.u8() else 0):
             splits.append(self.pooled())
             self.uint(), self.pooled(), self.uint()
         return splits
