@@ -188,7 +188,7 @@ async function writeServices(site: ReleaseSite) {
       '--set',
       (await site.test.setOf('mei')) === 's1' ? 's2' : 's1'
     )
-    await cli.json('tenant', 'add', 'toms', '--prefix', 'tom', '--yes')
+    await cli.json('tenant', 'add', 'toms', '--prefix', 'tom')
     // The home of the group introduces her to the new set.
     await mei.send({ group: 'large' }, 'from another set')
     await new Account(raj).changePassword(teamPassword, `${teamPassword} again`)
