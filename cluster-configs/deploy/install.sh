@@ -20,6 +20,7 @@ if [ ! -x /usr/sbin/nginx ]; then
   systemctl disable --quiet --now nginx.service
 fi
 command -v ss >/dev/null || add_package iproute2
+command -v curl >/dev/null || add_package curl
 [ ! -d store ] || need weed SeaweedFS
 if [ -d turn ]; then
   need turnserver coturn

@@ -7,8 +7,14 @@ state=${STATE_DIRECTORY:-/tmp}
 result=${RUNTIME_DIRECTORY:-/tmp}/nginx.conf
 draft=$result.$$
 trap 'rm -f "$draft"' EXIT
+. "$source/drains.sh"
 
-sed -E "s#(_certificate|_certificate_key) ([a-z-]+\.pem);#\1 $source/\2;#" "$source/nginx.conf" >"$draft"
+# Of two concurrent reloads, the later one must not be overwritten.
+exec 9>"$result.lock"
+flock 9
+
+sed -E "s#(_certificate|_certificate_key) ([a-z-]+\.pem);#\1 $source/\2;#" "$source/nginx.conf" |
+  mark_drained >"$draft"
 [ -e /proc/net/if_inet6 ] || sed -i '/listen \[::\]/d' "$draft"
 
 # nginx refuses to start with an unknown name. Such a name gets its last address, or a closed port.
@@ -31,5 +37,10 @@ fi
 
 [ "${1-}" != reload ] || /usr/sbin/nginx -e stderr -q -t -c "$draft"
 mv "$draft" "$result"
+exec 9>&-
+[ "${1-}" = reload ] || MAINPID=$$
+export MAINPID="${MAINPID:-1}"
+# Also at a reload, for an nginx that an earlier version has started.
+follow_drains >/dev/null &
 [ "${1-}" = reload ] || exec /usr/sbin/nginx -e stderr -c "$result" -g 'daemon off;'
-kill -HUP "${MAINPID:-1}"
+kill -HUP "$MAINPID"

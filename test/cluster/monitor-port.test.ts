@@ -38,6 +38,16 @@ it('a node with a draining gateway is healthy, but not ready', async () => {
   expect(await get('/readyz?verbose')).toBe('200 ok\n')
 })
 
+it('a proxy learns which nodes are drained', async () => {
+  const { control } = cluster.cluster
+  const zone = 'default'
+  const { epoch } = await control.any(({ calls }) => calls.drainZone({ zone, nodes: ['n1'] }))
+  await expect.poll(() => get('/drained')).toMatch(/^200 \d+ n1\n$/)
+  expect(Number((await get('/drained')).split(' ')[1])).toBeGreaterThanOrEqual(epoch)
+  await control.any(({ calls }) => calls.undrainZone({ zone }))
+  await expect.poll(() => get('/drained')).toMatch(/^200 \d+\n$/)
+})
+
 it('other paths and methods are refused', async () => {
   expect(await get('/')).toMatch(/^404 /)
   expect(await get('/metrics', 'POST')).toMatch(/^405 /)

@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -15,7 +15,9 @@ import { checkConfigText, loadConfig } from '@ringset/server/config/config.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { relay } from '../../src/server/config/schema/relay-schema.ts'
+import { checkDrains } from '../support/machines/drained-proxy.ts'
 import { programPath } from '../support/programs.ts'
+import { isLongRun } from '../support/sample.ts'
 import { chartSchema, chartSchemaPath } from '../tidy/chart-schema.ts'
 import { readText, root } from '../tidy/files.ts'
 
@@ -73,6 +75,13 @@ function chart(...values: string[]): Manifest[] {
 
 const fileOf = (manifests: readonly Manifest[], name: string): string =>
   manifests.find(({ data }) => data?.[name] !== undefined)!.data![name]!
+
+function copyChartCertificates(proxy: string): void {
+  const files = { 'ca.pem': 'ca', 'public/tls.crt': 'certificate', 'public/tls.key': 'key' }
+  for (const [to, from] of Object.entries(files)) {
+    cpSync(join(machine, 'proxy', `${from}.pem`), join(proxy, to))
+  }
+}
 
 const variant = [
   'replicas=5',
@@ -138,11 +147,7 @@ it('ringset and nginx accept their configurations in the chart', () => {
     }
   }
   const proxy = join(folder, 'proxy')
-  mkdirSync(proxy)
-  const files = { 'ca.pem': 'ca', 'public/tls.crt': 'certificate', 'public/tls.key': 'key' }
-  for (const [to, from] of Object.entries(files)) {
-    cpSync(join(machine, 'proxy', `${from}.pem`), join(proxy, to))
-  }
+  copyChartCertificates(proxy)
   const local = nginx.replaceAll(/chat-\d/g, '127.0.0.1').replaceAll('/tmp/', `${proxy}/`)
   writeFileSync(join(proxy, 'nginx.conf'), local)
   // The image has the module built in.
@@ -173,6 +178,23 @@ it('the proxy tells an EventSource to come again while no server is reachable', 
     .poll(() => get('text/event-stream'))
     .toEqual([200, 'text/event-stream', 'retry: 1000\n\n'])
   expect((await get('application/json'))[0]).toBe(503)
+})
+
+it('the proxy of a machine avoids drained nodes, and keeps its connections', async () => {
+  const proxy = join(folder, 'draining-proxy')
+  cpSync(join(machine, 'proxy'), proxy, { recursive: true })
+  await checkDrains(proxy, ['m1', 'm2', 'm3'], ['10.0.0.1', '10.0.0.2', '10.0.0.3'])
+})
+
+it.runIf(isLongRun)('the proxy of the chart avoids drained nodes too', async () => {
+  const proxy = join(folder, 'draining-pod')
+  const manifests = chart()
+  copyChartCertificates(proxy)
+  for (const name of ['nginx.conf', 'proxy.sh', 'drains.sh']) {
+    writeFileSync(join(proxy, name), fileOf(manifests, name))
+  }
+  const pods = ['chat-0', 'chat-1', 'chat-2']
+  await checkDrains(proxy, pods, pods)
 })
 
 it.each([3, 4, 8])('with %d cores, the chart has the nodes of `deploy init`', cores => {

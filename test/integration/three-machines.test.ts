@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { runOnMachines } from '../support/machines.ts'
+import { isLongRun } from '../support/sample.ts'
 import { readText } from '../tidy/files.ts'
 
 /** All machines have the same /mnt. */
@@ -27,6 +28,25 @@ function scriptOf(page: string): string {
   return `mkdir -m 777 /mnt/files\n${script.replace(/--acme \S+ --seaweedfs/, options)}`
 }
 
+/** The busy processors of a test could be an obstacle, so it uses force. */
+const drain = `
+echo '== The proxies follow a drain'
+marks() { ssh a.example.com 'grep -c "7080 backup; # node m3" /run/ringset-proxy/nginx.conf || true'; }
+uses_c() {
+  count() { ssh c.example.com curl -s http://127.0.0.1:7041/metrics | grep ^ringset_entry_requests_total; }
+  before=$(count)
+  for i in 1 2 3 4 5 6; do curl -fs --connect-to ::a.example.com: https://chat.example.com/v1/sign-in; done
+  sleep 0.1
+  [[ $(count) != "$before" ]]
+}
+ringset zone drain machine-3 --force
+while uses_c; do :; done
+[[ $(marks) == 1 ]]
+curl -fsk -H "Authorization: Bearer $(ringset token ann)" https://c.example.com:7080/v1/gateways | grep '"isDrained":true'
+ringset zone undrain machine-3
+until [[ $(marks) == 0 ]] && uses_c; do :; done
+`
+
 const afterwards = `
 curl --fail --silent https://chat.example.com/v1/sign-in
 curl --fail --silent https://chat.example.com/ | grep -i '<title>'
@@ -41,6 +61,7 @@ head -c 20000000 /dev/urandom >large
 ringset send --as ann --to ann --file large
 ringset message download 1 --as ann --with ann -o saved
 cmp large saved/large
+${isLongRun ? drain : ''}
 echo '== Failures that only users would notice'
 fails() { ringset "\${@:2}" --json >failed.json && exit 1; grep -o "$1" failed.json; }
 ssh a.example.com systemctl stop ringset-proxy

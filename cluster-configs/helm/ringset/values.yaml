@@ -66,6 +66,7 @@ extraVolumeMounts: []
 clusterDomain: cluster.local
 
 proxy:
+  # It needs sh, awk, curl and flock.
   image: nginx:1.28
   replicas: 2
   # A Secret of the type kubernetes.io/tls, for `publicUrl`.

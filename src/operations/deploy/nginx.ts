@@ -19,6 +19,9 @@ export interface ProxyOptions extends Setup {
 /** The highest value that nginx accepts. */
 const connectionsPerAddressMax = 65_535
 
+/** A proxy asks this many nodes of its machine for the drained zones. */
+const monitorsMax = 2
+
 /** An upstream needs a server. */
 const noServer = '    server 127.0.0.1:7090 down;'
 
@@ -45,10 +48,12 @@ export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
   )
   const own = config.nodes.find(({ host }) => host === options.host)
   const site = hasSites(config) ? own?.zone : undefined
+  const monitors = monitorUrls(config.nodes.filter(({ host }) => host === options.host))
   const names = hostsOf(config, options).filter(host => isIP(host) === 0)
   return {
-    'proxy/nginx.conf': nginxFile({ ...config, nodes }, options, site),
-    'proxy/proxy.sh': render('proxy.sh', { names: names.join(' ') })
+    'proxy/nginx.conf': nginxFile({ ...config, nodes }, options, site, monitors),
+    'proxy/proxy.sh': render('proxy.sh', { names: names.join(' ') }),
+    'proxy/drains.sh': render('../helm/ringset/files/drains.sh')
   }
 }
 
@@ -56,19 +61,34 @@ function listenLines(port: string | number, rest = ''): string {
   return `    listen ${port}${rest};\n    listen [::]:${port}${rest};`
 }
 
+/** drains.sh finds the servers of a node by the comment. */
+function serverLine({ id, host }: NodeConfig, port: number, flags = ''): string {
+  return `    server ${hostPort(host, port)}${flags}; # node ${id}`
+}
+
 /**
  * nginx avoids a server for 10 s after a failure. If that has hit all, it uses the second lines.
  * A server in another site has only that line.
  */
-function serverLines(host: string, port: number, isFar = false): string {
-  const server = `    server ${hostPort(host, port)}`
-  return `${isFar ? '' : `${server};\n`}${server} backup max_fails=0;`
+function serverLines(node: NodeConfig, port: number, isFar: boolean): string {
+  const second = serverLine(node, port, ' backup max_fails=0')
+  return isFar ? second : `${serverLine(node, port)}\n${second}`
+}
+
+/** Where drains.sh asks for the drained nodes. */
+function monitorUrls(nodes: readonly NodeConfig[]): string[] {
+  const urls = nodes.flatMap(({ monitorHost, monitorPort }) => {
+    const host = ['0.0.0.0', '::'].includes(monitorHost) ? '127.0.0.1' : monitorHost
+    return monitorPort === undefined ? [] : `http://${hostPort(host, monitorPort)}/drained`
+  })
+  return urls.slice(0, monitorsMax)
 }
 
 function nginxFile(
   { entry, nodes, limits, presence }: ClusterConfig,
   options: ProxyOptions,
-  site: string | undefined
+  site: string | undefined,
+  monitors: readonly string[]
 ): string {
   const { thumbprint } = options
   const url = new URL(entry.publicUrl!)
@@ -79,14 +99,15 @@ function nginxFile(
   const near = nodes.flatMap(({ zone, roles }) =>
     zone === site ? roles.map(({ role }) => role) : []
   )
-  for (const { host, zone, roles } of nodes) {
+  for (const node of nodes) {
+    const { host, zone, roles } = node
     for (const role of roles) {
       const isFar = zone !== site && near.includes(role.role)
-      if (role.role === 'entry') entries.push(serverLines(host, role.httpPort, isFar))
+      if (role.role === 'entry') entries.push(serverLines(node, role.httpPort, isFar))
       if (role.role === 'api') {
-        apis.push(serverLines(host, role.httpPort, isFar))
+        apis.push(serverLines(node, role.httpPort, isFar))
         // The set of one user that is down must not exclude a server for all.
-        syncs.push(`    server ${hostPort(host, role.httpPort)} max_fails=0;`)
+        syncs.push(serverLine(node, role.httpPort, ' max_fails=0'))
       }
       if (role.role !== 'transfer' || role.wsPort === undefined) continue
       const path = `${gatewayPath}${role.id}`
@@ -110,6 +131,7 @@ function nginxFile(
     servers: (thumbprint ? render('nginx-acme.conf', acme) : '') + nginxStore(nodes, options, site),
     downloads: options.seaweedfs ? render('store/nginx-location.conf', { bucket }) : '',
     mqtt: nginxMqtt(nodes, url.hostname, common),
+    monitors: monitors.join(' '),
     entries: entries.join('\n'),
     apis: apis.join('\n') || noServer,
     syncs: syncs.join('\n') || noServer,
@@ -127,11 +149,11 @@ function nginxMqtt(nodes: readonly NodeConfig[], publicName: string, common: obj
   const prefix = `mqtts://${publicName}:`
   const gateways: string[] = []
   const listen = new Set<string>()
-  for (const { host, roles } of nodes) {
-    for (const role of roles) {
+  for (const node of nodes) {
+    for (const role of node.roles) {
       if (role.role !== 'transfer' || role.mqttPort === undefined) continue
       if (!role.mqttAddress?.startsWith(prefix)) continue
-      gateways.push(`    server ${hostPort(host, role.mqttPort)};`)
+      gateways.push(serverLine(node, role.mqttPort))
       listen.add(listenLines(role.mqttAddress.slice(prefix.length), ' ssl so_keepalive=on'))
     }
   }

@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
 import { checkConfigText } from '@ringset/server/config/config.ts'
 import { plannedVerdicts } from '@ringset/server/config/promises/promises.ts'
 import { homeNodesOf } from '@ringset/server/config/rules/zone-rules.ts'
@@ -112,6 +114,12 @@ it('two sites get a warning, and a proxy prefers the servers of its site', async
   const nginx = read('machines/10.0.0.1/proxy/nginx.conf')
   expect(nginx.match(/[\d.]+(?=:7080;)/g)).toEqual(['10.0.0.1', '10.0.0.3'])
   expect(nginx).toContain('10.0.0.2:7080 backup')
+  // While its own site is drained, the proxy prefers the other ones.
+  const proxy = join(directory, 'machines/10.0.0.1/proxy')
+  const script = 'result=$1/nginx.conf; . "$1/drains.sh"; mark_drained <"$result"'
+  write(join(proxy, 'nginx.conf.drained'), 'm1 m3\n')
+  const marked = execFileSync('sh', ['-c', script, '-', proxy], { encoding: 'utf8' })
+  expect(marked.match(/[\d.]+(?=:7080;)/g)).toEqual(['10.0.0.2'])
 })
 
 it.each([

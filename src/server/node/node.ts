@@ -443,7 +443,8 @@ export class Node implements RunningNode {
       log,
       metrics: () =>
         nodeMetrics(this.#parts, this.#roles, this.#exports, unreadiness().length === 0),
-      unreadiness
+      unreadiness,
+      table: () => (this.#control === undefined ? undefined : this.#keeper.view().table)
     })
   }
 

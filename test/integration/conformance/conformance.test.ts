@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { isLongRun } from '../../support/sample.ts'
 import { readText } from '../../tidy/files.ts'
-import { handlerTests } from './handlers.ts'
+import { handlerTests, handlerZoneTest } from './handlers.ts'
 import { eventSourceAdapter, syncAdapter } from './http-adapters.ts'
 import { type Cast, Life } from './life.ts'
 import { mqttAdapter } from './mqtt-adapter.ts'
@@ -56,7 +56,9 @@ it('the table has a row for each scenario, and a column for each client', () => 
   expect(rows.map(([name]) => name)).toEqual(scenarios.map(({ name }) => name))
 })
 
-describe.for(['three servers', 'one server'] as const)('on %s', layout => {
+const running = scenarios.filter(({ isForLongRuns }) => isLongRun || !isForLongRuns)
+
+describe.for([...new Set(running.map(({ layout }) => layout))])('on %s', layout => {
   let stage: Stage
   beforeAll(async () => {
     stage = await Stage.start(layout)
@@ -64,10 +66,9 @@ describe.for(['three servers', 'one server'] as const)('on %s', layout => {
   afterAll(() => stage?.close())
 
   if (layout === 'three servers') handlerTests(() => stage)
+  if (layout === 'three zones') handlerZoneTest(() => stage)
 
-  const chosen = scenarios.filter(
-    scenario => scenario.layout === layout && (isLongRun || !scenario.isForLongRuns)
-  )
+  const chosen = running.filter(scenario => scenario.layout === layout)
   it.for(chosen.map(scenario => [scenario.name, scenario] as const))('%s', async ([, scenario]) => {
     const { name, prefix = '', run } = scenario
     const lives = await Promise.all(
@@ -96,5 +97,15 @@ describe.for(['three servers', 'one server'] as const)('on %s', layout => {
       const signals = outcomes.flatMap(outcome => outcome.signals)
       check(signals, 'signals').toEqual(expect.arrayContaining(certain))
     }
+  })
+
+  if (layout !== 'three zones') return
+  it('a backup that is made during a drain is restored without the drain', async () => {
+    await stage.command('zone', 'drain', 'm3')
+    await stage.backend.append({ uid: 'ann', to: 'bob', body: 'during the drain' })
+    await stage.restore(await stage.backUp())
+    expect((await stage.cluster.status()).drainedZones).toBeUndefined()
+    const { messages } = await stage.backend.history('bob', { to: 'ann' }, 1, 10)
+    expect(messages.map(({ text }) => text)).toEqual(['during the drain'])
   })
 })

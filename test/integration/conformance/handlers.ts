@@ -194,3 +194,28 @@ export function handlerTests(stageOf: () => Stage): void {
     await running.stop(instances)
   })
 }
+
+/** The row of docs/build/handlers.md#repetitions that needs three zones. */
+export function handlerZoneTest(stageOf: () => Stage): void {
+  it('handlers lose no request while each zone is drained', async () => {
+    const stage = stageOf()
+    const callers = await callersOf(stage, await stage.cluster.usersOf('s1', 8, 'z'))
+    const instances = await Promise.all(
+      ['a', 'b'].flatMap(name => languages.map(one => started(stage, one, { name })))
+    )
+    const linked = async () =>
+      (await stage.cluster.status()).handlers?.map(one => one.linked.length)
+    await expect.poll(linked, { timeout: patienceMs }).toEqual([6, 6, 6, 6])
+    const places = () =>
+      Promise.all(callers.map(async one => (await one.request('node.run', dataWith())).result.name))
+    const before = await places()
+    const running = traffic(callers)
+    for (const zone of stage.nodeIds) {
+      await stage.command('zone', 'drain', zone)
+      expect(await places()).toEqual(before)
+      await stage.command('zone', 'undrain', zone)
+    }
+    await running.stop(instances)
+    await expect.poll(linked, { timeout: patienceMs }).toEqual([6, 6, 6, 6])
+  })
+}

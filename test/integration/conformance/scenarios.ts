@@ -1,7 +1,6 @@
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { expect, onTestFinished } from 'vitest'
-import { CommandLine } from '../../support/command-line.ts'
 import type { Life } from './life.ts'
 import { balance, type Layout, listen, type Stage, shortPrefix } from './stage.ts'
 
@@ -54,11 +53,6 @@ async function whileAway({ each }: Play, count: number, change: () => Promise<un
   await each(async (life, i) => copies[i] && (await life.resume(copies[i])))
 }
 
-async function command({ cluster }: Stage, ...words: string[]): Promise<void> {
-  const cli = new CommandLine(cluster.directory, cluster.directory)
-  await cli.json(...words).finally(() => cli.close())
-}
-
 /** Those of a layout share a cluster. A restore changes all later conversations, so it is last. */
 export const scenarios: readonly Scenario[] = [
   {
@@ -83,7 +77,22 @@ export const scenarios: readonly Scenario[] = [
       const { stage, each } = play
       await begin(play)
       const slots = await each(async ({ cast }) => (await stage.backend.route(cast.uid)).slot)
-      await during(play, command(stage, 'slot', 'move', [...new Set(slots)].join(','), 's2'))
+      await during(play, stage.command('slot', 'move', [...new Set(slots)].join(','), 's2'))
+    }
+  },
+  {
+    name: 'a zone is drained',
+    layout: 'three zones',
+    isForLongRuns: true,
+    async run(play) {
+      const { stage } = play
+      await begin(play)
+      // Each client is in one of the first two zones, or else must leave the third.
+      await during(play, stage.command('zone', 'drain', 'm1'))
+      await expect(stage.command('zone', 'drain', 'm2')).rejects.toThrow('ZONE_NEEDED')
+      await during(play, stage.command('zone', 'drain', 'm2', '--force'))
+      for (const zone of ['m1', 'm2']) await during(play, stage.command('zone', 'undrain', zone))
+      await during(play, stage.command('zone', 'drain', 'm3'))
     }
   },
   {
@@ -97,7 +106,7 @@ export const scenarios: readonly Scenario[] = [
         await Promise.all(['m2', 'm3'].map(node => stage.destroy(node)))
         const leader = async () => (await stage.cluster.status()).sets[0]!.router.leader
         await expect.poll(leader).toBeNull()
-        await command(stage, 'set', 'recover', 's1', '--accept-loss')
+        await stage.command('set', 'recover', 's1', '--accept-loss')
       })
     }
   },

@@ -9,6 +9,7 @@ import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { NodeInput, RoleInput } from '@ringset/server/config/schema/schema.ts'
+import { CommandLine } from '../../support/command-line.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 import type { Setup } from './adapter.ts'
 
@@ -16,8 +17,9 @@ import type { Setup } from './adapter.ts'
  * - `one server`: one process has all roles.
  * - `three servers`: each has a replica of the set `s1`. The first also has the arbiter and the
  *   set `s2`, so that `s1` can be lost alone.
+ * - `three zones`: each server has all roles, and is a zone with the name of its node.
  */
-export type Layout = 'one server' | 'three servers'
+export type Layout = 'one server' | 'three servers' | 'three zones'
 
 /** The conversations of the uids with this prefix keep only their newest messages. */
 export const shortPrefix = 'short-'
@@ -81,7 +83,7 @@ export class Stage {
   }
 
   static async start(layout: Layout): Promise<Stage> {
-    const free = await freePorts(24)
+    const free = await freePorts(27)
     const port = (): number => free.pop()!
     const ports = { http: [] as number[], mqtt: [] as number[] }
     const rolesOf = (set: string, replica: number): RoleInput[] => {
@@ -105,8 +107,11 @@ export class Stage {
       ports.http.push(httpPort)
       const roles = rolesOf('s1', replica)
       roles.push({ role: 'api', id: `api${replica}`, httpPort })
-      if (replica === 1) roles.push({ role: 'arbiter', replica }, ...rolesOf('s2', 1))
-      return { id: `m${replica}`, peerPort: port(), controlPort: port(), roles }
+      const isZone = layout === 'three zones'
+      if (replica === 1 || isZone)
+        roles.push({ role: 'arbiter', replica }, ...rolesOf('s2', replica))
+      const id = `m${replica}`
+      return { id, ...(isZone && { zone: id }), peerPort: port(), controlPort: port(), roles }
     })
     const tenants = [{ id: 'short', prefix: shortPrefix, slots: 2 }]
     const cluster = await TestCluster.startIn(mkdtempSync(join(tmpdir(), 'ringset-stage-')), {
@@ -143,6 +148,12 @@ export class Stage {
       httpPort: http!.port,
       mqttPort: mqtt!.port
     }
+  }
+
+  /** Runs a command of `ringset`. Rejects if it fails. */
+  async command(...words: string[]): Promise<void> {
+    const cli = new CommandLine(this.cluster.directory, this.cluster.directory)
+    await cli.json(...words).finally(() => cli.close())
   }
 
   /** Returns the folder of the backup. */

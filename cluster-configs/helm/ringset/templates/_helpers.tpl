@@ -162,6 +162,7 @@ volumeMounts:
 
 {{/* As the file of `ringset deploy init`. nginx resolves the Service of each pod at its start. */}}
 {{- define "ringset.nginx" -}}
+# Nodes that know the drained zones:{{ range until (int .Values.replicas) }} http://{{ $.Release.Name }}-{{ . }}:7041/drained{{ end }}
 worker_processes 2;
 pid /tmp/nginx.pid;
 error_log stderr warn;
@@ -176,18 +177,18 @@ http {
   map $http_upgrade $ringset_connection { default upgrade; "" close; }
   upstream entry {
     {{- range until (int .Values.replicas) }}
-    server {{ $.Release.Name }}-{{ . }}:7080;
+    server {{ $.Release.Name }}-{{ . }}:7080; # node {{ $.Release.Name }}-{{ . }}
     {{- end }}
   }
   upstream sync {
     hash $http_authorization consistent;
     {{- range until (int .Values.replicas) }}
-    server {{ $.Release.Name }}-{{ . }}:7090 max_fails=0;
+    server {{ $.Release.Name }}-{{ . }}:7090 max_fails=0; # node {{ $.Release.Name }}-{{ . }}
     {{- end }}
   }
   upstream api {
     {{- range until (int .Values.replicas) }}
-    server {{ $.Release.Name }}-{{ . }}:7090;
+    server {{ $.Release.Name }}-{{ . }}:7090; # node {{ $.Release.Name }}-{{ . }}
     {{- end }}
   }
   server {
@@ -232,6 +233,14 @@ http {
       proxy_read_timeout 320s;
       proxy_next_upstream error http_503 timeout non_idempotent;
       proxy_next_upstream_tries 2;
+      recursive_error_pages on;
+      error_page 502 504 = @ringset_any_server;
+      error_page 503 = @ringset_unavailable;
+    }
+    # Only this upstream has the servers of drained zones, as its last resort.
+    location @ringset_any_server {
+      proxy_pass https://api;
+      proxy_read_timeout 320s;
       error_page 502 503 504 = @ringset_unavailable;
     }
     # No server has answered. An EventSource never connects again after any status but 200.
@@ -259,7 +268,7 @@ stream {
   upstream mqtt {
     {{- range $i := until (int .Values.replicas) }}
     {{- range until (int $.Values.sets) }}
-    server {{ $.Release.Name }}-{{ $i }}:{{ add 7251 . }};
+    server {{ $.Release.Name }}-{{ $i }}:{{ add 7251 . }}; # node {{ $.Release.Name }}-{{ $i }}
     {{- end }}
     {{- end }}
   }

@@ -181,6 +181,7 @@ spec:
         - podSelector:
             matchLabels: {{- include "ringset.labels" (list . "proxy") | nindent 14 }}
       ports:
+        - { port: 7041 }
         - { port: 7080 }
         - { port: 7090 }
         - { port: 7131, endPort: {{ add 7130 .Values.sets }} }

@@ -15,6 +15,7 @@ spec:
   ports:
     - { name: entry, port: 7080 }
     - { name: api, port: 7090 }
+    - { name: monitor, port: 7041 }
     {{- range until (int $.Values.sets) }}
     - { name: gateway-s{{ add1 . }}, port: {{ add 7131 . }} }
     {{- if $.Values.mqtt }}
@@ -30,6 +31,7 @@ metadata:
   labels: {{- $labels | nindent 4 }}
 data:
   nginx.conf: | {{- include "ringset.nginx" . | nindent 4 }}
+  {{- (.Files.Glob "files/*.sh").AsConfig | nindent 2 }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -44,7 +46,7 @@ spec:
     metadata:
       labels: {{- $labels | nindent 8 }}
       annotations:
-        checksum/config: {{ include "ringset.nginx" . | sha256sum }}
+        checksum/config: {{ print (include "ringset.nginx" .) (.Files.Glob "files/*.sh").AsConfig | sha256sum }}
     spec:
       automountServiceAccountToken: false
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
@@ -58,7 +60,7 @@ spec:
       containers:
         - name: nginx
           image: {{ .Values.proxy.image | quote }}
-          command: [nginx, -e, stderr, -c, /etc/ringset/proxy/nginx.conf, -g, "daemon off;"]
+          command: [sh, /etc/ringset/proxy/proxy.sh]
           ports:
             - { name: https, containerPort: 8443 }
             {{- if .Values.mqtt }}

@@ -27,3 +27,16 @@ it.each([
   const call = new EntryApi('http://entry', ['ws']).call('POST', 'files', {})
   await expect(call).rejects.toMatchObject({ code, facts: { status } })
 })
+
+it('a client uses the answer of a drained entry point, and then asks the next one', async () => {
+  const asked: string[] = []
+  vi.stubGlobal('fetch', async (url: string) => {
+    const { host } = new URL(url)
+    asked.push(host)
+    return Response.json({ gateways: [host], isDrained: host !== 'c' })
+  })
+  const api = new EntryApi(['http://a', 'http://b', 'http://c'], ['ws'])
+  expect((await api.renew('secret')).gateways).toEqual(['a'])
+  for (let i = 0; i < 3; i++) await api.gateways('token')
+  expect(asked).toEqual(['a', 'b', 'c', 'c'])
+})

@@ -16,6 +16,8 @@ export interface SignedIn {
   readonly gateways: readonly string[]
   readonly fallbacks: readonly string[]
   readonly relays?: readonly string[]
+  /** The entry point is in a drained zone. */
+  readonly isDrained?: boolean
 }
 
 /** What a user presents. The entry point's `GET /v1/sign-in` tells which fields it needs. */
@@ -27,7 +29,7 @@ interface Proof {
   readonly deviceName?: string | undefined
 }
 
-type Gateways = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays'>
+type Gateways = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays' | 'isDrained'>
 
 const signInTimeoutMs = 5_000
 /** A password can wait in two queues of the entry point. */
@@ -82,7 +84,8 @@ export class EntryApi {
 
   gateways(token: string): Promise<Gateways> {
     const query = { schemes: this.#schemes, room: this.#room() }
-    return this.call('GET', 'gateways', { query, timeoutMs: signInTimeoutMs }, token)
+    const options = { query, timeoutMs: signInTimeoutMs }
+    return this.#call<Gateways>('GET', 'gateways', options, token, ({ isDrained }) => isDrained)
   }
 
   /** Rejects with NO_ENTRY_POINT if there is no answer. */
@@ -98,11 +101,17 @@ export class EntryApi {
   }
 
   /** Tries each entry point once. See `EntryClient.request`. */
-  async call<T>(
+  call<T>(method: HttpMethod, path: string, options: RequestOptions, token?: string): Promise<T> {
+    return this.#call(method, path, options, token)
+  }
+
+  /** @param isDrained whether an answer asks to use another entry point from now on. */
+  async #call<T>(
     method: HttpMethod,
     path: string,
     options: RequestOptions,
-    token?: string
+    token: string | undefined,
+    isDrained?: (answer: T) => boolean | undefined
   ): Promise<T> {
     const { idempotent = method !== 'POST' && method !== 'PATCH' } = options
     const isOfEntry = ({ code, facts }: RingsetError): boolean =>
@@ -110,13 +119,18 @@ export class EntryApi {
     const attempt = async (): Promise<T> => {
       const position = this.#position
       const url = `${this.url}/v1/${path}${queryOf(options)}`
+      const leave = (): void => {
+        // A concurrent request may have chosen the next one already.
+        if (position === this.#position) this.#position = (position + 1) % this.#urls.length
+      }
       try {
-        return (await send(method, url, options, token)) as T
+        const answer = (await send(method, url, options, token)) as T
+        if (isDrained?.(answer)) leave()
+        return answer
       } catch (thrown) {
         const error = thrown as RingsetError
         if (!isOfEntry(error)) throw error
-        // A concurrent request may have chosen the next one already.
-        if (position === this.#position) this.#position = (position + 1) % this.#urls.length
+        leave()
         if (idempotent || !mayHaveArrived(error)) throw error
         throw new AbortError(new RingsetError('TIMEOUT', error.message, error.facts, error))
       }
@@ -128,9 +142,10 @@ export class EntryApi {
     })
   }
 
-  #post<T>(path: string, fields: object, timeoutMs = signInTimeoutMs): Promise<T> {
+  #post(path: string, fields: object, timeoutMs = signInTimeoutMs): Promise<SignedIn> {
     const body = { ...fields, schemes: this.#schemes, room: this.#room() }
-    return this.call('POST', path, { body, idempotent: true, timeoutMs })
+    const options = { body, idempotent: true, timeoutMs }
+    return this.#call<SignedIn>('POST', path, options, undefined, ({ isDrained }) => isDrained)
   }
 }
 

@@ -311,7 +311,7 @@ export const node = z.strictObject({
   }),
   monitorPort: optionalPort({
     about:
-      'Port for `/metrics`, `/healthz` and `/readyz`. See [monitoring](../operate/monitoring.md).',
+      'Port for `/metrics`, `/healthz`, `/readyz` and `/drained`. See [monitoring](../operate/monitoring.md).',
     tradeOff: 'Without it, metrics are available only through the control interface.'
   }),
   monitorHost: text('127.0.0.1', 240, {

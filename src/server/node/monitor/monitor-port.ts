@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock, Log } from '@ringset/core/base/ports.ts'
+import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { type HostPort, listenOn } from '@ringset/net/address.ts'
 import { HttpServer, type HttpTimeouts } from '@ringset/net/clients/http-server.ts'
 import { expositionContentType } from '../observe/exposition.ts'
@@ -13,6 +14,8 @@ export interface MonitorPortOptions {
   metrics(): string
   /** Why the node, or one of its gateways, should get no new clients; empty if it is ready. */
   unreadiness(gateway?: string): readonly string[]
+  /** The newest routing table, for `/drained`. A relay has none. */
+  table?(): RoutingTable | undefined
 }
 
 export interface MonitorPort extends HostPort {
@@ -23,7 +26,7 @@ const connectionsMax = 64
 /** Requests within this time get the same metrics, which limits the cost of a flood. */
 const cacheMs = 100
 
-/** Serves `/metrics`, `/healthz` and `/readyz`. Rejects if the port cannot be opened. */
+/** Serves `/metrics`, `/healthz`, `/readyz` and `/drained`. Rejects if the port cannot be opened. */
 export async function openMonitorPort(options: MonitorPortOptions): Promise<MonitorPort> {
   const { at, clock, log } = options
   let cached = { atMs: Number.NEGATIVE_INFINITY, body: Buffer.alloc(0) }
@@ -43,7 +46,8 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
     else if (path === '/readyz') {
       const reasons = options.unreadiness(new URLSearchParams(query).get('gateway') ?? undefined)
       send(response, reasons.length === 0 ? 200 : 503, `${reasons.join('\n') || 'ok'}\n`)
-    } else send(response, 404, 'the paths are /metrics, /healthz and /readyz\n')
+    } else if (path === '/drained') sendDrained(response, options.table?.())
+    else send(response, 404, 'the paths are /metrics, /healthz, /readyz and /drained\n')
   }
 
   const limits = {
@@ -68,6 +72,13 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
       http.closeConnections()
     })
   return { ...(await listenOn(http.server, at, log)), close }
+}
+
+/** One line of words, for the shell script of a proxy: the epoch, and the drained nodes. */
+function sendDrained(response: ServerResponse, table: RoutingTable | undefined): void {
+  const nodes = table?.drainedZones?.flatMap(zone => zone.nodes) ?? []
+  if (table === undefined) send(response, 503, 'there is no routing table\n')
+  else send(response, 200, `${[table.epoch, ...nodes].join(' ')}\n`)
 }
 
 function send(

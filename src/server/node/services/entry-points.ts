@@ -140,6 +140,7 @@ export class EntryPoints {
           await routes.call(uid, 'END_SIGN_INS', { uid, ids: [...ids] })
         },
         ensureDemoGroup: () => ensureDemoGroup(routes),
+        isDrained: () => context.isDrained(),
         table: () => keeper.view()
       })
       this.#servers.push(server)

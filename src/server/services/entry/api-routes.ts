@@ -27,11 +27,13 @@ export interface ApiOptions extends SignInOptions, DeviceOptions {
   readonly rules: ChoiceRules
   readonly loads: Pick<GatewayLoads, 'of' | 'refresh'>
   table(): TableView
+  /** Whether this node is in a drained zone. */
+  isDrained?(): boolean
   /** Creates `demoGroup` unless it exists. */
   ensureDemoGroup(): Promise<void>
 }
 
-type Addresses = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays'>
+type Addresses = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays' | 'isDrained'>
 
 /** The names of `entry.signIn` for clients, which need to know what to ask the user for. */
 const methods = {
@@ -57,7 +59,8 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
     return {
       gateways: addressesOf(gateways),
       fallbacks: addressesOf(fallbacks),
-      relays: relays.flatMap(({ addresses }) => preferringTcp(addresses))
+      relays: relays.flatMap(({ addresses }) => preferringTcp(addresses)),
+      ...(options.isDrained?.() && { isDrained: true })
     }
   }
 

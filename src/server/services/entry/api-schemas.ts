@@ -61,7 +61,11 @@ const choice = {
     ),
   relays: z
     .array(z.string())
-    .describe('Addresses of relays near the client, best first. A client may ignore them.')
+    .describe('Addresses of relays near the client, best first. A client may ignore them.'),
+  isDrained: z
+    .boolean()
+    .optional()
+    .describe('True if this entry point is in a drained zone. Use another one, if you know one.')
 }
 
 const signedIn = z.object({
