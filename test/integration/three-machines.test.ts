@@ -30,12 +30,16 @@ function scriptOf(page: string): string {
 
 /** The busy processors of a test could be an obstacle, so it uses force. */
 const drain = `
-echo '== The proxies follow a drain'
+ringset deploy init --hosts a.example.com,b.example.com,c.example.com --cores 2 \\
+  --public-url https://chat.example.com --certificate fullchain.pem --key privkey.pem
+ringset deploy install
+export RINGSET_DATA=deploy
 marks() { ssh a.example.com 'grep -c "7080 backup; # node m3" /run/ringset-proxy/nginx.conf || true'; }
 uses_c() {
   count() { ssh c.example.com curl -s http://127.0.0.1:7041/metrics | grep ^ringset_entry_requests_total; }
   before=$(count)
   for i in 1 2 3 4 5 6; do curl -fs --connect-to ::a.example.com: https://chat.example.com/v1/sign-in; done
+  # The monitoring port keeps its metrics for this time.
   sleep 0.1
   [[ $(count) != "$before" ]]
 }
@@ -61,7 +65,6 @@ head -c 20000000 /dev/urandom >large
 ringset send --as ann --to ann --file large
 ringset message download 1 --as ann --with ann -o saved
 cmp large saved/large
-${isLongRun ? drain : ''}
 echo '== Failures that only users would notice'
 fails() { ringset "\${@:2}" --json >failed.json && exit 1; grep -o "$1" failed.json; }
 ssh a.example.com systemctl stop ringset-proxy
@@ -111,3 +114,14 @@ it('"Three machines in ten minutes" works as it is written, and a machine may fa
   expect(stdout).toMatch(/secret differs between nodes: \w+ on m1, m2; \w+ on m3/)
   expect(stdout).toContain('#2 in p2p/ann/bob')
 }, 330_000)
+
+it.runIf(isLongRun)(
+  'the proxies of a deployment follow a drain',
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'ringset-machines-'))
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+    const { code, transcript } = await runOnMachines(folder, drain, 200)
+    expect(code, transcript).toBe(0)
+  },
+  230_000
+)

@@ -26,7 +26,7 @@ const connectionsMax = 64
 /** Requests within this time get the same metrics, which limits the cost of a flood. */
 const cacheMs = 100
 
-/** Serves `/metrics`, `/healthz`, `/readyz` and `/drained`. Rejects if the port cannot be opened. */
+/** Serves `/metrics`, `/healthz`, `/readyz` and `/drained`. Rejects if it cannot listen. */
 export async function openMonitorPort(options: MonitorPortOptions): Promise<MonitorPort> {
   const { at, clock, log } = options
   let cached = { atMs: Number.NEGATIVE_INFINITY, body: Buffer.alloc(0) }
