@@ -26,6 +26,7 @@ export const commandNames = [
   'slot',
   'autoscale',
   'pin',
+  'tenant',
   'grey',
   'table',
   'route',

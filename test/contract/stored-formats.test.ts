@@ -536,6 +536,16 @@ routerScript.push(
 // The slot of `home` is sealed from here on. Later steps use that of `club`, in its epoch 51.
 routerScript.push(slotStep('seal', 60, 0, home.slot))
 
+const splits = [{ prefix: 'club', epoch: 61 }]
+/** The entry with this index carries `splits`. */
+const splitIndex = routerScript.push(step('routeEpoch', { epoch: 61 }))
+const needs = [{ slot: club.slot + slotCount, session: 'group/club', isNeeded: true }]
+routerScript.push(
+  step('divideGroups', { original: club.slot, changedIndex: splitIndex, needs, isLast: true }),
+  step('configureJournal', { enabled: false, sinks: [] }),
+  step('endDivision', { original: club.slot })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,
@@ -549,6 +559,7 @@ const gateway = {
 const newSet = { setId: 's3', epoch: 20, zone: 'z', weight: 150 }
 const routers = [{ replicaId: 2, ...node }]
 
+const inFirstSet = { sets: ['s1'], isExclusive: false }
 const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'bootstrap', table: encodeTable({ ...table.table!, level: oldestLevel }) },
   { type: 'announce', process: { ...gateway, bootId: 11 } },
@@ -612,7 +623,11 @@ const arbiterScript: readonly ArbiterCommand[] = [
   },
   { type: 'keyScopes', hash: 'ab'.repeat(32), scopes: ['tokens'] },
   { type: 'level', level: 5 },
-  { type: 'zone', change: { step: 'drain', drained: { zone: 'east', nodes: ['n1'] } } }
+  { type: 'zone', change: { step: 'drain', drained: { zone: 'east', nodes: ['n1'] } } },
+  { type: 'order', order: { type: 'addTenant', id: 'acme', prefix: 'acme-' } },
+  { type: 'order', order: { type: 'settleSplit', prefix: 'acme-', changedEpoch: 1_000_027 } },
+  { type: 'order', order: { type: 'placeTenant', tenant: 'acme', ...inFirstSet } },
+  { type: 'order', order: { type: 'removeTenant', id: 'acme' } }
 ]
 
 /**
@@ -652,7 +667,7 @@ describe('the bytes of all commands and rows are fixed', () => {
     })
     const entries = routerScript.map(([name, write, count = 1], i): [string, Buffer] => {
       const writer = new ByteWriter()
-      beginEntry(writer, slotCount)
+      beginEntry(writer, slotCount, [], i + 1 === splitIndex ? splits : [])
       write(writer)
       return [name, finishEntry(writer, count, entryWallMs + 1_000 * i)]
     })

@@ -10,6 +10,7 @@ import { disturbNetwork } from './network-faults.ts'
 import { changeMembers, handOver } from './operations.ts'
 import { addReplica } from './replica-operations.ts'
 import { abortMove, changeSets, moveSlots } from './slot-operations.ts'
+import { changeTenants } from './tenant-operations.ts'
 import { changeUser } from './user-operations.ts'
 import { changeZone } from './zone-operations.ts'
 
@@ -63,7 +64,6 @@ export class Fault {
 
   do(kind: FaultKind): void {
     const random = this.#random
-    const { topology } = this.#world
     const node = this.#victim()
     const forMs = this.#duration()
     switch (kind) {
@@ -75,12 +75,12 @@ export class Fault {
         break
       case 'setLoss':
       case 'arbiterLoss': {
-        const group = kind === 'setLoss' ? pick(random, topology.setIds) : arbiterGroup
+        const group = kind === 'setLoss' ? pick(random, this.#world.topology.setIds) : arbiterGroup
         this.#loseAll(this.#group(group), forMs)
         break
       }
       case 'storm':
-        this.#storm(this.#group(pick(random, topology.groups)), 10 + random.below(60))
+        this.#storm(this.#group(pick(random, this.#world.topology.groups)), 10 + random.below(60))
         break
       case 'pause':
         node.pause()
@@ -118,6 +118,7 @@ export class Fault {
       case 'moveSlots':
       case 'abortMove':
       case 'changeSets':
+      case 'changeTenants':
       case 'addReplica':
       case 'changeUsers':
       case 'drainZone':
@@ -158,6 +159,7 @@ export class Fault {
     else if (kind === 'moveSlots') moveSlots(world, random)
     else if (kind === 'abortMove') abortMove(world, random)
     else if (kind === 'changeSets') changeSets(world, random)
+    else if (kind === 'changeTenants') changeTenants(world, random)
     else if (kind === 'addReplica') addReplica(world, random)
     else if (kind === 'changeUsers') changeUser(world, random)
     else if (kind === 'drainZone') changeZone(world, random)
