@@ -127,8 +127,18 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
     await new Directory(clientOf('acme-dan')).update({ handle: 'eve' })
   })
 
+  it('is not removed without consent if that deletes messages', async () => {
+    const policies = JSON.stringify([{ tenant: 'acme', maxCount: 0, maxAgeMs: 0 }])
+    await ringset.json('config', 'set', 'retention.tenants', policies)
+    await ringset.json('config', 'set', 'retention.maxCount', '100000', '--yes')
+    const { code, stdout, stderr } = await ringset.run('tenant', 'remove', 'acme')
+    expect(stdout).toContain('unless you first change those of the others: acme-dan (@eve)\n')
+    expect(stderr).toContain('this deletes messages of tenant acme before the newest 100000')
+    expect([code > 0, (await list()).state]).toEqual([true, 'added'])
+  })
+
   it('is undone', async () => {
-    const report = await ringset.json<TenantReport>('tenant', 'remove', 'acme')
+    const report = await ringset.json<TenantReport>('tenant', 'remove', 'acme', '--yes')
     expect([report.isComplete, Object.keys(report.newHandles)]).toEqual([true, ['acme-dan']])
     const view = compileTable(await cluster.newestTable())
     for (let slot = 0; slot < slotCount; slot++) {
@@ -146,5 +156,16 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
       const wanted = expected.get(uid)!.sort()
       await expect.poll(() => received.get(uid)!.toSorted(), patiently).toEqual(wanted)
     }
+  })
+
+  it('names the groups that isolation would separate from their owners', async () => {
+    await clientOf('eve').group('acme-fans').create({ members: [] })
+    expect((await ringset.run('tenant', 'add', 'none', '--prefix', 'x-')).stderr).toMatch(
+      /reserved/
+    )
+    await ringset.json('tenant', 'add', 'other', '--prefix', 'other-')
+    await ringset.json('config', 'set', 'cluster.isolateTenants', 'true')
+    const { stdout } = await ringset.run(...add, '--dry-run')
+    expect(stdout).toContain('transfer them first: acme-fans, everyone\n')
   })
 })

@@ -18,11 +18,16 @@ import { withControl } from '../../target.ts'
 
 interface TenantOptions extends ClusterOptions, MovePace {
   readonly dryRun?: true
+  readonly yes?: true
   readonly set?: string[]
   readonly site?: string
   readonly own?: true
   readonly anywhere?: true
 }
+
+const deletionHelp = 'confirm that a stricter retention policy deletes messages of these users'
+/** A plan names this many groups or users; `--json` has all. */
+const namedMax = 20
 
 export function configureTenant(command: Command): void {
   withExample(command, 'ringset tenant add acme --prefix acme- --dry-run', 'ringset tenant list')
@@ -31,6 +36,7 @@ export function configureTenant(command: Command): void {
     .argument('<tenant>', 'name of the tenant')
     .description('make the users, groups and rooms with a prefix a tenant, also existing ones')
     .requiredOption('--prefix <prefix>', 'the beginning of their names')
+    .option('--yes', deletionHelp)
   withCluster(withPlan(withPlace(add)), 'ringset tenant add acme --prefix acme- --set s3 --own')
   add.action((id: string, options: TenantOptions & { prefix: string }) =>
     carry(options, operator => operator.planAdd(id, options.prefix, placeOf(options)))
@@ -50,7 +56,8 @@ export function configureTenant(command: Command): void {
   const remove = command
     .command('remove')
     .argument('<tenant>', 'name of the tenant')
-    .description('undo the addition of a tenant; its users keep all their data')
+    .description('undo the addition of a tenant; its users, groups and rooms remain')
+    .option('--yes', deletionHelp)
   withCluster(withPlan(remove), 'ringset tenant remove acme --dry-run')
   remove.action((id: string, options: TenantOptions) =>
     carry(options, operator => operator.planRemove(id))
@@ -83,7 +90,7 @@ async function carry(
   options: TenantOptions,
   planOf: (operator: TenantOperator) => Promise<TenantPlan>
 ): Promise<void> {
-  const { json, dryRun, atOnce, perSecond } = options
+  const { json, dryRun, yes, atOnce, perSecond } = options
   await withControl(options, async control => {
     const operator = new TenantOperator(control)
     const plan = await planOf(operator)
@@ -93,6 +100,7 @@ async function carry(
       operator.carry(plan, {
         atOnce,
         perSecond,
+        mayDelete: yes,
         signal,
         onUsers: count => line.show(`the handles of ${counted(count, 'user')} are done`),
         onProgress: progress => line.show(progressText(progress))
@@ -100,6 +108,9 @@ async function carry(
     )
     if (json) printJson(report)
     else for (const line of reportLines(plan, report)) print(line)
+    if (plan.idleSettings.length > 0) {
+      note(`\`doctor\` fails until you correct these settings: ${plan.idleSettings.join(', ')}`)
+    }
     if (report.isComplete) return
     note('the work is not complete; repeat the command to continue')
     process.exitCode = exitCodes.refused
@@ -127,7 +138,8 @@ const oldClients =
   'logic clients before 2.1.0 are refused for names of an added tenant that have moved; upgrade them first'
 
 /** What changes for the users who join or leave the tenant. */
-function effectLines({ tenant, prefix, orders, names, isIsolated, hasRetention }: TenantPlan) {
+function effectLines(plan: TenantPlan): string[] {
+  const { tenant, prefix, orders, names, isIsolated, hasRetention, deletion } = plan
   if (names === undefined) return []
   const joins = orders[0]!.type === 'addTenant'
   const who = `${counted(names.users, 'user')} and ${counted(names.groups, 'group')}`
@@ -143,13 +155,26 @@ function effectLines({ tenant, prefix, orders, names, isIsolated, hasRetention }
     joins
       ? `the search for people shows them only each other; other users reach them as @HANDLE@${tenant}`
       : 'their handles count in the whole cluster again; a user whose handle is taken gets a new one',
+    ...listed(
+      'these users get new handles, unless you first change those of the others',
+      Object.entries(names.takenHandles).map(([uid, handle]) => `${uid} (@${handle})`)
+    ),
+    ...listed(
+      'the owners of these groups could no longer write in them or manage them; transfer them first',
+      names.dividedGroups
+    ),
     ...(joins ? [] : ['the team links of the tenant end']),
     ...(hasRetention
-      ? [
-          `their retention policy becomes that of the ${joins ? 'tenant' : 'cluster'}; a stricter one applies after its grace period`
-        ]
-      : [])
+      ? [`their retention policy becomes that of the ${joins ? 'tenant' : 'cluster'}`]
+      : []),
+    ...(deletion === undefined ? [] : [`this deletes ${deletion}; it needs --yes`])
   ]
+}
+
+function listed(heading: string, items: readonly string[]): string[] {
+  if (items.length === 0) return []
+  const more = items.length > namedMax ? `, and ${items.length - namedMax} more` : ''
+  return [clean(`${heading}: ${items.slice(0, namedMax).join(', ')}${more}`)]
 }
 
 function reportLines({ tenant, orders }: TenantPlan, report: TenantReport): string[] {
@@ -179,8 +204,13 @@ async function runList(options: ClusterOptions): Promise<void> {
       .join(', ')
   ])
   for (const line of tableLines(['tenant', 'prefix', 'state', 'sets', 'slots'], rows)) print(line)
-  for (const { tenant, state, misplaced } of tenants) {
+  for (const { tenant, state, misplaced, away } of tenants) {
     const isOpen = state === 'adding' || state === 'removing' || misplaced > 0
     if (isOpen) note(`the last command for ${tenant} is not complete; repeat it to continue`)
+    else if (away > 0) {
+      const command = state === 'removed' ? `remove ${tenant}` : `move ${tenant} --anywhere`
+      const slots = `${tenant} has ${counted(away, 'slot')} outside the sets of the original slots`
+      note(`${slots}; if \`ringset tenant ${command}\` was interrupted, repeat it`)
+    }
   }
 }

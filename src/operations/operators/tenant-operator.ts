@@ -1,10 +1,17 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { exactDuration } from '@ringset/core/base/units/units.ts'
+import { type Policies, policyFor, stricterPolicy } from '@ringset/core/protocol/stricter-limits.ts'
 import { pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import { slotsOfRange } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable, SlotRange, TenantSplit } from '@ringset/core/protocol/table/table.ts'
 import { placementAgainst } from '@ringset/core/protocol/table/tenants/placements.ts'
-import { tenantNamed, tenantRules, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
+import {
+  noTenant,
+  tenantNamed,
+  tenantRules,
+  tenantUnknown
+} from '@ringset/core/protocol/table/tenants.ts'
 import { codeOfRefusal } from '@ringset/core/roles/arbiter/callers.ts'
 import { type TenantOrder, withOrder } from '@ringset/core/roles/arbiter/orders.ts'
 import {
@@ -47,6 +54,10 @@ export interface TenantPlan {
   readonly isIsolated: boolean
   /** Whether the tenant has a retention policy of its own. */
   readonly hasRetention: boolean
+  /** What the other retention policy of these users deletes sooner, and when. Missing: nothing. */
+  readonly deletion?: string
+  /** The settings that a removal leaves without an effect. `doctor` fails until they are gone. */
+  readonly idleSettings: readonly string[]
   /** Whether handles and search terms are still to be stored for the new tenant of their users. */
   readonly reindexes: boolean
   readonly moves: readonly PlannedMove[]
@@ -57,6 +68,10 @@ export interface ChangedNames {
   readonly groups: number
   /** A few of them, by which a mistaken prefix shows. */
   readonly examples: readonly string[]
+  /** The groups whose owners isolation would separate from them. */
+  readonly dividedGroups: readonly string[]
+  /** Uid → handle, for the users who would get a new one when the tenant is removed. */
+  readonly takenHandles: Readonly<Record<string, string>>
 }
 
 export interface TenantReport extends MoveReport {
@@ -80,13 +95,21 @@ export interface TenantView {
   readonly owners: Readonly<Record<string, number>>
   /** Number of slots, its own or others, that its placement requires to move. */
   readonly misplaced: number
+  /** Without a placement: the number of its slots that a removal or `--anywhere` would move. */
+  readonly away: number
 }
 
 export interface TenantOptions extends CarryOptions {
   /** Gets the number of users whose handles are done. */
   readonly onUsers?: (count: number) => void
+  /** Confirms the `deletion` of the plan. */
+  readonly mayDelete?: boolean | undefined
 }
 
+type Retention = Policies & { readonly graceMs: number }
+type Finds = typeof findsNothing
+
+const findsNothing = { findsDividedGroups: false, findsTakenHandles: false }
 const examplesMax = 5
 
 /**
@@ -124,9 +147,15 @@ export class TenantOperator {
     return await this.#plan(await this.#arbiters.table(), id, [{ type: 'removeTenant', id }])
   }
 
-  /** Executes a plan. Its moves are planned again, because the table may have changed. */
+  /**
+   * Executes a plan. Its moves are planned again, because the table may have changed. Throws
+   * DELETION_UNCONFIRMED.
+   */
   async carry(plan: TenantPlan, options: TenantOptions = {}): Promise<TenantReport> {
-    const { tenant: id, orders } = plan
+    const { tenant: id, orders, deletion } = plan
+    if (deletion !== undefined && !options.mayDelete) {
+      throw new RingsetError('DELETION_UNCONFIRMED', `this deletes ${deletion}`)
+    }
     let epoch = 1
     for (const order of orders) epoch = await this.#order(id, order)
     const { newHandles, isDone } = await this.#reindex(
@@ -158,27 +187,51 @@ export class TenantOperator {
     const exists = ({ tenants }: RoutingTable): boolean => tenants.some(one => one.id === id)
     const { settings } = await this.#arbiters.ask(({ calls }) => calls.getSettings({}))
     const setting = (name: string) => JSON.parse(settings.find(one => one.name === name)!.json)
-    const policies: { tenant: string }[] = setting('retention.tenants')
+    const retention: Retention = {
+      maxAgeMs: setting('retention.maxAgeMs'),
+      maxCount: setting('retention.maxCount'),
+      graceMs: setting('retention.graceMs'),
+      tenants: setting('retention.tenants')
+    }
+    const isIsolated: boolean = setting('cluster.isolateTenants')
+    const hasRetention = retention.tenants.some(({ tenant }) => tenant === id)
+    const joins = !exists(table) && exists(next)
+    const leaves = exists(table) && !exists(next)
+    const rules: { tenant?: string }[] = setting('entry.rules')
+    const idleSettings = [
+      hasRetention && 'retention.tenants',
+      rules.some(({ tenant }) => tenant === id) && 'entry.rules',
+      isIsolated && next.tenants.length === 0 && 'cluster.isolateTenants'
+    ].filter(name => name !== false)
+    const finds = { findsDividedGroups: joins && isIsolated, findsTakenHandles: leaves }
     return {
       tenant: id,
       prefix,
       orders,
-      ...(exists(table) !== exists(next) && { names: await this.#survey(prefix) }),
-      isIsolated: setting('cluster.isolateTenants'),
-      hasRetention: policies.some(({ tenant }) => tenant === id),
+      ...((joins || leaves) && {
+        names: await this.#survey(prefix, finds),
+        ...deletionOf(retention, id, joins)
+      }),
+      isIsolated,
+      hasRetention,
+      idleSettings: exists(next) ? [] : idleSettings,
       reindexes: Boolean(splitOf(next, prefix)?.changedEpoch),
       moves: orders.some(movesSlots) ? movesOf(next, id) : []
     }
   }
 
-  async #survey(prefix: string): Promise<ChangedNames> {
+  async #survey(prefix: string, finds: Finds): Promise<ChangedNames> {
     const names = { users: 0, groups: 0, examples: [] as string[] }
-    for await (const { users, groups } of this.#visit(prefix, 0)) {
-      names.users += users.length
-      names.groups += groups.length
-      names.examples = [...names.examples, ...users, ...groups].slice(0, examplesMax)
+    const dividedGroups: string[] = []
+    const takenHandles: Record<string, string> = {}
+    for await (const page of this.#visit(prefix, 0, finds)) {
+      names.users += page.users.length
+      names.groups += page.groups.length
+      names.examples = [...names.examples, ...page.users, ...page.groups].slice(0, examplesMax)
+      dividedGroups.push(...page.dividedGroups)
+      Object.assign(takenHandles, page.takenHandles)
     }
-    return names
+    return { ...names, dividedGroups: dividedGroups.sort(), takenHandles }
   }
 
   async #reindex(table: RoutingTable, id: string, { signal, onUsers }: TenantOptions) {
@@ -199,10 +252,10 @@ export class TenantOperator {
     return { newHandles, isDone: true }
   }
 
-  async *#visit(prefix: string, reindexEpoch: number) {
+  async *#visit(prefix: string, reindexEpoch: number, finds = findsNothing) {
     let position = ''
     do {
-      const request = { prefix, position, reindexEpoch }
+      const request = { prefix, position, reindexEpoch, ...finds }
       const page = await this.#arbiters.ask(({ calls }) => calls.visitTenant(request))
       yield page
       position = page.next
@@ -232,6 +285,17 @@ const changeNames = {
 
 const movesSlots = ({ type }: TenantOrder): boolean => type !== 'addTenant'
 
+/** @param joins the users get the policy of the tenant; otherwise that of the cluster. */
+function deletionOf(retention: Retention, id: string, joins: boolean): { deletion?: string } {
+  const [own, common] = [policyFor(retention, id), policyFor(retention, undefined)]
+  const deleted = joins ? stricterPolicy(common, own, id) : stricterPolicy(own, common, id)
+  if (deleted.length === 0) return {}
+  const { graceMs } = retention
+  const when = graceMs === 0 ? 'at once' : `after a grace period of ${exactDuration(graceMs)}`
+  const whose = joins ? 'tenant' : 'cluster'
+  return { deletion: `${deleted.join(', and ')}, ${when}, by the retention policy of the ${whose}` }
+}
+
 function placeOrder(table: RoutingTable, tenant: string, place: TenantPlace): TenantOrder {
   const { site, isExclusive = false } = place
   const active = table.sets.filter(({ state }) => state === 'active')
@@ -247,7 +311,9 @@ function placeOrder(table: RoutingTable, tenant: string, place: TenantPlace): Te
 function judged(table: RoutingTable, order: TenantOrder): RoutingTable {
   const next = withOrder(table, order, table.epoch + 1)
   if (typeof next !== 'string') return next
-  if (next === 'malformed') throw new RingsetError('USAGE', tenantRules)
+  if (next === 'malformed') {
+    throw new RingsetError('USAGE', `${tenantRules}; the name "${noTenant}" is reserved`)
+  }
   const texts: Partial<Record<typeof next, string>> = {
     moving: `${table.moves.length} slots are moving; wait for them, or run \`ringset slot abort\``,
     oldLevel: 'not all nodes run version 2.1.0 or later yet',
@@ -255,7 +321,25 @@ function judged(table: RoutingTable, order: TenantOrder): RoutingTable {
     lastSet: 'no set would be left for the other users; `ringset set add` adds one',
     pinned: 'a pin, or the placement of another tenant, does not allow these sets'
   }
+  if (order.type === 'addTenant') texts.overlappingTenant = overlapText(table, order)
+  if (order.type === 'removeTenant') {
+    const keys = (table.apiKeys ?? []).flatMap(key => (key.tenant === order.id ? key.name : []))
+    const isDeclared = rangeOf(table, order.id).first < table.slotCount
+    texts.fixedTenant = isDeclared
+      ? `tenant ${order.id} was declared before the first start`
+      : `tenant ${order.id} has API keys: ${keys.join(', ')}`
+  }
   throw new RingsetError(codeOfRefusal[next], texts[next])
+}
+
+function overlapText({ tenants }: RoutingTable, added: { id: string; prefix: string }): string {
+  const { id, prefix } = added
+  const other = tenants.find(
+    one => one.id === id || one.prefix.startsWith(prefix) || prefix.startsWith(one.prefix)
+  )
+  return other === undefined
+    ? `a removed tenant has had a longer prefix that begins with "${prefix}"`
+    : `tenant ${other.id} has the prefix "${other.prefix}"`
 }
 
 const splitOf = ({ splits }: RoutingTable, prefix: string): TenantSplit | undefined =>
@@ -282,13 +366,13 @@ function rangeOf(table: RoutingTable, id: string): SlotRange {
  * The moves that bring a tenant into its sets, and the other slots out of sets that are its own.
  * Without a placement, a split slot returns to the set of its original slot.
  */
-function movesOf(table: RoutingTable, id: string): PlannedMove[] {
+function movesOf(table: RoutingTable, id: string, range = rangeOf(table, id)): PlannedMove[] {
   const owners = ownersOf(table.runs)
   const targets = targetsOf(table)
   const pinned = pinnedSlots(table)
   const placement = table.placements?.find(({ tenant }) => tenant === id)
   const wanted = new Map<number, string>()
-  for (const slot of slotsOfRange(rangeOf(table, id))) {
+  for (const slot of slotsOfRange(range)) {
     const beside = owners[slot % table.slotCount]!
     const isActive = table.sets.some(set => set.id === beside && set.state === 'active')
     const isFree = placement === undefined && slot >= table.slotCount && !pinned.has(slot)
@@ -322,8 +406,9 @@ function viewOf(table: RoutingTable, range: SlotRange & { id: string }): TenantV
     sets: placement?.sets ?? [],
     isExclusive: placement?.isExclusive ?? false,
     owners,
-    misplaced: all.filter(
-      (owner, slot) => placement && placementAgainst(table, slot, owner) === placement
-    ).length
+    misplaced: placement
+      ? all.filter((owner, slot) => placementAgainst(table, slot, owner) === placement).length
+      : 0,
+    away: placement || split === undefined ? 0 : movesOf(table, id, range).length
   }
 }

@@ -8,6 +8,9 @@ type Tenants = Pick<RoutingTable, 'tenants'>
 /** For messages about a malformed name or prefix. */
 export const tenantRules = `the name of a tenant or set has 1 to ${tableLimits.idBytes} of A-Z a-z 0-9 . _ -, and a prefix has 1 to ${tableLimits.tenantPrefixBytes} bytes`
 
+/** Stands for the users without a tenant, as in `@ann@none`. A new tenant cannot have this name. */
+export const noTenant = 'none'
+
 /** Throws TENANT_UNKNOWN. */
 export function tenantNamed(table: Tenants, id: string): Tenant {
   const tenant = table.tenants.find(tenant => tenant.id === id)

@@ -126,8 +126,8 @@ export const operationErrors = {
   ),
   SET_PINNED: refusal(
     158,
-    'Users are pinned to the set.',
-    'Remove the pins first; `ringset pin list` shows them.'
+    'Users are pinned to the set, or a tenant is kept in it.',
+    'Remove the pins that `ringset pin list` shows, and move the tenants that `ringset tenant list` shows in that set.'
   ),
   SET_DRAINING: refusal(
     159,

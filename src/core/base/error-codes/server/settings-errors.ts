@@ -14,7 +14,7 @@ export const settingsErrors = {
   ),
   DELETION_UNCONFIRMED: refusal(
     621,
-    'The change of the settings would delete data.',
+    'The change would delete data.',
     'Nothing was changed. If you want that, repeat the command with `--yes`. A duration without a unit is in milliseconds.'
   ),
   SETTINGS_CHANGED: temporaryRefusal(

@@ -5,6 +5,7 @@ import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
 import type { Placement, RoutingTable, TenantSplit } from '#protocol/table/table.ts'
 import { tableLimits, validId, validPrefix } from '#protocol/table/table-rules.ts'
 import { placementAgainst, sharedSets } from '#protocol/table/tenants/placements.ts'
+import { noTenant } from '#protocol/table/tenants.ts'
 import type { PinRefusal } from '../pins.ts'
 
 /** Why a tenant cannot be added, placed or removed. */
@@ -28,7 +29,7 @@ export function withTenant(
   epoch: number
 ): RoutingTable | TenantRefusal {
   const { slotCount, tenants, splits = [] } = table
-  if (!validId(id) || !validPrefix(prefix)) return 'malformed'
+  if (!validId(id) || id.toLowerCase() === noTenant || !validPrefix(prefix)) return 'malformed'
   if (tenants.some(other => other.id === id && other.prefix === prefix)) return table
   if (!hasLevel(table, splitsLevel)) return 'oldLevel'
   const overlaps =

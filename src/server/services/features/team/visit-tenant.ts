@@ -1,4 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { userDataPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
 import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
@@ -6,12 +8,14 @@ import type { ServiceContext } from '../../foundation/context/context.ts'
 /** A page ends after this many slots, or after this time. */
 const pageSlots = 64
 const pageMs = 1_000
-const usersAtOnce = 8
+const namesAtOnce = 8
 
 interface Visit {
   readonly prefix: string
   readonly position: string
   readonly reindexEpoch: number
+  readonly findsDividedGroups: boolean
+  readonly findsTakenHandles: boolean
 }
 
 /**
@@ -19,7 +23,7 @@ interface Visit {
  * the slots that such names can have. Rejects with the errors of the routers.
  */
 export async function visitTenant(context: ServiceContext, visit: Visit) {
-  const { prefix, position, reindexEpoch } = visit
+  const { prefix, position, reindexEpoch, findsDividedGroups, findsTakenHandles } = visit
   const { table } = context.table()
   if (table === undefined || table.epoch < reindexEpoch) throw new RingsetError('NO_TABLE')
   const { first, end } = slotsOfPrefix(table, prefix)
@@ -27,9 +31,20 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
   let [slot, groups, after] = [Number(number), kind === 'groups', last]
   const page = { users: [] as string[], groups: [] as string[] }
   const newHandles = new Map<string, string>()
-  const reindex = async (uid: string): Promise<void> => {
-    const handle = await context.directory.reindex(uid)
+  const takenHandles = new Map<string, string>()
+  const dividedGroups: string[] = []
+  const visitUser = async (uid: string): Promise<void> => {
+    const handle = reindexEpoch > 0 ? await context.directory.reindex(uid) : undefined
     if (handle !== undefined) newHandles.set(uid, handle)
+    const taken = findsTakenHandles ? await context.directory.handleTakenOutside(uid) : undefined
+    if (taken !== undefined) takenHandles.set(uid, taken)
+    const owned = findsDividedGroups ? await groupsOwnedBy(context, uid) : []
+    dividedGroups.push(...owned.filter(name => !name.startsWith(prefix)))
+  }
+  const visitGroup = async (name: string): Promise<void> => {
+    if (!findsDividedGroups) return
+    const { owner, dissolved } = await context.asBackend().group(name).info()
+    if (!dissolved && owner !== '' && !owner.startsWith(prefix)) dividedGroups.push(name)
   }
   const lastSlot = Math.min(slot + pageSlots, end)
   for (
@@ -39,15 +54,33 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
     const found = await context.asBackend().request(slot, 'NAMES', { slot, groups, after })
     const names = found.names.filter(name => name.startsWith(prefix))
     page[groups ? 'groups' : 'users'].push(...names)
-    while (reindexEpoch > 0 && !groups && names.length > 0) {
-      await Promise.all(names.splice(0, usersAtOnce).map(reindex))
+    while (names.length > 0) {
+      await Promise.all(names.splice(0, namesAtOnce).map(groups ? visitGroup : visitUser))
     }
     after = found.next
     if (after === '' && groups) slot++
     if (after === '') groups = !groups
   }
   const next = slot < end ? `${slot} ${groups ? 'groups' : 'users'} ${after}` : ''
-  return { ...page, newHandles: Object.fromEntries(newHandles), next }
+  return {
+    ...page,
+    newHandles: Object.fromEntries(newHandles),
+    takenHandles: Object.fromEntries(takenHandles),
+    dividedGroups,
+    next
+  }
+}
+
+async function groupsOwnedBy(context: ServiceContext, uid: string): Promise<string[]> {
+  const names: string[] = []
+  for (let skip = 0; ; skip += userDataPage) {
+    const request = { uid, groups: true, skip, limit: userDataPage }
+    const { conversations } = await context.asBackend().request(uid, 'USER_DATA', request)
+    for (const { session, role } of conversations) {
+      if (role === 'owner') names.push(parseSession(session).routingKey)
+    }
+    if (conversations.length < userDataPage) return names
+  }
 }
 
 /** A range with all slots of the names with a prefix, apart from those of a longer split prefix. */

@@ -8,6 +8,7 @@ import { nameWords } from '@ringset/core/protocol/search/words.ts'
 import { checkUid, isUid } from '@ringset/core/protocol/session.ts'
 import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
 import type { Tenant, TenantSplit } from '@ringset/core/protocol/table/table.ts'
+import { noTenant } from '@ringset/core/protocol/table/tenants.ts'
 import { LRUCache } from 'lru-cache'
 import type { Collection } from '../records/collection.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'
@@ -37,9 +38,6 @@ export const directoryLimits = {
   cachedProfiles: 10_000,
   cachedMs: 10_000
 } as const
-
-/** In a handle, it stands for the users without a tenant. */
-const noTenant = 'none'
 
 export interface DirectoryOptions {
   readonly records: Records
@@ -304,6 +302,12 @@ export class Directory {
       if (profile !== undefined) return (await this.reindex(uid)) ?? profile.handle
     }
     throw new RingsetError('HANDLE_TAKEN')
+  }
+
+  /** The handle of a user of a tenant, if a user without a tenant has it too. */
+  async handleTakenOutside(uid: string): Promise<string | undefined> {
+    const handle = (await this.#store.get(uid))?.handle
+    return handle && (await this.#store.holderOf('', handle)) ? handle : undefined
   }
 
   /** Deletes a profile, and frees its handle. */
