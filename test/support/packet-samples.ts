@@ -359,7 +359,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   HURRY: empty,
   REQUEST: handlerRequest,
   REQUEST_OK: { reason: '', data: Buffer.from('{"cancelled":true}') },
-  HANDLE: { uid, deviceId: 'phone', tenant: 'acme', onlyIfKnown: true, ...handlerRequest },
+  HANDLE: { uid, deviceId: 'phone', tenant: 'acme', accepts: 'knownUser', ...handlerRequest },
   HANDLE_OK: { outcome: 'refused', reason: 'ORDER_SHIPPED', data: Buffer.from('It has left.') },
   OFFER: {
     instance: 'orders-1',

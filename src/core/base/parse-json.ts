@@ -105,3 +105,11 @@ export function hasLoneSurrogate(whole: unknown): boolean {
   }
   return false
 }
+
+/** A copy of a parsed JSON value whose text does not depend on the order of its keys. */
+export function withSortedKeys(json: unknown): unknown {
+  if (Array.isArray(json)) return json.map(withSortedKeys)
+  if (typeof json !== 'object' || json === null) return json
+  const entries = Object.entries(json).sort(([a], [b]) => (a < b ? -1 : 1))
+  return Object.fromEntries(entries.map(([key, value]) => [key, withSortedKeys(value)]))
+}

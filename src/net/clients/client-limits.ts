@@ -47,6 +47,8 @@ export interface ClientLimits {
   readonly closingMs: number
   /** Rate of the frames of one user; see `ClientPacer`. */
   readonly userBytesPerSecond: number
+  /** The budget of one user for requests to handlers, which that limit omits; 0 = no limit. */
+  readonly userRequestBytesPerSecond: number
 }
 
 export const defaultClientLimits: ClientLimits = {
@@ -66,5 +68,6 @@ export const defaultClientLimits: ClientLimits = {
   slowMs: 10_000,
   totalBacklogBytes: 512 * 1024 * 1024,
   closingMs: 1_000,
-  userBytesPerSecond: 512 * 1024
+  userBytesPerSecond: 512 * 1024,
+  userRequestBytesPerSecond: 2 * 1024 * 1024
 }

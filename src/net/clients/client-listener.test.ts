@@ -125,6 +125,25 @@ overEach('a client that sends more than its share', () => {
     }
   })
 
+  it('pays for requests to handlers only above their own allowance', async () => {
+    const clock = { ...realClock, nowMs: () => 0 }
+    const limits = { userBytesPerSecond: 100_000, userRequestBytesPerSecond: 1 }
+    const under = await start({ clock, limits })
+    const [raw] = await enter(under, 'mal')
+    const data = Buffer.alloc(60_000)
+    const request = packet('REQUEST', { name: 'a', id: 'a', mode: 'once', timeoutMs: 1, data })
+    const count = (kind: string) => under.received.filter(one => one.packet.kind === kind).length
+    for (let i = 0; i < 16; i++) raw.write(frameOf(request))
+    raw.write(frameOf(send(1)))
+    await until('the message', () => count('SEND') === 1)
+    for (let i = 0; i < 60; i++) raw.write(frameOf(request))
+    await until('the allowance', () => count('REQUEST') >= 67)
+    const [witness] = await enter(under, 'ann')
+    witness.write(frameOf(send(1)))
+    await until('the witness', () => count('SEND') === 2)
+    expect(count('REQUEST')).toBe(67)
+  })
+
   it('pays more for refused frames', async () => {
     const clock = { ...realClock, nowMs: () => 0 }
     const under = await start({ clock, limits: { userBytesPerSecond: 100_000 } })

@@ -131,12 +131,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     })
     const schedule = options.turnEnd ?? turnEnd
     this.turn = new WriteTurn(schedule)
-    this.#pacer = new ClientPacer(
-      options.clock,
-      schedule,
-      this.#limits.userBytesPerSecond,
-      options.metrics
-    )
+    this.#pacer = new ClientPacer(options.clock, schedule, this.#limits, options.metrics)
     this.#addresses = new ClientAddresses(this.#limits, options.log, options.metrics)
     this.#limitedAddresses = new FailureLog(options.log, 'client_address_limited')
     this.#origins = new ClientOrigins(this.#limits, options.clock)
@@ -197,7 +192,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
 
   /** A refusal costs more than a success, unless it is not the client's fault. */
   #refused(link: ClientLink, code: ErrorCode): void {
-    if (!errorCodes[code].retry) this.#pacer.charge(link, 'ERROR', 0)
+    if (!errorCodes[code].retry && code !== 'HANDLER_FAILED') this.#pacer.charge(link, 'ERROR', 0)
     if (violations.has(code) && link.violates(this.#options.clock.nowMs())) {
       this.#options.metrics.count('client_violators_closed_total')
       this.#close(link, 'BAD_FRAME', 'too many invalid packets')
@@ -500,7 +495,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       link.stream.destroy()
     }
     this.#backlogs.sweep(this.#links, nowMs)
-    this.#pacer.sweep(nowMs, this.#limits.userBytesPerSecond)
+    this.#pacer.sweep(nowMs, this.#limits)
     this.#options.metrics.gauge('client_connections', this.#links.size)
     this.#options.metrics.gauge('client_polling_connections', this.#polling.connections)
   }

@@ -1,7 +1,9 @@
 import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
 import { type Rate, rateOf, TokenBucket, TokenBuckets } from '@ringset/core/base/token-bucket.ts'
+import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
 import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
 import type { PacketStream, TurnEnd } from '../packet-stream.ts'
+import type { ClientLimits } from './client-limits.ts'
 
 /** Cost of a frame in addition to its size. */
 const frameCostBytes = 128
@@ -29,6 +31,17 @@ const turnCostBytes = 1024
 const burstMs = 250
 /** Interval at which users without credit are checked. */
 const retryMs = 5
+/**
+ * Requests to handlers have an allowance of their own: their budget, and this much for those that
+ * are refused. Only requests above it are charged like other frames.
+ */
+const refusedBytesPerSecond = 2 * 1024 * 1024
+const allowanceBurstMs = 2_000
+
+type PaceLimits = Pick<ClientLimits, 'userBytesPerSecond' | 'userRequestBytesPerSecond'>
+
+const allowanceOf = ({ userRequestBytesPerSecond: budget }: PaceLimits): Rate =>
+  rateOf(budget && budget + refusedBytesPerSecond, allowanceBurstMs)
 
 export interface PacedLink {
   /** Undefined before CONNECT. */
@@ -58,6 +71,8 @@ export class ClientPacer {
   readonly #schedule: TurnEnd
   readonly #rate: Rate
   readonly #paces: TokenBuckets<Pace>
+  readonly #allowance: Rate
+  readonly #allowances: TokenBuckets<TokenBucket>
   readonly #paused = new Set<Pace>()
   readonly #metrics: Metrics
   #turn = 0
@@ -66,13 +81,14 @@ export class ClientPacer {
   #scheduled = false
   #timer: NodeJS.Timeout | undefined
 
-  /** @param bytesPerSecond of one user; 0 = only the limit per turn. */
-  constructor(clock: Clock, schedule: TurnEnd, bytesPerSecond: number, metrics: Metrics) {
+  constructor(clock: Clock, schedule: TurnEnd, limits: PaceLimits, metrics: Metrics) {
     this.#metrics = metrics
     this.#clock = clock
     this.#schedule = schedule
-    this.#rate = rateOf(bytesPerSecond, burstMs)
+    this.#rate = rateOf(limits.userBytesPerSecond, burstMs)
     this.#paces = new TokenBuckets(this.#rate, Pace)
+    this.#allowance = allowanceOf(limits)
+    this.#allowances = new TokenBuckets(this.#allowance, TokenBucket)
   }
 
   /**
@@ -87,9 +103,11 @@ export class ClientPacer {
     }
     const pace = link.pace!
     const costBytes = sizeBytes + ((kind && costsBytes[kind]) ?? frameCostBytes)
-    pace.tokens -= costBytes
     pace.turnBytes += costBytes
-    this.#unreportedBytes += costBytes
+    if (kind !== 'REQUEST' || !this.#takeAllowance(link.uid, sizeBytes)) {
+      pace.tokens -= costBytes
+      this.#unreportedBytes += costBytes
+    }
     if (!this.#scheduled) {
       this.#scheduled = true
       this.#schedule(this.#nextTurn)
@@ -109,15 +127,24 @@ export class ClientPacer {
     this.#metrics.count('user_sent_bytes_total', costBytes)
   }
 
-  /** @param bytesPerSecond the present limit. */
-  sweep(nowMs: number, bytesPerSecond: number): void {
-    Object.assign(this.#rate, rateOf(bytesPerSecond, burstMs))
+  /** @param limits their present values. */
+  sweep(nowMs: number, limits: PaceLimits): void {
+    Object.assign(this.#rate, rateOf(limits.userBytesPerSecond, burstMs))
+    Object.assign(this.#allowance, allowanceOf(limits))
+    this.#allowances.sweep(nowMs, () => true)
     this.#paces.sweep(nowMs, ({ paused }) => paused.length === 0)
   }
 
   stop(): void {
     clearTimeout(this.#timer)
     this.#paused.clear()
+  }
+
+  #takeAllowance(uid: string, sizeBytes: number): boolean {
+    const allowance = this.#allowances.of(uid, this.#clock.nowMs())
+    if (allowance.tokens <= 0) return false
+    allowance.tokens -= sizeBytes + handlerLimits.priceBytes
+    return true
   }
 
   #paceOf(uid: string): Pace {

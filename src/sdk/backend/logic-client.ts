@@ -641,7 +641,7 @@ export class LogicClient extends BackendCalls {
 
   /**
    * Ends all calls with CANCELLED and closes the links. An instance first takes no more requests,
-   * and lets its handlers finish until their deadlines.
+   * and waits up to 60 s for its running handlers.
    */
   async close(): Promise<void> {
     const drained = this.#links.drain()

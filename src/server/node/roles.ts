@@ -398,7 +398,8 @@ class RoleBuilder implements NodeRoles {
         greetingTimeoutMs: limits.handshakeMs,
         softBacklogBytes: limits.pushBacklogSoftBytes,
         hardBacklogBytes: limits.pushBacklogHardBytes,
-        userBytesPerSecond: limits.sendBytesPerSecondPerUser
+        userBytesPerSecond: limits.sendBytesPerSecondPerUser,
+        userRequestBytesPerSecond: limits.readBytesPerSecondPerUser
       }))
     })
     const role = new Transfer(

@@ -24,6 +24,7 @@ export interface InstanceOptions {
   readonly name: string
   readonly version?: string
   readonly key?: string
+  readonly concurrency?: number
   readonly credentialFile?: string
 }
 
@@ -64,6 +65,11 @@ export class Instance {
     return eventually('an instance starts', timeoutMs, () => this.#start)
   }
 
+  /** Lets the handlers continue whose data has `waits`. */
+  release(): void {
+    this.#child.kill('SIGUSR2')
+  }
+
   /** Resolves with the exit code. */
   async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<number | null> {
     if (this.#child.kill(signal)) await once(this.#child, 'close')
@@ -83,7 +89,7 @@ export interface Answer {
 export interface Caller {
   readonly uid: string
   readonly deviceId: string
-  request(name: string, data: object, key?: string): Promise<Answer>
+  request(name: string, data: object, key?: string, timeoutMs?: number): Promise<Answer>
 }
 
 export async function sdkCaller(stage: Stage, uid: string): Promise<Caller> {
@@ -93,8 +99,8 @@ export async function sdkCaller(stage: Stage, uid: string): Promise<Caller> {
   return {
     uid,
     deviceId: client.deviceId,
-    request: (name, data, key) =>
-      client.request(name, data, { key, timeoutMs }).then(
+    request: (name, data, key, limitMs = timeoutMs) =>
+      client.request(name, data, { key, timeoutMs: limitMs }).then(
         result => ({ result }),
         ({ code, facts, message }: RingsetError) => {
           return { code, reason: facts.reason as string | undefined, text: message }
@@ -106,9 +112,9 @@ export async function sdkCaller(stage: Stage, uid: string): Promise<Caller> {
 /** It repeats a request only if that has a key, as docs/build/handlers.md says. */
 export function httpCaller(stage: Stage, uid: string): Caller {
   const { httpPort, token } = stage.setupOf(uid)
-  const request: Caller['request'] = async (name, data, key) => {
+  const request: Caller['request'] = async (name, data, key, limitMs = timeoutMs) => {
     const headers = { authorization: `Bearer ${token()}`, ...(key && { 'idempotency-key': key }) }
-    const body = JSON.stringify({ device: 'd', name, data, timeoutMs })
+    const body = JSON.stringify({ device: 'd', name, data, timeoutMs: limitMs })
     const options = { method: 'POST', headers, body }
     const { result, code, reason, detail, retry } = await fetch(
       `http://127.0.0.1:${httpPort}/v1/request`,
@@ -116,7 +122,7 @@ export function httpCaller(stage: Stage, uid: string): Caller {
     )
       .then(response => response.json() as Promise<Answer & { detail?: string; retry?: boolean }>)
       .catch(() => ({ code: 'no answer', retry: true }) as Answer & { retry: true; detail?: '' })
-    if (retry && key) return await pause(200).then(() => request(name, data, key))
+    if (retry && key) return await pause(200).then(() => request(name, data, key, limitMs))
     return code === undefined ? { result } : { code, reason, text: detail ?? '' }
   }
   return { uid, deviceId: 'http:d', request }

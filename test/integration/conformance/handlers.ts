@@ -18,6 +18,8 @@ import { type Stage, shortPrefix } from './stage.ts'
 
 const patienceMs = 60_000
 
+const nested = (levels: number): unknown => (levels === 0 ? 1 : { a: nested(levels - 1) })
+
 const inEachLanguage = <T>(step: (language: Language) => Promise<T>) =>
   Promise.all(languages.map(step))
 
@@ -92,18 +94,53 @@ export function handlerTests(stageOf: () => Stage): void {
           reason: 'ORDER_SHIPPED',
           text: 'Über the limit'
         })
+        // The data has one level more than `echo`, and a wrapped result has two more.
+        const deep = (levels: number, fields = {}) =>
+          request(name, dataWith({ echo: nested(levels), ...fields }))
+        expect(await deep(30)).toEqual({ result: nested(30) })
+        expect((await deep(31)).code).toBe('REQUEST_TOO_LARGE')
+        expect((await deep(29, { wraps: true })).result).toEqual([[nested(29)]])
+        expect((await deep(30, { wraps: true })).code).toBe('HANDLER_FAILED')
         const failed = await request(name, dataWith({ fail: true }))
         expect(failed.code).toBe('HANDLER_FAILED')
         expect(failed.text).not.toContain('secret')
       }
       // Both users choose the same key and the same data, each on two devices at once.
-      const data = { id: 'twice' }
+      const data = { sku: 'x', id: 'twice', lines: [{ qty: 1, price: 2.5 }] }
       const answers = await Promise.all(callers.map(({ request }) => request(name, data, 'k')))
       expect(answers.map(({ result }) => result.uid)).toEqual(callers.map(({ uid }) => uid))
       expect((await callers[0]!.request(name, dataWith(), 'k')).code).toBe('IDEMPOTENCY_KEY_REUSED')
       expect((await foreign).code).toBe('NO_HANDLER')
       expect(await instance.stop('SIGTERM')).toBe(0)
       expect(instance.ran.filter(id => id === data.id)).toHaveLength(2)
+    })
+  })
+
+  it('handlers that outlive their deadlines count for their user, and prolong a drain', async () => {
+    const stage = stageOf()
+    const [eve, ann, , annByHttp] = await callersOf(stage, ['eve', 'ann'])
+    const soon = { timeout: patienceMs }
+    await inEachLanguage(async language => {
+      const name = `${language}.run`
+      const instance = await started(stage, language, { name: 'a', concurrency: 8 })
+      const late = async () => {
+        const { code } = await eve!.request(name, { id: 'late', waits: true }, undefined, 150)
+        return code === 'OVERLOADED' && instance.ran.length >= 2
+      }
+      await expect.poll(late, soon).toBe(true)
+      expect(instance.ran).toHaveLength(2)
+      const first = await ann!.request(name, { id: 'keyed' }, 'k')
+      expect(first.result.name).toBe('a')
+
+      const stopped = instance.stop('SIGTERM')
+      const isDraining = async () => (await ann!.request(name, dataWith(), undefined, 200)).code
+      await expect.poll(isDraining, soon).toBe('NO_HANDLER')
+      for (const { request } of [ann!, annByHttp!]) {
+        expect(await request(name, { id: 'keyed' }, 'k')).toEqual(first)
+      }
+      instance.release()
+      expect(await stopped).toBe(0)
+      expect(instance.ran.filter(id => id === 'released')).toHaveLength(2)
     })
   })
 
@@ -141,11 +178,18 @@ export function handlerTests(stageOf: () => Stage): void {
     await expect.poll(listed, soon).toEqual(['a4', 'a4', 'b4', 'b4', 'c4', 'c4'])
 
     const chosen = [uids[0]!, uids[5]!]
+    const keyed = (key: string) =>
+      inEachLanguage(
+        async one => (await callers[0]!.request(`${one}.run`, { id: key }, key)).result.name
+      )
+    expect(await keyed('before')).toEqual(['a', 'a'])
     await grey.set({ version: '2', percent: 0, uids: chosen, prefixes: [] })
     const released = everywhere(uid => (chosen.includes(uid) ? '2' : '1'))
     await expect.poll(() => places('version'), soon).toEqual(released)
+    expect([...(await keyed('before')), ...(await keyed('during'))]).toEqual(['a', 'a', 'c', 'c'])
     await grey.undo('')
     await expect.poll(() => places('name'), soon).toEqual(everywhere(() => 'a'))
+    expect(await keyed('during')).toEqual(['c', 'c'])
 
     // These handlers use their client while it drains.
     const slow = dataWith({ delayMs: 300, send: 'drained' })

@@ -1,15 +1,22 @@
 // An instance in Node, for handlers.ts. python_instance.py does the same. Each run of a handler
-// prints a line. SIGTERM drains the instance.
+// prints a line. SIGTERM drains the instance, and SIGUSR2 releases the handlers that wait.
 import { setTimeout as pause } from 'node:timers/promises'
 import { HandlerError, LogicClient } from 'ringset'
 
-const { prefix, name, version, key, credentialFile, addresses } = JSON.parse(process.argv[2])
+const given = JSON.parse(process.argv[2])
+const { prefix, name, version, key, concurrency, credentialFile, addresses } = given
+const released = new Promise(resolve => process.once('SIGUSR2', resolve))
 const log = { debug() {}, info() {}, warn() {}, error() {} }
 const logic = new LogicClient({ addresses, credentialFile, name, log, deadlineMs: 60_000 })
 
 async function run({ uid, deviceId, tenant, data }) {
   console.log(JSON.stringify({ ran: data.id }))
   await pause(data.hangsAt === name ? 60_000 : (data.delayMs ?? 0))
+  if (data.waits) {
+    await released
+    console.log(JSON.stringify({ ran: 'released' }))
+  }
+  if (data.wraps) return [[data.echo]]
   if (data.refuse) throw new HandlerError(data.refuse, 'Über the limit')
   if (data.fail) throw new Error('a secret')
   if (data.send) await logic.append({ uid: 'shop', to: uid, body: data.send })
@@ -17,7 +24,7 @@ async function run({ uid, deviceId, tenant, data }) {
 }
 
 process.once('SIGTERM', () => logic.close())
-await logic.serve({ [`${prefix}.run`]: run }, { key, version }).then(
+await logic.serve({ [`${prefix}.run`]: run }, { key, version, concurrency }).then(
   () => console.log(JSON.stringify({ start: 'ok' })),
   async ({ code }) => {
     console.log(JSON.stringify({ start: code }))

@@ -15,6 +15,7 @@ from ringset import HandlerError, HandlerRequest, LogicClient, RingsetError, p2p
 given = json.loads(sys.argv[1])
 name, version = given["name"], given["version"]
 logic = LogicClient(given["addresses"], given["credentialFile"], name=name, timeout_s=60)
+released = asyncio.Event()
 logging.disable()
 
 
@@ -37,6 +38,11 @@ async def run(request: HandlerRequest) -> Any:
     data = request.data
     report(ran=data["id"])
     await asyncio.sleep(60 if data.get("hangsAt") == name else data.get("delayMs", 0) / 1000)
+    if "waits" in data:
+        await released.wait()
+        report(ran="released")
+    if "wraps" in data:
+        return [[data["echo"]]]
     if "send" in data:
         await logic.append("shop", p2p_session("shop", request.uid), data["send"])
     return result_of(request)
@@ -50,10 +56,14 @@ def run_in_thread(request: HandlerRequest) -> Any:
 async def main() -> None:
     stop = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
+    asyncio.get_running_loop().add_signal_handler(signal.SIGUSR2, released.set)
+    concurrency = given.get("concurrency", 100)
     handlers = {f"{given['prefix']}.run": run_in_thread if version == "2" else run}
     async with logic:
         try:
-            await logic.serve(handlers, key=given.get("key"), version=version)
+            await logic.serve(
+                handlers, key=given.get("key"), version=version, concurrency=concurrency
+            )
         except RingsetError as error:
             return report(start=error.code)
         report(start="ok")

@@ -250,7 +250,7 @@ export const requestErrors = {
   ),
   REQUEST_TOO_LARGE: refusal(
     460,
-    'The HTTP request is larger than the server API (1 MiB) or a proxy accepts.',
+    'The HTTP request is larger than the server API (1 MiB) or a proxy accepts, or the JSON of a request has too many levels or values.',
     'Send smaller batches, or raise the limit of the proxy, such as `client_max_body_size` of nginx.'
   ),
   NO_ENTRY_POINT: temporaryRefusal(

@@ -28,7 +28,10 @@ export interface ServeOptions {
   readonly version?: string | undefined
   /** The sets whose users this instance serves. Default: all, also those that are added later. */
   readonly sets?: readonly string[] | undefined
-  /** The largest number of handlers that run at the same time. Default: 1,000. */
+  /**
+   * The largest number of handlers that run at the same time. Default: 1,000. One user gets a
+   * quarter of them, and at most 32.
+   */
   readonly concurrency?: number | undefined
 }
 

@@ -17,6 +17,8 @@ import { HandlerRunner } from './handler-runner.ts'
 const offerMs = 1_000
 /** A start and a stop wait this long for a gateway that does not answer. */
 const gatewayWaitMs = 2_000
+/** A stop waits this long for the running handlers, whatever their deadlines are. */
+const drainMs = 60_000
 const pollMs = 10
 /** The sequences of offers. The answer repeats it, and so says which state the gateway knows. */
 const offerSequences = { serving: 1, stopping: 2 } as const
@@ -108,7 +110,7 @@ export class HandlerHost {
     this.#isStarted = true
   }
 
-  /** Resolves when no gateway sends requests any more, and all results have been sent. */
+  /** Resolves when no gateway sends new requests, and the handlers have returned or had `drainMs`. */
   async drain(): Promise<void> {
     this.#offer = { ...this.#offer, isStopping: true }
     this.#offerToAll()
@@ -116,10 +118,9 @@ export class HandlerHost {
       timeoutMs: gatewayWaitMs,
       intervalMs: pollMs
     })
-    await waitUntil(() => this.#runner.isIdle(performance.now()), {
-      timeoutMs: handlerLimits.timeoutMs,
-      intervalMs: pollMs
-    })
+    await waitUntil(() => this.#runner.running === 0, { timeoutMs: drainMs, intervalMs: pollMs })
+    const { running } = this.#runner
+    if (running > 0) this.#log.warn('handlers_abandoned', { running })
   }
 
   tick(nowMs: number): void {

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto'
+import { Tally } from '@ringset/core/base/collections/tally.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson, withSortedKeys } from '@ringset/core/base/parse-json.ts'
 import type { Log } from '@ringset/core/base/ports.ts'
-import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+import { handlerLimits, isTooDeep } from '@ringset/core/protocol/handlers/handler-kinds.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { type Handler, HandlerError } from './handler-api.ts'
 import { ServedUsers } from './served-users.ts'
@@ -12,10 +14,11 @@ type Reply = (result: Result) => void
 
 /** Attempts that wait for one run of a handler. The oldest ones have usually been given up. */
 const repliesMax = 32
+/** The handlers of one user that run at once, also after their deadlines. */
+const userRunsMax = { count: 32, shareOfConcurrency: 1 / 4 } as const
 
 interface Running {
   readonly digest: string
-  readonly deadlineAtMs: number
   readonly replies: Reply[]
 }
 
@@ -29,19 +32,23 @@ const only = (outcome: Result['outcome']): Result => ({
 export class HandlerRunner {
   readonly #handlers: ReadonlyMap<string, Handler>
   readonly #concurrency: number
+  readonly #concurrencyOfUser: number
   readonly #log: Log
   readonly #users = new ServedUsers()
   readonly #running = new Map<string, Running>()
+  readonly #runningOfUsers = new Tally()
 
   constructor(handlers: ReadonlyMap<string, Handler>, concurrency: number, log: Log) {
     this.#handlers = handlers
     this.#concurrency = concurrency
+    const share = Math.ceil(concurrency * userRunsMax.shareOfConcurrency)
+    this.#concurrencyOfUser = Math.min(share, userRunsMax.count)
     this.#log = log
   }
 
-  /** Whether no handler runs whose deadline has not passed. */
-  isIdle(nowMs: number): boolean {
-    return [...this.#running.values()].every(({ deadlineAtMs }) => deadlineAtMs <= nowMs)
+  /** The handlers that have not returned, also those whose deadline has passed. */
+  get running(): number {
+    return this.#running.size
   }
 
   sweep(nowMs: number): void {
@@ -56,15 +63,20 @@ export class HandlerRunner {
 
   /** Returns the result if no handler has to run for it. */
   #take(request: Request, reply: Reply): Result | undefined {
-    const { uid, name, mode, onlyIfKnown } = request
-    const nowMs = performance.now()
-    if (onlyIfKnown && !this.#users.has(uid)) return only('stranger')
-    this.#users.touch(uid, nowMs)
+    const { uid, name, mode, accepts } = request
+    const runsOfUser = this.#runningOfUsers.get(uid)
+    if (accepts !== 'any' && runsOfUser === 0 && !this.#users.has(uid)) return only('stranger')
     const isKeyed = mode === 'keyed'
     const id = `${name} ${request.id}`
     const runId = JSON.stringify([uid, isKeyed, id])
-    const digest = createHash('sha256').update(request.data).digest('base64')
     const earlier = this.#running.get(runId) ?? this.#users.find(uid, isKeyed, id)
+    if (earlier === undefined && accepts === 'knownRequest') return only('forgotten')
+    this.#users.touch(uid, performance.now())
+    const data = parsed(request.data)
+    if (data === undefined) return only('malformed')
+    // An application that repeats a request may encode the same value in another way.
+    const content = isKeyed ? JSON.stringify(withSortedKeys(data)) : request.data
+    const digest = createHash('sha256').update(content).digest('base64')
     if (earlier !== undefined) {
       if (earlier.digest !== digest) return only('reused')
       if ('result' in earlier) return earlier.result
@@ -72,11 +84,14 @@ export class HandlerRunner {
       return undefined
     }
     if (mode === 'recover') return only('forgotten')
-    if (this.#running.size >= this.#concurrency) return only('busy')
-    const running = { digest, deadlineAtMs: nowMs + request.timeoutMs, replies: [reply] }
+    const isFull = this.running >= this.#concurrency || runsOfUser >= this.#concurrencyOfUser
+    if (isFull) return only('busy')
+    const running = { digest, replies: [reply] }
     this.#running.set(runId, running)
-    void this.#run(request).then(result => {
+    this.#runningOfUsers.add(uid, 1)
+    void this.#run(request, data).then(result => {
       this.#running.delete(runId)
+      this.#runningOfUsers.add(uid, -1)
       this.#users.keep(uid, isKeyed, id, { digest, result }, performance.now())
       for (const waiting of running.replies) waiting(result)
     })
@@ -84,22 +99,21 @@ export class HandlerRunner {
   }
 
   /** Never rejects. */
-  async #run({ name, uid, deviceId, tenant, mode, id, ...request }: Request): Promise<Result> {
-    let data: unknown
-    try {
-      data = JSON.parse(request.data.toString())
-    } catch {
-      return only('malformed')
-    }
+  async #run(request: Request, data: unknown): Promise<Result> {
+    const { name, uid, deviceId, tenant, mode, id } = request
     const deadline = new AbortController()
     const timer = setTimeout(() => deadline.abort(new RingsetError('TIMEOUT')), request.timeoutMs)
     const key = mode === 'keyed' ? id : undefined
     const given = { name, uid, deviceId, tenant: tenant || undefined, data, key }
     try {
       const value = await this.#handlers.get(name)!({ ...given, signal: deadline.signal })
-      const json = ownBytes(JSON.stringify(value) ?? 'null')
+      const text = JSON.stringify(value) ?? 'null'
+      const json = ownBytes(text)
       if (json.length > handlerLimits.resultBytes) {
         throw new RangeError(`the result has more than ${handlerLimits.resultBytes} bytes`)
+      }
+      if (isTooDeep(text)) {
+        throw new RangeError(`the result has more than ${handlerLimits.depth} levels`)
       }
       return { outcome: 'done', reason: '', data: json }
     } catch (error) {
@@ -112,6 +126,12 @@ export class HandlerRunner {
       clearTimeout(timer)
     }
   }
+}
+
+/** Undefined if the data is not JSON, or has too many levels. */
+function parsed(data: Buffer): unknown {
+  const text = data.toString()
+  return isTooDeep(text) ? undefined : parseJson(text)
 }
 
 /** A kept result in the shared pool of `Buffer.from` would keep the whole pool in memory. */

@@ -49,3 +49,20 @@ it('16 requests are in flight, and one that never leaves has certainly had no ef
   expect(answers).toHaveLength(17)
   expect(await results[17]).toBe('OVERLOADED')
 })
+
+it('4 large requests are in flight, and refused ones are not followed at once', async () => {
+  const window = new AttemptWindow()
+  let attempts = 0
+  const refuse: Attempt = async () => {
+    attempts++
+    throw new RingsetError('OVERLOADED')
+  }
+  const attempt: Attempt = request => window.run(request, undefined, refuse)
+  const results = Array.from({ length: 100 }, () =>
+    requestHandler(attempt, 'a', 'x'.repeat(60_000), {}).catch(({ code }) => code)
+  )
+  await vi.advanceTimersByTimeAsync(999)
+  expect(attempts).toBe(4 * 5)
+  await vi.runAllTimersAsync()
+  expect(new Set(await Promise.all(results))).toEqual(new Set(['OVERLOADED']))
+})

@@ -1,15 +1,22 @@
-import { Queue } from '@ringset/core/base/collections/queue.ts'
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import * as rules from '@ringset/core/protocol/arguments.ts'
-import { handlerLimits, isHandlerName } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+import {
+  handlerLimits,
+  isHandlerName,
+  isTooDeep
+} from '@ringset/core/protocol/handlers/handler-kinds.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type { HandlerRequestOptions, HttpMethod } from '../api.ts'
 import { aborted } from '../client-ended.ts'
 
 /** Requests of one client that are in flight. Further ones wait here, and not before messages. */
 const requestsAtOnce = 16
+/** A request counts once for each such part of its data: a message is sent after all of these. */
+const placeBytes = 16 * 1024
+/** A refused request keeps its places this long, so that refusals stay free of charge. */
+const refusedMs = 200
 const waitingMax = 1_000
 const retryMs = 100
 
@@ -31,7 +38,7 @@ const optionFields = rules.fields({
   key: rules.optional(rules.text(handlerLimits.idBytes))
 })
 
-/** Throws INVALID_ARGUMENT and BODY_TOO_LARGE. */
+/** Throws INVALID_ARGUMENT, BODY_TOO_LARGE and REQUEST_TOO_LARGE. */
 function encoded(data: unknown): Buffer {
   let json: string | undefined
   try {
@@ -40,6 +47,10 @@ function encoded(data: unknown): Buffer {
     throw rules.invalid('request.data', 'a value with a JSON form', undefined, cause)
   }
   const bytes = rules.body(json, 'request.data')
+  if (isTooDeep(json)) {
+    const text = `the data has more than ${handlerLimits.depth} levels`
+    throw new RingsetError('REQUEST_TOO_LARGE', text)
+  }
   if (bytes.length <= handlerLimits.dataBytes) return bytes
   throw new RingsetError(
     'BODY_TOO_LARGE',
@@ -99,10 +110,11 @@ export async function requestHandler(
   }
 }
 
-/** Limits the attempts of one client that are in flight. */
+/** Limits the number and the bytes of the attempts of one client that are in flight. */
 export class AttemptWindow {
-  readonly #waiting = new Queue<() => boolean>()
-  #running = 0
+  /** The oldest one first. */
+  readonly #waiting = new Set<{ readonly places: number; begin(): void }>()
+  #free = requestsAtOnce
 
   /** Rejects with OVERLOADED if the request finds no place in its time, and with CANCELLED. */
   async run(
@@ -111,42 +123,53 @@ export class AttemptWindow {
     attempt: Attempt
   ): Promise<PayloadOf<'REQUEST_OK'>> {
     const deadlineAtMs = performance.now() + request.timeoutMs
-    if (this.#running < requestsAtOnce) this.#running++
-    else await this.#turn(request.timeoutMs, signal)
+    const places = Math.ceil(request.data.length / placeBytes)
+    if (this.#waiting.size === 0 && places <= this.#free) this.#free -= places
+    else await this.#turn(places, request.timeoutMs, signal)
+    let isRefused = false
     try {
       const timeoutMs = Math.max(Math.ceil(deadlineAtMs - performance.now()), 1)
       return await attempt({ ...request, timeoutMs })
+    } catch (error) {
+      isRefused = ['OVERLOADED', 'RATE_LIMITED'].includes((error as RingsetError).code)
+      throw error
     } finally {
-      this.#passOn()
+      if (isRefused) setTimeout(() => this.#release(places), refusedMs)
+      else this.#release(places)
     }
   }
 
-  #turn(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+  #turn(places: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     const overload = (): RingsetError =>
-      new RingsetError('OVERLOADED', `${requestsAtOnce} earlier requests have no result yet`, {
+      new RingsetError('OVERLOADED', 'too many earlier requests have no result yet', {
         retryAfterMs: timeoutMs
       })
     return new Promise((resolve, reject) => {
       if (this.#waiting.size >= waitingMax) throw overload()
-      let isWaiting = true
-      const end = (error?: RingsetError): boolean => {
-        if (!isWaiting) return false
-        isWaiting = false
+      const end = (error?: RingsetError): void => {
+        this.#waiting.delete(waiting)
         clearTimeout(timer)
         signal?.removeEventListener('abort', abort)
-        if (error) reject(error)
-        else resolve()
-        return true
+        if (error) {
+          reject(error)
+          // The next request may be smaller.
+          this.#release(0)
+        } else resolve()
       }
-      const abort = (): boolean => end(aborted(signal!))
+      const waiting = { places, begin: end }
+      const abort = (): void => end(aborted(signal!))
       const timer = setTimeout(() => end(overload()), timeoutMs)
       signal?.addEventListener('abort', abort)
-      this.#waiting.push(end)
+      this.#waiting.add(waiting)
     })
   }
 
-  #passOn(): void {
-    while (this.#waiting.size > 0) if (this.#waiting.shift()!()) return
-    this.#running--
+  #release(places: number): void {
+    this.#free += places
+    for (const next of this.#waiting) {
+      if (next.places > this.#free) return
+      this.#free -= next.places
+      next.begin()
+    }
   }
 }

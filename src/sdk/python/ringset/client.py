@@ -119,7 +119,7 @@ class LogicClient(_Client):
         await self._thread().run(Calls.serve, Handlers(handlers, asyncio.get_running_loop()), options)
 
     async def close(self) -> None:
-        """Lets running handlers finish, and ends all calls of this process with CLIENT_CLOSED."""
+        """Waits up to 60 s for running handlers, and ends this process's calls: CLIENT_CLOSED."""
         if self._is_serving:
             await self._thread().run(Calls.drain)
         self._is_closed = True
@@ -190,7 +190,7 @@ class BlockingLogicClient(_Client):
         self._thread().run_blocking(Calls.serve, Handlers(handlers, None), options)
 
     def close(self) -> None:
-        """Lets running handlers finish, and ends all calls of this process with CLIENT_CLOSED."""
+        """Waits up to 60 s for running handlers, and ends this process's calls: CLIENT_CLOSED."""
         if self._is_serving:
             self._thread().run_blocking(Calls.drain)
         self._is_closed = True

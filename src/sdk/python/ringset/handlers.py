@@ -20,6 +20,7 @@ _HTTP_METHODS = {"GET", "POST", "PUT", "PATCH", "DELETE"}
 _NAMES = 256
 _TEXT_BYTES = 1000
 _RESULT_BYTES = 256 * 1024
+_DEPTH = 31
 
 log = logging.getLogger("ringset")
 
@@ -92,12 +93,26 @@ class Handlers:
             data = text.encode(errors="backslashreplace")
             if len(data) > _RESULT_BYTES:
                 raise ValueError(f"the result has more than {_RESULT_BYTES} bytes")
+            check_depth(value)
             return Result(Outcome.DONE, data=data)
         except HandlerError as error:
             return Result(Outcome.REFUSED, error.reason, error.text.encode())
         except (Exception, asyncio.CancelledError):
             log.exception("the handler %s has failed for %s", request.name, request.uid)
             return Result(Outcome.FAILED)
+
+
+def check_depth(value: Any) -> None:
+    """Raises ValueError if the data of a request or a result has too many levels."""
+    level = [value]
+    for _ in range(_DEPTH + 1):
+        nested = [each for each in level if isinstance(each, (dict, list, tuple))]
+        if not nested:
+            return
+        level = [
+            item for each in nested for item in (each.values() if isinstance(each, dict) else each)
+        ]
+    raise ValueError(f"the value has more than {_DEPTH} levels")
 
 
 async def _in_thread(handler: Handler, request: HandlerRequest) -> Any:

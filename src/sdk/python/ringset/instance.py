@@ -3,18 +3,20 @@
 import asyncio
 import hashlib
 import json
+import math
 import secrets
 import time
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from typing import Any
 from weakref import WeakKeyDictionary
 
 from . import packets
 from .errors import RingsetError
-from .handlers import HandlerRequest, Handlers, log
+from .handlers import HandlerRequest, Handlers, check_depth, log
 from .link import Link
-from .packets import Handle, Kind, Mode, Outcome, Result
+from .packets import Accepts, Handle, Kind, Mode, Outcome, Result
 from .routing import Routing
 from .served_users import Kept, ServedUsers
 from .sessions import checked
@@ -24,7 +26,10 @@ from .wire import Frame, Reader
 _OFFER_S = 0.5
 _GATEWAY_WAIT_S = 2.0
 """A start and a stop wait this long for a gateway that does not answer."""
-_DEADLINE_MAX_S = 60.0
+_DRAIN_S = 60.0
+"""A stop waits this long for the running handlers, whatever their deadlines are."""
+_USER_RUNS, _USER_SHARE = 32, 1 / 4
+"""The handlers of one user that run at once: their number, and their share of `concurrency`."""
 _POLL_S = 0.01
 _REPLIES = 32
 _SERVING, _STOPPING = 1, 2
@@ -74,6 +79,8 @@ class Instance:
         """The last answer of each gateway, by its link and its index there."""
         self._users = ServedUsers()
         self._running: dict[tuple[str, bool, str], _Running] = {}
+        self._running_of_users = Counter[str]()
+        self._concurrency_of_user = min(math.ceil(options.concurrency * _USER_SHARE), _USER_RUNS)
         self._is_started = False
         self._offers = asyncio.create_task(self._repeat_offers())
 
@@ -96,12 +103,13 @@ class Instance:
         self._is_started = True
 
     async def drain(self) -> None:
-        """Returns when no gateway sends requests any more, and all results have been sent."""
+        """Returns when no gateway sends new requests, and the handlers have had time to return."""
         self._sequence = _STOPPING
         self.on_open()
         await _until(lambda: _SERVING not in map(self._state, self._gateways()), _GATEWAY_WAIT_S)
-        running = self._running.values()
-        await _until(lambda: all(e.deadline <= time.monotonic() for e in running), _DEADLINE_MAX_S)
+        await _until(lambda: not self._running, _DRAIN_S)
+        if self._running:
+            log.warning("%d handlers have not returned, and are abandoned", len(self._running))
         await _until(self._routing.is_flushed, _GATEWAY_WAIT_S)
 
     def close(self) -> None:
@@ -157,11 +165,21 @@ class Instance:
             await asyncio.sleep(_OFFER_S)
 
     def _take(self, handle: Handle, reply: _Reply) -> None:
-        if handle.only_if_known and handle.uid not in self._users:
+        runs_of_user = self._running_of_users[handle.uid]
+        if handle.accepts != Accepts.ANY and not runs_of_user and handle.uid not in self._users:
             return reply(Result(Outcome.STRANGER))
         run_id = handle.uid, handle.mode == Mode.KEYED, f"{handle.name} {handle.id}"
-        digest = hashlib.sha256(handle.data).digest()
-        earlier = self._users.find(*run_id) or self._running.get(run_id)
+        earlier = self._running.get(run_id) or self._users.find(*run_id)
+        if not earlier and handle.accepts == Accepts.KNOWN_REQUEST:
+            return reply(Result(Outcome.FORGOTTEN))
+        self._users.touch(handle.uid)
+        try:
+            data = json.loads(handle.data.decode(), parse_constant=_refuse_constant)
+            check_depth(data)
+            digest = _digest(handle)
+        except (ValueError, RecursionError):
+            return reply(Result(Outcome.MALFORMED))
+        is_full = len(self._running) >= self._options.concurrency
         if earlier and earlier.digest != digest:
             reply(Result(Outcome.REUSED))
         elif isinstance(earlier, Kept):
@@ -170,28 +188,41 @@ class Instance:
             earlier.replies.append(reply)
         elif handle.mode == Mode.RECOVER:
             reply(Result(Outcome.FORGOTTEN))
-        elif len(self._running) >= self._options.concurrency:
+        elif is_full or runs_of_user >= self._concurrency_of_user:
             reply(Result(Outcome.BUSY))
         else:
             running = _Running(digest, time.monotonic() + handle.timeout_ms / 1000)
             running.replies.append(reply)
-            running.task = asyncio.create_task(self._run(handle, run_id))
+            running.task = asyncio.create_task(self._run(handle, data, run_id))
             self._running[run_id] = running
+            self._running_of_users[handle.uid] += 1
 
-    async def _run(self, handle: Handle, run_id: tuple[str, bool, str]) -> None:
+    async def _run(self, handle: Handle, data: Any, run_id: tuple[str, bool, str]) -> None:
         running = self._running[run_id]
-        try:
-            data = json.loads(handle.data.decode(), parse_constant=_refuse_constant)
-        except (ValueError, RecursionError):
-            result = Result(Outcome.MALFORMED)
-        else:
-            key = handle.id if handle.mode == Mode.KEYED else None
-            who = handle.name, handle.uid, handle.device_id, handle.tenant or None
-            result = await self._handlers.run(HandlerRequest(*who, data, key, running.deadline))
+        key = handle.id if handle.mode == Mode.KEYED else None
+        who = handle.name, handle.uid, handle.device_id, handle.tenant or None
+        result = await self._handlers.run(HandlerRequest(*who, data, key, running.deadline))
         del self._running[run_id]
+        self._running_of_users[handle.uid] -= 1
+        if not self._running_of_users[handle.uid]:
+            del self._running_of_users[handle.uid]
         self._users.keep(*run_id, Kept(running.digest, result))
         for reply in running.replies:
             reply(result)
+
+
+def _digest(handle: Handle) -> bytes:
+    """An application that repeats a request may encode the same value in another way."""
+    content = handle.data
+    if handle.mode == Mode.KEYED:
+        content = json.dumps(json.loads(content, parse_float=_number), sort_keys=True).encode()
+    return hashlib.sha256(content).digest()
+
+
+def _number(text: str) -> float:
+    """1.0 and 1 are the same number in JSON."""
+    value = float(text)
+    return int(value) if value.is_integer() and abs(value) <= 2**53 else value
 
 
 def _refuse_constant(name: str) -> None:

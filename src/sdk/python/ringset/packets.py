@@ -30,6 +30,12 @@ class Kind(IntEnum):
     SEQUENCE_OK = 79
 
 
+class Accepts(IntEnum):
+    ANY = 0
+    KNOWN_USER = 1
+    KNOWN_REQUEST = 2
+
+
 class Mode(IntEnum):
     ONCE = 0
     RECOVER = 1
@@ -97,7 +103,7 @@ class Handle:
     uid: str
     device_id: str
     tenant: str
-    only_if_known: bool
+    accepts: int
     name: str
     id: str
     mode: int
@@ -149,7 +155,7 @@ def handle_ok(result: Result) -> bytes:
 
 
 def read_handle(reader: Reader) -> Handle:
-    who = reader.text(), reader.text(), reader.text(), reader.u8() == 1
+    who = reader.text(), reader.text(), reader.text(), reader.u8()
     what = reader.text(), reader.text(), reader.u8(), reader.uint()
     return Handle(*who, *what, reader.take(reader.uint()))
 

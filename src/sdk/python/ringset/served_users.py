@@ -61,9 +61,13 @@ class ServedUsers:
     def __contains__(self, uid: str) -> bool:
         return uid in self._users
 
+    def touch(self, uid: str) -> None:
+        """Notes a request of the user."""
+        self._touched(uid)
+
     def find(self, uid: str, is_keyed: bool, request_id: str) -> Kept | None:
-        """Also notes a request of the user."""
-        return self._touched(uid).results(is_keyed).by_id.get(request_id)
+        user = self._users.get(uid)
+        return user.results(is_keyed).by_id.get(request_id) if user else None
 
     def keep(self, uid: str, is_keyed: bool, request_id: str, kept: Kept) -> None:
         user = self._touched(uid)

@@ -38,7 +38,7 @@ export class GatewayCaller {
       if (this.#pending.size >= pendingMax) throw new RingsetError('OVERLOADED')
       const gateway = this.#gatewayOf(uid)
       const sequence = ++this.#sequence
-      const handle = { ...request, uid, deviceId, tenant: '', onlyIfKnown: false }
+      const handle = { ...request, uid, deviceId, tenant: '', accepts: 'any' } as const
       const sent = packet('HANDLE', handle, { bootId: this.#env.bootId, sequence })
       if (!this.#env.send(gateway, sent)) {
         this.#avoidedAtMs.set(gateway, this.#env.nowMs())

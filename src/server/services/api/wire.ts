@@ -13,7 +13,7 @@ import {
 } from '@bufbuild/protobuf'
 import { type Value, ValueSchema } from '@bufbuild/protobuf/wkt'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { parseExactJson } from '@ringset/core/base/parse-json.ts'
+import { parseExactJson, withSortedKeys } from '@ringset/core/base/parse-json.ts'
 import { withBase64 } from '@ringset/core/protocol/content/content-json.ts'
 import { admitJson, type ShapeLimits } from '@ringset/core/protocol/work/json-shape.ts'
 import { textOfBody } from '@ringset/net/body-text.ts'
@@ -118,21 +118,11 @@ function hasLongInteger(struct: unknown): boolean {
   return size > Number.MAX_SAFE_INTEGER && size <= 2 ** 64
 }
 
-/**
- * The keys of a `Struct` have no order: Go and PostgreSQL's `jsonb` change it. A retry must still
- * have the same content as the first call.
- */
-function withSortedKeys(struct: unknown): unknown {
-  if (Array.isArray(struct)) return struct.map(withSortedKeys)
-  if (typeof struct !== 'object' || struct === null) return struct
-  const entries = Object.entries(struct).sort(([a], [b]) => (a < b ? -1 : 1))
-  return Object.fromEntries(entries.map(([key, value]) => [key, withSortedKeys(value)]))
-}
-
 function plainValue(field: DescField, value: unknown, name: string): unknown {
   if (value === undefined) return value
   if (isStruct(field)) {
     const json = isValue(field) ? wellFormed(() => toJson(ValueSchema, value as Value)) : value
+    // Go and PostgreSQL's `jsonb` reorder keys. A retry must still have the same content.
     if (!hasLongInteger(json)) return withSortedKeys(json)
     throw malformed(`${name} has an integer above 2^53 − 1; send it as a string`)
   }

@@ -154,3 +154,48 @@ it('an instance cannot keep a request in a loop, or send a malformed refusal', (
   h.reply(h.take('HANDLE')[0]!, 'HANDLE_OK', { ...done, outcome: 'refused', reason: 'a\nb' })
   expect(h.errors(connId)).toEqual(['HANDLER_FAILED', 'HANDLER_FAILED'])
 })
+
+/** Answers the next HANDLE. Returns its instance, and what that may accept. */
+function asked(h: Harness, outcome: PayloadOf<'HANDLE_OK'>['outcome']): string {
+  const [handle] = h.take('HANDLE')
+  h.reply(handle!, 'HANDLE_OK', { ...done, outcome })
+  return `${handle!.to} ${handle!.packet.payload.accepts}`
+}
+
+it.for([
+  ['is stopping', { isStopping: true }],
+  ['has another version', { version: '2' }]
+] as const)('a repetition first reaches an instance that %s', ([, change]) => {
+  const h = new Harness()
+  const connId = h.online()
+  h.offer(1, change)
+  h.offer(2)
+  const [lookUp, usual] = ['client/1 knownRequest', 'client/2 any']
+  h.request(connId)
+  expect(asked(h, 'done')).toBe(usual)
+  for (const mode of ['keyed', 'recover'] as const) {
+    h.request(connId, { mode })
+    expect(asked(h, 'done')).toBe(lookUp)
+  }
+  for (const outcome of ['forgotten', 'stranger'] as const) {
+    h.request(connId, { mode: 'keyed' })
+    expect([asked(h, outcome), asked(h, 'done')]).toEqual([lookUp, usual])
+  }
+  h.request(connId, { mode: 'keyed' })
+  expect(asked(h, 'done')).toBe(usual)
+  expect(h.links.take(connId, 'REQUEST_OK')).toHaveLength(6)
+})
+
+it('the only instance answers repetitions while it stops, and its end fails no new request', () => {
+  const h = new Harness()
+  const connId = h.online()
+  h.offer(1, { isStopping: true })
+  h.request(connId, { mode: 'recover' })
+  expect(asked(h, 'done')).toBe('client/1 knownRequest')
+  h.request(connId, { mode: 'keyed' })
+  expect(h.take('HANDLE')).toHaveLength(1)
+  h.transfer.handlers.instances.remove('client/1')
+  h.offer(2)
+  expect(asked(h, 'done')).toBe('client/2 any')
+  expect(h.links.take(connId, 'REQUEST_OK')).toHaveLength(2)
+})

@@ -25,8 +25,6 @@ const pendingMax = {
 } as const
 /** A request waits this long for an instance, for example after the start of the gateway. */
 const instanceWaitMs = 2_000
-/** The price of a request in the budget of its user, in addition to its data and its result. */
-const requestPriceBytes = 4 * 1024
 const busyRetryMs = 200
 
 /** What the caller gets for the outcomes without a result. */
@@ -57,6 +55,8 @@ interface Pending extends WheelEntry {
   readonly strangers: HandlerInstance[]
   /** The instance that has it. */
   instance: HandlerInstance | undefined
+  /** That instance only looks for an earlier attempt. */
+  isLookUp: boolean
 }
 
 type HandlerPacket = Packet<'OFFER' | 'HANDLE' | 'HANDLE_OK'>
@@ -160,6 +160,7 @@ export class HandlerRequests implements Ticking {
       isCharged: false,
       strangers: [],
       instance: undefined,
+      isLookUp: false,
       wakeAtMs: 0,
       wakeTick: -1
     }
@@ -194,26 +195,43 @@ export class HandlerRequests implements Ticking {
     return true
   }
 
-  /** Sends the request to the first candidate that has not declined it. */
+  /**
+   * Sends the request to the first instance that has not declined it. If it can be a repetition,
+   * the former instances of the user precede the candidates.
+   */
   #place(pending: Pending): void {
-    const { asker, tenant, sequence, deadlineAtMs, strangers } = pending
-    const { uid, deviceId } = asker
-    const { name, id, mode, data } = pending.request.payload
-    const nowMs = this.#env.nowMs()
-    const candidates = this.instances.candidates(name, tenant, uid)
+    const { asker, tenant, deadlineAtMs, strangers } = pending
+    const { name, mode } = pending.request.payload
+    for (const former of mode === 'once' ? [] : this.instances.former(name, tenant, asker.uid)) {
+      if (!strangers.includes(former) && this.#send(pending, former, 'knownRequest')) return
+    }
+    const candidates = this.instances.candidates(name, tenant, asker.uid)
     const last = candidates.at(-1)
     if (last === undefined) {
       if (this.#unplaced.has(pending)) return
       this.#unplaced.add(pending)
+      const nowMs = this.#env.nowMs()
       // The caller must learn before its deadline that the request had no effect.
       this.#wheel.schedule(pending, nowMs + Math.min(instanceWaitMs, (deadlineAtMs - nowMs) / 2))
       return
     }
-    if (this.#unplaced.delete(pending)) this.#wheel.schedule(pending, deadlineAtMs)
     const instance = candidates.find(one => !strangers.includes(one)) ?? last
-    const timeoutMs = Math.floor(deadlineAtMs - nowMs)
-    const onlyIfKnown = instance !== last
-    const handle = { uid, deviceId, tenant, onlyIfKnown, name, id, mode, timeoutMs, data }
+    if (!this.#send(pending, instance, instance === last ? 'any' : 'knownUser')) {
+      this.#end(pending, busy())
+    }
+  }
+
+  /** False if the instance has no room, or the deadline has passed. */
+  #send(
+    pending: Pending,
+    instance: HandlerInstance,
+    accepts: PayloadOf<'HANDLE'>['accepts']
+  ): boolean {
+    const { asker, tenant, sequence, deadlineAtMs } = pending
+    const { uid, deviceId } = asker
+    const { name, id, mode, data } = pending.request.payload
+    const timeoutMs = Math.floor(deadlineAtMs - this.#env.nowMs())
+    const handle = { uid, deviceId, tenant, accepts, name, id, mode, timeoutMs, data }
     const isTaken =
       timeoutMs > 0 &&
       instance.pending < pendingMax.ofInstance &&
@@ -222,12 +240,12 @@ export class HandlerRequests implements Ticking {
         instance.endpoint,
         packet('HANDLE', handle, { bootId: this.#env.bootId, sequence })
       )
-    if (!isTaken) {
-      this.#end(pending, busy())
-      return
-    }
+    if (!isTaken) return false
+    if (this.#unplaced.delete(pending)) this.#wheel.schedule(pending, deadlineAtMs)
     pending.instance = instance
+    pending.isLookUp = accepts === 'knownRequest'
     this.#count(pending, 1)
+    return true
   }
 
   #count({ instance, request }: Pending, sign: 1 | -1): void {
@@ -241,24 +259,32 @@ export class HandlerRequests implements Ticking {
     const pending = bootId === this.#env.bootId ? this.#pending.get(sequence) : undefined
     const instance = pending?.instance
     if (pending === undefined || instance?.endpoint !== from) return
-    const { strangers } = pending
-    if (payload.outcome === 'stranger' && !strangers.includes(instance)) {
-      this.#count(pending, -1)
-      pending.instance = undefined
-      strangers.push(instance)
-      this.#place(pending)
+    const { strangers, isLookUp, asker } = pending
+    const { name } = pending.request.payload
+    const isStranger = payload.outcome === 'stranger'
+    if (isLookUp && isStranger) this.instances.notFound(name, asker.uid, instance)
+    const isDeclined = isStranger || (isLookUp && payload.outcome === 'forgotten')
+    if (isDeclined && !strangers.includes(instance)) {
+      this.#passOn(pending, instance)
       return
     }
-    if (strangers.length > 0) {
-      this.instances.found(pending.request.payload.name, pending.asker.uid, instance)
-    }
+    if (!isLookUp && strangers.length > 0) this.instances.found(name, asker.uid, instance)
     this.#end(pending, resultOf(payload))
+  }
+
+  #passOn(pending: Pending, instance: HandlerInstance): void {
+    this.#count(pending, -1)
+    pending.instance = undefined
+    pending.strangers.push(instance)
+    this.#place(pending)
   }
 
   #lost(instance: HandlerInstance): void {
     if (instance.pending === 0) return
     for (const pending of this.#pending.values()) {
-      if (pending.instance === instance) this.#end(pending, new RingsetError('HANDLER_LOST'))
+      if (pending.instance !== instance) continue
+      if (pending.isLookUp) this.#passOn(pending, instance)
+      else this.#end(pending, new RingsetError('HANDLER_LOST'))
     }
   }
 
@@ -311,7 +337,8 @@ export class HandlerRequests implements Ticking {
   }
 }
 
-const priceOf = ({ request }: Pending): number => requestPriceBytes + request.payload.data.length
+const priceOf = ({ request }: Pending): number =>
+  handlerLimits.priceBytes + request.payload.data.length
 
 const busy = (): RingsetError => new RingsetError('OVERLOADED', '', { retryAfterMs: busyRetryMs })
 

@@ -48,7 +48,22 @@ export class InstanceChoice<T extends Candidate> {
    * a higher hash than all older ones. Of n instances, about ln n have this property.
    */
   of(uid: string): T[] {
-    const version = this.#rules.of(uid)?.version ?? this.#usualVersion
+    return this.#ofVersion(uid, this.#versionOf(uid))
+  }
+
+  /** The instances of other versions that may have served the user under earlier rules. */
+  formerOf(uid: string): T[] {
+    const present = this.#versionOf(uid)
+    return [...this.#byVersion.keys()].flatMap(version =>
+      version === present ? [] : this.#ofVersion(uid, version)
+    )
+  }
+
+  #versionOf(uid: string): string {
+    return this.#rules.of(uid)?.version ?? this.#usualVersion
+  }
+
+  #ofVersion(uid: string, version: string): T[] {
     const found: T[] = []
     let highest = -1
     for (const { instance, salt } of this.#byVersion.get(version)!) {

@@ -29,6 +29,21 @@ export interface HandlerInstance extends Omit<PayloadOf<'OFFER'>, 'key'> {
   failures: number
 }
 
+/** The instances that offer one handler to one tenant, or to all users. */
+interface Pool {
+  /** Undefined if all are stopping. */
+  readonly choice: InstanceChoice<HandlerInstance> | undefined
+  readonly stopping: readonly HandlerInstance[]
+}
+
+/** What the instances have answered about a user since their last change. */
+interface Place {
+  /** It has taken the last request. */
+  instance?: HandlerInstance
+  /** The `former` instances that do not know the user. */
+  readonly strangers: HandlerInstance[]
+}
+
 /**
  * The instances that have offered handlers to this gateway. The gateway stores nothing: each
  * instance repeats its offer, and so a restarted gateway learns them again.
@@ -39,9 +54,9 @@ export class Instances {
   readonly #onRemoved: (instance: HandlerInstance) => void
   readonly #byEndpoint = new Map<EndpointId, HandlerInstance>()
   /** By tenant and name. Undefined after a change. */
-  #choices: Map<string, InstanceChoice<HandlerInstance>> | undefined
-  /** By name and uid: the instance that has taken the last request. */
-  readonly #places = new Map<string, HandlerInstance>()
+  #pools: Map<string, Pool> | undefined
+  /** By name and uid. */
+  readonly #places = new Map<string, Place>()
 
   /** @param hashKey returns the hash that the routing table has of an API key. */
   constructor(
@@ -134,32 +149,66 @@ export class Instances {
    * @param tenant empty for a user without one.
    */
   candidates(name: string, tenant: string, uid: string): HandlerInstance[] {
-    const place = this.#places.get(`${name} ${uid}`)
-    this.#choices ??= this.#index()
-    const choice = this.#choices.get(`${tenant} ${name}`) ?? this.#choices.get(` ${name}`)
-    const found = choice?.of(uid) ?? []
+    const place = this.#places.get(`${name} ${uid}`)?.instance
+    const found = this.#poolsOf(name, tenant).at(-1)?.choice?.of(uid) ?? []
     return place === undefined ? found : found.slice(Math.max(found.indexOf(place), 0))
+  }
+
+  /**
+   * The instances that get no new request of the user, but may have an earlier one: those that are
+   * stopping, and those of other versions.
+   */
+  former(name: string, tenant: string, uid: string): HandlerInstance[] {
+    const strangers = this.#places.get(`${name} ${uid}`)?.strangers ?? []
+    return this.#poolsOf(name, tenant)
+      .flatMap(({ stopping, choice }) => [...stopping, ...(choice?.formerOf(uid) ?? [])])
+      .filter(instance => !strangers.includes(instance))
   }
 
   /** The next request of the user can omit the candidates before this instance. */
   found(name: string, uid: string, instance: HandlerInstance): void {
+    this.#placeOf(name, uid).instance = instance
+  }
+
+  /** The next request of the user can omit this one of the `former` instances. */
+  notFound(name: string, uid: string, instance: HandlerInstance): void {
+    const { strangers } = this.#placeOf(name, uid)
+    if (!strangers.includes(instance)) strangers.push(instance)
+  }
+
+  #placeOf(name: string, uid: string): Place {
     if (this.#places.size >= placesMax) this.#places.clear()
-    this.#places.set(`${name} ${uid}`, instance)
+    return getOrInsert(this.#places, `${name} ${uid}`, () => ({ strangers: [] }))
   }
 
   #changed(): void {
-    this.#choices = undefined
+    this.#pools = undefined
     this.#places.clear()
   }
 
-  #index(): Map<string, InstanceChoice<HandlerInstance>> {
+  /** The pool of the tenant, and that for all users unless an instance of the tenant serves. */
+  #poolsOf(name: string, tenant: string): Pool[] {
+    this.#pools ??= this.#index()
+    const own = tenant === '' ? undefined : this.#pools.get(`${tenant} ${name}`)
+    const common = own?.choice === undefined ? this.#pools.get(` ${name}`) : undefined
+    return [own, common].filter(pool => pool !== undefined)
+  }
+
+  #index(): Map<string, Pool> {
     const lists = new Map<string, HandlerInstance[]>()
     for (const instance of this.#byEndpoint.values()) {
-      for (const name of instance.isStopping ? [] : instance.names) {
+      for (const name of instance.names) {
         getOrInsert(lists, `${instance.key?.tenant ?? ''} ${name}`, () => []).push(instance)
       }
     }
     const grey = this.#env.table().table?.grey ?? []
-    return new Map([...lists].map(([id, list]) => [id, new InstanceChoice(list, grey)]))
+    const poolOf = (list: HandlerInstance[]): Pool => {
+      const serving = list.filter(({ isStopping }) => !isStopping)
+      return {
+        choice: serving.length > 0 ? new InstanceChoice(serving, grey) : undefined,
+        stopping: list.filter(({ isStopping }) => isStopping)
+      }
+    }
+    return new Map([...lists].map(([id, list]) => [id, poolOf(list)]))
   }
 }
