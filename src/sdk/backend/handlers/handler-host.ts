@@ -110,7 +110,7 @@ export class HandlerHost {
     this.#isStarted = true
   }
 
-  /** Resolves when no gateway sends new requests, and the handlers have returned or had `drainMs`. */
+  /** Resolves when no gateway sends new requests, and the handlers have had time to return. */
   async drain(): Promise<void> {
     this.#offer = { ...this.#offer, isStopping: true }
     this.#offerToAll()
