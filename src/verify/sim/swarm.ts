@@ -48,6 +48,7 @@ const setsKind = 'changeSets'
 const newcomersKind = 'addReplica'
 const usersKind = 'changeUsers'
 const zonesKind = 'drainZone'
+const tenantsKind = 'changeTenants'
 export type FaultKind =
   | (typeof faultKinds)[number]
   | (typeof operationKinds)[number]
@@ -59,6 +60,7 @@ export type FaultKind =
   | typeof newcomersKind
   | typeof usersKind
   | typeof zonesKind
+  | typeof tenantsKind
 
 /**
  * The properties of the world of one seed. They are random, so that each seed tests different
@@ -207,7 +209,8 @@ export function drawSwarm(seed: number): Swarm {
         ? [{ kind: newcomersKind, everyMs: pick(replicas, [50, 200, 600]) } as const]
         : []),
       ...sometimes(usersKind, access, [50, 200, 600]),
-      ...sometimes(zonesKind, new Prng(seed, 'zones'), [500, 1_500, 4_000])
+      ...sometimes(zonesKind, new Prng(seed, 'zones'), [500, 1_500, 4_000]),
+      ...sometimes(tenantsKind, new Prng(seed, 'tenants'), [100, 300, 1_000])
     ],
     repeats: pick(random, [0, 0, 0.01, 0.1]),
     lasting: operations.below(4) === 0,
@@ -217,7 +220,6 @@ export function drawSwarm(seed: number): Swarm {
     mixed: late.below(5) === 0,
     tenants: late.below(4) === 0,
     ...drawFeatures(seed),
-    pushLoss: 0,
     tokenMs: pick(access, [0, 0, 0, 3_000, 6_000])
   }
 }
@@ -229,6 +231,7 @@ function sometimes(kind: FaultKind, random: Random, timesMs: number[]): Swarm['f
 
 function drawFeatures(seed: number) {
   return {
+    pushLoss: 0,
     rooms: new Prng(seed, 'rooms').below(3) === 0,
     journal: new Prng(seed, 'journal').below(2) === 0,
     groups: new Prng(seed, 'groups').below(3) === 0,
