@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { runOnMachines } from '../support/machines.ts'
+import { isLongRun } from '../support/sample.ts'
 import { readText } from '../tidy/files.ts'
 
 /** All machines have the same /mnt. */
@@ -26,6 +27,29 @@ function scriptOf(page: string): string {
   const options = '--certificate fullchain.pem --key privkey.pem --files-folder /mnt/files'
   return `mkdir -m 777 /mnt/files\n${script.replace(/--acme \S+ --seaweedfs/, options)}`
 }
+
+/** The busy processors of a test could be an obstacle, so it uses force. */
+const drain = `
+ringset deploy init --hosts a.example.com,b.example.com,c.example.com --cores 2 \\
+  --public-url https://chat.example.com --certificate fullchain.pem --key privkey.pem
+ringset deploy install
+export RINGSET_DATA=deploy
+marks() { ssh a.example.com 'grep -c "7080 backup; # node m3" /run/ringset-proxy/nginx.conf || true'; }
+uses_c() {
+  count() { ssh c.example.com curl -s http://127.0.0.1:7041/metrics | grep ^ringset_entry_requests_total; }
+  before=$(count)
+  for i in 1 2 3 4 5 6; do curl -fs --connect-to ::a.example.com: https://chat.example.com/v1/sign-in; done
+  # The monitoring port keeps its metrics for this time.
+  sleep 0.1
+  [[ $(count) != "$before" ]]
+}
+ringset zone drain machine-3 --force
+while uses_c; do :; done
+[[ $(marks) == 1 ]]
+curl -fsk -H "Authorization: Bearer $(ringset token ann)" https://c.example.com:7080/v1/gateways | grep '"isDrained":true'
+ringset zone undrain machine-3
+until [[ $(marks) == 0 ]] && uses_c; do :; done
+`
 
 const afterwards = `
 curl --fail --silent https://chat.example.com/v1/sign-in
@@ -90,3 +114,14 @@ it('"Three machines in ten minutes" works as it is written, and a machine may fa
   expect(stdout).toMatch(/secret differs between nodes: \w+ on m1, m2; \w+ on m3/)
   expect(stdout).toContain('#2 in p2p/ann/bob')
 }, 330_000)
+
+it.runIf(isLongRun)(
+  'the proxies of a deployment follow a drain',
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'ringset-machines-'))
+    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+    const { code, transcript } = await runOnMachines(folder, drain, 200)
+    expect(code, transcript).toBe(0)
+  },
+  230_000
+)
