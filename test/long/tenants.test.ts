@@ -134,7 +134,7 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
     const { code, stdout, stderr } = await ringset.run('tenant', 'remove', 'acme')
     expect(stdout).toContain('unless you first change those of the others: acme-dan (@eve)\n')
     expect(stderr).toContain('this deletes messages of tenant acme before the newest 100000')
-    expect([code > 0, (await list()).state]).toEqual([true, 'added'])
+    expect([code === 0, (await list()).state]).toEqual([false, 'added'])
   })
 
   it('is undone', async () => {
