@@ -15,64 +15,61 @@ import { replayLogs } from '../releases/stored-kinds.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { post } from '../support/entry-harness.ts'
 import { Postgres } from '../support/receivers.ts'
+import { isLongRun } from '../support/sample.ts'
 import { teamPassword as password } from '../support/team.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-describe.each(releases.filter(release => existsSync(fileOf(release, 'services.json'))))(
-  'version %s',
-  version => {
-    const read = (name: string): Buffer => readFileSync(fileOf(version, name))
+const withServices = releases.filter(release => existsSync(fileOf(release, 'services.json')))
 
-    it('has written records that match the schemas of this build', async () => {
-      const directory = await releaseFolder((await releaseConfig()).config, version)
-      onTestFinished(() => rmSync(directory, { recursive: true }))
-      expect(await replayLogs(directory)).not.toContain('record account')
+// The newest recording is mostly that of this program.
+describe.each(isLongRun ? withServices : withServices.slice(0, -1))('version %s', version => {
+  const read = (name: string): Buffer => readFileSync(fileOf(version, name))
+
+  it('has written records that match the schemas of this build', async () => {
+    const directory = await releaseFolder((await releaseConfig()).config, version)
+    onTestFinished(() => rmSync(directory, { recursive: true }))
+    expect(await replayLogs(directory)).not.toContain('record account')
+  })
+
+  it('has written data that this build serves, backs up and restores', async () => {
+    const postgres = await new Postgres().start()
+    onTestFinished(() => postgres.close())
+    postgres.load(gunzipSync(read('archive.sql.gz')).toString())
+    const layout = await releaseConfig(postgres.url)
+    const { config, entry, apiUrl } = layout
+    const test = await TestCluster.startIn(await releaseFolder(config, version), config)
+    onTestFinished(() => test.close())
+    const { secrets, seen } = JSON.parse(read('services.json').toString())
+    expect(await observeServices({ ...layout, test })).toMatchObject(seen)
+
+    const backupDirectory = join(test.directory, 'backup')
+    await new CommandLine(test.directory, test.directory).json('backup', 'create', backupDirectory)
+    const copy = await releaseConfig(postgres.url)
+    const configFile = join(test.directory, 'copy.yaml')
+    const dataDirectory = join(test.directory, 'copy')
+    writeFileSync(configFile, JSON.stringify(copy.config))
+    await restoreBackup({ backupDirectory, configFile, dataDirectory })
+    const restored = await TestCluster.startIn(dataDirectory, configFile)
+    onTestFinished(() => restored.close())
+    expect(await observeServices({ ...copy, test: restored })).toMatchObject(seen)
+
+    const { ticket } = await connect({ entry, user: 'mei', password }).catch(error => error.facts)
+    const step = new SecondFactor(entry, ticket)
+    await step.prove({ code: secrets.recoveryCode })
+    await using mei = await connect({ entry, ...(await step.finish()) })
+    await expect(mei.send({ to: 'deactivated' }, 'x')).rejects.toMatchObject({
+      code: 'USER_DEACTIVATED'
     })
-
-    it('has written data that this build serves, backs up and restores', async () => {
-      const postgres = await new Postgres().start()
-      onTestFinished(() => postgres.close())
-      postgres.load(gunzipSync(read('archive.sql.gz')).toString())
-      const layout = await releaseConfig(postgres.url)
-      const { config, entry, apiUrl } = layout
-      const test = await TestCluster.startIn(await releaseFolder(config, version), config)
-      onTestFinished(() => test.close())
-      const { secrets, seen } = JSON.parse(read('services.json').toString())
-      expect(await observeServices({ ...layout, test })).toMatchObject(seen)
-
-      const backupDirectory = join(test.directory, 'backup')
-      await new CommandLine(test.directory, test.directory).json(
-        'backup',
-        'create',
-        backupDirectory
-      )
-      const copy = await releaseConfig(postgres.url)
-      const configFile = join(test.directory, 'copy.yaml')
-      const dataDirectory = join(test.directory, 'copy')
-      writeFileSync(configFile, JSON.stringify(copy.config))
-      await restoreBackup({ backupDirectory, configFile, dataDirectory })
-      const restored = await TestCluster.startIn(dataDirectory, configFile)
-      onTestFinished(() => restored.close())
-      expect(await observeServices({ ...copy, test: restored })).toMatchObject(seen)
-
-      const { ticket } = await connect({ entry, user: 'mei', password }).catch(error => error.facts)
-      const step = new SecondFactor(entry, ticket)
-      await step.prove({ code: secrets.recoveryCode })
-      await using mei = await connect({ entry, ...(await step.finish()) })
-      await expect(mei.send({ to: 'deactivated' }, 'x')).rejects.toMatchObject({
-        code: 'USER_DEACTIVATED'
-      })
-      await expect(test.client('banned').connect()).rejects.toMatchObject({ code: 'BANNED' })
-      for (const key of [secrets.apiKey, secrets.botKey])
-        expect(
-          (await post(`${apiUrl}/v1/get-key`, {}, { authorization: `Bearer ${key}` })).status
-        ).toBe(200)
-      const posted = await fetch(entry + secrets.webhookPath, {
-        method: 'POST',
-        body: '{"text":"a"}'
-      })
-      expect(await posted.text()).toBe('ok')
-      expect((await test.logicClient().sequence('orders', 1)).first).toBeGreaterThan(100)
+    await expect(test.client('banned').connect()).rejects.toMatchObject({ code: 'BANNED' })
+    for (const key of [secrets.apiKey, secrets.botKey])
+      expect(
+        (await post(`${apiUrl}/v1/get-key`, {}, { authorization: `Bearer ${key}` })).status
+      ).toBe(200)
+    const posted = await fetch(entry + secrets.webhookPath, {
+      method: 'POST',
+      body: '{"text":"a"}'
     })
-  }
-)
+    expect(await posted.text()).toBe('ok')
+    expect((await test.logicClient().sequence('orders', 1)).first).toBeGreaterThan(100)
+  })
+})
