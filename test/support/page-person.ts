@@ -121,7 +121,10 @@ export async function visit(
     ...options
   })
   page.setDefaultTimeout(timeout)
-  page.on('pageerror', error => problems.push(`${error.stack}`))
+  page.on('pageerror', error => {
+    // Firefox reports a WebSocket that has failed like an exception, as when a gateway is killed.
+    if (!/connection to (the server at )?wss?:/.test(error.message)) problems.push(`${error.stack}`)
+  })
   page.on('console', line => {
     if (line.text().includes('Content Security Policy')) problems.push(line.text())
   })

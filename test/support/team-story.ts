@@ -256,7 +256,8 @@ async function deactivate({ admin, people: [bob, cid] }: TeamStory): Promise<voi
   await shows(admin, /^Reactivate$/)
   await inspect(admin, 'people')
   await cid!.page.reload()
-  await cid!.message('Which colour?').waitFor()
+  // The open thread has the message too.
+  await cid!.message('Which colour?').first().waitFor()
   await cid!.sees('(deactivated)')
   await inspect(cid!, 'label')
 }
