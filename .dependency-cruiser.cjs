@@ -211,6 +211,7 @@ const layers = {
   'operations/operators': [
     'core/base',
     'core/protocol/table',
+    'core/protocol',
     'core/roles/arbiter',
     'net',
     'server/services/control'
