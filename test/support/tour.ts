@@ -47,6 +47,7 @@ const listings: Readonly<Record<string, Listing>> = {
   'message pins': [inGroup],
   'message saved': [`--as ${uid}`],
   'pin list': [],
+  'tenant list': [],
   'pki show': [],
   'profile search': ['Jürgen', uid],
   'push list': [uid],

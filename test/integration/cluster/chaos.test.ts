@@ -102,9 +102,15 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     const receives = [...parseHistory([history])].filter(({ f }) => f === 'receive')
     const devices = new Set(receives.map(({ value }) => (value as Receive).device))
     expect([...devices]).toEqual(expect.arrayContaining(['d1', 'd3', 'r1', 'r2', 'r3']))
-    for (const message of ['20', 'm1']) {
+    const follow = (message: string): string => {
       const words = [builtProgram, 'chaos', 'follow', drill.report, message]
-      const steps = execFileSync(process.execPath, words, { encoding: 'utf8' })
+      return execFileSync(process.execPath, words, { encoding: 'utf8' })
+    }
+    // Only nodes record hops, so the answer to a back end is not among them.
+    const numbers = Array.from({ length: 20 }, (_, i) => `${20 + i}`)
+    const ofUser = numbers.find(number => !/backend-\d+ sends message/.test(follow(number)))!
+    for (const message of [ofUser, 'm1']) {
+      const steps = follow(message)
       expect(steps).toMatch(/sends message.*APPEND: .*APPEND_OK: committed.*term \d/s)
       expect(steps).toContain(`receives message ${message} `)
     }
