@@ -87,6 +87,8 @@ check_traffic
 
 echo '== Restore'
 ssh b.example.com systemctl start ringset-backup
+# The service does nothing if its timer has just made a backup, as it does from 03:00 to 03:30.
+admin ringset backup run
 ringset send --as ann --to bob 'after the backup'
 admin ringset deploy restore latest --yes
 ringset history --as bob --with ann | tee restored.txt

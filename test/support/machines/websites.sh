@@ -34,7 +34,9 @@ for turn in 'a 1 nginx /etc/nginx/conf.d/chat.conf' 'b 2 caddy /etc/caddy/Caddyf
   ringset send --as ann --to ann --file large
   ringset doctor | tee doctor.txt
   grep 'ok *public-address' doctor.txt
-  api() { curl --fail --silent --no-buffer -H "Authorization: Bearer $(ringset token "$1")" "https://chat.example.com/api/v1/$2" "${@:3}"; }
+  # With accounts, users can write only to those who have a profile.
+  ringset user invite bob >/dev/null
+  api() { curl --fail-with-body --silent --no-buffer -H "Authorization: Bearer $(ringset token "$1")" "https://chat.example.com/api/v1/$2" "${@:3}"; }
   api bob sync -d '{"device": "d", "waitSeconds": 0}'
   api cleo send-message -H 'Idempotency-Key: 1' -d '{"to": "bob", "text": "by HTTP"}'
   grep -m 1 'by HTTP' <(api bob 'events?device=d' --max-time 20)
