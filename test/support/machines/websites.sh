@@ -52,6 +52,7 @@ for turn in 'a 1 nginx /etc/nginx/conf.d/chat.conf' 'b 2 caddy /etc/caddy/Caddyf
 
   ssh "$host" systemctl stop ringset-proxy
   refused 'Users cannot connect' ringset status
-  refused 'status 502' ringset doctor
+  # The generated block of nginx answers 503, and Caddy 502.
+  refused 'status 50' ringset doctor
   ringset deploy uninstall --purge --yes
 done
