@@ -96,7 +96,7 @@ export class Logic implements Role {
       this.#stopByMs = now + this.#options.stopMs
       this.#announcer.announceNow()
     }
-    const isIdle = this.#route.pending === 0 && this.#hooked?.isIdle !== false
+    const isIdle = this.#route.pending === this.#history.probes && this.#hooked?.isIdle !== false
     return isIdle || now >= this.#stopByMs
   }
 

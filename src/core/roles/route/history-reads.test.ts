@@ -109,12 +109,41 @@ describe('a read of a session that is at home in another set', () => {
     expect(harness.results).toHaveLength(6)
     harness.pass(1_100)
     harness.up.add('s2')
-    harness.read()
-    harness.pass(20)
-    expect(harness.results.at(-1)).toMatchObject({ stale: true })
+    harness.pass(1_000)
     harness.read()
     expect(harness.pass(20)).toEqual(['s2'])
     expect(harness.results.at(-1)).toMatchObject({ stale: false })
+  })
+
+  it('does not wait again during a long outage, as long as there are readers', () => {
+    const harness = new Harness()
+    harness.up.delete('s2')
+    harness.read()
+    for (let reads = 2; reads < 6; reads++) {
+      harness.pass(4_000)
+      harness.read()
+      harness.pass(20)
+      expect(harness.results).toHaveLength(reads)
+    }
+  })
+
+  it('ends its probes when nobody reads', () => {
+    const harness = new Harness()
+    harness.up.delete('s2')
+    harness.read()
+    harness.pass(1_100)
+    expect([harness.route.pending, harness.reads.probes]).toEqual([1, 1])
+    harness.pass(6_000)
+    expect([harness.route.pending, harness.reads.probes]).toEqual([0, 0])
+  })
+
+  it('ends its probes when all requests are cancelled', () => {
+    const harness = new Harness()
+    harness.up.delete('s2')
+    harness.read()
+    harness.pass(1_900)
+    harness.route.cancelAll()
+    expect([harness.route.pending, harness.reads.probes]).toEqual([0, 0])
   })
 
   it('is not affected by an old outage of the home set', () => {
@@ -132,10 +161,12 @@ describe('a read of a session that is at home in another set', () => {
   it('probes a silent home set rarely, however many read', () => {
     const harness = new Harness()
     harness.up.delete('s2')
-    harness.read()
+    for (let i = 0; i < 5; i++) harness.read()
     harness.pass(1_100)
     for (let i = 0; i < 50; i++) harness.read()
-    expect(harness.pass(10).filter(setId => setId === 's2')).toHaveLength(1)
+    harness.pass(10)
+    expect(harness.results).toHaveLength(55)
+    expect(harness.route.pending).toBe(1)
   })
 
   it('returns to the home set when the copy does not answer either', () => {

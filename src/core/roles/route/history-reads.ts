@@ -15,16 +15,10 @@ interface Read {
   readonly keys: Readonly<Record<HistorySource, string>>
 }
 
-interface Silence {
-  readonly untilMs: number
-  probeAtMs: number
-}
-
 /** Longer than most elections, and short enough for a user who waits for the page. */
 const timeoutMs = 1_000
-/** A home set that did not answer is skipped for this time, and probed meanwhile. */
+/** A home set that does not answer is probed for this time after the last read. */
 const silenceMs = 5_000
-const probeEveryMs = 500
 
 /**
  * Reads the timeline of a session from its home set, which makes the read linearizable. While the
@@ -33,12 +27,17 @@ const probeEveryMs = 500
 export class HistoryReads {
   readonly #env: RouteEnv
   readonly #route: RouteClient
-  /** By home set. */
-  readonly #silences = new Map<string, Silence>()
+  /** By home set. Each of these sets has one probe in progress. */
+  readonly #skippedUntilMs = new Map<string, number>()
 
   constructor(env: RouteEnv, route: RouteClient) {
     this.#env = env
     this.#route = route
+  }
+
+  /** Number of pending requests of the route client for which no caller waits. */
+  get probes(): number {
+    return this.#skippedUntilMs.size
   }
 
   /** Options as for `RouteClient.request`. Throws BAD_SESSION. */
@@ -51,13 +50,15 @@ export class HistoryReads {
     const read: Read = { range, options, deadlineAtMs, homeSet, keys }
     if (range.copy) this.#ask(read, 'copy')
     else if (homeSet === view.owner(view.slotOf(uid))?.setId) this.#ask(read, 'home')
-    else if (this.#isSilent(read)) this.#ask(read, 'copy', 'home')
-    else this.#ask(read, 'home', 'copy', 'home')
+    else if (this.#skippedUntilMs.has(homeSet)) {
+      this.#skipHome(read)
+      this.#ask(read, 'copy', 'home')
+    } else this.#ask(read, 'home', 'copy', 'home')
   }
 
   /** Tries one place after the other until one answers; the last one may use the remaining time. */
   #ask(read: Read, place: HistorySource, ...others: readonly HistorySource[]): void {
-    const { range, options, deadlineAtMs, homeSet, keys } = read
+    const { range, options, deadlineAtMs, keys } = read
     const [next, ...rest] = others
     const leftMs = deadlineAtMs - this.#env.nowMs()
     const shareMs = Math.min(leftMs, options.deadlineMs / 2, timeoutMs)
@@ -70,37 +71,36 @@ export class HistoryReads {
           options.onDone(result)
           return
         }
-        if (place === 'home') this.#silent(homeSet)
+        if (place === 'home') this.#skipHome(read)
         this.#ask(read, next, ...rest)
       }
     })
   }
 
-  #silent(homeSet: string): void {
-    const nowMs = this.#env.nowMs()
-    const probeAtMs = this.#silences.get(homeSet)?.probeAtMs ?? nowMs
-    this.#silences.set(homeSet, { untilMs: nowMs + silenceMs, probeAtMs })
+  /** Skips the home set for further reads, until it answers a probe or nobody reads any more. */
+  #skipHome(read: Read): void {
+    const isProbed = this.#skippedUntilMs.has(read.homeSet)
+    this.#skippedUntilMs.set(read.homeSet, this.#env.nowMs() + silenceMs)
+    if (!isProbed) this.#probe(read)
   }
 
   /**
-   * Probes the home set in parallel to the read, so that no read has to wait to detect its
-   * recovery.
+   * The probes do not depend on reads, so that the first read after an outage goes to the home set.
+   * They end if one is refused early: a read then does not wait for that set either.
    */
-  #isSilent({ homeSet, keys, range }: Read): boolean {
-    const nowMs = this.#env.nowMs()
-    const silence = this.#silences.get(homeSet)
-    if (silence === undefined || nowMs >= silence.untilMs) return false
-    if (nowMs < silence.probeAtMs) return true
-    silence.probeAtMs = nowMs + probeEveryMs
+  #probe(read: Read): void {
+    const { homeSet, keys, range } = read
+    const dueMs = this.#env.nowMs() + timeoutMs
     const payload = { sessions: [range.session] }
     this.#route.request({ key: keys.home }, 'LATEST', payload, {
       deadlineMs: timeoutMs,
       onDone: result => {
-        if (isSilence(result)) this.#silent(homeSet)
-        else this.#silences.delete(homeSet)
+        const nowMs = this.#env.nowMs()
+        const hasExpired = isSilence(result) && nowMs >= dueMs
+        if (hasExpired && nowMs < this.#skippedUntilMs.get(homeSet)!) this.#probe(read)
+        else this.#skippedUntilMs.delete(homeSet)
       }
     })
-    return true
   }
 }
 
