@@ -85,7 +85,7 @@ export function change(words: string, hosts: Request, options: ChangeOptions): P
   const where = options.site === undefined ? '' : ` --site ${options.site}`
   const place = data === defaultDeployDirectory ? '' : ` --data ${data}`
   return atSite(data, options, async site => {
-    await mustBeCurrent(site, request)
+    await mustBeCurrent(site, request, abandon)
     const absent = await removedReplicas(site, request.remove)
     const open = await openChange(
       data,

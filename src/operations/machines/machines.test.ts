@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { readDeployment } from '../deploy/deploy.ts'
 import { changeSetup, pathsOf, write } from '../deploy/deploy-folder.ts'
 import { edited } from '../deploy/edits.ts'
-import { openChange } from './machines.ts'
+import { mustBeCurrent, openChange } from './machines.ts'
 import { replicasOf } from './placement.ts'
 import { planChange, type Request } from './plan.ts'
 import type { Site } from './site.ts'
@@ -65,6 +65,11 @@ it('groups and the store keep three machines, and no number is used twice', asyn
   expect((await open(8)).done).toBe(1)
   await expect(open(9)).rejects.toThrow('unfinished')
   expect((await open(9, true)).done).toBe(0)
+
+  const site = { directory, shell: () => Promise.reject(new Error('lost')) } as unknown as Site
+  const other = { add: at(9), remove: [] }
+  await expect(mustBeCurrent(site, other)).rejects.toThrow('unfinished')
+  await expect(mustBeCurrent(site, other, true)).rejects.toThrow('lost')
 })
 
 it('a new domain replaces each address with the former one, also after an edit by hand', async () => {

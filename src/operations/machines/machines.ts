@@ -47,11 +47,16 @@ export async function openChange(
   abandons: boolean,
   absent?: Placement['moved']
 ): Promise<Change> {
-  const text = abandons ? undefined : textOf(pathsOf(directory).change)
-  if (text === undefined) {
-    const plan = await plannerOf(request)(directory, request, absent)
-    return { ...plan, command, done: 0, hasBegun: false }
-  }
+  const open = abandons ? undefined : unfinishedChange(directory, request)
+  if (open !== undefined) return open
+  const plan = await plannerOf(request)(directory, request, absent)
+  return { ...plan, command, done: 0, hasBegun: false }
+}
+
+/** Throws USAGE if the unfinished change belongs to another request. */
+function unfinishedChange(directory: string, request: Request): Change | undefined {
+  const text = textOf(pathsOf(directory).change)
+  if (text === undefined) return undefined
   const open: Change = JSON.parse(text)
   // The store may be omitted in a repetition.
   const repeated = { ...request, store: request.store ?? open.request.store }
@@ -116,8 +121,12 @@ export async function runChange(
 /**
  * Throws DEPLOYMENT_DIFFERS unless the folder is as new as the machines that stay. A change also
  * installs the edits of the operator, so this throws like `mustKeepPromises` too.
+ * @param abandons as for `openChange`.
  */
-export async function mustBeCurrent(site: Site, { remove, domain }: Request): Promise<void> {
+export async function mustBeCurrent(site: Site, request: Request, abandons = false): Promise<void> {
+  // This comes first, because the unfinished change may replace a machine that does not respond.
+  if (!abandons) unfinishedChange(site.directory, request)
+  const { remove, domain } = request
   const { config, setup } = readDeployment(site.directory)
   const surveys = await surveyOwn(
     site,
