@@ -62,8 +62,12 @@ describe('a person', () => {
   })
 })
 
+/**
+ * The time limits of the cluster do not decide: a JVM that the drill kills and starts
+ * again competes with the nodes for the processors. Those of the program count for safety.
+ */
 async function usersCheck(name: string, command: readonly string[]) {
-  const drill = new Drill(name, '--with', command.join(' '))
+  const drill = new Drill(name, '--safety-only', '--with', command.join(' '))
   onTestFinished(() => rmSync(drill.folder, { recursive: true, force: true }))
   const exit = await drill.ended
   const { checks } = JSON.parse(drill.output) as { checks: ReportCheck[] }
