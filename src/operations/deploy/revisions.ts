@@ -102,10 +102,21 @@ export function recordRevision(directory: string): Record<string, string> {
   const before = readRevisions(directory)
   const revisions = before.endsWith(line) ? before : before + line
   write(pathsOf(directory).revisions, revisions)
-  const changedAt = readChangedAt(directory)
-  for (const name of editedNames(directory)) changedAt[name] = revisions.split('\n').length - 1
-  write(pathsOf(directory).changedAt, JSON.stringify(changedAt))
+  recordChanges(directory, editedNames(directory))
   return { revisions, 'sources.json': sources }
+}
+
+/** For a rebuilt folder: records the files that are different on a machine with `other` sources. */
+export function recordDifferences(directory: string, other: Sources): void {
+  recordChanges(directory, changedFiles(other, readSources(directory)))
+}
+
+/** Attributes the changes of these files to the newest revision. */
+function recordChanges(directory: string, names: readonly string[]): void {
+  const changedAt = readChangedAt(directory)
+  const revision = readRevisions(directory).split('\n').length - 1
+  for (const name of names) changedAt[name] = revision
+  write(pathsOf(directory).changedAt, JSON.stringify(changedAt))
 }
 
 /** The changed lines of the configuration and of a plan, and only the names of other files. */

@@ -5,7 +5,7 @@ import { testDeployment } from '@ringset/test/support/deployment.ts'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { updateDeployment } from '../deploy/deploy.ts'
 import { write } from '../deploy/deploy-folder.ts'
-import { readSources } from '../deploy/revisions.ts'
+import { readSources, uninstalledNames } from '../deploy/revisions.ts'
 import { pullDeployment } from './pull.ts'
 import type { Shell } from './shell.ts'
 
@@ -58,6 +58,15 @@ it('one machine with a further revision decides nothing, and the operator names 
   await expect(pull(everywhere, a, honestId)).rejects.toThrow('no machine has')
   await pull(everywhere, a, forgedId)
   expect(readSources(directory)).toEqual(readSources(forged))
+})
+
+it('a pulled folder knows the secrets that only some machines have', async () => {
+  const { honest, forged, directory, pull } = await world(write => write('secrets/s3-key', 'new'))
+  const machines = { [a]: forged, [b]: honest, [c]: honest }
+  const { facts } = await pull(machines, a).catch(error => error)
+  await pull(machines, a, facts.copies.split(',')[0])
+  expect(uninstalledNames(directory, 1)).toEqual(['secrets/s3-key'])
+  expect(uninstalledNames(directory, 2)).toEqual([])
 })
 
 it('other changes of an existing folder need a second machine', async () => {

@@ -7,7 +7,13 @@ import { checkConfigText } from '@ringset/server/config/config.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { type Deployment, updateDeployment } from '../deploy/deploy.ts'
 import { hostsOf, isHost, pathsOf, write } from '../deploy/deploy-folder.ts'
-import { differences, parseSources, readSources, type Sources } from '../deploy/revisions.ts'
+import {
+  differences,
+  parseSources,
+  readSources,
+  recordDifferences,
+  type Sources
+} from '../deploy/revisions.ts'
 import type { Access } from './site.ts'
 import { type Survey, survey } from './survey.ts'
 
@@ -47,6 +53,7 @@ export async function pullDeployment(
     for (const [name, content] of Object.entries(sources))
       write(join(draft, name), Buffer.from(content, 'base64'))
     write(pathsOf(draft).revisions, revisions)
+    for (const copy of copies) recordDifferences(draft, copy.sources)
     if (change !== '') write(pathsOf(draft).change, change)
     if (formerFolder) renameSync(root, formerFolder)
     renameSync(draft, root)
