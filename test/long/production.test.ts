@@ -49,3 +49,7 @@ it('machines with several processes are added and removed, without loss', { time
 it('files in SeaweedFS are read and written without any one machine', { timeout }, async () => {
   expect((await run('store', []))('files.txt')).toContain('without-c')
 })
+
+it('a filer that has missed the start of another one gets its files', { timeout }, async () => {
+  expect((await run('filers', []))('restarts.txt')).toMatch(/^restarting the filer.*\n$/)
+})

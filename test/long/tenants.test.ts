@@ -14,6 +14,7 @@ const uids = [...members, ...others]
 const groups = { 'acme-team': members, everyone: uids }
 const patiently = { timeout: 60_000, interval: 100 }
 const slotCount = 256
+const sites = ['frankfurt', 'paris', 'warsaw']
 
 describe('a tenant for users who exist', { timeout: 280_000 }, () => {
   let cluster: TestCluster
@@ -63,8 +64,8 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
       .find(one => one.role === 'entry')!
     cluster = await TestCluster.start({
       cluster: { name: 'tenants', slotCount },
-      sets,
-      nodes: threeNodes(config)
+      sets: sets.map(set => ({ ...set, zone: set.id === 's3' ? 'warsaw' : 'paris' })),
+      nodes: threeNodes(config).map((node, i) => ({ ...node, zone: sites[i] }))
     })
     ringset = new CommandLine(cluster.directory, cluster.directory, 200_000)
     for (const uid of uids) {
@@ -125,6 +126,15 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
     expect((await found('eve', 'Person')).sort()).toEqual(others)
     expect((await new Directory(clientOf('eve')).resolve('ann@acme')).uid).toBe('acme-ann')
     await new Directory(clientOf('acme-dan')).update({ handle: 'eve' })
+  })
+
+  it('is moved to the sets of a site', async () => {
+    const move = ['tenant', 'move', 'acme', '--site']
+    expect((await ringset.run(...move, 'frankfurt')).stderr).toContain('no set has its home in')
+    expect(await ringset.json<TenantReport>(...move, 'paris')).toMatchObject({ isComplete: true })
+    const { owners, misplaced } = await list()
+    expect([owners, misplaced]).toEqual([{ s1: slotCount / 2, s2: slotCount / 2 }, 0])
+    await expectData()
   })
 
   it('is not removed without consent if that deletes messages', async () => {

@@ -9,7 +9,7 @@ import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { pathsOf, write } from './deploy-folder.ts'
-import { render } from './templates.ts'
+import { quoted, render } from './templates.ts'
 
 /**
  * As in cluster-configs/deploy/store. `proxy` is that of nginx, on loopback. Each part has gRPC at
@@ -22,6 +22,14 @@ export const bucket = 'ringset-files'
 /** In `secrets`. */
 export const storeKeyName = basename(installed.storeKey)
 const certificateDays = 3_650
+
+/** The command of the unit of a part. */
+export function storeCommand(part: string): string {
+  const { store } = installed
+  return part === 'filer'
+    ? `/bin/sh ${store}/filer.sh`
+    : `/usr/bin/env weed -logtostderr -config_dir=${store} ${part} -options=${store}/${part}.options`
+}
 
 /**
  * The files of one machine. The store has its own authority, because it accepts every certificate
@@ -67,9 +75,19 @@ export async function storeFiles(
     host,
     place: storeDataCentres(machinesOf(config), hosts)[hosts.indexOf(host)]!.replaceAll(':', '-'),
     listenHost,
-    peers: hosts.map(host => hostPort(host, storePorts.master))
+    peers: hosts.map(host => hostPort(host, storePorts.master)),
+    filerPort: storePorts.filer,
+    otherFilers: hosts
+      .filter(other => other !== host)
+      .map(other => quoted(hostPort(other, storePorts.filer)))
+      .join(' ')
   }
-  const names = ['filer.toml', 'master.toml', ...storeParts.map(part => `${part}.options`)]
+  const names = [
+    'filer.sh',
+    'filer.toml',
+    'master.toml',
+    ...storeParts.map(part => `${part}.options`)
+  ]
   return {
     ...ofClients,
     'store/ca.pem': authority.certificate,

@@ -5,7 +5,7 @@ import { turnPort } from './coturn.ts'
 import type { Setup } from './deploy-folder.ts'
 import { foreignFiles, writtenFolders } from './named-files.ts'
 import { listenPorts } from './nginx.ts'
-import { storeParts, storePorts } from './seaweedfs.ts'
+import { storeCommand, storeParts, storePorts } from './seaweedfs.ts'
 import { quoted, render } from './templates.ts'
 
 const unitOf = ({ id }: NodeConfig, index: number): string =>
@@ -38,7 +38,11 @@ export function serviceFiles(
   if (setup.coturn) add({ hardening }, 'ringset-turn.service', 'ringset-turn-filter.service')
   if (setup.acme) add({ hardening }, 'ringset-certificate.timer', 'ringset-certificate.service')
   for (const part of setup.seaweedfs?.includes(host) ? storeParts : []) {
-    units[`ringset-store-${part}.service`] = render('ringset-store.service', { part, hardening })
+    units[`ringset-store-${part}.service`] = render('ringset-store.service', {
+      part,
+      command: storeCommand(part),
+      hardening
+    })
   }
   if (config.backup.to && nodes.length > 0)
     add(ofNodes, 'ringset-backup.timer', 'ringset-backup.service')

@@ -111,10 +111,25 @@ it('a former member of the store keeps a volume that no other machine has', () =
 it('each filer writes the entry of the bucket, also if it has it from another one', async () => {
   const hosts = ['a', 'b', 'c']
   const writers: string[] = []
-  const shell = async (host: string, _script: string, commands = '') => {
+  const shell = async (host: string, script: string, commands = '') => {
+    if (script.endsWith('filer.sh check')) return ''
     if (commands.startsWith('s3.bucket.create')) writers.push(host)
     return 'a:7062 b:7062 c:7062 created bucket ringset-files'
   }
   await awaitStore({ shell, onProgress: () => {}, timeoutMs: 1_000 } as unknown as Site, hosts)
   expect(writers).toEqual(hosts)
+})
+
+it('a filer that misses changes is restarted once, before the bucket is created', async () => {
+  const actions: string[] = []
+  let failedChecks = 2
+  const shell = async (host: string, script: string, commands = '') => {
+    if (script.endsWith('filer.sh check')) return host === 'b' && failedChecks-- > 0 ? 'a:7063' : ''
+    if (script.includes('try-restart')) actions.push(`restart ${host}`)
+    if (commands.startsWith('s3.bucket.create')) actions.push(`create ${host}`)
+    return 'a:7062 b:7062 created bucket ringset-files'
+  }
+  const site = { shell, onProgress: () => {}, timeoutMs: 10_000 } as unknown as Site
+  await awaitStore(site, ['a', 'b'])
+  expect([actions, failedChecks]).toEqual([['restart b', 'create a', 'create b'], -1])
 })

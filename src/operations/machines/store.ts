@@ -9,6 +9,7 @@ import { persist, type Site } from './site.ts'
 
 const querySeconds = 20
 const dataFolder = '/var/lib/ringset-store'
+const logAdvice = 'check the firewall, and `journalctl -t ringset-store`'
 
 /** The shell of SeaweedFS also succeeds after an error, so callers must check the result. */
 function weed(
@@ -24,32 +25,69 @@ function weed(
 }
 
 /**
- * Returns when each machine has joined the store and knows the bucket, which it creates.
- *
- * An S3 server remembers for 15 minutes that the bucket was missing, and may receive only the
- * changes of its own filer. So each filer writes the entry of the bucket again (ADR 286).
+ * Returns when each machine has joined the store, receives the changes of the others, and knows the
+ * bucket, which it creates.
  */
 export async function awaitStore(site: Site, hosts: readonly string[]): Promise<void> {
   for (const host of hosts) {
     site.onProgress(`checking SeaweedFS on ${host}`)
-    await persist(site, async () => {
-      const servers = await weed(site, host, ['cluster.ps'])
-      const absent = hosts.find(host => !servers.includes(hostPort(host, storePorts.volume)))
-      if (absent !== undefined) {
-        const text = `SeaweedFS on ${absent} has not joined: check the firewall, and \`journalctl -t ringset-store\``
-        throw new RingsetError('FILE_STORE_FAILED', text)
-      }
-      await site.shell(
-        host,
-        `ss -Hltn sport = :${storePorts.s3} | grep . || { echo no S3 server >&2; exit 1; }`
-      )
-      const create = () => weed(site, host, [`s3.bucket.create -name ${bucket}`])
-      if (!(await weed(site, host, ['s3.bucket.list'])).includes(bucket)) {
-        if (host === hosts[0]) await create()
-      } else if ((await create()).includes('created bucket')) return
-      throw new RingsetError('FILE_STORE_FAILED', `SeaweedFS on ${host} has no bucket yet`)
-    })
+    await persist(site, () => mustHaveJoined(site, host, hosts))
   }
+  await awaitSubscriptions(site, hosts)
+  for (const host of hosts) await persist(site, () => writeBucket(site, host, host === hosts[0]))
+}
+
+async function mustHaveJoined(site: Site, host: string, hosts: readonly string[]): Promise<void> {
+  const servers = await weed(site, host, ['cluster.ps'])
+  const absent = hosts.find(host => !servers.includes(hostPort(host, storePorts.volume)))
+  if (absent !== undefined) {
+    const text = `SeaweedFS on ${absent} has not joined: ${logAdvice}`
+    throw new RingsetError('FILE_STORE_FAILED', text)
+  }
+  await mustServe(site, host)
+}
+
+async function mustServe({ shell }: Site, host: string): Promise<void> {
+  await shell(
+    host,
+    `ss -Hltn sport = :${storePorts.s3} | grep . || { echo no S3 server >&2; exit 1; }`
+  )
+}
+
+/**
+ * Restarts a filer that does not receive the changes of another one (ADR 300). Each is restarted
+ * only once, because it may also be behind after an outage.
+ */
+async function awaitSubscriptions(site: Site, hosts: readonly string[]): Promise<void> {
+  const restarted = new Set<string>()
+  await persist(site, async () => {
+    for (const host of hosts) await mustServe(site, host)
+    const missed = await Promise.all(
+      hosts.map(host => site.shell(host, `sh ${installed.store}/filer.sh check`))
+    )
+    const behind = hosts.filter((_, i) => missed[i]!.trim() !== '')
+    if (behind.length === 0) return
+    const next = behind.find(host => !restarted.has(host))
+    if (next !== undefined) {
+      site.onProgress(`restarting the filer of SeaweedFS on ${next}`)
+      restarted.add(next)
+      await site.shell(next, 'systemctl try-restart ringset-store-filer.service')
+    }
+    const text = `SeaweedFS on ${behind.join(', ')} does not receive the changes of the others: ${logAdvice}`
+    throw new RingsetError('FILE_STORE_FAILED', text)
+  })
+}
+
+/**
+ * An S3 server remembers for 15 minutes that the bucket was missing, and may receive only the
+ * changes of its own filer. So each filer writes the entry of the bucket again (ADR 286).
+ */
+async function writeBucket(site: Site, host: string, isFirst: boolean): Promise<void> {
+  const create = () => weed(site, host, [`s3.bucket.create -name ${bucket}`])
+  if (!(await weed(site, host, ['s3.bucket.list'])).includes(bucket)) {
+    if (isFirst) await create()
+  } else if ((await create()).includes('created bucket')) return
+  throw new RingsetError('FILE_STORE_FAILED', `SeaweedFS on ${host} has no bucket yet`)
 }
 
 /**

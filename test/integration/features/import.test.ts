@@ -1,14 +1,17 @@
 import { once } from 'node:events'
+import { mkdtempSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
+import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { importSlack, type SlackImportOptions } from '@ringset/operations/import/slack-import.ts'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../../support/command-line.ts'
 import { WebhookReceiver, withoutRepeats } from '../../support/receivers.ts'
-import { TestCluster } from '../../support/test-cluster.ts'
+import { smallNodes, TestCluster, withEntryPoint } from '../../support/test-cluster.ts'
 import { writeZip } from '../../support/zip.ts'
 
 let cluster: TestCluster
@@ -414,4 +417,32 @@ it('the command fails if it drops history', async () => {
   expect(stdout).toContain('lost/2017-07-14.json')
   expect(stderr).toContain('IMPORT_INCOMPLETE')
   expect(code).toBe(1)
+})
+
+it('a restored cluster continues an import, and takes new conversations', async () => {
+  await run(closed('kept', ['ann'], old(2, 'Uann')))
+  const backupDirectory = join(cluster.directory, 'backup')
+  const cli = new CommandLine(cluster.directory, cluster.directory, patient.timeout)
+  await cli.json('backup', 'create', backupDirectory)
+  const layout = await withEntryPoint(['s1', 's2'])
+  const config = { ...layout, nodes: smallNodes(layout), entry: { signIn: 'accounts' } }
+  const configFile = join(cluster.directory, 'restored.yaml')
+  writeFileSync(configFile, JSON.stringify(config))
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'ringset-restored-'))
+  await restoreBackup({ backupDirectory, configFile, dataDirectory })
+  const restored = await TestCluster.startIn(dataDirectory, configFile)
+  onTestFinished(() => restored.close())
+
+  const { api } = restored.cluster.control
+  const imports = [
+    [closed('kept', ['ann'], old(3, 'Uann')), { group: 'kept' }],
+    [closed('fresh', ['ann', 'cy'], old(3, 'Ucy')), { group: 'fresh' }],
+    [pair('D9', ['ann', 'zed'], old(3, 'Uzed')), { to: 'zed@a.test' }]
+  ] as const
+  for (const [files, conversation] of imports) {
+    expect((await run(files, { api }, ['zed'])).losses).toEqual([])
+    const { messages } = await api.listMessages({ uid: ann, ...conversation })
+    const texts = messages.map(({ text }) => text).filter(text => text.startsWith('old'))
+    expect(texts).toEqual(['old 0', 'old 1', 'old 2'])
+  }
 })

@@ -26,7 +26,7 @@ supervise() {
     execute ExecStart &
     echo $! >"/run/$unit/MainPID"
     echo $restarts >"/run/$unit/NRestarts"
-    wait $! && touch "/run/$unit/stop"
+    wait $! && [[ $(field Restart) != always ]] && touch "/run/$unit/stop"
     for name in $(field RuntimeDirectory); do rm -rf "/run/$name"; done
     [[ -e /run/$unit/stop ]] && break
     sleep "$(field RestartSec)"

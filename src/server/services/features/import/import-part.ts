@@ -1,4 +1,5 @@
 import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import { isBreak, isGap, isNext } from '@ringset/core/protocol/eras.ts'
 import { decodeGroupEvent, groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
@@ -73,11 +74,18 @@ export class ImportPart {
     const { asBackend } = this.#context
     const uid = isGroup(session) ? (await asBackend().group(owner).info()).owner : owner
     if (!uid) return true
+    let followsBreak = false
     for (let from = after + 1; from <= latest; ) {
       const range = { uid, session, from, limit: pageMessages, copy: false }
       const { messages } = await asBackend().request(owner, 'HISTORY_READ', range)
       if (messages.length === 0) return true
-      for (const message of messages) if (message.msgid !== from++ || isUse(message)) return true
+      for (const message of messages) {
+        // A break in a group is followed by its roster, which users see as hidden messages.
+        const isRoster: boolean = followsBreak && message.header?.kind === messageKinds.hidden
+        if (!isNext(message, from - 1) || (!isRoster && isUse(message))) return true
+        followsBreak = isRoster || isBreak(message)
+        from = message.msgid + 1
+      }
     }
     return false
   }
@@ -201,7 +209,10 @@ const harmlessKinds: readonly number[] = [
   messageKinds.expiry
 ]
 
-function isUse({ header = plainHeader, body }: Message): boolean {
+function isUse(message: Message): boolean {
+  // After a restore, every session continues with a break, also a new one.
+  if (isBreak(message)) return isGap(message)
+  const { header = plainHeader, body } = message
   if (header.importedAtMs || harmlessKinds.includes(header.kind)) return false
   // An import must not bring back a user whom an admin has removed.
   return header.kind !== messageKinds.membership || decodeGroupEvent(body).action === 'remove'
