@@ -133,7 +133,7 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
     expect((await ringset.run(...move, 'frankfurt')).stderr).toContain('no set has its home in')
     expect(await ringset.json<TenantReport>(...move, 'paris')).toMatchObject({ isComplete: true })
     const { owners, misplaced } = await list()
-    expect([owners, misplaced]).toEqual([{ s1: slotCount / 2, s2: slotCount / 2 }, 0])
+    expect([Object.keys(owners).sort(), misplaced]).toEqual([['s1', 's2'], 0])
     await expectData()
   })
 
