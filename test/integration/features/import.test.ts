@@ -436,7 +436,7 @@ it('a restored cluster continues an import, and takes new conversations', async 
   const { api } = restored.cluster.control
   const imports = [
     [closed('kept', ['ann'], old(3, 'Uann')), { group: 'kept' }],
-    [closed('fresh', ['ann', 'cy'], old(3, 'Ucy')), { group: 'fresh' }],
+    [closed('fresh', ['ann', 'zed'], old(3, 'Uzed')), { group: 'fresh' }],
     [pair('D9', ['ann', 'zed'], old(3, 'Uzed')), { to: 'zed@a.test' }]
   ] as const
   for (const [files, conversation] of imports) {
