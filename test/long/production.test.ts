@@ -51,5 +51,5 @@ it('files in SeaweedFS are read and written without any one machine', { timeout 
 })
 
 it('a filer that has missed the start of another one gets its files', { timeout }, async () => {
-  expect((await run('filers', []))('restarts.txt')).toMatch(/^restarting the filer.*\n$/)
+  expect((await run('filers', []))('restarts.txt')).toContain('a.example.com:7063')
 })

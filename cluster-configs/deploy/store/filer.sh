@@ -34,6 +34,8 @@ is_missed() {
 
 # missed SECONDS
 missed() {
+  # A new filer responds only when it has copied all names, which must not be interrupted.
+  request 127.0.0.1:{{filerPort}} /healthz >/dev/null || return 0
   for address in {{otherFilers}}; do
     ! is_missed "$address" "$1" || echo "$address" &
   done
