@@ -72,6 +72,8 @@ for round_trip in "${round_trips[@]}"; do
   for set in s1 s2 s3; do
     until grep -qs acknowledged "$set-$round_trip.jsonl"; do kill -0 "${users[@]}"; sleep 1; done
   done
+  # The start of the users may have starved a leader.
+  at_home
   lags_before=$(lags)
   mark steady "$(leaders)"
   sleep 20
