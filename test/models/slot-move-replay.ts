@@ -111,6 +111,8 @@ export class SlotMoveReplay {
     const ownership = new Ownership(new RowCatalog())
     const step = steps[number!]!
     const slot = isSplit ? slotCount : 0
+    // After the split, the model omits the parent. An import waits until that is forgotten, too.
+    if (isSplit) ownership.step(rows, slotCount, 0, 'forget', 0, ownership.slotEpoch(rows, 0))
     if (ownership.step(rows, slotCount, slot, step, move!, epoch!)) this.seen.add(step)
     return this.#keepLog(ownership, rows)
   }
