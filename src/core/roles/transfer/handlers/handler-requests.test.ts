@@ -73,6 +73,17 @@ it('a key registers only the names of its scopes, and only while it is valid', (
   expect(h.offer(1, { key: 'a' })).toBe('API_KEY_INVALID')
 })
 
+it.for([['tokens'], ['handlers:bank']])('an instance ends when its key has only %s', scopes => {
+  const h = new Harness()
+  h.keys({ name: 'a', scopes: ['handlers'] })
+  h.offer(1, { key: 'a' })
+  const connId = h.online()
+  h.keys({ name: 'a', scopes })
+  h.request(connId)
+  expect(h.take('HANDLE')).toEqual([])
+  expect(h.offer(1, { key: 'a' })).toBe('SCOPE_MISSING')
+})
+
 it('only a service of a node can name the user, and only the chosen instance can answer', () => {
   const h = new Harness()
   const connId = h.online()

@@ -102,12 +102,15 @@ export class Instances {
 
   /** The link has checked that only an operator offers without a key. */
   #admit({ key: secret, names }: PayloadOf<'OFFER'>): ApiKey | RingsetError | undefined {
-    const { table } = this.#env.table()
-    if (table === undefined) return new RingsetError('NO_TABLE')
+    if (this.#env.table().table === undefined) return new RingsetError('NO_TABLE')
     if (!names.every(isHandlerName)) return new RingsetError('BAD_PACKET', 'a name is malformed')
     if (secret === '') return undefined
-    const hash = this.#hashKey(secret)
-    const key = table.apiKeys?.find(key => key.hash === hash)
+    return this.#keyFor(this.#hashKey(secret), names)
+  }
+
+  /** The key of the present table, or the reason why it may not offer these handlers. */
+  #keyFor(hash: string, names: readonly string[]): ApiKey | RingsetError {
+    const key = this.#env.table().table?.apiKeys?.find(key => key.hash === hash)
     if (key === undefined) return new RingsetError('API_KEY_INVALID')
     if (this.#isExpired(key)) return new RingsetError('API_KEY_EXPIRED')
     const foreign = names.find(name => !mayHandle(key.scopes, name))
@@ -135,11 +138,10 @@ export class Instances {
     }
   }
 
-  /** Removes the instances whose keys were revoked, and applies the new grey rules. */
+  /** Removes the instances whose keys would be refused now, and applies the new grey rules. */
   onTable(): void {
-    const keys = this.#env.table().table?.apiKeys ?? []
-    for (const { endpoint, key } of this.#byEndpoint.values()) {
-      if (key && !keys.some(({ hash }) => hash === key.hash)) this.remove(endpoint)
+    for (const { endpoint, key, names } of this.#byEndpoint.values()) {
+      if (key && this.#keyFor(key.hash, names) instanceof RingsetError) this.remove(endpoint)
     }
     this.#changed()
   }
