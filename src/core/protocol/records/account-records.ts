@@ -78,7 +78,9 @@ const ticket = ticketFacts.extend({
   /** For a new authenticator app. */
   totpSecret: z.string(),
   /** The hash of the `attempt` that has signed in with it. Only that can use it again. */
-  finishedBy: z.string().optional()
+  finishedBy: z.string().optional(),
+  /** The id of the sign-in that it has begun. A retry gets this sign-in, and no other. */
+  finishedAs: z.number().optional()
 })
 
 export type StoredTicket = z.output<typeof ticket>

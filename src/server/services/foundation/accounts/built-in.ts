@@ -16,6 +16,7 @@ import type { VerifiedUser } from '../sign-in/user-verifier.ts'
 import { type Accounts, accountUid, type BuiltInOptions } from './accounts.ts'
 import { addFactorRoutes, withTicket } from './factors/factor-routes.ts'
 import { Factors } from './factors/factors.ts'
+import { expired } from './factors/tickets.ts'
 import { checkPassword, Passwords } from './passwords.ts'
 
 /** After a crash, a change of password blocks the next one for this time. */
@@ -210,9 +211,14 @@ function addTicketRoutes(parts: Parts): void {
         if (epoch !== account.factorSecrets?.epoch) throw new RingsetError('SECOND_FACTOR_REQUIRED')
         const user = userOf(parts, uid, account, issuedAtMs)
         // The ticket ends after the device is listed, so a sign-out finds one of the two.
-        const isStillValid = async () =>
-          (await factors.tickets.end(ticket, clock.wallMs(), body.attempt)) && user.isStillValid!()
-        const signIn = await devices.signIn({ ...user, isStillValid }, request, deviceName)
+        const isStillValid = async (id: number) =>
+          (await factors.tickets.end(ticket, id, clock.wallMs(), body.attempt)) &&
+          user.isStillValid!(id)
+        const { finishedBy, finishedAs = 0 } = ticket.value
+        const signIn =
+          finishedBy === undefined
+            ? await devices.signIn({ ...user, isStillValid }, request, deviceName)
+            : ((await devices.unusedSignIn(uid, finishedAs)) ?? expired())
         await factors.noteProof(signIn, epoch)
         await verifier.remember(uid, { address: request.ip, deviceKey })
         return { uid, renewal: devices.renewalOf(signIn) }

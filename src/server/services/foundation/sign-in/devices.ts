@@ -131,9 +131,22 @@ export class Devices {
       tolerate
     )
     if (signInId === undefined) return unlisted
-    if (isStillValid === undefined || (await isStillValid())) return { uid, signInId, untilMs }
+    if (isStillValid === undefined || (await isStillValid(signInId))) {
+      return { uid, signInId, untilMs }
+    }
     await this.end(uid, [signInId])
     throw new RingsetError('SIGN_IN_REFUSED')
+  }
+
+  /**
+   * For the retry of a request that has begun a sign-in. Undefined if the sign-in has ended, or if
+   * its first renewal secret has been replaced.
+   */
+  async unusedSignIn(uid: string, signInId: number): Promise<SignInClaim | undefined> {
+    if (refusalOf(await this.#options.accessOf(uid), signInId) !== undefined) return undefined
+    const item = await this.#list.get(uid, `${signInId}`)
+    if (item === undefined || hasEnded(item.value) || item.value.used) return undefined
+    return { uid, signInId, untilMs: item.dueAtMs }
   }
 
   /**
@@ -291,19 +304,26 @@ export class Devices {
   async #add(claim: SignInClaim, value: StoredSignIn, access: UserAccess): Promise<number> {
     const { uid, untilMs: dueAtMs } = claim
     const known = await this.#valid(uid, access)
-    const lastUse = ([id, { lastUsedAtMs }]: [number, StoredSignIn]): number =>
-      access.routeSignIns?.includes(id) ? Number.MAX_SAFE_INTEGER : lastUsedAtMs
-    const excess = [...known].sort((a, b) => lastUse(b) - lastUse(a)).slice(signInsMax - 1)
-    await this.end(
-      uid,
-      excess.map(([id]) => id)
-    )
     // An id in the future would survive a sign-out, and one before the last sign-out is revoked.
     const step = claim.signInId - access.notBeforeMs > 1_000 ? -1 : 1
     for (let id = claim.signInId; ; id += step) {
       if (known.has(id) || access.endedSignIns?.includes(id)) continue
-      if (await this.#list.put(uid, `${id}`, value, { version: 0, dueAtMs })) return id
+      if (!(await this.#list.put(uid, `${id}`, value, { version: 0, dueAtMs }))) continue
+      await this.#endExcess(uid, id, access)
+      return id
     }
+  }
+
+  /** It counts after the write, so that the last of several concurrent sign-ins sees all of them. */
+  async #endExcess(uid: string, newId: number, access: UserAccess): Promise<void> {
+    const lastUse = ([id, { lastUsedAtMs }]: [number, StoredSignIn]): number =>
+      access.routeSignIns?.includes(id) ? Number.MAX_SAFE_INTEGER : lastUsedAtMs
+    const others = [...(await this.#valid(uid, access))].filter(([id]) => id !== newId)
+    const excess = others.sort((a, b) => lastUse(b) - lastUse(a)).slice(signInsMax - 1)
+    await this.end(
+      uid,
+      excess.map(([id]) => id)
+    )
   }
 
   async #valid(uid: string, access: UserAccess): Promise<Map<number, StoredSignIn>> {

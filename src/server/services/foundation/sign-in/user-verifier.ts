@@ -25,7 +25,7 @@ export interface VerifiedUser {
   /** Identifies the session at an identity provider. */
   readonly session?: string | undefined
   /** For credentials that can change: called when the sign-in is in the list of devices. */
-  readonly isStillValid?: () => Promise<boolean>
+  readonly isStillValid?: (signInId: number) => Promise<boolean>
 }
 
 /**

@@ -182,6 +182,18 @@ it('each step can be repeated after a lost answer', async () => {
   expect(await codeOf(own.changePassword(password, 'another long phrase'))).toBe('SIGN_IN_REFUSED')
 })
 
+it('a replayed last step gives the same sign-in, and none after its end', async () => {
+  const { step } = await newAdministrator('rex')
+  const requests = vi.spyOn(globalThis, 'fetch')
+  const signIn = await step.finish()
+  const body = requests.mock.calls[0]![1]!.body
+  requests.mockRestore()
+  const replay = async () => (await post(`${base}/v1/second-factor/finish`, body)).body
+  expect(await replay()).toMatchObject({ renewal: signIn.renewal })
+  await post(`${base}/v1/logout`, { renewal: signIn.renewal })
+  expect(await replay()).toMatchObject({ code: 'TICKET_EXPIRED' })
+})
+
 it('a code of a wrong clock is named as such, and does not work at its time', async () => {
   const { secret } = await newAdministrator('ida')
   const step = await secondStep('login', { user: 'ida' })

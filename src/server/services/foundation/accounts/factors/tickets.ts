@@ -58,14 +58,15 @@ export class Tickets {
     if (!(await this.#tickets.put(owner, key, next, { version, dueAtMs }))) expired()
   }
 
-  /** False if the ticket has ended or changed. With `attempt`, it stays for a repetition. */
+  /** False if the ticket has ended or changed. With `attempt`, it stays for a retry. */
   async end(
     { owner, key, value, version, dueAtMs }: Ticket,
+    signInId: number,
     wallMs: number,
     attempt?: string
   ): Promise<boolean> {
     if (attempt === undefined) return await this.#tickets.delete(owner, key, version)
-    const finished = { ...value, finishedBy: hashOf(attempt) }
+    const finished = { ...value, finishedBy: hashOf(attempt), finishedAs: signInId }
     const options = { version, dueAtMs: Math.min(dueAtMs, Math.ceil(wallMs) + repeatMs) }
     return !!(await this.#tickets.put(owner, key, finished, options))
   }
