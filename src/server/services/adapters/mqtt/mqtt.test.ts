@@ -261,6 +261,20 @@ describe('a stored session', () => {
     expect(memory.stored.size).toBe(0)
   })
 
+  it.each(['http:', 'mqtt:'])('is one of at most 100 of %s, also in a race', async prefix => {
+    const memory = new MemoryRecords(() => 1)
+    const stores = [0, 1].map(() => new SessionStore(memory.records, memory.wallMs))
+    const create = async (_: unknown, n: number) =>
+      (await stores[n % 2]!.open('ann', `${prefix}${n}`, wanted))!.save([])
+    const results = await Promise.allSettled(Array.from({ length: 167 }, create))
+    const refusals = results.flatMap(one => (one.status === 'rejected' ? one.reason.code : []))
+    const { items } = await stores[0]!.sessions.list('ann')
+    expect(items.length).toBeGreaterThan(97)
+    expect(items.length).toBeLessThanOrEqual(100)
+    const refused = prefix === 'http:' ? 0 : 167 - items.length
+    expect(refusals).toEqual(Array(refused).fill('TOO_MANY_MQTT_SESSIONS'))
+  })
+
   it('is not resumed if its first save was interrupted', async () => {
     const { memory, store } = await stored()
     const session = (await store.open('ann', 'b', wanted))!

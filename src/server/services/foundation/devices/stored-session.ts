@@ -33,6 +33,8 @@ export class SessionStore {
   readonly sessions: Collection<SessionValue>
   readonly chunks: Collection<ValueOfCollection<typeof mqttRecords.cursors>>
   readonly wallMs: () => number
+  /** By uid: the end of the newest call of `keepLimit`. */
+  readonly #counting = new Map<string, Promise<void>>()
 
   constructor(records: Records, wallMs: () => number) {
     this.records = records
@@ -48,7 +50,7 @@ export class SessionStore {
 
   /**
    * Takes over the stored session of a device, or replaces it by a new one. Undefined if none is
-   * resumed and none is wanted. Rejects with TOO_MANY_MQTT_SESSIONS and the errors of records.
+   * resumed and none is wanted. Rejects with the errors of records.
    */
   async open(
     uid: string,
@@ -64,16 +66,41 @@ export class SessionStore {
     }
     if (found) await this.#discard(found)
     if (sessionSeconds === 0) return undefined
-    const prefix = deviceId.startsWith(httpPrefix) ? httpPrefix : 'mqtt'
-    const { items } = await this.sessions.list(uid, { prefix, limit: sessionsMax })
-    if (items.length >= sessionsMax) {
-      if (prefix !== httpPrefix) throw new RingsetError('TOO_MANY_MQTT_SESSIONS')
-      // An HTTP client cannot delete its session, but it learns of the loss.
-      await this.#discard(
-        items.reduce((a, b) => (b.value.expiresAtMs < a.value.expiresAtMs ? b : a))
-      )
-    }
     return new StoredSession(this, place, undefined)
+  }
+
+  /**
+   * Keeps the limit of sessions after the first write of a new one. A count before the write would
+   * miss the sessions that other connections are creating. Rejects with TOO_MANY_MQTT_SESSIONS and
+   * the errors of records.
+   */
+  keepLimit(uid: string, deviceId: string): Promise<void> {
+    // Concurrent calls would all discard the same sessions.
+    const kept = (this.#counting.get(uid) ?? Promise.resolve()).then(() =>
+      this.#discardExcess(uid, deviceId)
+    )
+    const done = kept
+      .catch(() => {})
+      .then(() => {
+        if (this.#counting.get(uid) === done) this.#counting.delete(uid)
+      })
+    this.#counting.set(uid, done)
+    return kept
+  }
+
+  async #discardExcess(uid: string, deviceId: string): Promise<void> {
+    const isHttp = deviceId.startsWith(httpPrefix)
+    const all: Item<SessionValue>[] = []
+    for await (const item of this.sessions.all(uid, isHttp ? httpPrefix : 'mqtt')) all.push(item)
+    if (all.length <= sessionsMax) return
+    if (!isHttp) {
+      const own = all.find(({ key }) => key === deviceId)
+      if (own) await this.#discard(own)
+      throw new RingsetError('TOO_MANY_MQTT_SESSIONS')
+    }
+    // An HTTP client cannot delete its session, but it learns of the loss.
+    all.sort((a, b) => b.value.expiresAtMs - a.value.expiresAtMs)
+    for (const session of all.slice(sessionsMax)) await this.#discard(session)
   }
 
   /** The session expires first, so that a crash leaves no cursors and no half of a session. */
@@ -121,6 +148,8 @@ export class StoredSession {
   readonly #chunkOf = new Map<string, Chunk>()
   readonly #changed = new Set<Chunk>()
   #renewAtMs = 0
+  /** Whether the session has been checked against the limit of its user. */
+  #isCounted: boolean
   #saving: Promise<unknown> = Promise.resolve()
 
   constructor(
@@ -133,6 +162,7 @@ export class StoredSession {
     this.#deviceId = deviceId
     this.seconds = seconds
     this.isResumed = found !== undefined
+    this.#isCounted = this.isResumed
     const secret = deviceId.startsWith(httpPrefix) ? randomBytes(16).toString('base64') : undefined
     const blank = { id: randomId(), expiresAtMs: 0, subscriptions: [], secret }
     this.#value = { ...(found?.value ?? blank), writer: randomId() }
@@ -212,7 +242,8 @@ export class StoredSession {
 
   /**
    * Saves run one after the other. Rejects with DEVICE_REPLACED if a newer connection has the
-   * session, and with the errors of records; the next save then stores the same changes.
+   * session, with TOO_MANY_MQTT_SESSIONS at the first save, and with the errors of records; the next
+   * save then stores the same changes.
    * @param isLast the connection has ended, and the lifetime begins.
    */
   save(subscriptions: MqttSubscription[], isLast = false): Promise<void> {
@@ -233,6 +264,8 @@ export class StoredSession {
       this.#value = { ...this.#value, subscriptions }
       const endMs = wallMs() + this.seconds * 1_000
       await this.#write(left, isLast ? endMs : this.#expiryWhileConnected())
+      if (!this.#isCounted) await this.#store.keepLimit(this.#uid, this.#deviceId)
+      this.#isCounted = true
     } catch (error) {
       for (const chunk of changed) this.#changed.add(chunk)
       this.#renewAtMs = 0
