@@ -128,6 +128,7 @@ it.for([390, 1280])('no view scrolls the document or hides a control at %i px', 
 })
 
 it('a colleague reads an open group before joining, and sees who is online', async () => {
+  await api().updateGroup({ group: 'design', settings: { reading: 'anyone' } })
   const { msgid } = await api().sendMessage({ from: 'bob', group: 'design', text: 'Which blue?' })
   await cluster
     .logicClient()

@@ -142,7 +142,7 @@ it('two people have a thread beside their conversation, and a link to it stays i
 it('code gets a label, colours and a button, and names of emoji and groups are completed', async () => {
   const cid = cluster.client('cid')
   await cid.connect()
-  await cid.group('traveling-sailor').create({ joining: 'open', history: 'all' })
+  await cid.group('traveling-sailor').create({ joining: 'open', reading: 'anyone' })
   await cid.send({ group: 'traveling-sailor' }, 'The ferry leaves at nine')
   await ann.field.pressSequentially(':tad')
   await ann.page.getByRole('option', { name: ':tada:' }).waitFor()

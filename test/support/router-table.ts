@@ -18,7 +18,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
-    level: 5,
+    level: 6,
     pins: [],
     sets: setIds.map(id => ({
       id,

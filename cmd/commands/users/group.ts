@@ -2,7 +2,8 @@ import { counted } from '@ringset/core/base/counted.ts'
 import {
   defaultGroupSettings,
   groupChoiceFacts,
-  mapChoices
+  mapChoices,
+  readersOf
 } from '@ringset/core/protocol/group-settings.ts'
 import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import type { OpenGroup } from '@ringset/core/protocol/records/profile.ts'
@@ -235,16 +236,18 @@ async function listAll(options: ClusterOptions): Promise<void> {
   const groups = all
     .sort((a, b) => (a.group < b.group ? -1 : 1))
     .map(({ group: name, settings, owner, memberCount, dissolved }) => {
-      return { name, title: settings?.title ?? '', owner, memberCount, dissolved }
+      const readers = readersOf(settings as GroupSettings, dissolved)
+      return { name, title: settings?.title ?? '', owner, memberCount, dissolved, readers }
     })
   if (options.json) return printJson(groups)
   const rows = groups.map(group => [
     group.name,
     group.title,
     group.owner,
-    group.dissolved ? 'dissolved' : group.memberCount
+    group.dissolved ? 'dissolved' : group.memberCount,
+    group.readers
   ])
-  print(tableLines(['name', 'title', 'owner', 'members'], rows).join('\n'))
+  print(tableLines(['name', 'title', 'owner', 'members', 'who can read'], rows).join('\n'))
 }
 
 async function list(options: UserOptions): Promise<void> {

@@ -17,6 +17,11 @@ export interface GroupSettings {
    * group that is created as `open`, and otherwise `joined`.
    */
   readonly history: 'joined' | 'all'
+  /**
+   * Who may read without joining. `anyone` has an effect only while a join would show the same: see
+   * `readersOf`. Default: `members`.
+   */
+  readonly reading: 'members' | 'anyone'
   /** Who may send messages. Default: `members`. */
   readonly posting: 'members' | 'admins'
   /**
@@ -39,6 +44,7 @@ export type GroupChoice = Exclude<keyof GroupSettings, 'title' | 'description'>
 export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings[K][] } = {
   joining: ['closed', 'approval', 'open'],
   history: ['joined', 'all'],
+  reading: ['members', 'anyone'],
   posting: ['members', 'admins'],
   adding: ['admins', 'members'],
   alerting: ['admins', 'members'],
@@ -47,6 +53,7 @@ export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings
 }
 
 const slowModeLevel = 4
+const readingLevel = 6
 
 /** The pause of each value of `slowMode`. */
 export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>> = {
@@ -63,6 +70,7 @@ export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>
 export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: string }> = {
   joining: { help: 'joins without invitation' },
   history: { help: 'what new members may read' },
+  reading: { level: readingLevel, help: 'who may read an open group without joining' },
   posting: { help: 'who may write' },
   adding: { help: 'who may add users' },
   alerting: { help: 'who may mention all' },
@@ -84,6 +92,18 @@ export const defaultGroupSettings = {
   description: '',
   ...mapChoices(values => values[0])
 } as GroupSettings
+
+/**
+ * Who can read a group: only users whom it admits, any user who joins it, or
+ * any user. With `cluster.isolateTenants`, these are only users of the group's tenant.
+ */
+export function readersOf(
+  { joining, history, reading, status }: GroupSettings,
+  isDissolved: boolean
+): 'members' | 'anyone who joins' | 'anyone' {
+  if (joining !== 'open' || status !== 'active' || isDissolved) return 'members'
+  return history === 'all' && reading === 'anyone' ? 'anyone' : 'anyone who joins'
+}
 
 /** The feature level that a value needs. Infinite if this version does not know it. */
 export function levelOfSetting(name: string, value: string): number {

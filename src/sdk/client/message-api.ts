@@ -113,7 +113,7 @@ export interface SearchRange {
   readonly in?: ConversationId | undefined
   /**
    * Up to 1,000 names of open groups, as `Team.groups` lists them. Each is searched too, if the
-   * user could read its earlier messages by joining it.
+   * user may read it without joining (`GroupSettings.reading`).
    */
   readonly openGroups?: readonly string[] | undefined
   /** Only the messages of this uid. With it or with `hasFiles`, the words may be empty. */

@@ -291,6 +291,7 @@ class RoleBuilder implements NodeRoles {
         joinsPerHour: config.limits.joinsPerHour,
         refusesUnknownUsers: refusesUnknownUsers(config),
         hasTeamPresence: config.directory.presence === 'team',
+        isolatesTenants: config.cluster.isolateTenants,
         storedBytesPerUser: config.limits.storedBytesPerUser,
         retention: config.retention,
         devices: config.devices

@@ -5,11 +5,11 @@ import type { RoutingTable } from './table.ts'
 export const oldestLevel = 3
 
 /**
- * The highest feature level that this program knows: that of version 2.1.0. A level stands for
+ * The highest feature level that this program knows: that of version 2.1.1. A level stands for
  * commands, rows, packets and sections of the table that older programs cannot process: see
  * docs/internals/extending.md.
  */
-export const highestLevel = 5
+export const highestLevel = 6
 
 /** From this level on, tenants can be added to a running cluster, and placed in several sets. */
 export const splitsLevel = 5

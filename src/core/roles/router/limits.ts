@@ -27,6 +27,8 @@ export interface RouterLimits {
   readonly refusesUnknownUsers: boolean
   /** Whether the users of a tenant see each other's presence without a first message. */
   readonly hasTeamPresence: boolean
+  /** Whether users can reach only the users, groups and rooms of their own tenant. */
+  readonly isolatesTenants: boolean
   /** Size of the stored messages of one user; 0 = no limit. */
   readonly storedBytesPerUser: number
   readonly retention: RetentionSettings
@@ -81,6 +83,7 @@ export const defaultRouterLimits: RouterLimits = {
   joinsPerHour: 0,
   refusesUnknownUsers: false,
   hasTeamPresence: false,
+  isolatesTenants: false,
   storedBytesPerUser: 0,
   retention: {
     maxAgeMs: 0,

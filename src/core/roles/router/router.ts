@@ -108,7 +108,8 @@ export class Router implements Role {
       archive,
       lacksArchive,
       notifications,
-      diskLow
+      diskLow,
+      isolatesTenants: () => limits.isolatesTenants
     }
     this.#parts = parts
     const admission = new Admission(parts)

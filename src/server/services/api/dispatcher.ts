@@ -41,7 +41,7 @@ import { methods } from './methods/methods.ts'
 import { refuseMistakenUids } from './mistaken-uids.ts'
 import { problemOf } from './problem.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
-import { checkAsUser, isAboutOwnData, ownFieldOf, principalsOf } from './user-rules.ts'
+import { checkAsUser, ownFieldOf, principalsOf } from './user-rules.ts'
 import { binaryOf, jsonOf, type RequestFormat, requestOfBinary, requestOfJson } from './wire.ts'
 
 /** A call, as a transport has received it. */
@@ -263,15 +263,8 @@ export class Dispatcher {
 
   async #authorize(incoming: Incoming, caller: KeyCaller, work: CallWork): Promise<Answered> {
     const { method: described } = incoming
-    const needed = getOption(described, scope)
-    const { actsAs, bot }: Caller = caller
-    const principal = bot === undefined ? 'user' : 'bot'
-    if (actsAs !== undefined && !principalsOf(described).includes(principal)) {
-      throw new RingsetError('SCOPE_MISSING', `a ${principal} cannot call ${described.name}`)
-    }
-    if (actsAs === undefined && needed !== '' && !caller.hasScope(needed)) {
-      throw new RingsetError('SCOPE_MISSING', `${described.name} needs the scope ${needed}`)
-    }
+    const { actsAs }: Caller = caller
+    requirePermission(caller, described)
     const field = ownFieldOf(described)
     const defaults = actsAs && field ? { [field]: actsAs } : {}
     const body = await incoming.receive(work, caller.meterInput())
@@ -281,10 +274,13 @@ export class Dispatcher {
     work.debit(prices.requestValue * admitted.values)
     const request = admitted.convert(defaults)
     const idempotencyKey = incoming.header(idempotencyHeader)
-    if (actsAs !== undefined) checkAsUser(actsAs, principal, described, request, idempotencyKey)
+    if (actsAs !== undefined) {
+      checkAsUser(actsAs, principalOf(caller), described, request, idempotencyKey)
+    }
     const authorization = incoming.header('authorization')
-    const verify = () => this.authenticate(authorization, described)
-    // The key may have been revoked while a slow request arrived.
+    const verify = async () =>
+      requirePermission(await this.authenticate(authorization, described), described)
+    // The key may have been revoked, or have lost a scope, while a slow request arrived.
     await verify()
     const origin = { secret: secretOf(authorization)!, connection: incoming.connection, verify }
     await work.pace()
@@ -302,8 +298,8 @@ export class Dispatcher {
     const request = method.resolve?.(given) ?? given
     refuseOwn(caller, method, request)
     const { actsAs } = caller
-    const isExempt = actsAs !== undefined && isAboutOwnData(described)
-    if (!isExempt && !method.names(request).every(name => caller.owns(name))) {
+    // The requests of a user take the path of a device, on which the isolation of tenants applies.
+    if (actsAs === undefined && !method.names(request).every(name => caller.owns(name))) {
       const text =
         caller.tenant && `the key may use only names that begin with ${caller.tenant.prefix}`
       throw new RingsetError('OUTSIDE_TENANT', text)
@@ -377,3 +373,18 @@ function idempotencyOf(
 
 const hashOf = (parts: readonly unknown[]): string =>
   createHash('sha256').update(JSON.stringify(parts)).digest('base64url')
+
+const principalOf = ({ bot }: Caller) => (bot === undefined ? 'user' : 'bot')
+
+/** Throws SCOPE_MISSING. */
+function requirePermission(caller: Caller, method: DescMethod): void {
+  if (caller.actsAs !== undefined) {
+    const principal = principalOf(caller)
+    if (principalsOf(method).includes(principal)) return
+    throw new RingsetError('SCOPE_MISSING', `a ${principal} cannot call ${method.name}`)
+  }
+  const needed = getOption(method, scope)
+  if (needed !== '' && !caller.hasScope(needed)) {
+    throw new RingsetError('SCOPE_MISSING', `${method.name} needs the scope ${needed}`)
+  }
+}

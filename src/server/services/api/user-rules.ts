@@ -54,20 +54,6 @@ const rules: { readonly [Name in MethodName]?: readonly [readonly Principal[], O
   setBotCommands: [bot, 'uid']
 }
 
-/** As at a gateway, users keep what they have received before the isolation of tenants. */
-const ownDataMethods: readonly MethodName[] = [
-  'listMessages',
-  'listReactors',
-  'listThreads',
-  'followThread',
-  'markRead',
-  'searchMessages',
-  'leaveGroup'
-]
-
-export const isAboutOwnData = ({ localName }: DescMethod): boolean =>
-  ownDataMethods.includes(localName as MethodName)
-
 export const principalsOf = ({ localName }: DescMethod): readonly Principal[] =>
   rules[localName as MethodName]?.[0] ?? []
 

@@ -28,6 +28,7 @@ export class GroupModel {
   #owner = ''
   #history = 'joined'
   #joining = 'closed'
+  #reading = 'members'
   /** The newest msgid at which the group was open to visitors. */
   #visibleTo = 0
   /** The same before the first join of each user. */
@@ -52,7 +53,8 @@ export class GroupModel {
       previous = entry.msgid
       this.entries.push(entry)
       this.#apply(entry)
-      if (this.#joining === 'open' && this.#history === 'all') this.#visibleTo = entry.msgid
+      const isOpen = this.#joining === 'open' && this.#history === 'all'
+      if (isOpen && this.#reading === 'anyone') this.#visibleTo = entry.msgid
     }
   }
 
@@ -99,6 +101,7 @@ export class GroupModel {
     if (kind !== 'event') return
     this.#history = history ?? this.#history
     this.#joining = joining ?? this.#joining
+    this.#reading = entry.reading ?? this.#reading
     for (const uid of uids) {
       if (!joins.has(action) && !leaves.has(action)) break
       if (this.#isMember(uid) === joins.has(action)) problem(`${action} of ${quote(uid)} again`)

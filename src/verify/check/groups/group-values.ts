@@ -18,12 +18,13 @@ const entry = z.object({
   broadcast: z.boolean().optional(),
   /** Of a recall: the msgid of its target. */
   recalls: position.optional(),
-  /** Of an event. `history` and `joining`: only if the event sets them. */
+  /** Of an event. `history`, `joining` and `reading`: only if the event sets them. */
   action: name.optional(),
   uids: z.array(name).optional(),
   owner: z.string().max(1_024).optional(),
   history: z.enum(['joined', 'all']).optional(),
   joining: z.enum(['closed', 'approval', 'open']).optional(),
+  reading: z.enum(['members', 'anyone']).optional(),
   /** Of a break: the last msgid before it that is not lost. */
   after: count.optional()
 })

@@ -40,7 +40,7 @@ describe('the check of groups', () => {
   it('lets a visitor read an open group until it is closed', () => {
     const update = { ...event, action: 'update', uids: [] }
     const later: GroupEntry[] = [
-      { ...update, msgid: 7, joining: 'open', history: 'all' },
+      { ...update, msgid: 7, joining: 'open', history: 'all', reading: 'anyone' },
       { ...update, msgid: 8, joining: 'closed' }
     ]
     const problemsOf = (uid: string, entry: GroupEntry | undefined) =>

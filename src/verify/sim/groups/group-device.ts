@@ -278,7 +278,8 @@ export class GroupDevice implements ClientEnd {
       { action: 'join' },
       { action: this.uid === founder ? 'remove' : 'leave', uids: this.uid === founder ? uids : [] },
       { action: 'role', uids, role: pick(random, ['admin', 'admin', 'owner'] as const) },
-      { action: 'update', settings: { history: pick(random, ['joined', 'all'] as const) } }
+      { action: 'update', settings: { history: pick(random, ['joined', 'all'] as const) } },
+      { action: 'update', settings: { reading: pick(random, ['members', 'anyone'] as const) } }
     ]
     this.change(session, pick(random, choices))
   }
@@ -505,8 +506,8 @@ function entryOf(message: Message): GroupEntry {
       }
     case messageKinds.membership: {
       const { action, uids, owner, settings } = decodeGroupEvent(body)
-      const { history, joining } = settings
-      return { ...known, kind: 'event', action, uids, owner, history, joining }
+      const { history, joining, reading } = settings
+      return { ...known, kind: 'event', action, uids, owner, history, joining, reading }
     }
     case messageKinds.recall:
       return { ...known, kind: 'other', recalls: header.target }

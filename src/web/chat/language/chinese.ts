@@ -526,6 +526,11 @@ export const chinese: Texts = {
       values: { joined: '仅新消息', all: '所有消息' },
       events: { joined: '对新成员隐藏了历史消息', all: '允许新成员查看历史消息' }
     },
+    reading: {
+      label: '谁可以不加入就阅读',
+      values: { members: '不允许', anyone: '加入后可查看所有消息的任何人' },
+      events: { members: '要求加入后才能阅读', anyone: '允许不加入就阅读群组' }
+    },
     posting: {
       label: '谁可以发言',
       values: { members: '所有成员', admins: '仅管理员' },

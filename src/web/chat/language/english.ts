@@ -562,6 +562,14 @@ export const english = {
         all: 'showed earlier messages to new members'
       }
     },
+    reading: {
+      label: 'Who may read without joining',
+      values: { members: 'No one', anyone: 'Anyone who could join and see all messages' },
+      events: {
+        members: 'required people to join before they read',
+        anyone: 'let people read the group without joining'
+      }
+    },
     posting: {
       label: 'Who may write',
       values: { members: 'All members', admins: 'Only admins' },

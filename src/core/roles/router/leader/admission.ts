@@ -48,6 +48,8 @@ export interface RouterParts {
   lacksArchive(): boolean
   readonly notifications?: NotificationOptions | undefined
   diskLow(): boolean
+  /** The present value of `cluster.isolateTenants`. */
+  isolatesTenants(): boolean
 }
 
 /**

@@ -4,27 +4,25 @@ import type { RoutingTable } from '#protocol/table/table.ts'
 import { sameTenant } from '#protocol/table/tenants.ts'
 
 /*
- * What a gateway does for `cluster.isolateTenants`. The tenant of a user, group or room follows
- * from its name, so no other process is asked.
+ * What a gateway does for `cluster.isolateTenants`: it refuses the requests with which a user would
+ * act in another tenant. Their names suffice for that, so no hook, quota or other set is involved.
+ * What a user may read depends on the data, and the routers decide it (ADR 305).
  */
 
-/**
- * These concern only what the user has received: from a back end, or before the isolation. All
- * other requests must stay within the tenant, also those of later releases.
- */
-const ownDataKinds = new Set<Packet['kind']>([
-  'HISTORY',
-  // A service sends this form of HISTORY for a user.
-  'HISTORY_READ',
-  'READ',
-  'SETTINGS',
-  'PINS',
-  'REACTIONS',
-  'THREAD',
-  'THREAD_MARK',
-  'THREADS',
-  'SEARCH',
-  'ROOM_LEAVE'
+/** These requests act in a conversation or a room, or ask about its present state. */
+const actingKinds = new Set<Packet['kind']>([
+  'SEND',
+  'APPEND',
+  'APPEND_CHECK',
+  'SIGNAL',
+  'RETENTION',
+  'GROUP_CHANGE',
+  'GROUP_INFO',
+  'GROUP_MEMBERS',
+  'READ_BY',
+  'ROOM_JOIN',
+  'ROOM_SEND',
+  'ROOM_PUBLISH'
 ])
 
 /** The packet as the gateway may serve it; undefined if it must be refused. */
@@ -33,8 +31,9 @@ export function withinTenant(
   uid: string,
   received: Packet
 ): Packet | undefined {
-  if (table.tenants.length === 0 || ownDataKinds.has(received.kind)) return received
+  if (table.tenants.length === 0) return received
   const isOwn = (name: string): boolean => sameTenant(table, uid, name)
+  // Routers before version 2.1.1 do not filter these two lists.
   if (received.kind === 'WATCH') {
     return { ...received, payload: { uids: received.payload.uids.filter(isOwn) } }
   }
@@ -45,6 +44,7 @@ export function withinTenant(
     })
     return { ...received, payload: { ...received.payload, sessions } }
   }
+  if (!actingKinds.has(received.kind)) return received
   if (received.kind === 'GROUP_CHANGE') {
     const { action, uids } = received.payload.change
     if (action === 'leave') return received

@@ -7,8 +7,9 @@ import { pageTokenOf, positionOf } from '../page-token.ts'
 export const profileMethods = {
   getProfiles: {
     names: ({ uids }) => uids,
-    async run({ uids }, { directory }) {
-      const profiles = await Promise.all(uids.map(uid => directory.fullProfile(uid)))
+    async run({ uids }, { caller, directory }) {
+      const own = uids.filter(uid => caller.owns(uid))
+      const profiles = await Promise.all(own.map(uid => directory.fullProfile(uid)))
       return { profiles: profiles.filter(profile => profile !== undefined) }
     }
   },

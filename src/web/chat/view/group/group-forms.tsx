@@ -21,6 +21,7 @@ export function NewGroupDialog({ chat }: { readonly chat: Chat }) {
   const joining = useSignal<GroupSettings['joining']>('closed')
   const history = useSignal<GroupSettings['history'] | undefined>(undefined)
   const choices = t.groupChoices
+  const shownHistory = history.value ?? (joining.value === 'open' ? 'all' : 'joined')
   const create = async ({ name: typed = '', people, ...settings }: Record<string, string>) => {
     const name = placeName(chat, typed)
     await chat.client.group(name).create({ ...settings, members: await uidsIn(chat, people) })
@@ -49,11 +50,19 @@ export function NewGroupDialog({ chat }: { readonly chat: Chat }) {
         label={choices.history.label}
         name="history"
         choices={choices.history.values}
-        value={history.value ?? (joining.value === 'open' ? 'all' : 'joined')}
+        value={shownHistory}
         onChange={value => {
           history.value = value
         }}
       />
+      {joining.value === 'open' && shownHistory === 'all' && (
+        <ChoiceField
+          label={choices.reading.label}
+          name="reading"
+          choices={choices.reading.values}
+          value="members"
+        />
+      )}
     </FormDialog>
   )
 }

@@ -1,19 +1,11 @@
 import { decodeMessage, isRecalled } from '#protocol/content/stored-message.ts'
 import type { Privacy } from '#protocol/packets/conversation-layouts.ts'
 import type { ReadState } from '#protocol/packets/layouts.ts'
-import {
-  isBotUid,
-  isGroup,
-  parseSession,
-  peerOf,
-  positionOf,
-  routingKeyOf
-} from '#protocol/session.ts'
+import { isGroup, parseSession, peerOf, positionOf, routingKeyOf } from '#protocol/session.ts'
 import { viewerBit } from '../../state/conversations/amendments.ts'
 import { MessageView } from '../../state/conversations/message-view.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
 import { countErased, type ErasedRun } from '../../state/erasure/erased-runs.ts'
-import { visitorOf } from '../../state/groups/group-rules.ts'
 import { type Member, newcomer } from '../../state/groups/member.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import { readStateOf } from '../../state/participants/participant.ts'
@@ -24,6 +16,7 @@ import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import { FollowedThreads } from '../../state/threads/followed-threads.ts'
 import { mayHaveReplies, pairMember } from '../../state/threads/pair-threads.ts'
 import type { RouterParts } from '../admission.ts'
+import { mayVisit } from './access.ts'
 
 /* What one user sees of a conversation, given the user's settings. */
 
@@ -63,20 +56,11 @@ export function participantOf(
   return rulesOf(row.session).participant(parts.machine, parts.rows, row, userOf(parts, uid))
 }
 
-/**
- * A *visitor* reads an open group without ever having joined it (ADR 275). Only the home decides
- * this, because a copy may lack the newest settings. A bot reads only its own groups.
- */
+/** A *visitor* reads a group without ever having joined it (ADR 275). */
 export function isVisitor(parts: RouterParts, row: SessionRow, uid: string): boolean {
-  const { env, machine, rows } = parts
-  const at = { groups: machine.groups, rows, group: row }
-  return (
-    isGroup(row.session) &&
-    !isBotUid(uid) &&
-    machine.ownership.state(rows, row.slot) === 'owned' &&
-    machine.groups.member(rows, row, uid) === undefined &&
-    visitorOf(at, uid, row.latest, env.wallMs()) !== undefined
-  )
+  const { machine, rows } = parts
+  if (!isGroup(row.session) || machine.groups.member(rows, row, uid) !== undefined) return false
+  return mayVisit(parts, row, uid)
 }
 
 /**

@@ -5,7 +5,7 @@ import { botSuffix } from '#protocol/session.ts'
 
 const [ann, amy] = near
 const [bob] = far
-const open = { joining: 'open', history: 'all' } as const
+const open = { joining: 'open', history: 'all', reading: 'anyone' } as const
 
 /** The root of a thread is message 2, and its reply is message 3. */
 function openGroup() {
@@ -41,6 +41,7 @@ test.for([amy, bob])('%s reads an open group without joining it, and cannot writ
 
 test.for([
   { history: 'joined' },
+  { reading: 'members' },
   { joining: 'approval' },
   { joining: 'closed' },
   { status: 'archived' }

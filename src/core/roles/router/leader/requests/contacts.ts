@@ -3,6 +3,7 @@ import { isBotUid, p2pSession, positionOf } from '#protocol/session.ts'
 import { tenantOf } from '#protocol/table/slot-of.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { RouterParts } from '../admission.ts'
+import { isSeparated } from '../conversations/access.ts'
 import { isBlocked } from '../conversations/user-views.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 
@@ -24,7 +25,7 @@ export class Contacts {
 
   of({ uid, uids }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> {
     const { env, machine, rows } = this.#parts
-    const others = [...new Set(uids)]
+    const others = [...new Set(uids)].filter(other => !isSeparated(this.#parts, uid, other))
     const excluded = others.filter(other =>
       isBlocked(this.#parts, uid, p2pSession(uid, other), other)
     )

@@ -12,6 +12,7 @@ import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import type { Admission, RouterParts } from '../admission.ts'
+import { isOutsideTenant } from '../conversations/access.ts'
 import { checkAppend } from '../conversations/append-check.ts'
 import { findAddRefusals, readPins, readReactions } from '../conversations/conversation-reads.ts'
 import type { OrderBuilder } from '../conversations/order-builder.ts'
@@ -331,11 +332,15 @@ export class Reads {
     return true
   }
 
-  #accessRefusal(from: EndpointId, { kind, payload }: ReadPacket): ErrorCode | undefined {
+  #accessRefusal(from: EndpointId, request: ReadPacket): ErrorCode | undefined {
+    const { kind, payload } = request
     // The users that ONLINE names are the subject of the request, not its sender, so their bans do
     // not matter.
     if (!('uid' in payload) || kind === 'ONLINE') return undefined
-    return this.#admission.isBanned(from, payload.uid) ? 'BANNED' : undefined
+    if (this.#admission.isBanned(from, payload.uid)) return 'BANNED'
+    // A router reads for its copy. A back end that names a user reads as that user.
+    if (isFrom(from, 'router')) return undefined
+    return isOutsideTenant(this.#parts, request) ? 'OUTSIDE_TENANT' : undefined
   }
 
   /**

@@ -29,6 +29,7 @@ import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import type { Registration } from '../../state/users/presence.ts'
+import { isOutsideTenant } from '../conversations/access.ts'
 import { blocksAtHome, hasDeactivated } from '../conversations/append-check.ts'
 import { withMarkedRecall } from '../conversations/marked-recall.ts'
 import type { Quotas } from '../conversations/quotas.ts'
@@ -595,7 +596,9 @@ export class Requests {
    * docs/internals/routing-table.md.
    */
   #admitted(from: EndpointId, request: Packet, slot: number): boolean {
-    const code = this.#with.admission.refusal(request, slot)
+    const { admission, parts } = this.#with
+    let code = admission.refusal(request, slot)
+    if (!code && !isBackEnd(from) && isOutsideTenant(parts, request)) code = 'OUTSIDE_TENANT'
     if (code === undefined) return true
     this.#refuse(from, request, slot, code)
     return false

@@ -76,7 +76,7 @@ test('shows of an open group only what the user could read by joining it', async
   const world = new GroupWorld()
   const [other] = far.slice(1) as [string]
   const second = { uid: ann, session: groupSession(other) }
-  const open = { joining: 'open', history: 'all' } as const
+  const open = { joining: 'open', history: 'all', reading: 'anyone' } as const
   world.change(ann, 'create', { settings: open })
   world.get(other, 'GROUP_CHANGE', {
     ...second,
@@ -112,6 +112,7 @@ test('shows of an open group only what the user could read by joining it', async
   const inGroup = async () => (await foundBy(100, [world.name])).includes('g')
   for (const settings of [
     { history: 'joined' },
+    { reading: 'members' },
     { joining: 'approval' },
     { joining: 'closed' },
     { status: 'archived' }

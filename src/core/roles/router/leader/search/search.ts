@@ -6,9 +6,10 @@ import { compare, parsePlace, placeText, type SearchPosition } from '#protocol/s
 import { SearchQuery } from '#protocol/search/words.ts'
 import { isGroup, namesOfSession, parseSession } from '#protocol/session.ts'
 import { unlessWithheld } from '../../state/conversations/message-view.ts'
-import { visitorOf } from '../../state/groups/group-rules.ts'
+import { newcomer } from '../../state/groups/member.ts'
 import type { RowWork } from '../../state/rows/row-work.ts'
 import type { RouterParts } from '../admission.ts'
+import { mayVisit } from '../conversations/access.ts'
 import { sessionRowOf, userOf } from '../conversations/user-views.ts'
 import type { Candidates } from '../retention/archive.ts'
 import { archiveAnswer, lacksErasure } from '../retention/archived-messages.ts'
@@ -135,9 +136,8 @@ export function* searchOpenGroups(
       continue
     }
     const group = sessionRowOf(parts, session)
-    const at = { groups: machine.groups, rows, group }
-    const visitor = visitorOf(at, uid, group.latest, env.wallMs())
-    if (visitor) sessions.push(new SearchedSession(parts, uid, session, visitor))
+    if (!mayVisit(parts, group, uid)) continue
+    sessions.push(new SearchedSession(parts, uid, session, newcomer(uid, group.latest)))
   }
   const answer =
     sessions.length > 0

@@ -19,7 +19,7 @@ import { messageKinds } from '#protocol/packets/message-header.ts'
 import { isBotUid } from '#protocol/session.ts'
 import { type GroupRows, patched } from './group-events.ts'
 import { bucketOf, type InfoRow, type OutsiderRow, shardOf } from './groups.ts'
-import { endless, isPresent, lastInterval, type Member, newcomer, stateOf } from './member.ts'
+import { endless, isPresent, lastInterval, type Member, stateOf } from './member.ts'
 
 /** The event of a change, why it is refused, or undefined if it would change nothing. */
 type Decision = GroupEvent | ErrorCode | undefined
@@ -138,23 +138,6 @@ export function exclusionOf(
     return 'MEMBER_REMOVED'
   }
   return excludedUntilMs > wallMs ? 'MEMBER_MUTED' : undefined
-}
-
-/**
- * What a user would be after joining now. Undefined unless the user could join without a code or an
- * approval, and could then read all earlier messages.
- */
-export function visitorOf(
-  at: GroupRows,
-  uid: string,
-  latest: number,
-  wallMs: number
-): Member | undefined {
-  const { settings, version, dissolved } = at.groups.info(at.rows, at.group)
-  const { joining, history, status } = settings
-  const isOpen = joining === 'open' && history === 'all' && status === 'active'
-  if (!isOpen || version === 0 || dissolved || exclusionOf(at, uid, wallMs)) return undefined
-  return newcomer(uid, latest)
 }
 
 /** Updates the rows of users who are not members, before the event of a change is applied. */

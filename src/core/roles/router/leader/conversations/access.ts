@@ -1,0 +1,55 @@
+/*
+ * What a router shows to a user who does not take part in a conversation (ADR 305). Every port and
+ * service reads through a router, so these decisions hold for all of them.
+ */
+
+import { readersOf } from '#protocol/group-settings.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { isBotUid, isGroup, namesOfSession, readSession } from '#protocol/session.ts'
+import { sameTenant } from '#protocol/table/tenants.ts'
+import { exclusionOf } from '../../state/groups/group-rules.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import type { RouterParts } from '../admission.ts'
+
+/**
+ * Whether a request names a conversation of an isolated tenant in which its user has never taken
+ * part. A user keeps what has arrived from a back end, or before the isolation. The result does not
+ * depend on the kind of the request, or on whether the conversation exists.
+ *
+ * The caller must have admitted the request, so that the rows are those of a leader.
+ */
+export function isOutsideTenant(parts: RouterParts, { payload }: Packet): boolean {
+  if (!parts.isolatesTenants() || !('uid' in payload && 'session' in payload)) return false
+  const { uid, session } = payload
+  const routingKey = readSession(session)?.routingKey
+  // An empty uid is a back end, and an empty session stands for all conversations of the user.
+  if (uid === '' || routingKey === undefined || !isForeign(parts, uid, session)) return false
+  const { env, machine, rows } = parts
+  const row = machine.sessions.get(rows, env.table().slotOf(routingKey), session)
+  const user = { slot: env.table().slotOf(uid), uid }
+  return rulesOf(session).participant(machine, rows, row, user) === undefined
+}
+
+/**
+ * Whether a user may read all messages of a group without being a member. Only the home decides
+ * this, because a copy may lack the newest settings. A bot reads only its own groups.
+ */
+export function mayVisit(parts: RouterParts, row: SessionRow, uid: string): boolean {
+  const { env, machine, rows } = parts
+  const { groups, ownership } = machine
+  if (!isGroup(row.session) || ownership.state(rows, row.slot) !== 'owned') return false
+  if (isBotUid(uid) || isForeign(parts, uid, row.session)) return false
+  const { settings, dissolved } = groups.info(rows, row)
+  if (readersOf(settings, dissolved) !== 'anyone') return false
+  return exclusionOf({ groups, rows, group: row }, uid, env.wallMs()) === undefined
+}
+
+/** Whether the isolation of tenants separates a user from another user, a group or a room. */
+export function isSeparated(parts: RouterParts, uid: string, name: string): boolean {
+  return parts.isolatesTenants() && !sameTenant(parts.env.table().table!, uid, name)
+}
+
+function isForeign(parts: RouterParts, uid: string, session: string): boolean {
+  return namesOfSession(session).some(name => isSeparated(parts, uid, name))
+}
