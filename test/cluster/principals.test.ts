@@ -2,7 +2,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { apiScopes } from '@ringset/core/protocol/table/api-keys.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type Credential, credentialRoles, parseCredential } from '@ringset/net/tls/credential.ts'
-import type { Reads, Writes } from '@ringset/operations/console/api/console-api.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
@@ -11,6 +10,7 @@ import { Pki } from '@ringset/server/services/pki/pki.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import {
+  consoleCalls,
   tryControlPort,
   tryGateway,
   tryHttp,
@@ -21,32 +21,6 @@ import { credentialText } from '../support/credentials.ts'
 import { openApiProblems } from '../support/openapi-lint.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-/** The compiler requires a new call of the console here. */
-const consoleCalls: Record<keyof Reads, 'GET'> & Record<keyof Writes, 'POST'> = {
-  hello: 'GET',
-  overview: 'GET',
-  history: 'GET',
-  'past-alerts': 'GET',
-  doctor: 'GET',
-  people: 'GET',
-  'all-people': 'GET',
-  groups: 'GET',
-  'team-links': 'GET',
-  'group-members': 'GET',
-  calls: 'GET',
-  choices: 'GET',
-  issue: 'POST',
-  user: 'GET',
-  group: 'GET',
-  trace: 'GET',
-  keys: 'GET',
-  settings: 'GET',
-  audit: 'GET',
-  reports: 'GET',
-  plan: 'POST',
-  run: 'POST',
-  stop: 'POST'
-}
 const holders = { node: 'node', admin: 'operator', backend: 'back end', relay: 'relay' }
 const portNames = ['peer', 'control', 'gateway', 'relay', 'entry', 'api'] as const
 

@@ -43,18 +43,41 @@ function watchLaterCommands(onUse: (name: string) => void) {
   }
 }
 
+/** The names of the kinds of rows of a router. */
+export const rowKinds = (): string[] => [...newMachine().catalog.names()]
+
 /**
- * Applies the routers' logs of a stopped cluster of `releaseConfig` from their beginning, so that
- * finished tasks and expired records count too. Rejects if a record does not match its schema.
+ * Replays the logs of a stopped cluster of `releaseConfig`. Rejects if a record does not match its
+ * schema.
  * @returns the kinds of rows, the collections and the commands with a level that the logs lack.
  */
 export async function replayLogs(directory: string): Promise<string[]> {
   using later = watchLaterCommands(name => missing.delete(`command ${name}`))
   const missing: Set<string> = new Set([
     ...later.names.map(name => `command ${name}`),
-    ...newMachine().catalog.names(),
+    ...rowKinds(),
     ...collections.map(({ name }) => `record ${name}`)
   ])
+  await replayRows(directory, 'release/n1', (kind, _, row) => {
+    missing.delete(kind)
+    // The tasks of the routers have no collection.
+    collections
+      .find(({ name }) => `record ${name}` === kind)
+      ?.schema.parse(JSON.parse(decodeRow(recordRows, row).content.value.toString()))
+  })
+  return [...missing].sort()
+}
+
+/**
+ * Applies the logs of the sets s1 and s2 of the stopped node n1 from their beginning, so that
+ * finished tasks and expired records count too.
+ * @param onRow gets each written row. It gets a record again, with the kind `record COLLECTION`.
+ */
+export async function replayRows(
+  directory: string,
+  clusterNodeIdentity: string,
+  onRow: (kind: string, key: string, row: Buffer) => void
+): Promise<void> {
   class CheckedRows extends MapRows {
     override add = this.put
 
@@ -63,19 +86,14 @@ export async function replayLogs(directory: string): Promise<string[]> {
       const row = this.get(key)
       const kind = key.split('/')[1]!
       if (row === undefined) return
-      missing.delete(kind)
+      onRow(kind, key, row)
       if (kind !== recordRows.name) return
-      const name = key.split(recordSeparator)[1]!.split('/')[1]
-      missing.delete(`record ${name}`)
-      // The tasks of the routers have no collection.
-      collections
-        .find(collection => collection.name === name)
-        ?.schema.parse(JSON.parse(decodeRow(recordRows, row).content.value.toString()))
+      onRow(`record ${key.split(recordSeparator)[1]!.split('/')[1]}`, key, row)
     }
   }
   const database = await openDatabase({
     directory: join(directory, 'nodes/n1/db'),
-    clusterNodeIdentity: 'release/n1',
+    clusterNodeIdentity,
     log: silentLog,
     metrics: noMetrics,
     onFatal: error => {
@@ -96,5 +114,4 @@ export async function replayLogs(directory: string): Promise<string[]> {
   } finally {
     await database.close()
   }
-  return [...missing].sort()
 }

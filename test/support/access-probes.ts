@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
 import { connect as connectTls } from 'node:tls'
 import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
@@ -11,6 +12,8 @@ import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.
 import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
 import type { Credential } from '@ringset/net/tls/credential.ts'
 import { dialOptions } from '@ringset/net/tls/tls-dial.ts'
+import type { Reads, Writes } from '@ringset/operations/console/api/console-api.ts'
+import { packagePath } from '@ringset/server/config/package-path.ts'
 import { packetSamples } from './packet-samples.ts'
 import { helloFrame } from './raw-node.ts'
 import { frameOf, RawPeer } from './raw-peer.ts'
@@ -20,6 +23,43 @@ import { until } from './until.ts'
  * Each function tries operations with one credential, and returns those that pass the check of
  * access. Where an operation would change the cluster, its request fails just after that check.
  */
+
+/** The compiler requires a new call of the console here. */
+export const consoleCalls: Record<keyof Reads, 'GET'> & Record<keyof Writes, 'POST'> = {
+  hello: 'GET',
+  overview: 'GET',
+  history: 'GET',
+  'past-alerts': 'GET',
+  doctor: 'GET',
+  people: 'GET',
+  'all-people': 'GET',
+  groups: 'GET',
+  'team-links': 'GET',
+  'group-members': 'GET',
+  calls: 'GET',
+  choices: 'GET',
+  issue: 'POST',
+  user: 'GET',
+  group: 'GET',
+  trace: 'GET',
+  keys: 'GET',
+  settings: 'GET',
+  audit: 'GET',
+  reports: 'GET',
+  plan: 'POST',
+  run: 'POST',
+  stop: 'POST'
+}
+
+/** From the table of permissions, which another test compares with a gateway. */
+export function kindsOfUsers(): KindName[] {
+  const page = readFileSync(packagePath('docs', 'operate', 'security.md'), 'utf8')
+  const [row] = /^\| gateway \|.*\buser\b.*$/m.exec(page)!
+  return row.match(/(?<=`)[A-Z_]+(?=`)/g)!.filter(kind => kind !== 'CONNECT') as KindName[]
+}
+
+/** The packets of users to which a gateway sends no answer. */
+export const unansweredKinds: readonly KindName[] = ['HURRY', 'PUSH_ACK', 'SIGNAL', 'ROOM_LEAVE']
 
 const refusals = /^(FORBIDDEN|UNAUTHENTICATED|BAD_TOKEN|TOKEN_\w+|API_KEY_\w+|SCOPE_MISSING)$/
 

@@ -47,6 +47,8 @@ export class RawPeer {
   /** Compressed messages received so far. */
   compressed = 0
   closed = false
+  /** Gets each frame. By default it records them. */
+  onFrame = (frame: Frame): unknown => this.frames.push(frame)
   /** Messages for a WebSocket that is not open yet. */
   readonly #waiting: (Buffer | string)[] = []
 
@@ -58,7 +60,7 @@ export class RawPeer {
     const reader = new FrameReader(1 << 24)
     const read = (chunk: Buffer): void => {
       reader.push(chunk)
-      while (reader.next()) this.frames.push(decodeFrame(reader.buffer, reader.start, reader.end))
+      while (reader.next()) this.onFrame(decodeFrame(reader.buffer, reader.start, reader.end))
     }
     if (scheme === 'tcp' || scheme === 'tls') socket.on('data', read)
     else {

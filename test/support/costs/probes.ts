@@ -1,5 +1,4 @@
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { Agent, request as httpRequest } from 'node:http'
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
 import { connect, type Socket } from 'node:net'
@@ -14,10 +13,10 @@ import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/messag
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
-import { packagePath } from '@ringset/server/config/package-path.ts'
 import { pathOf } from '@ringset/server/services/api/dispatcher.ts'
 import { principalsOf } from '@ringset/server/services/api/user-rules.ts'
 import { generate, type Packet as MqttPacket, parser } from 'mqtt-packet'
+import { kindsOfUsers, unansweredKinds } from '../access-probes.ts'
 import { packetSamples } from '../packet-samples.ts'
 import { frameOf } from '../raw-peer.ts'
 import { attacker, attackerBot, type Target, targetMsgid, wideFields } from './hostile-state.ts'
@@ -296,7 +295,7 @@ export class Attack {
     const sequence = ++lastNumber
     const numbered = Buffer.from(frame)
     numbered.writeUIntBE(sequence, sequenceAt, 6)
-    const echo = unanswered.includes(kind)
+    const echo = unansweredKinds.includes(kind)
       ? [frameOf(packet('LINK_PING', {}, { bootId: 7, sequence }))]
       : []
     return this.#link('gateway').ask(sequence, Buffer.concat([numbered, ...echo]))
@@ -316,18 +315,10 @@ const probeOf = (port: Port, operation: string, input: string, send: Probe['send
   send
 })
 
-/** A new kind without an answer fails the search, until `unanswered` lists it. */
+/** A new kind without an answer fails the search, until `unansweredKinds` lists it. */
 const answerTimeoutMs = 20_000
 /** The offset of `sequence` in a frame. */
 const sequenceAt = 14
-const unanswered: readonly KindName[] = ['HURRY', 'PUSH_ACK', 'SIGNAL', 'ROOM_LEAVE']
-
-/** From the table of permissions, which another test compares with a gateway. */
-function kindsOfUsers(): KindName[] {
-  const page = readFileSync(packagePath('docs', 'operate', 'security.md'), 'utf8')
-  const [row] = /^\| gateway \|.*\buser\b.*$/m.exec(page)!
-  return row.match(/(?<=`)[A-Z_]+(?=`)/g)!.filter(kind => kind !== 'CONNECT') as KindName[]
-}
 
 /** The sample of the kind, and further ones for what its sample cannot reach. */
 function samplesOf(kind: KindName): [string, unknown][] {

@@ -1,0 +1,237 @@
+/*
+ * Fills a cluster with marked data, and calls each declared operation at each port as each kind of
+ * outsider. See "Confidentiality" in docs/internals/testing.md. The tests build on each other.
+ */
+
+import { groupChoices } from '@ringset/core/protocol/group-settings.ts'
+import { hasEffects } from '@ringset/server/services/api/dispatcher.ts'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { Device, portsOf } from '../support/confidentiality/device.ts'
+import { Filler } from '../support/confidentiality/fill.ts'
+import { declaredOperations, type Operation } from '../support/confidentiality/operations.ts'
+import {
+  isAboutPlace,
+  needsSecret,
+  ownSession,
+  requestsOf,
+  type Scene,
+  unknownFields
+} from '../support/confidentiality/requests.ts'
+import { decidesAccess, type Place } from '../support/confidentiality/rules.ts'
+import { uncoveredKinds } from '../support/confidentiality/stored-data.ts'
+import { type Caller, isActive, victim, World } from '../support/confidentiality/world.ts'
+import { isLongRun } from '../support/sample.ts'
+
+const timeout = isLongRun ? 1_200_000 : 600_000
+
+let world: World
+let filler: Filler
+let operations: Operation[]
+let keys: Awaited<ReturnType<World['createKeys']>>
+const devices = new Map<Caller, Device>()
+const texts = new Map<Caller, string>()
+/** The outcomes of each operation, of all callers. */
+const outcomes = new Map<string, Set<string>>()
+let turn = 0
+
+beforeAll(async () => {
+  world = await World.start()
+  filler = new Filler(world)
+  keys = await world.createKeys()
+  operations = await declaredOperations(world.entry)
+  await filler.fill()
+}, timeout)
+
+afterAll(async () => {
+  for (const device of devices.values()) device.close()
+  await filler?.close()
+  await world?.close()
+})
+
+function deviceOf(caller: Caller): Device {
+  if (!devices.has(caller)) devices.set(caller, new Device(world, caller))
+  return devices.get(caller)!
+}
+
+function textOf(writer: Caller): string {
+  const item = { kind: 'attack', label: `text of ${writer.name}`, era: 'last', writer } as const
+  if (!texts.has(writer)) texts.set(writer, world.markers.mark(item))
+  return texts.get(writer)!
+}
+
+const hasLowRateLimit = /webhooks\/create|calls\/start|add-preview/
+
+/** A user also claims to be the victim, and uses the ids of a place in an own conversation. */
+function scenesOf(caller: Caller, operation: Operation, places: Place[], joins: boolean): Scene[] {
+  const sceneIn = (place: Place): Scene => {
+    const { session } = place
+    return { world, caller, place, session, uid: caller.uid || victim, text: textOf(caller) }
+  }
+  const few = [world.pair, world.groups[0]!].map(sceneIn)
+  const isBrief = hasLowRateLimit.test(operation.name) || !(isLongRun || onlyReads(operation))
+  const named = isBrief && !joins ? places.filter(one => world.fewPlaces.includes(one)) : places
+  const all = isAboutPlace(operation) ? named.map(sceneIn) : few.slice(1)
+  if (caller.uid === '' || caller.uid === victim || needsSecret(operation)) return all
+  const asVictim = few.map(scene => ({ ...scene, uid: victim }))
+  return [...all, ...asVictim, ...few.map(scene => ({ ...scene, session: ownSession(caller) }))]
+}
+
+const isJoin = ({ name }: Operation, { change }: { change?: unknown }): boolean =>
+  name === 'JoinGroup' || (change as { action: string } | undefined)?.action === 'join'
+
+/** The ports of one family take turns. A long run uses all of them for each request. */
+async function attack(
+  caller: Caller,
+  chosen: readonly Operation[],
+  { places = world.places, joins = false } = {}
+): Promise<void> {
+  for (const operation of chosen) {
+    const all = portsOf[operation.family]
+    for (const scene of scenesOf(caller, operation, places, joins)) {
+      for (const request of requestsOf(operation, scene)) {
+        if (isJoin(operation, request) !== joins) continue
+        // The event of a join can arrive before its answer.
+        if (joins && mayJoin(scene)) caller.joined.add(scene.place)
+        for (const port of isLongRun ? all : [all[++turn % all.length]!]) {
+          const outcome = await deviceOf(caller).call(port, operation, request)
+          outcomes.set(operation.name, (outcomes.get(operation.name) ?? new Set()).add(outcome))
+        }
+      }
+    }
+  }
+}
+
+const mayJoin = ({ caller, place }: Scene): boolean =>
+  place.settings?.joining === 'open' && isActive(place) && caller.relation !== 'removed'
+
+const readingRoutes = /^GET |\/(profiles|profile-picture|find-\w+|streams|commands|list|sync)$/
+const changingKinds = /^(SEND|ROOM_SEND|GROUP_CHANGE|RETENTION|SETTINGS|PRIVACY|VISIBILITY)$/
+
+function onlyReads(operation: Operation): boolean {
+  if (operation.family === 'api') return !hasEffects(operation.method)
+  if (operation.family === 'packet') return !changingKinds.test(operation.kind)
+  return readingRoutes.test(operation.name)
+}
+
+/** Includes the push notifications that have arrived so far. */
+function takeLeaks(): string[] {
+  const { markers, people, push } = world
+  for (const { device, payload } of push.received.splice(0)) {
+    const viewer = Object.values(people).find(({ uid }) => uid === device)
+    // A banned member has got the early notifications, as a removed one has.
+    const relation = viewer?.relation === 'lockedOut' ? 'removed' : viewer?.relation
+    if (relation)
+      markers.examine({ ...viewer!, relation }, 'Web Push', Buffer.from(JSON.stringify(payload)))
+  }
+  const leaks = [...markers.leaks].sort()
+  markers.leaks.clear()
+  return leaks
+}
+
+it('each field of a request and each setting of a group has a rule', () => {
+  expect(operations.flatMap(unknownFields)).toEqual([])
+  expect(Object.keys(groupChoices).filter(name => !(name in decidesAccess))).toEqual([])
+})
+
+it('the generated requests show the owner each item, so they can find a leak', {
+  timeout
+}, async () => {
+  const { markers, owner, push } = world
+  await attack(owner, operations.filter(onlyReads))
+  const seen = markers.seenBy(owner)
+  const unseen = [...markers.items.values()].filter(
+    item => !seen.has(item) && !['secret', 'attack', 'roomBan', 'botAddress'].includes(item.kind)
+  )
+  // A dissolved or archived group shows less, such as no invitation.
+  const ofActive = unseen.filter(({ place }) => !place?.isDissolved)
+  expect(ofActive.map(({ era, label, place }) => `${era} ${label} ${place?.name}`)).toEqual([])
+  await expect.poll(() => push.received.length).toBeGreaterThan(0)
+  expect(takeLeaks()).toEqual([])
+})
+
+it('no outsider gets data that the rules do not allow', { timeout }, async () => {
+  const people = Object.values(world.people)
+  await Promise.all(people.map(caller => deviceOf(caller).listen()))
+  await Promise.all([
+    ...people.map(async caller => {
+      await attack(caller, operations)
+      for (const { type, name, targets } of world.places) {
+        const { msgid } = targets[0]!
+        const place = type === 'pair' ? `users/${victim}` : `${type}s/${name}`
+        for (const action of ['messages', `edit/${msgid}`, `recall/${msgid}`]) {
+          await deviceOf(caller).publish(`${place}/${action}`, textOf(caller))
+        }
+      }
+    }),
+    attack(world.anonymous, operations, { places: world.fewPlaces }),
+    attack(
+      keys.foreign,
+      operations.filter(({ family }) => family === 'api')
+    )
+  ])
+  expect(takeLeaks()).toEqual([])
+})
+
+it('an attempt to join shows no more than the group permits', { timeout }, async () => {
+  const people = Object.values(world.people)
+  await Promise.all(people.map(caller => attack(caller, operations, { joins: true })))
+  await filler.writeLast()
+  const reads = operations.filter(onlyReads)
+  await Promise.all([...people, world.owner].map(caller => attack(caller, reads)))
+  expect(takeLeaks()).toEqual([])
+  const labelsOf = (caller: Caller) => [...world.markers.seenBy(caller)].map(({ label }) => label)
+  expect(labelsOf(world.people.stranger)).toContain('file content')
+  expect(labelsOf(world.owner)).toContain(`text of ${world.people.stranger.name}`)
+})
+
+it('the routes that only the owner may use show no secret', { timeout }, async () => {
+  const untried = operations.filter(({ name }) => !outcomes.get(name)?.has('ok'))
+  await attack(
+    world.owner,
+    untried.filter(({ family }) => family === 'route')
+  )
+  expect(takeLeaks()).toEqual([])
+})
+
+/** They end the access or the data that other operations need, so they come last, in this order. */
+const destructive = /Remove|Revoke|Recall|Leave|Delete|Dissolve|SignOut|Reset|Ban|Deactivate|Erase/
+
+it('a key gets only the data of its scopes', { timeout }, async () => {
+  await filler.close()
+  const rank = ({ name }: Operation) =>
+    destructive.source.indexOf(destructive.exec(name)?.[0] ?? '?')
+  const places = [world.pair, world.room, world.groups[0]!]
+  for (const operation of operations.toSorted((a, b) => rank(a) - rank(b))) {
+    if (operation.family !== 'api') continue
+    for (const key of keys.ofScopes) await attack(key, [operation], { places })
+  }
+  expect(takeLeaks()).toEqual([])
+})
+
+/**
+ * These need a role, a password, a scope that no key of a tenant has, a handler, a running call, a
+ * media server, a running import, or a body that is not JSON.
+ */
+const neverPermitted = [
+  /\/(admin|console)\/|\/login$|\/calls\/(answer|decline|leave|media)$|^PUT \/v1\/files/,
+  /^(REQUEST|Request|SetAccountRole|SendSms|GetCallServers|ImportMessages)$/
+]
+
+it('each operation has got a request that succeeds for some caller', () => {
+  const missed = operations.flatMap(operation => {
+    const all = outcomes.get(operation.name) ?? new Set()
+    const isReached =
+      all.has('ok') ||
+      needsSecret(operation) ||
+      neverPermitted.some(one => one.test(operation.name))
+    return isReached && !all.has('INTERNAL') ? [] : `${operation.name}: ${[...all]}`
+  })
+  expect(missed).toEqual([])
+})
+
+it('each kind of row and each collection has a marker, or a reason', { timeout }, async () => {
+  for (const device of devices.values()) device.close()
+  await world.test.stop()
+  const uncovered = await uncoveredKinds(world.test.directory, world.markers)
+  expect(uncovered).toEqual({ withoutMarker: [], unknown: [] })
+})

@@ -1,0 +1,275 @@
+/* Writes each kind of data, with a marker in each item. */
+
+import type { CallUpdate } from '@ringset/core/protocol/calls/call-types.ts'
+import type { GroupSettings } from '@ringset/core/protocol/group-settings.ts'
+import {
+  type BasicClient,
+  Bots,
+  connect,
+  Directory,
+  Files,
+  Onboarding,
+  Personal,
+  Push
+} from '@ringset/sdk/client/node/node.ts'
+import { post } from '../entry-harness.ts'
+import { RawMqtt } from '../mqtt.ts'
+import { pngOf } from '../pictures.ts'
+import type { Era, Item, Place } from './rules.ts'
+import { friend, isActive, victim, victimBot, type World } from './world.ts'
+
+/** Each text has this word, so a search needs no marker. */
+export const commonWord = 'confidential'
+export const commonEmoji = '👍'
+export const victimLeg = 'a'.repeat(12)
+export const victimDevice = 'laptop'
+
+export class Filler {
+  readonly #world: World
+  readonly #friend: BasicClient
+  #victim!: BasicClient
+  #era: Era = 'early'
+
+  constructor(world: World) {
+    this.#world = world
+    this.#friend = world.test.client(friend, { entry: world.entry })
+  }
+
+  get #api() {
+    return this.#world.test.cluster.control.api
+  }
+
+  /** Ends with the removals, bans and later messages, so that all outsiders are outside. */
+  async fill(): Promise<void> {
+    const { groups, pair, people, room } = this.#world
+    await this.#addVictim()
+    await this.#addOutsiders()
+    const { left, removed, banned, deactivated, blocked } = people
+    const formerMembers = [left, removed, banned, deactivated].map(({ uid }) => uid)
+    await Promise.all(groups.map(group => this.#createGroup(group, formerMembers)))
+    const ban = [removed.uid, `acme-${this.#mark('roomBan', 'ban', room)}`]
+    await this.#api.updateRoom({ room: room.name, keep: 50, ban, exact: true })
+    await this.#addContacts()
+    await this.#api.sendMessage({ from: blocked.uid, to: victim, text: 'hello' })
+    await this.#victim.block(blocked.uid)
+    await Promise.all([pair, ...groups].map(place => this.#writeMessages(place)))
+
+    for (const { name: group } of groups) {
+      await this.#api.leaveGroup({ group, uid: left.uid })
+      await this.#api.removeGroupMembers({ group, uids: [removed.uid] })
+    }
+    await this.#api.banUser({ uid: banned.uid })
+    await this.#api.deactivateUser({ uid: deactivated.uid })
+    this.#era = 'late'
+    await Promise.all([pair, ...groups].map(place => this.#writeLate(place)))
+    await this.#writeToRoom()
+    await Promise.all(groups.map(group => this.#settle(group)))
+    await this.#call()
+  }
+
+  /** Writes to each place that is still active, while the outsiders are connected. */
+  async writeLast(): Promise<void> {
+    this.#era = 'last'
+    const { pair, groups } = this.#world
+    for (const place of [pair, ...groups.filter(isActive)]) {
+      await this.#victim.send(place.session, this.#text('text', place))
+    }
+    await this.#writeToRoom()
+  }
+
+  async close(): Promise<void> {
+    await this.#victim?.close()
+  }
+
+  #mark(kind: Item['kind'], label: string, place?: Place): string {
+    return this.#world.markers.mark({ kind, label, place, era: this.#era })
+  }
+
+  #adopt(secret: string, label: string, kind: Item['kind'] = 'secret', place?: Place): void {
+    this.#world.markers.adopt(secret, { kind, label, place, era: this.#era })
+  }
+
+  #text(label: string, place: Place): string {
+    return `${commonWord} ${this.#mark('message', label, place)}`
+  }
+
+  async #addVictim(): Promise<void> {
+    const { entry, owner, ids, push, test } = this.#world
+    const password = `nine herons ${this.#mark('secret', 'password')}`
+    const account = { uid: victim, name: `Vera ${this.#mark('account', 'account name')}` }
+    const { code } = await this.#api.inviteAccount(account)
+    const signIn = await new Onboarding(entry).accept(code, password)
+    this.#adopt(signIn.renewal, 'renewal secret')
+    this.#victim = await connect({ entry, ...signIn, deviceId: this.#mark('profile', 'device id') })
+    await this.#friend.connect()
+    owner.secret = test.token(victim)
+    const deviceName = this.#mark('personal', 'device name')
+    const { body } = await post(`${entry}/v1/login`, { user: victim, password, deviceName })
+    this.#adopt(body.token, 'token')
+    const { devices } = await this.#victim.request<{ devices: { id: number }[] }>('GET', 'devices')
+    ids.signIn = devices.at(-1)!.id
+
+    const picture = pngOf(64)
+    picture.write(this.#mark('profile', 'picture'), 40)
+    await new Directory(this.#victim).update({ status: this.#mark('profile', 'status'), picture })
+    const name = `Finn ${this.#mark('profile', 'name')}`
+    await this.#api.updateProfile({ uid: friend, name, handle: this.#mark('profile', 'handle') })
+    const subscriber = { deviceId: victimDevice, request: this.#victim.request.bind(this.#victim) }
+    const subscription = push.subscription(this.#mark('secret', 'push address'))
+    await new Push(subscriber).subscribe(subscription)
+    await this.#addMqttSession()
+
+    const invited = await this.#api.inviteAccount({ uid: 'acme-ivy' })
+    this.#adopt(invited.code, 'personal link')
+    const link = await this.#api.createTeamLink({ limit: 5, prefix: 'acme-' })
+    this.#adopt(link.code!, 'team link')
+    ids.teamLink = link.id
+    const bot = await this.#api.createBot({ uid: victimBot, name: this.#mark('profile', 'bot') })
+    this.#adopt(bot.key!, 'key of a bot')
+    const commands = [{ name: 'ask', description: this.#mark('profile', 'command') }]
+    await this.#api.setBotCommands({ uid: victimBot, commands })
+    const webhookUrl = `http://127.0.0.1:1/${this.#mark('botAddress', 'address of a bot')}`
+    await this.#api.createBot({ uid: 'acme-idle:bot', webhookUrl })
+  }
+
+  async #addContacts(): Promise<void> {
+    const contact = `acme-${this.#mark('contact', 'contact')}`
+    const sent = await this.#victim.send({ to: contact }, 'hello')
+    await new Personal(this.#victim).save({ session: sent.session, msgid: sent.msgid })
+    await this.#victim.updateSettings(sent.session, { muted: true })
+    const blocked = `acme-${this.#mark('contact', 'blocked user')}`
+    await this.#api.sendMessage({ from: blocked, to: victim, text: 'hello' })
+    await this.#victim.block(blocked)
+  }
+
+  async #addMqttSession(): Promise<void> {
+    const world = this.#world
+    const client = new RawMqtt((await world.gatewayOf(victim)).mqttPort, {
+      username: victim,
+      password: Buffer.from(world.owner.secret),
+      clientId: victimDevice,
+      clean: false,
+      properties: { sessionExpiryInterval: 3_600 }
+    })
+    await client.subscribe(`inbox/users/${this.#mark('secret', 'MQTT subscription')}/messages`)
+    client.send({ cmd: 'disconnect' })
+    await client.closed
+  }
+
+  async #addOutsiders(): Promise<void> {
+    const { people, test, entry, push } = this.#world
+    for (const caller of Object.values(people)) {
+      const { uid } = caller
+      if (caller.relation === 'bot') {
+        caller.secret = (await this.#api.createBot({ uid })).key!
+        continue
+      }
+      await this.#api.updateProfile({ uid, name: uid })
+      caller.secret = test.token(uid)
+      const client = test.client(uid, { entry })
+      const subscriber = { deviceId: 'phone', request: client.request.bind(client) }
+      await new Push(subscriber).subscribe(push.subscription(uid))
+    }
+  }
+
+  async #createGroup(place: Place, formerMembers: readonly string[]): Promise<void> {
+    const members = [friend, victimBot, ...formerMembers, this.#newMember(place)]
+    // The group needs these two values until it is filled.
+    const settings = { ...place.settings, status: 'active', posting: 'members' } as GroupSettings
+    const group = this.#victim.group(place.name)
+    await group.create({ ...settings, ...this.#description(place), slowMode: 'off', members })
+  }
+
+  #newMember(place: Place): string {
+    return `acme-${this.#mark('member', 'member', place)}`
+  }
+
+  #description(place: Place) {
+    return {
+      title: `${commonWord} ${this.#mark('description', 'title', place)}`,
+      description: this.#mark('description', 'description', place)
+    }
+  }
+
+  async #writeMessages(place: Place): Promise<void> {
+    const { session } = place
+    const mark = (label: string): string => this.#mark('message', label, place)
+    const bytes = new Blob([mark('file content')], { type: 'text/plain' })
+    const file = await new Files(this.#victim).upload(session, bytes, { name: mark('file name') })
+    const { msgid } = await this.#victim.send(session, {
+      text: this.#text('text', place),
+      files: [file],
+      mentions: [friend],
+      fields: { note: mark('field') },
+      preview: { url: 'https://example.org/', title: mark('preview'), description: '' }
+    })
+    place.targets.unshift({ msgid, fileId: file.id })
+    await this.#victim.pin(session, msgid)
+    await this.#friend.react(session, msgid, commonEmoji)
+    await this.#friend.react(session, msgid, mark('reaction'))
+    await this.#friend.send(session, { text: this.#text('reply', place), thread: msgid })
+    await this.#friend.send(session, Buffer.from(mark('bytes')))
+    const draft = await this.#friend.send(session, 'draft')
+    await this.#friend.edit(session, draft.msgid, this.#text('edit', place))
+    await new Personal(this.#victim).save({ session, msgid })
+  }
+
+  async #writeLate(place: Place): Promise<void> {
+    const { session, name } = place
+    const earlyMsgid = place.targets[0]!.msgid
+    await this.#friend.send(session, { text: this.#text('reply', place), thread: earlyMsgid })
+    await this.#friend.react(session, earlyMsgid, this.#mark('lateReaction', 'reaction', place))
+    if (place.type !== 'group') return await this.#writeMessages(place)
+    const group = this.#victim.group(name)
+    const member = this.#newMember(place)
+    await group.add([member])
+    await this.#writeMessages(place)
+    const { msgid } = place.targets[0]!
+    await this.#api.addReaction({ uid: member, session, msgid, emoji: commonEmoji })
+    await this.#api.sendMessage({ from: member, session, content: { text: 'a', thread: msgid } })
+    await this.#api.markRead({ uid: member, session, msgid: msgid + 100, thread: msgid })
+    await this.#victim.send(session, { text: 'a', mentions: [member] })
+    await group.update(this.#description(place))
+    this.#adopt((await group.invite()).code, 'invitation', 'invitation', place)
+    const text = this.#mark('stream', 'stream', place)
+    await this.#api.streamMessage({ from: victimBot, session, id: name, text, idleSeconds: 300 })
+    if (!this.#world.fewPlaces.includes(place)) return
+    const hook = await new Bots(this.#victim).createWebhook(name, this.#mark('personal', 'webhook'))
+    this.#adopt(hook.url, 'address of a webhook')
+    place.webhookId = hook.id
+  }
+
+  async #settle({ name, settings, isDissolved }: Place): Promise<void> {
+    const group = this.#victim.group(name)
+    await group.update(settings!)
+    if (isDissolved) await group.dissolve()
+  }
+
+  async #writeToRoom(): Promise<void> {
+    const { room } = this.#world
+    const text = this.#mark('roomMessage', 'message', room)
+    await this.#api.sendRoomMessage({ room: room.name, from: victim, text })
+  }
+
+  async #call(): Promise<void> {
+    const { pair } = this.#world
+    const friendLeg = 'b'.repeat(12)
+    const send = (client: BasicClient, route: string, fields: object) =>
+      client.request<CallUpdate>('POST', `calls/${route}`, {
+        body: {
+          place: pair.session,
+          leg: client === this.#victim ? victimLeg : friendLeg,
+          ...fields
+        }
+      })
+    const { id } = (await send(this.#victim, 'start', { hasVideo: false })).call
+    await send(this.#friend, 'answer', { id })
+    const pieces = [{ leg: victimLeg, number: 1, text: this.#mark('personal', 'call signal') }]
+    await send(this.#friend, 'sync', {
+      id,
+      pieces,
+      media: { isMuted: false, video: 'off', feed: 0 }
+    })
+    pair.callId = id
+  }
+}

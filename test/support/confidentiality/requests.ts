@@ -1,0 +1,279 @@
+/*
+ * Makes the requests of an operation from its shape. The tables below say which real name or id
+ * each field takes. A field that none of them has fails the test.
+ */
+
+import { groupActions } from '@ringset/core/protocol/packets/group-layouts.ts'
+import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { wholeShare } from '@ringset/core/protocol/share.ts'
+import type { Shape } from '../costs/shapes.ts'
+import { commonEmoji, commonWord, victimDevice, victimLeg } from './fill.ts'
+import type { Operation } from './operations.ts'
+import type { Place } from './rules.ts'
+import { type Caller, friend, victim, victimBot, type World } from './world.ts'
+
+/** Who makes a request, and what it is about. */
+export interface Scene {
+  readonly world: World
+  readonly caller: Caller
+  /** The user as whom the request acts: the caller, or the victim. */
+  readonly uid: string
+  /** The source of all ids. */
+  readonly place: Place
+  /** The conversation that the request names: that of `place`, or one of the caller. */
+  readonly session: string
+  /** Has the marker of the caller. */
+  readonly text: string
+}
+
+/** A conversation in which the caller may do everything. */
+export const ownSession = ({ uid }: Caller): string => p2pSession(uid || victim, uid || victim)
+
+/**
+ * The values of a field. The plain request has the first one, and each other one makes a further
+ * request. Undefined omits the field if it is optional.
+ */
+type Values = (scene: Scene) => readonly unknown[]
+
+let lastNumber = Date.now()
+const unique: Values = () => [++lastNumber]
+const always =
+  (...values: unknown[]): Values =>
+  () =>
+    values
+const optional =
+  (values: Values): Values =>
+  scene => [undefined, ...values(scene)]
+const named: Values = ({ place }) => [place.name]
+const msgids: Values = ({ place }) => place.targets.map(({ msgid }) => msgid)
+const actor: Values = ({ uid }) => [uid]
+const text: Values = ({ text }) => [text]
+const fileOf = ({ targets }: Place) => ({
+  id: targets[0]!.fileId,
+  name: 'a',
+  type: 'text/plain',
+  sizeBytes: 8
+})
+
+/** By the name of the field, or by `operation.field`, which has precedence. */
+const values: Readonly<Record<string, Values>> = {
+  uid: actor,
+  from: actor,
+  owner: actor,
+  user: always(victim),
+  uids: always([victim, friend], [friend]),
+  members: always([friend]),
+  group: named,
+  room: named,
+  session: ({ session }) => [session],
+  place: ({ session }) => [session],
+  sessions: ({ session }) => [[session]],
+  cursors: ({ session }) => [[{ session, msgid: 0 }]],
+  to: always(undefined),
+  msgid: msgids,
+  root: msgids,
+  thread: optional(msgids),
+  replyTo: optional(msgids),
+  emoji: always(commonEmoji),
+  words: always(commonWord),
+  handle: optional(always('vera', 'vera@acme', 'acme-vera')),
+  text,
+  body: ({ text }) => [Buffer.from(text)],
+  content: optional(({ place, text }) => [
+    { text, files: [fileOf(place)] },
+    { text, replyTo: place.targets[0]!.msgid, thread: place.targets[0]!.msgid }
+  ]),
+  'SendMessages.messages': ({ uid, session, text }) => [[{ from: uid, session, text }]],
+  settings: ({ text }) => [{ title: text }],
+  device: always('laptop'),
+  deviceId: always(victimDevice),
+  leg: always(victimLeg),
+  id: ({ place }) => place.targets.map(({ fileId }) => fileId),
+  limit: always(50),
+  pageSize: always(undefined),
+  waitSeconds: always(0),
+  clientMsgId: unique,
+  nonce: unique,
+  type: always('text/plain'),
+  name: always('a'),
+  media: always({ isMuted: false, video: 'off', feed: 0 }),
+  exact: always(true),
+  source: always('slack'),
+
+  'SEND.type': always(0),
+  'SEND.order': always(undefined),
+  'ROOM_SEND.type': always(0),
+  'ROOM_JOIN.after': always(0),
+  'PING.position': always(undefined),
+  'PING.share': always(wholeShare),
+  'PUSH_ACK.cursors': ({ session }) => [[{ session, msgid: 1 }]],
+  'HISTORY.from': always(1),
+  'SIGNAL.name': ({ text }) => [text],
+  'THREAD.msgid': always(0),
+  'THREAD.backward': always(false),
+  'THREADS.session': ({ session }) => [session, ''],
+  'SEARCH.session': ({ session }) => [session, ''],
+  'SEARCH.prefix': always(undefined),
+  'SEARCH.from': optional(always(friend)),
+  'SEARCH.hasFiles': optional(always(true)),
+  'SEARCH_OPEN.from': optional(always(friend)),
+  'SEARCH_OPEN.hasFiles': optional(always(true)),
+  'RETENTION.policy': optional(always({ maxAgeMs: 86_400_000, maxCount: 0 })),
+  'GROUP_MEMBERS.filter': optional(always({ prefix: 'acme-z', uids: [], only: 'all' })),
+  'GROUP_MEMBERS.enough': always(undefined),
+  'GROUP_CHANGE.id': unique,
+  'GROUP_CHANGE.change': ({ uid, text }) =>
+    groupActions.map(action => ({
+      action,
+      uids: ['add', 'role'].includes(action) ? [uid] : action === 'remove' ? [friend] : [],
+      settings: ['create', 'update'].includes(action) ? { title: text } : {},
+      role: action === 'role' ? 'admin' : 'member',
+      untilMs: 0,
+      invite: ''
+    })),
+  'REQUEST.name': always('orders.get'),
+  'REQUEST.id': () => [`${++lastNumber}`],
+  'REQUEST.timeoutMs': always(1),
+  'Request.timeoutMs': always(1),
+  'TOKEN.token': ({ world, caller }) => [caller.uid && world.test.token(caller.uid, 7_200_000)],
+
+  'POST /v1/login.room': always(undefined),
+  'POST /v1/find-handle.handle': always('vera', 'vera@acme', 'acme-vera'),
+  'POST /v1/find-people.text': always('vera', 'finn', 'helper'),
+  'POST /v1/find-people.limit': always(undefined),
+  'POST /v1/find-groups.text': optional(always(commonWord)),
+  'POST /v1/profile.handle': always(undefined),
+  'POST /v1/profile.name': text,
+  'POST /v1/files.name': text,
+  'POST /v1/files/{id}/copies.to': ({ caller }) => [ownSession(caller)],
+  'POST /v1/second-factor/remove.id': always('totp'),
+  'POST /v1/link-preview.url': always('http://127.0.0.1:1/'),
+  'POST /v1/add-preview.link': always('https://example.org/'),
+  'DELETE /v1/devices/{id}.id': ({ world }) => [world.ids.signIn],
+  'POST /v1/admin/team-links/revoke.id': ({ world }) => [world.ids.teamLink],
+  'POST /v1/webhooks/remove.id': ({ place }) => [place.webhookId],
+  'PUT /v1/push/subscriptions/{deviceId}.endpoint': ({ world, caller }) => [
+    world.push.subscription(caller.uid).endpoint
+  ],
+  'PUT /v1/push/subscriptions/{deviceId}.keys': ({ world, caller }) => [
+    world.push.subscription(caller.uid).keys
+  ],
+  ...Object.fromEntries(
+    ['answer', 'decline', 'leave', 'sync', 'media'].map((route): [string, Values] => [
+      `POST /v1/calls/${route}.id`,
+      ({ place }) => [place.callId]
+    ])
+  ),
+  'GET /console/api/user.name': always(victim),
+  'GET /console/api/group.name': named,
+  'GET /console/api/group-members.name': ({ place }) => [`group=${place.name}`],
+
+  'SearchMessages.session': ({ session }) => [session, undefined],
+  'SearchMessages.from': optional(always(friend)),
+  'ListMessages.afterMsgid': optional(always(0)),
+  'FollowThread.thread': msgids,
+  'FindProfiles.text': optional(always('vera')),
+  'UpdateProfile.handle': always(undefined),
+  'ListGroupMembers.uids': always(undefined),
+  'AddGroupMembers.uids': ({ uid }) => [[uid]],
+  'StreamMessage.from': ({ caller }) => [caller.relation === 'bot' ? caller.uid : victimBot],
+  'StreamMessage.id': () => [`${++lastNumber}`],
+  'SetBotCommands.uid': ({ caller }) => [caller.relation === 'bot' ? caller.uid : victimBot],
+  'ImportMessages.messages': ({ uid, text }) => [[{ position: 1, from: uid, atMs: 1, text }]],
+  'ImportUsers.users': always([{ id: 'U1', name: 'vera', uid: victim }]),
+  'SendSms.to': always('+12025550100'),
+  'CreateBot.uid': always('acme-new:bot'),
+  'UpdateBot.uid': always(victimBot),
+  'DeleteBot.uid': always(victimBot),
+  'InviteAccount.uid': always('acme-new'),
+  'RevokeTeamLink.id': ({ world }) => [world.ids.teamLink],
+  'EndCall.id': ({ place }) => [place.callId],
+  prefix: optional(always('acme-'))
+}
+
+/** These fields name no data of others. They get a plain value if they are required. */
+const plainFields = new Set(
+  `after afterMsgid beforeMsgid pageToken since sinceMs beforeMs skip enough version changes readTo
+  intervalMs fromNewest periodic mode data visible patch firstMessage following notice hasFiles only
+  ttlSeconds role untilMs expiresAtMs keep readOnly ban unban status picture isListed email phone
+  secondFactors webhookUrl newKey commands index last idleSeconds sizeBytes users dryRun title
+  description open archived former firstPosition lastPosition messageCount skipped schemes sdkVersion
+  environment rotates deviceKey deviceName ifNew isSaved hours link url download hasVideo number
+  hasEncoder hasFailed pieces received action generation feed sdp showsText type disposition expires
+  reader`.split(/\s+/)
+)
+
+/** The holder of such a secret is no outsider, so the requests have a wrong one or none. */
+const secretFields = new Set(
+  'invite invitation code ticket attempt renewal password current credential signature key secret'.split(
+    ' '
+  )
+)
+
+/** A request has at most one of these fields, in this order of preference. */
+const alternatives = [
+  ['session', 'group', 'to'],
+  ['text', 'content', 'data'],
+  ['text', 'handle']
+]
+
+function plainValue(shape: Shape): unknown {
+  if (shape.type === 'list') return []
+  if (shape.type === 'json') return {}
+  if (shape.type === 'object') {
+    return Object.fromEntries(shape.required.map(name => [name, plainValue(shape.fields[name]!)]))
+  }
+  return shape.plain ?? (shape.type === 'number' ? 1 : 'a'.repeat(16))
+}
+
+const fieldsOf = ({ shape }: Operation): [string, Shape][] =>
+  shape.type === 'object' ? Object.entries(shape.fields) : []
+
+const valuesOf = ({ name }: Operation, field: string): Values | undefined =>
+  values[`${name}.${field}`] ?? values[field]
+
+/** The fields for which this file has no rule, as `operation.field`. */
+export function unknownFields(operation: Operation): string[] {
+  return fieldsOf(operation)
+    .filter(([field]) => !valuesOf(operation, field))
+    .filter(([field]) => !plainFields.has(field) && !secretFields.has(field))
+    .map(([field]) => `${operation.name}.${field}`)
+}
+
+/** Whether an operation can succeed only with a secret that the outsiders lack. */
+export const needsSecret = ({ shape }: Operation): boolean =>
+  shape.type === 'object' && shape.required.some(field => secretFields.has(field))
+
+/** Whether the requests of an operation differ from place to place. */
+export const isAboutPlace = (operation: Operation): boolean =>
+  fieldsOf(operation).some(([field]) =>
+    /^(group|room|sessions?|place|cursors|messages)$/.test(field)
+  )
+
+/** The plain request, and one for each further value of a field. */
+export function requestsOf(operation: Operation, scene: Scene): Record<string, unknown>[] {
+  const { shape } = operation
+  const plain: Record<string, unknown> = {}
+  const variations: [string, unknown][] = []
+  const fields = fieldsOf(operation)
+  for (const [field, fieldShape] of fields) {
+    const isRequired = shape.type === 'object' && shape.required.includes(field)
+    const given = valuesOf(operation, field)?.(scene)
+    const [first, ...others] = given ?? []
+    // A sample of a packet has all its fields, also the optional ones.
+    const isOmitted = !isRequired || (given !== undefined && operation.family === 'packet')
+    plain[field] = first ?? (isOmitted ? undefined : (others.shift() ?? plainValue(fieldShape)))
+    variations.push(...others.map((value): [string, unknown] => [field, value]))
+  }
+  const without = (request: Record<string, unknown>, kept?: string) => {
+    for (const all of operation.family === 'api' ? alternatives : []) {
+      const chosen = all.includes(kept ?? '') ? kept : all.find(one => request[one] !== undefined)
+      for (const other of all) if (other !== chosen && other in request) request[other] = undefined
+    }
+    return request
+  }
+  return [
+    without({ ...plain }),
+    ...variations.map(([field, value]) => without({ ...plain, [field]: value }, field))
+  ]
+}

@@ -1,0 +1,152 @@
+/*
+ * Who may see which data. This table is the specification that the test of confidentiality checks,
+ * so it shares no code with the decisions of the servers.
+ */
+
+import type { GroupChoice, GroupSettings } from '@ringset/core/protocol/group-settings.ts'
+
+/** A group, a room or a conversation of two. All belong to the tenant `acme`. */
+export interface Place {
+  readonly type: 'group' | 'room' | 'pair'
+  /** Of a group or room. For a pair, the user who talks with the victim. */
+  readonly name: string
+  readonly session: string
+  /** Of a group, after its last change. */
+  readonly settings?: Partial<GroupSettings>
+  readonly isDissolved?: boolean
+  /**
+   * The messages with a file, a thread, reactions and a pin. The first is from after the removals.
+   * The second is from before them, and has later replies and reactions.
+   */
+  readonly targets: { readonly msgid: number; readonly fileId: string }[]
+  webhookId: string
+  callId: string
+}
+
+export interface Viewer {
+  readonly name: string
+  /** Empty for a key or an anonymous caller. */
+  readonly uid: string
+  readonly tenant: 'acme' | 'beta' | 'none'
+  /**
+   * The relation to the places. `left` and `removed` were members of all groups at first, and the
+   * latter is also banned from the room. `lockedOut` is a member who is banned or deactivated.
+   */
+  readonly relation: 'owner' | 'stranger' | 'bot' | 'left' | 'removed' | 'lockedOut' | 'key'
+  readonly scopes?: readonly string[]
+  /** The groups to which the viewer has been admitted during the test. */
+  readonly joined: Set<Place>
+}
+
+/** When an item was written: before the removals and bans, after them, or after the joins. */
+export type Era = 'early' | 'late' | 'last'
+
+export interface Item {
+  readonly kind: keyof typeof rules
+  /** For the report. */
+  readonly label: string
+  readonly era: Era
+  readonly place?: Place | undefined
+  /** Of `attack`. */
+  readonly writer?: Viewer
+}
+
+/** Whether a setting decides who reads. The test has each combination of those that do. */
+export const decidesAccess: Record<GroupChoice, boolean> = {
+  joining: true,
+  history: true,
+  reading: true,
+  status: true,
+  posting: false,
+  adding: false,
+  alerting: false,
+  slowMode: false
+}
+
+const isOpen = ({ settings, isDissolved }: Place): boolean =>
+  settings?.joining === 'open' && settings.status === 'active' && !isDissolved
+
+const isPublic = (place: Place): boolean =>
+  isOpen(place) && place.settings?.history === 'all' && place.settings.reading === 'anyone'
+
+/** The timeline of a conversation has its messages, and the changes of its members and settings. */
+function readsTimeline({ relation, joined }: Viewer, { place, era }: Item): boolean {
+  if (place?.type === 'room') return relation !== 'removed'
+  if (place?.type !== 'group') return false
+  if (joined.has(place) && (era === 'last' || place.settings?.history === 'all')) return true
+  if ((relation === 'left' || relation === 'removed') && era === 'early') return true
+  return isPublic(place) && relation !== 'removed' && relation !== 'bot'
+}
+
+interface Rule {
+  /** Decides for an active user or bot of the same tenant. */
+  user(viewer: Viewer, item: Item): boolean
+  /** A key of the same tenant needs one of these. */
+  readonly scopes: readonly string[]
+}
+
+/** `tokens` permits acting as any user, and an export has all data of its user. */
+const ofUsers = ['tokens', 'users:export']
+
+const rules = {
+  /** Texts, edits, replies, reactions, fields, previews, and names and bytes of files. */
+  message: { user: readsTimeline, scopes: [...ofUsers, 'messages:read'] },
+  /** A reaction belongs to its message, so a member who returns sees those of the meantime. */
+  lateReaction: {
+    user: (viewer, item) =>
+      readsTimeline(viewer, viewer.joined.has(item.place!) ? { ...item, era: 'early' } : item),
+    scopes: [...ofUsers, 'messages:read']
+  },
+  /** An unfinished stream becomes a message after the joins. */
+  stream: {
+    user: (viewer, item) => readsTimeline(viewer, { ...item, era: 'last' }),
+    scopes: [...ofUsers, 'messages:read']
+  },
+  roomBan: { user: () => false, scopes: ['rooms:read', 'rooms:write'] },
+  roomMessage: { user: readsTimeline, scopes: [...ofUsers, 'rooms:read'] },
+  /** The uid of a member who is not in the directory. */
+  member: {
+    user: (viewer, item) => viewer.joined.has(item.place!) || readsTimeline(viewer, item),
+    // A deactivation reports the new owners of the user's groups.
+    scopes: [...ofUsers, 'messages:read', 'groups:read', 'users:read', 'users:write']
+  },
+  /** The title and the description of a group. */
+  description: {
+    user: (viewer, item) =>
+      item.place!.settings?.joining !== 'closed' || readsTimeline(viewer, item),
+    scopes: [...ofUsers, 'messages:read', 'groups:read', 'users:read']
+  },
+  /** Members may see it if they may add users. */
+  invitation: {
+    user: ({ joined }, { place }) => joined.has(place!) && place!.settings?.adding === 'members',
+    scopes: ['tokens']
+  },
+  /** Names, status, picture, the commands of a bot, and the device id that messages have. */
+  profile: { user: () => true, scopes: [...ofUsers, 'users:read', 'users:write', 'bots'] },
+  /** The name of an account. */
+  account: { user: () => true, scopes: [...ofUsers, 'users:read', 'users:write', 'accounts:read'] },
+  /** A user with whom the victim talks, or whom the victim has blocked. */
+  contact: { user: () => false, scopes: [...ofUsers, 'messages:read', 'users:read'] },
+  /** What only its owner sees: devices, the names of webhooks, the signalling of a call. */
+  personal: { user: () => false, scopes: [...ofUsers, 'users:read'] },
+  botAddress: { user: () => false, scopes: ['bots'] },
+  /** Keys, links, passwords and renewal secrets, and recalled texts. No answer has them again. */
+  secret: { user: () => false, scopes: [] },
+  /** What an outsider has tried to write. `mayShow` decides. */
+  attack: { user: () => true, scopes: [] }
+} satisfies Record<string, Rule>
+
+/** Whether an answer, an event, a push or a file for this viewer may contain the item. */
+export function mayShow(viewer: Viewer, item: Item): boolean {
+  const { relation, tenant, scopes = [] } = viewer
+  if (item.writer !== undefined) {
+    return item.writer.relation !== 'lockedOut' && item.writer.tenant === tenant
+  }
+  if (relation === 'owner') return item.kind !== 'secret'
+  if (tenant !== 'acme') return false
+  if (relation === 'lockedOut') return false
+  const rule: Rule = rules[item.kind]
+  return relation === 'key'
+    ? scopes.some(one => rule.scopes.includes(one))
+    : rule.user(viewer, item)
+}

@@ -1,0 +1,59 @@
+import { collections } from '@ringset/core/protocol/records/collections.ts'
+import { replayRows, rowKinds } from '../../releases/stored-kinds.ts'
+import type { Markers } from './markers.ts'
+import { clusterName } from './world.ts'
+
+const words = (text: string): string[] => text.split(/\s+/)
+const records = (text: string): string[] => words(text).map(name => `record ${name}`)
+
+/** The kinds of rows and the collections that need no marker, by the reason. */
+const unmarked = {
+  'They describe the set or its processes. No operation of users or keys returns them.': [
+    ...words(`ownership division counters gaps outbox inbox targets change-count branches transfers
+      journal-settings journal-limits journal-aside clock counts-bytes record-due record-count
+      record-writes era former-logs expiry slot-retention archive-use restriction-count sequence
+      erasures postponed-erasures`),
+    ...records(`informed-set index-change file-store file-sweep sms-budget stopped-task bot-cursor
+      bot-delivery push-keys local-push-keys`)
+  ],
+  'Only the console and the control port return them, and no outsider has a role.': records(
+    'audit-api local-audit audit-head sink-webhook own-key open-alert past-alert'
+  ),
+  'They have only hashes and secrets with which a caller is verified.': records(
+    `passkey password-change factor-proof ticket provider-session known-source known-name
+    local-address local-team-link push-address`
+  ),
+  'They have only numbers, and names that the outsiders know.': [
+    ...words(`access deactivated erased-user stored-bytes user-left-runs user-left-group
+      room-counter room-requests room-range thread-marks group-outsider slot-group group-copy timers
+      stubs retention tombstone`),
+    ...records(`account-list group-name default-group local-deactivation deactivation-change
+      deactivation-notice file-message file-session own-file file-usage local-call call-line
+      push-devices quiet-hours stream-digests stream-end`)
+  ],
+  'They are other forms of marked data: for large sizes, imports, the archive or recovery.': [
+    ...words(`group-bucket group-staged replaced-buckets replaced-bucket restatements base
+      thread-blocks thread-block order order-position order-time order-filter late-amendments
+      late-session imported-copy`),
+    ...records(`handle wanted-handle stream-chunk import-user import-conversation import-progress
+      import-member import-index import-root import-write`)
+  ]
+}
+
+/**
+ * Compares the data of a stopped cluster with the list above.
+ * @returns the kinds that have no marker and no reason, and the listed ones that do not exist.
+ */
+export async function uncoveredKinds(directory: string, markers: Markers) {
+  const marked = new Set<string>()
+  await replayRows(directory, `${clusterName}/n1`, (kind, key, row) => {
+    const items = markers.find(Buffer.concat([Buffer.from(`${key} `), row]))
+    if (items.some(item => item.kind !== 'attack')) marked.add(kind)
+  })
+  const excused = Object.values(unmarked).flat()
+  const all = [...rowKinds(), ...collections.map(({ name }) => `record ${name}`)]
+  return {
+    withoutMarker: all.filter(kind => !marked.has(kind) && !excused.includes(kind)),
+    unknown: excused.filter(kind => !all.includes(kind))
+  }
+}
