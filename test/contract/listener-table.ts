@@ -47,6 +47,7 @@ export interface Listener {
 /** Files that look as if they opened a port, and why the contract does not apply. */
 export const exemptSources: Readonly<Record<string, string>> = {
   'src/net/address.ts': 'opens the ports of others',
+  'src/net/clients/http-protocol.ts': 'has no port; it parses the connections of others',
   'src/net/clients/http-server.ts': 'the users of `HttpServer` are in the table',
   'src/net/clients/polling-server.ts': 'has no port; the gateway passes connections to it',
   'src/net/transports/web-socket-acceptor.ts': 'has no port; the gateway passes connections to it',
@@ -104,6 +105,9 @@ const httpRequests: Listener['requests'] = {
   'a tunnel': [http('CONNECT example.com:443')],
   'an upgrade to another protocol': [http('GET /', ['connection: upgrade', 'upgrade: h2c'])],
   'an upgrade from a foreign page': [upgrade('origin: https://evil.example')],
+  'a request behind an interim response': [
+    http('OPTIONS /', ['expect: 100-continue']) + http('OPTIONS /')
+  ],
   'an unknown expectation': [http('GET /', ['expect: more'])],
   'a large head': [http('GET /', [`cookie: ${'x'.repeat(20_000)}`])]
 }

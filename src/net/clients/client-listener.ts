@@ -308,7 +308,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       this.#refuseAtOnce(socket, at.scheme)
       return
     }
-    this.#admit(at.scheme, origin, charge => this.#transport(socket, at, address, charge))
+    this.#admit(at.scheme, origin, charge => this.#transport(socket, at, address, origin, charge))
   }
 
   /**
@@ -384,12 +384,14 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     socket: Socket,
     { scheme, certificate, translate }: ClientPort,
     address: string,
+    origin: ClientOrigin,
     charge: (sizeBytes: number) => void
   ): Transport {
     const stream = certificate?.secure(socket) ?? socket
     if (translate !== undefined) return translate(stream, charge)
     if (scheme !== 'ws' && scheme !== 'wss') return new SocketTransport(stream)
-    return this.#webSockets.accept(stream, () => this.#polling.accept(stream, { scheme, address }))
+    const onPolling = () => this.#polling.accept(stream, { scheme, address })
+    return this.#webSockets.accept(stream, origin, onPolling)
   }
 
   #warnOfScarcity(): void {

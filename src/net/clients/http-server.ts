@@ -1,27 +1,22 @@
-import { createServer, IncomingMessage, type RequestListener, type Server } from 'node:http'
-import type { Socket } from 'node:net'
+import type { RequestListener } from 'node:http'
+import { createServer, type Server, type Socket } from 'node:net'
 import type { Clock } from '@ringset/core/base/ports.ts'
 import type { Certificate } from '../certificate.ts'
-import { PieceBudget } from '../piece-budget.ts'
-import { ignoreError } from '../transports/socket-transport.ts'
 import { type ClientOrigin, ClientOrigins, type OriginLimits } from './client-origins.ts'
-import { SocketPacer } from './paced-socket.ts'
-
-export interface HttpTimeouts {
-  /** Time to receive a request. For the first one, it includes the TLS handshake. */
-  readonly requestMs: number
-  /** An unused connection is closed after this time. */
-  readonly idleMs: number
-  /** Time from the head of a request until the client has accepted the whole response. */
-  readonly responseMs: number
-}
+import {
+  type HttpConnection,
+  HttpProtocol,
+  type HttpProtocolOptions,
+  type HttpTimeouts
+} from './http-protocol.ts'
 
 export interface HttpLimits extends OriginLimits, Partial<HttpTimeouts> {
   /** Limit of all open connections. */
   readonly connections: number
 }
 
-export interface HttpServerOptions {
+export interface HttpServerOptions
+  extends Pick<HttpProtocolOptions, 'malformedAnswer' | 'onUpgrade'> {
   /** Without it, the server speaks plain HTTP. */
   readonly certificate?: Certificate | undefined
   readonly limits: HttpLimits
@@ -30,9 +25,6 @@ export interface HttpServerOptions {
   onRefused(): void
 }
 
-const defaultTimeouts: HttpTimeouts = { requestMs: 10_000, idleMs: 30_000, responseMs: 60_000 }
-/** Limit of the requests of one connection that wait for the response to an earlier one. */
-const pipelinedMax = 16
 /** Number of connections from which one is selected to make room for a new one. */
 const evictionCandidates = 32
 /** Time for the next request of a held connection. One message can end thousands of waits. */
@@ -40,74 +32,72 @@ const heldAfterMs = 5_000
 
 interface Connection {
   readonly origin: ClientOrigin
-  /** Requests that wait for their turn. */
-  waiting: number
-  deadline: NodeJS.Timeout | undefined
-  /** See `extend`. */
-  isExtended: boolean
-  /** See `hold`. */
+  readonly http: HttpConnection
+  /** The request in progress has called `hold`. */
   isHeld: boolean
-}
-
-/** A listener for `data` would start the flow before the handler reads. */
-class BoundedRequest extends IncomingMessage {
-  readonly #budget = new PieceBudget()
-
-  override push(piece: Buffer | null): boolean {
-    if (piece === null || this.#budget.take(piece.length)) return super.push(piece)
-    this.destroy()
-    return false
-  }
+  /** Ends `hold` unless another request arrives. */
+  releaseTimer: NodeJS.Timeout | undefined
 }
 
 /**
- * An HTTP or HTTPS server for untrusted clients. It adds the limits that `node:http` lacks: each
- * connection has a deadline at all times and one request in progress, and no group of addresses can
- * take all connections or the time of the parser.
+ * An HTTP or HTTPS server for untrusted clients. It admits connections, so that no group of
+ * addresses can take all of them, and serves them with `HttpProtocol`.
  */
 export class HttpServer {
   /** Does not listen yet. */
   readonly server: Server
   readonly #options: HttpServerOptions
-  readonly #timeouts: HttpTimeouts
   readonly #origins: ClientOrigins
-  readonly #parse: (socket: Socket) => void
-  readonly #pacer = new SocketPacer()
+  readonly #protocol: HttpProtocol
   /** The one whose last request began longest ago is first. */
   readonly #connections = new Map<Socket, Connection>()
   /** See `hold`. */
   readonly #held = new Map<Socket, Connection>()
+  #isClosing = false
 
   constructor(options: HttpServerOptions, handler: RequestListener) {
     this.#options = options
-    this.#timeouts = { ...defaultTimeouts, ...options.limits }
     this.#origins = new ClientOrigins(options.limits, options.clock)
-    const { requestMs, idleMs } = this.#timeouts
-    const settings = {
-      IncomingMessage: BoundedRequest,
-      requestTimeout: requestMs,
-      headersTimeout: requestMs,
-      keepAliveTimeout: idleMs,
-      connectionsCheckingInterval: Math.ceil(requestMs / 10)
-    }
-    this.server = createServer(settings, this.#oneAtATime(handler))
-    // A refused connection must cost neither a parser nor a TLS handshake.
-    this.#parse = this.server.listeners('connection')[0]!.bind(this.server)
-    this.server.removeAllListeners('connection').on('connection', (socket: Socket) => {
+    this.#protocol = new HttpProtocol({ ...options, timeouts: options.limits }, handler)
+    this.server = createServer({ allowHalfOpen: true, noDelay: true }, socket => {
       this.adopt(socket, socket.remoteAddress ?? '')
     })
   }
 
   /**
    * Serves a connection, also one of another port. Returns the socket of its requests, or undefined
-   * if it was refused.
+   * if it was refused, which costs neither a parser nor a TLS handshake.
    *
    * @param address IP address of the client.
    */
-  adopt(socket: Socket, address: string): Socket | undefined {
-    const accepted = this.#accept(socket, address)
-    if (accepted !== undefined) this.#parse(accepted)
-    return accepted
+  adopt(plain: Socket, address: string): Socket | undefined {
+    const { certificate, limits } = this.#options
+    const origin = this.#origins.enter(address)
+    if (origin === undefined) {
+      this.#refuse(plain)
+      return undefined
+    }
+    if (this.#connections.size >= limits.connections) this.#evict()
+    const http = this.#protocol.serve(certificate?.secure(plain) ?? plain, origin, {
+      onRequest: () => this.#onRequest(socket, connection),
+      onResponse: () => this.#onResponse(socket, connection)
+    })
+    const { socket } = http
+    const connection: Connection = { origin, http, isHeld: false, releaseTimer: undefined }
+    this.#connections.set(socket, connection)
+    return socket.once('close', () => this.#forget(socket))
+  }
+
+  /** Stops listening, and closes each connection after its request, or else after `graceMs`. */
+  async close(graceMs: number): Promise<void> {
+    this.#isClosing = true
+    const closed = new Promise(resolve => this.server.close(resolve))
+    for (const [socket, { http }] of [...this.#connections, ...this.#held]) {
+      if (http.isIdle) socket.destroy()
+    }
+    const timer = setTimeout(() => this.closeConnections(), graceMs)
+    await closed
+    clearTimeout(timer)
   }
 
   /** Closes all connections, also those with a request in progress. */
@@ -120,10 +110,7 @@ export class HttpServer {
    * The handler of a long upload or download calls it while that is fast enough.
    */
   extend(socket: Socket): void {
-    const connection = this.#connections.get(socket)
-    if (connection === undefined) return
-    connection.isExtended = true
-    this.#closeAfter(socket, connection, this.#timeouts.responseMs)
+    this.#connectionOf(socket)?.http.extend()
   }
 
   /**
@@ -137,7 +124,7 @@ export class HttpServer {
     this.#connections.delete(socket)
     this.#held.set(socket, connection)
     connection.isHeld = true
-    this.#closeAfter(socket, connection, forMs + this.#timeouts.responseMs)
+    connection.http.extend(forMs)
   }
 
   /** Ends `hold`: the connection is among `limits.connections` again, or is closed. */
@@ -153,33 +140,17 @@ export class HttpServer {
     return this.#connections.get(socket) ?? this.#held.get(socket)
   }
 
-  /** Whether a `clientError` is only the request timeout of Node, which `extend` has replaced. */
-  ignores(error: { readonly code?: string }, socket: Socket): boolean {
-    const isExtended = this.#connections.get(socket)?.isExtended === true
-    return isExtended && error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
+  #onRequest(socket: Socket, connection: Connection): void {
+    clearTimeout(connection.releaseTimer)
+    if (this.#connections.delete(socket)) this.#connections.set(socket, connection)
   }
 
-  /** Returns the socket that carries HTTP, or undefined if the connection was refused. */
-  #accept(plain: Socket, address: string): Socket | undefined {
-    const { certificate, limits } = this.#options
-    const origin = this.#origins.enter(address)
-    if (origin === undefined) {
-      this.#refuse(plain)
-      return undefined
-    }
-    if (this.#connections.size >= limits.connections) this.#evict()
-    const socket = this.#pacer.pace(certificate?.secure(plain) ?? plain, origin)
-    const connection: Connection = {
-      origin,
-      waiting: 0,
-      deadline: undefined,
-      isExtended: false,
-      isHeld: false
-    }
-    this.#connections.set(socket, connection)
-    this.#awaitRequest(socket, connection)
-    socket.on('error', ignoreError).once('close', () => this.#forget(socket))
-    return socket
+  #onResponse(socket: Socket, connection: Connection): void {
+    if (this.#isClosing) socket.destroy()
+    else if (connection.isHeld && !socket.destroyed) {
+      connection.isHeld = false
+      connection.releaseTimer = setTimeout(() => this.release(socket), heldAfterMs)
+    } else if (!socket.destroyed) this.release(socket)
   }
 
   /** Closes one of the oldest connections: that of the address with the most connections. */
@@ -207,50 +178,7 @@ export class HttpServer {
     if (connection === undefined) return
     this.#connections.delete(socket)
     this.#held.delete(socket)
-    clearTimeout(connection.deadline)
+    clearTimeout(connection.releaseTimer)
     this.#origins.leave(connection.origin)
-  }
-
-  /**
-   * Node starts all pipelined requests at once, and reports a closed connection only to the first
-   * response. The others would keep their open files for ever.
-   */
-  #oneAtATime(handler: RequestListener): RequestListener {
-    return (request, response) => {
-      const { socket } = request
-      const connection = this.#connectionOf(socket)
-      if (connection === undefined) return
-      const start = (): void => {
-        connection.waiting--
-        connection.isExtended = false
-        if (socket.destroyed) return
-        if (this.#connections.delete(socket)) this.#connections.set(socket, connection)
-        this.#closeAfter(socket, connection, this.#timeouts.responseMs)
-        // Before the listener of Node, which starts the next request.
-        response.prependOnceListener('finish', () => this.#awaitRequest(socket, connection))
-        handler(request, response)
-      }
-      connection.waiting++
-      if (response.socket !== null) start()
-      else if (connection.waiting > pipelinedMax) this.#refuse(socket)
-      else response.once('socket', start)
-    }
-  }
-
-  /** Empty lines restart the idle timeout of Node, and do not start its request timeout. */
-  #awaitRequest(socket: Socket, connection: Connection): void {
-    if (connection.isHeld) {
-      connection.isHeld = false
-      clearTimeout(connection.deadline)
-      connection.deadline = setTimeout(() => this.#awaitRequest(socket, connection), heldAfterMs)
-      return
-    }
-    this.release(socket)
-    this.#closeAfter(socket, connection, this.#timeouts.idleMs + this.#timeouts.requestMs)
-  }
-
-  #closeAfter(socket: Socket, connection: Connection, delayMs: number): void {
-    clearTimeout(connection.deadline)
-    if (!socket.destroyed) connection.deadline = setTimeout(() => socket.destroy(), delayMs)
   }
 }

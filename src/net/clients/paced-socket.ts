@@ -76,6 +76,18 @@ export class SocketPacer {
   }
 }
 
+/** Passes on data in slices, but without a budget: a parser stops soon after a refusal. */
+export function sliced(socket: Socket): Socket {
+  return new PacedSocket(socket, paced => {
+    while (paced.feed());
+  }) as unknown as Socket
+}
+
+/** Ends a stream of `pace` or `sliced`, and returns its socket with the data that is unread. */
+export function unpaced(stream: Duplex): Socket {
+  return stream instanceof PacedSocket ? stream.detach() : (stream as Socket)
+}
+
 /** Ends the pacing of a connection that has shown the key of a back end. */
 export function stopPacing(socket: Duplex): void {
   if (socket instanceof PacedSocket) socket.isPaced = false
@@ -87,18 +99,31 @@ class PacedSocket extends Duplex {
   readonly #socket: Socket
   readonly #enqueue: (socket: PacedSocket) => void
   #isWanted = false
+  #isDetached = false
+  readonly #listeners = Object.entries({
+    readable: () => this.#onReady(),
+    end: () => this.push(null),
+    timeout: () => this.emit('timeout'),
+    error: (error: Error) => this.destroy(error),
+    close: () => this.destroy()
+  })
 
   constructor(socket: Socket, enqueue: (socket: PacedSocket) => void) {
     // Slices that collected here would reach the parser together.
     super({ readableHighWaterMark: 1 })
     this.#socket = socket
     this.#enqueue = enqueue
-    socket
-      .on('readable', () => this.#onReady())
-      .on('end', () => this.push(null))
-      .on('timeout', () => this.emit('timeout'))
-      .on('error', error => this.destroy(error))
-      .on('close', () => this.destroy())
+    for (const [event, listener] of this.#listeners) socket.on(event, listener)
+  }
+
+  /** See `unpaced`. */
+  detach(): Socket {
+    for (const [event, listener] of this.#listeners) this.#socket.off(event, listener)
+    this.#isDetached = true
+    const unread: Buffer | null = this.read()
+    if (unread !== null) this.#socket.unshift(unread)
+    this.destroy()
+    return this.#socket
   }
 
   get remoteAddress(): string | undefined {
@@ -140,6 +165,7 @@ class PacedSocket extends Duplex {
   }
 
   override _read(): void {
+    if (this.#isDetached) return
     this.#isWanted = true
     if (this.#socket.readableLength > 0) queueMicrotask(() => this.#onReady())
     else this.#socket.read(0)
@@ -157,7 +183,7 @@ class PacedSocket extends Duplex {
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    this.#socket.destroy()
+    if (!this.#isDetached) this.#socket.destroy()
     done(error)
   }
 }

@@ -1,5 +1,6 @@
 import { request } from 'node:http'
 import { connect as connectTo, type Socket } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { decodeFrame } from '@ringset/core/protocol/packets/frame.ts'
 import { packet } from '@ringset/core/protocol/packets/packet.ts'
@@ -55,6 +56,22 @@ async function start(options: ListenerTestOptions = {}) {
 const packetOf = (bytes: Buffer) => decodeFrame(bytes, 0, bytes.length).packet
 
 describe('a gateway with clients by long polling', () => {
+  it('gives an anonymous request the time of a sign-in, and an upload more', async () => {
+    const { ports, signIn, kinds } = await start({ limits: { greetingTimeoutMs: 1_000 } })
+    const body = (await signIn()).bodyOf('send', connect.length, bye)
+    const head = `POST / HTTP/1.1\r\nhost: a\r\ncontent-length: ${body.length}\r\n\r\n`
+    const sockets = [Buffer.concat([Buffer.from(head), body.subarray(0, -1)]), 'POST / HT', head]
+    const [upload, ...anonymous] = sockets.map(bytes => {
+      const socket = connectTo(ports.ws, '127.0.0.1').on('error', () => {})
+      socket.write(bytes)
+      return socket
+    })
+    for (const answer of await Promise.all(anonymous.map(text))) expect(answer).toMatch(/^\S+ 408/)
+    upload!.write(body.subarray(-1))
+    await until('the upload', () => kinds().includes('BYE'))
+    upload!.destroy()
+  })
+
   it('delivers the bytes of repeated and overlapping requests once', async () => {
     const { open, kinds } = await start()
     const { call } = await open()

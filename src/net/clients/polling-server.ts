@@ -47,7 +47,7 @@ export class PollingServer {
   readonly #options: PollingServerOptions
   readonly #http: HttpServer
   readonly #arrivals = new WeakMap<Socket, Arrival>()
-  /** By their secrets. */
+  /** The key of a transport is its secret, in hexadecimal. */
   readonly #transports = new Map<string, PollingTransport>()
   readonly #heldSockets = new WeakMap<PollingTransport, Socket>()
   #isStopping = false
@@ -72,11 +72,12 @@ export class PollingServer {
       }
     }
     const onRefused = () => metrics.count('client_connections_refused_total')
-    this.#http = new HttpServer({ limits: httpLimits, clock, onRefused }, (request, response) =>
-      this.#onRequest(request, response)
-    )
     // A proxy that has kept the socket then repeats the upgrade on a new one.
-    this.#http.server.on('upgrade', (_, socket) => socket.destroy())
+    const onUpgrade = (_: IncomingMessage, socket: Socket) => socket.destroy()
+    this.#http = new HttpServer(
+      { limits: httpLimits, clock, onRefused, onUpgrade },
+      (request, response) => this.#onRequest(request, response)
+    )
   }
 
   /** Open connections of clients, not sockets. */
@@ -131,6 +132,8 @@ export class PollingServer {
       transport.receive(response, offset)
       if (transport.isAuthenticated && transport.writable) this.#hold(transport, request.socket)
     } else if (operation === pollingOperations.send || operation === pollingOperations.close) {
+      // An upload may be on a slow link, or wait for the budget of its user.
+      this.#http.extend(request.socket)
       transport.send(request, response, offset, operation === pollingOperations.close)
     } else respond(response, pollingStatuses.invalid)
   }

@@ -1,3 +1,4 @@
+import { IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
@@ -11,9 +12,10 @@ import { pongWith } from '@ringset/test/support/heartbeats.ts'
 import { realClock } from '@ringset/test/support/peer-network-harness.ts'
 import { frameOf, RawPeer, type RawPeerOptions } from '@ringset/test/support/raw-peer.ts'
 import { until } from '@ringset/test/support/until.ts'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { WebSocket } from 'ws'
 import { isAllowedAtGateway } from '../clients/allowed-pages.ts'
+import { parsingLimits } from '../clients/paced-socket.ts'
 
 const started: ListenerUnderTest[] = []
 const peers: RawPeer[] = []
@@ -244,6 +246,40 @@ describe('the port for WebSocket', () => {
     expect(response).toMatch(/^HTTP\/1.1 426 /)
     await until('closed', () => under.closed.length === 1)
   })
+
+  it.each([
+    ['GET', []],
+    ['GET', ['127.0.0.1']],
+    ['OPTIONS', []],
+    ['OPTIONS', ['127.0.0.1']]
+  ])('parses few pipelined requests with %s (proxies: %j)', async (method, exemptNetworks) => {
+    const under = await start({ limits: { exemptNetworks } })
+    // The server makes one such call for each request that it parses.
+    const parsed = vi.spyOn(IncomingMessage.prototype, '_addHeaderLines' as 'destroy')
+    onTestFinished(() => parsed.mockRestore())
+    const request = `${method} / HTTP/1.1\r\nHost: a\r\n\r\n`
+    await responseTo(request.repeat(2_000), under).catch(() => {})
+    expect(parsed.mock.calls.length).toBeGreaterThan(0)
+    expect(parsed.mock.calls.length).toBeLessThan(20 + parsingLimits.sliceBytes / request.length)
+  })
+
+  it.each([[[]], [['127.0.0.1']]])(
+    'reads the frames that arrive with the upgrade (proxies: %j)',
+    async exemptNetworks => {
+      const under = await start({ limits: { exemptNetworks } })
+      const head = ['GET / HTTP/1.1', 'Host: a', 'Connection: Upgrade', 'Upgrade: websocket']
+      head.push('Sec-WebSocket-Version: 13', `Sec-WebSocket-Key: ${'A'.repeat(22)}==`, '\r\n')
+      const frames = [frameOf(connectPacket), ...Array.from({ length: 100 }, () => send(50))]
+      const messages = frames.flatMap(frame => [
+        Buffer.from([0x82, 0x80 | frame.length, 0, 0, 0, 0]),
+        frame
+      ])
+      const socket = connect({ host: '127.0.0.1', port: under.ports.ws })
+      socket.write(Buffer.concat([Buffer.from(head.join('\r\n')), ...messages]))
+      await until('all packets', () => under.received.length === frames.length)
+      socket.destroy()
+    }
+  )
 
   it('applies the limits of unauthenticated connections to unfinished requests', async () => {
     const under = await start({ limits: { greetings: 1, greetingTimeoutMs: 200 } })

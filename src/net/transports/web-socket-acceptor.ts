@@ -1,9 +1,11 @@
-import { createServer, type IncomingMessage } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { WebSocketServer } from 'ws'
 import { type AllowedPages, isAllowedAtGateway, originRefusal } from '../clients/allowed-pages.ts'
+import type { ClientOrigin } from '../clients/client-origins.ts'
+import { HttpProtocol } from '../clients/http-protocol.ts'
 import { FailureLog } from '../failure-log.ts'
 import { MessageCompressor } from './message-compressor.ts'
 import { WebSocketTransport } from './web-socket-transport.ts'
@@ -13,6 +15,8 @@ const fragmentBytes = 16 * 1024
 const fragmentsMin = 16
 /** The first letters of POST and OPTIONS. An upgrade is a GET. */
 const pollingInitials = 'PO'
+/** The owner of a transport has its own timeout, and this one exceeds its largest setting. */
+const upgradeMs = 120_000
 
 export interface WebSocketOptions {
   /** Largest message from a client. */
@@ -28,7 +32,7 @@ export interface WebSocketOptions {
 /** Answers the HTTP requests by which clients open a WebSocket. Has no port of its own. */
 export class WebSocketAcceptor {
   readonly #options: WebSocketOptions
-  readonly #http = createServer()
+  readonly #http: HttpProtocol
   readonly #webSockets: WebSocketServer
   readonly #refused: FailureLog
   readonly #compressor = new MessageCompressor()
@@ -45,21 +49,23 @@ export class WebSocketAcceptor {
       allowSynchronousEvents: false,
       autoPong: false
     })
-    this.#http.on('upgrade', (request, socket, head) =>
-      this.#upgrade(request, socket as Socket, head)
+    this.#http = new HttpProtocol(
+      {
+        timeouts: { requestMs: upgradeMs },
+        onRefused() {},
+        onUpgrade: (request, socket, head) => this.#upgrade(request, socket, head)
+      },
+      requireUpgrade
     )
-    this.#http.on('request', (_, response) => {
-      response.writeHead(426, { Connection: 'close', Upgrade: 'websocket' })
-      response.end('This port accepts WebSocket connections only.\n')
-    })
   }
 
   /**
    * @param socket a new connection, over TCP or TLS.
+   * @param origin of the client, whose budget pays for the parser.
    * @param onPolling takes the socket if its first request is for long polling. The transport has
    * then reported that it is closed.
    */
-  accept(socket: Socket, onPolling?: () => void): WebSocketTransport {
+  accept(socket: Socket, origin: ClientOrigin, onPolling?: () => void): WebSocketTransport {
     const transport = new WebSocketTransport(socket, this.#options.unauthenticatedBytes)
     const read = (): void => {
       const first: Buffer | null = socket.read()
@@ -68,7 +74,7 @@ export class WebSocketAcceptor {
       if (onPolling !== undefined && pollingInitials.includes(first.toString('latin1', 0, 1))) {
         transport.release()
         onPolling()
-      } else this.#http.emit('connection', socket)
+      } else this.#http.serve(socket, origin)
     }
     socket.on('readable', read)
     return transport
@@ -100,8 +106,16 @@ export class WebSocketAcceptor {
       transport.owner.failed(error)
     }
     const compressor = query.get('compress') === 'zlib' ? this.#compressor : undefined
+    const earlyBytes = head.length + socket.readableLength
     this.#webSockets.handleUpgrade(request, socket, head, webSocket =>
-      transport.open(webSocket, head.length, compressor)
+      transport.open(webSocket, earlyBytes, compressor)
     )
+    // The parser has read the socket in paused mode.
+    socket.resume()
   }
+}
+
+function requireUpgrade(_: IncomingMessage, response: ServerResponse): void {
+  response.writeHead(426, { Connection: 'close', Upgrade: 'websocket' })
+  response.end('This port accepts WebSocket connections only.\n')
 }

@@ -2,7 +2,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock, Log } from '@ringset/core/base/ports.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { type HostPort, listenOn } from '@ringset/net/address.ts'
-import { HttpServer, type HttpTimeouts } from '@ringset/net/clients/http-server.ts'
+import type { HttpTimeouts } from '@ringset/net/clients/http-protocol.ts'
+import { HttpServer } from '@ringset/net/clients/http-server.ts'
 import { expositionContentType } from '../observe/exposition.ts'
 
 export interface MonitorPortOptions {
@@ -66,12 +67,7 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
       send(response, 500, 'see the log of the node\n')
     }
   })
-  const close = () =>
-    new Promise<void>(resolve => {
-      http.server.close(() => resolve())
-      http.closeConnections()
-    })
-  return { ...(await listenOn(http.server, at, log)), close }
+  return { ...(await listenOn(http.server, at, log)), close: () => http.close(0) }
 }
 
 /** One line of words, for the shell script of a proxy: the epoch, and the drained nodes. */

@@ -39,13 +39,11 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const grpc = grpcPort === undefined ? undefined : new GrpcTransport(accepting, dispatcher)
   const servers = [http.server, ...(grpc ? [grpc.server] : [])]
   const close = async (): Promise<void> => {
-    const timer = setTimeout(() => {
-      http.closeConnections()
-      grpc?.closeConnections()
-    }, closeGraceMs)
+    const timer = setTimeout(() => grpc?.closeConnections(), closeGraceMs)
     dispatcher.close()
     grpc?.drain()
-    await Promise.all(servers.map(server => new Promise(resolve => server.close(resolve))))
+    const grpcClosed = grpc && new Promise(resolve => grpc.server.close(resolve))
+    await Promise.all([http.close(closeGraceMs), grpcClosed])
     clearTimeout(timer)
   }
   try {

@@ -1,8 +1,7 @@
-import type { AddressInfo } from 'node:net'
 import swagger from '@fastify/swagger'
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
-import { type HostPort, listenFailure } from '@ringset/net/address.ts'
+import { type HostPort, listenOn } from '@ringset/net/address.ts'
 import type { Certificate } from '@ringset/net/certificate.ts'
 import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
 import { type HttpLimits, HttpServer } from '@ringset/net/clients/http-server.ts'
@@ -55,11 +54,10 @@ const closeGraceMs = 1_000
 export async function startEntryServer(options: EntryServerOptions): Promise<EntryServer> {
   const { at, log, metrics, settings } = options
   const onRefused = () => metrics.count('entry_connections_refused_total')
-  const http = new HttpServer({ ...options, onRefused }, (request, response) =>
+  const http = new HttpServer({ ...options, onRefused, malformedAnswer }, (request, response) =>
     app.routing(request, response)
   )
   const app = Fastify({
-    serverFactory: () => http.server,
     trustProxy: settings.trustedProxies.length > 0 && settings.trustedProxies,
     bodyLimit: maxBodyBytes,
     // A request with a field of the wrong type is an error; by default, Fastify converts it.
@@ -70,13 +68,6 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
       const { error, status } = codedError(thrown)
       const answer: FastifyReply = reply
       answer.code(status).send(failureOf(error))
-    },
-    clientErrorHandler: (error, socket) => {
-      if (http.ignores(error, socket)) return
-      // Browsers connect in advance, and would take this for the answer to their first request.
-      if (socket.writable && socket.bytesRead > 0) socket.write(malformedAnswer)
-      // `end` would keep the descriptor until the client closes its side.
-      socket.destroy()
     }
   })
   // Browsers send other types without asking whether the site of the page may send requests here.
@@ -120,20 +111,16 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
     readJsonBodies(scope, maxBodyBytes)
     await options.addConsole?.(scope, callers)
   })
-  try {
-    await app.listen({ host: at.host, port: at.port })
-  } catch (cause) {
+  const close = async (): Promise<void> => {
+    await http.close(closeGraceMs)
     await app.close()
-    throw listenFailure(cause, at)
   }
-  return {
-    port: (app.server.address() as AddressInfo).port,
-    close: async () => {
-      // Node waits for connections without a request, which browsers open in advance.
-      const timer = setTimeout(() => http.closeConnections(), closeGraceMs)
-      await app.close()
-      clearTimeout(timer)
-    }
+  try {
+    await app.ready()
+    return { port: (await listenOn(http.server, at, log)).port, close }
+  } catch (error) {
+    await close()
+    throw error
   }
 }
 

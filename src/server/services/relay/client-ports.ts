@@ -83,7 +83,9 @@ export class ClientPorts {
       return
     }
     const stream = certificate?.secure(socket) ?? socket
-    const client = isWebSocket ? this.#webSockets.accept(stream) : new SocketTransport(stream)
+    const client = isWebSocket
+      ? this.#webSockets.accept(stream, origin)
+      : new SocketTransport(stream)
     this.#clients.add(client)
     this.#accepted.add(client, clock.nowMs())
     this.#greet(client, address, () => {

@@ -1,0 +1,233 @@
+import {
+  createServer,
+  IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerResponse
+} from 'node:http'
+import type { Socket } from 'node:net'
+import { PieceBudget } from '../piece-budget.ts'
+import { ignoreError } from '../transports/socket-transport.ts'
+import type { ClientOrigin } from './client-origins.ts'
+import { SocketPacer, sliced, unpaced } from './paced-socket.ts'
+
+export interface HttpTimeouts {
+  /**
+   * Time for the head of a request, and again for its body. For the first head, it includes the TLS
+   * handshake. A later head has up to twice this time from its first byte.
+   */
+  readonly requestMs: number
+  /** An unused connection is closed after this time. */
+  readonly idleMs: number
+  /** Time from the start of a request until the client has accepted the whole response. */
+  readonly responseMs: number
+}
+
+export interface HttpProtocolOptions {
+  readonly timeouts?: Partial<HttpTimeouts>
+  /** The whole response to bytes that are not a request, or are late. Default: one without a body. */
+  readonly malformedAnswer?: string | undefined
+  /** A connection was closed because too many of its requests were waiting. */
+  onRefused(): void
+  /**
+   * Takes over a connection whose first request asks for another protocol. `socket` is the one that
+   * was passed to `serve`. Without this option, such a request is an ordinary one.
+   */
+  readonly onUpgrade?:
+    | ((request: IncomingMessage, socket: Socket, head: Buffer) => void)
+    | undefined
+}
+
+/** Tells the owner of a connection whether it is in use. */
+export interface HttpActivity {
+  onRequest(): void
+  /** A response has ended. */
+  onResponse(): void
+}
+
+const defaultTimeouts: HttpTimeouts = { requestMs: 10_000, idleMs: 30_000, responseMs: 60_000 }
+/** Limit of the requests of one connection that wait for the response to an earlier one. */
+const pipelinedMax = 16
+const lateAnswer = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n'
+
+/** A listener for `data` would start the flow before the handler reads. */
+class BoundedRequest extends IncomingMessage {
+  readonly #budget = new PieceBudget()
+
+  override push(piece: Buffer | null): boolean {
+    if (piece === null || this.#budget.take(piece.length)) return super.push(piece)
+    this.destroy()
+    return false
+  }
+}
+
+/**
+ * HTTP/1.1 for untrusted clients, and the only user of the server of `node:http` (ADR 301). Its
+ * parser reads slices, and each connection has one request in progress and a deadline at all times.
+ * The caller accepts, counts and decrypts the connections.
+ */
+export class HttpProtocol {
+  readonly #options: HttpProtocolOptions
+  readonly #timeouts: HttpTimeouts
+  /** It never listens, so the request timeouts of Node do not apply. */
+  readonly #parser: Server
+  readonly #pacer = new SocketPacer()
+  readonly #connections = new WeakMap<object, HttpConnection>()
+
+  constructor(options: HttpProtocolOptions, handler: RequestListener) {
+    const { malformedAnswer, onUpgrade } = options
+    this.#options = options
+    this.#timeouts = { ...defaultTimeouts, ...options.timeouts }
+    // Node must not answer a request itself, because the queue of its connection would miss it.
+    this.#parser = createServer({
+      IncomingMessage: BoundedRequest,
+      keepAliveTimeout: this.#timeouts.idleMs,
+      requireHostHeader: false
+    })
+    const serve: RequestListener = (request, response) => {
+      if (request.httpVersion !== '1.1' || 'host' in request.headers) handler(request, response)
+      else response.writeHead(400, { connection: 'close' }).end()
+    }
+    this.#queueEach('request', serve)
+    this.#queueEach('checkContinue', (request, response) => {
+      response.writeContinue()
+      serve(request, response)
+    })
+    this.#queueEach('checkExpectation', (_, response) => response.writeHead(417).end())
+    if (malformedAnswer !== undefined) {
+      this.#parser.on('clientError', (_, socket) => this.#connections.get(socket)?.fail())
+    }
+    if (onUpgrade === undefined) return
+    this.#parser.on('upgrade', (request, stream, head) => {
+      // Newer versions of Node pass another stream if the request has a body.
+      if (this.#connections.get(stream)?.detach()) onUpgrade(request, unpaced(stream), head)
+      else request.socket.destroy()
+    })
+  }
+
+  /** @param socket over TCP or TLS; nothing has been read from it. */
+  serve(socket: Socket, origin: ClientOrigin, activity?: HttpActivity): HttpConnection {
+    // A load balancer passes on the bytes of an attacker, although it has no budget of its own.
+    const input = origin.exempt ? sliced(socket) : this.#pacer.pace(socket, origin)
+    const answer = this.#options.malformedAnswer ?? lateAnswer
+    const connection = new HttpConnection(input, this.#timeouts, answer, activity)
+    this.#connections.set(input, connection)
+    this.#parser.emit('connection', input)
+    return connection
+  }
+
+  #queueEach(event: string, serve: RequestListener): void {
+    this.#parser.on(event, (request: IncomingMessage, response: ServerResponse) => {
+      const { socket } = request
+      if (socket.destroyed || this.#connections.get(socket)!.add({ request, response, serve }))
+        return
+      this.#options.onRefused()
+      socket.destroy()
+    })
+  }
+}
+
+interface Exchange {
+  readonly request: IncomingMessage
+  readonly response: ServerResponse
+  readonly serve: RequestListener
+}
+
+/** The requests and the deadline of one connection of an `HttpProtocol`. */
+export class HttpConnection {
+  /** The `socket` of its requests. */
+  readonly socket: Socket
+  readonly #timeouts: HttpTimeouts
+  readonly #failureAnswer: string
+  readonly #activity: HttpActivity | undefined
+  /** The first one is in progress. */
+  readonly #exchanges: Exchange[] = []
+  #isUsed = false
+  #deadline: NodeJS.Timeout | undefined
+
+  constructor(socket: Socket, timeouts: HttpTimeouts, answer: string, activity?: HttpActivity) {
+    this.socket = socket
+    this.#timeouts = timeouts
+    this.#failureAnswer = answer
+    this.#activity = activity
+    socket.on('error', ignoreError).once('close', () => clearTimeout(this.#deadline))
+    this.#after(timeouts.requestMs, () => this.fail())
+  }
+
+  /** Whether no request is in progress. */
+  get isIdle(): boolean {
+    return this.#exchanges.length === 0
+  }
+
+  /** Gives the request in progress, with its body, `extraMs` and the time of a response from now. */
+  extend(extraMs = 0): void {
+    if (this.isIdle) return
+    this.#after(extraMs + this.#timeouts.responseMs, () => this.socket.destroy())
+  }
+
+  /**
+   * Queues a request; false if too many are waiting. Node reports all pipelined requests at once,
+   * but a closed connection only to the first response. The others would keep their files for ever.
+   */
+  add(exchange: Exchange): boolean {
+    if (this.#exchanges.length > pipelinedMax) return false
+    this.#isUsed = true
+    if (this.#exchanges.push(exchange) === 1) this.#start(exchange)
+    return true
+  }
+
+  /** Ends the deadline before an upgrade. False if the connection has had other requests. */
+  detach(): boolean {
+    if (this.#isUsed || this.socket.destroyed) return false
+    clearTimeout(this.#deadline)
+    return true
+  }
+
+  /** Closes the connection of a client whose request is malformed or late. */
+  fail(): void {
+    const { socket } = this
+    // Browsers connect in advance, and would take this for the answer to their first request.
+    const mayAnswer = socket.bytesRead > 0 && !this.#exchanges[0]?.response.headersSent
+    if (socket.writable && mayAnswer) socket.write(this.#failureAnswer)
+    // `end` would keep the descriptor until the client closes its side.
+    socket.destroy()
+  }
+
+  #start({ request, response, serve }: Exchange): void {
+    const { requestMs, responseMs } = this.#timeouts
+    this.#after(requestMs, () => {
+      if (request.complete) this.#after(responseMs - requestMs, () => this.socket.destroy())
+      else this.fail()
+    })
+    // The next handler must not run in the events `finish` or `socket`. Node emits them also from
+    // the callback of a failed write, and a write at that point makes it finish a response twice.
+    response.once('close', () => this.#next())
+    this.#activity?.onRequest()
+    serve(request, response)
+  }
+
+  #next(): void {
+    const { socket } = this
+    this.#exchanges.shift()
+    this.#activity?.onResponse()
+    const [next] = this.#exchanges
+    if (!socket.writable) this.#after(this.#timeouts.requestMs, () => socket.destroy())
+    else if (next !== undefined) this.#start(next)
+    else this.#awaitRequest(socket.bytesRead, this.#timeouts.idleMs)
+  }
+
+  /** No event reports the first byte of a request, and each byte restarts Node's idle timeout. */
+  #awaitRequest(bytesRead: number, leftMs: number): void {
+    const { requestMs } = this.#timeouts
+    this.#after(Math.min(requestMs, leftMs), () => {
+      const isSilent = this.socket.bytesRead === bytesRead
+      if (isSilent && leftMs > requestMs) this.#awaitRequest(bytesRead, leftMs - requestMs)
+      else this.#after(requestMs, () => this.socket.destroy())
+    })
+  }
+
+  #after(delayMs: number, run: () => void): void {
+    clearTimeout(this.#deadline)
+    if (!this.socket.destroyed) this.#deadline = setTimeout(run, Math.max(delayMs, 0))
+  }
+}
