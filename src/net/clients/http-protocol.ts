@@ -112,7 +112,9 @@ export class HttpProtocol {
     const answer = this.#options.malformedAnswer ?? lateAnswer
     const connection = new HttpConnection(input, this.#timeouts, answer, activity)
     this.#connections.set(input, connection)
-    this.#parser.emit('connection', input)
+    // Handlers rely on the address, which a connection lacks if it was reset before this call.
+    if (input.remoteAddress === undefined) input.destroy()
+    else this.#parser.emit('connection', input)
     return connection
   }
 

@@ -96,6 +96,8 @@ export function stopPacing(socket: Duplex): void {
 /** A socket whose received data is passed on in slices, when its address has a turn. */
 class PacedSocket extends Duplex {
   isPaced = true
+  /** A socket forgets it at a reset, while a handler may still need it. */
+  readonly remoteAddress: string | undefined
   readonly #socket: Socket
   readonly #enqueue: (socket: PacedSocket) => void
   #isWanted = false
@@ -112,6 +114,7 @@ class PacedSocket extends Duplex {
     // Slices that collected here would reach the parser together.
     super({ readableHighWaterMark: 1 })
     this.#socket = socket
+    this.remoteAddress = socket.remoteAddress
     this.#enqueue = enqueue
     for (const [event, listener] of this.#listeners) socket.on(event, listener)
   }
@@ -124,10 +127,6 @@ class PacedSocket extends Duplex {
     if (unread !== null) this.#socket.unshift(unread)
     this.destroy()
     return this.#socket
-  }
-
-  get remoteAddress(): string | undefined {
-    return this.#socket.remoteAddress
   }
 
   get remotePort(): number | undefined {

@@ -15,6 +15,11 @@ import { type ClientOrigin, ClientOrigins } from '@ringset/net/clients/client-or
 import type { HttpServerOptions } from '@ringset/net/clients/http-server.ts'
 import { SocketPacer, stopPacing } from '@ringset/net/clients/paced-socket.ts'
 import { type Problem, ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import {
+  closingAfterEnd,
+  droppingEndedStreams,
+  keepaliveOptions
+} from '@ringset/net/rpc/grpc-guards.ts'
 import { grpcPathOf, type Plain } from '@ringset/net/rpc/plain.ts'
 import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
 import { binaryAnswers } from './answer-pieces.ts'
@@ -138,12 +143,15 @@ export class GrpcTransport {
 
   /** Each connection has its own server, because a call cannot name a paced connection. */
   #open(connection: Connection, socket: Socket): void {
-    const grpc = new Server({
-      'grpc.enable_channelz': 0,
-      'grpc.max_receive_message_length': requestBytes,
-      'grpc.max_concurrent_streams': callsPerConnection,
-      'grpc.max_connection_idle_ms': idleMs
-    })
+    const grpc = droppingEndedStreams(
+      new Server({
+        'grpc.enable_channelz': 0,
+        ...keepaliveOptions,
+        'grpc.max_receive_message_length': requestBytes,
+        'grpc.max_concurrent_streams': callsPerConnection,
+        'grpc.max_connection_idle_ms': idleMs
+      })
+    )
     for (const method of ServerApi.methods) {
       const handler = (stream: Stream, done: sendUnaryData<Buffer>) =>
         this.#serve(connection, method, stream, done)
@@ -154,6 +162,7 @@ export class GrpcTransport {
       grpc.register(path, this.#reflect.bind(this, connection), same, same, 'bidi')
     }
     const input = this.#pacer.pace(socket, connection.origin).on('error', ignoreError)
+    closingAfterEnd(input)
     Object.assign(connection, { grpc, input })
     grpc.createConnectionInjector(ServerCredentials.createInsecure()).injectConnection(input)
     if (connection.origin.exempt) return

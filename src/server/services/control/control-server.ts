@@ -15,6 +15,11 @@ import {
 } from '@ringset/net/rpc/api-calls.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
+import {
+  closingAfterEnd,
+  droppingEndedStreams,
+  keepaliveOptions
+} from '@ringset/net/rpc/grpc-guards.ts'
 import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
 import type { Credential } from '@ringset/net/tls/credential.ts'
 import { TlsListener } from '@ringset/net/tls/tls-listener.ts'
@@ -58,11 +63,14 @@ const handshakeMs = 10_000
 
 /** Starts the control interface of one node. Throws ALREADY_RUNNING when the port is in use. */
 export async function startControlServer(options: ControlServerOptions): Promise<ControlServer> {
-  const server = new Server({
-    'grpc.max_receive_message_length': maxRequestBytes,
-    'grpc.max_concurrent_streams': maxConcurrentCalls,
-    'grpc.max_connection_idle_ms': 600_000
-  })
+  const server = droppingEndedStreams(
+    new Server({
+      ...keepaliveOptions,
+      'grpc.max_receive_message_length': maxRequestBytes,
+      'grpc.max_concurrent_streams': maxConcurrentCalls,
+      'grpc.max_connection_idle_ms': 600_000
+    })
+  )
   const streams = new WatchStreams(options.source)
   /** The remote address of a connection, as gRPC writes it → the holder of its certificate. */
   const operators = new Map<string, ApiOperator>()
@@ -95,7 +103,7 @@ export async function startControlServer(options: ControlServerOptions): Promise
       const peer = `${socket.remoteAddress}:${socket.remotePort}`
       operators.set(peer, { name, via: 'control', isPerson: role === 'admin' })
       socket.once('close', () => operators.delete(peer))
-      injector.injectConnection(socket)
+      injector.injectConnection(closingAfterEnd(socket))
     },
     refusal: refusalFrames
   })
