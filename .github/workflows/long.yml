@@ -44,3 +44,29 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run long ${{ matrix.part }}
+
+  fuzz:
+    name: Fuzzing, Node ${{ matrix.node }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24]
+    steps:
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm ci
+      - run: npx vitest run test/integration/fuzz.test.ts
+        env:
+          RINGSET_FUZZ_SECONDS: 1800
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        if: ${{ !success() }}
+        with:
+          name: failing-inputs-node-${{ matrix.node }}-${{ github.sha }}
+          path: failures
+          retention-days: 90

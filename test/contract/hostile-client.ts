@@ -17,9 +17,14 @@ export class HostileClient {
   socket: Socket
   readonly tcp: Socket
   mayStay = false
+  /** Further bytes of TLS records are dropped, and `onTlsCut` is called. */
+  tlsBytesLeft = Number.POSITIVE_INFINITY
+  onTlsCut = (): void => {}
 
-  constructor(port: number) {
-    this.tcp = connect({ port, host: '127.0.0.1', noDelay: true, allowHalfOpen: true })
+  /** @param localAddress of the client, on loopback. */
+  constructor(port: number, localAddress = '127.0.0.1') {
+    const from = localAddress === '127.0.0.1' ? {} : { localAddress }
+    this.tcp = connect({ ...from, port, host: '127.0.0.1', noDelay: true, allowHalfOpen: true })
     this.socket = this.tcp.on('error', () => {})
   }
 
@@ -36,7 +41,12 @@ export class HostileClient {
     const { tcp } = this
     const socket = new Duplex({
       read: () => tcp.resume(),
-      write: (bytes, _, done) => tcp.write(bytes, () => done()),
+      write: (bytes: Buffer, _, done) => {
+        const sent = bytes.subarray(0, this.tlsBytesLeft)
+        this.tlsBytesLeft -= sent.length
+        tcp.write(sent, () => done())
+        if (sent.length < bytes.length) this.onTlsCut()
+      },
       final: done => tcp.end(done)
     })
     tcp.on('data', bytes => socket.push(bytes) || tcp.pause()).on('end', () => socket.push(null))

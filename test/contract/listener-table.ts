@@ -31,6 +31,7 @@ import { startNetwork } from '../support/peer-network-harness.ts'
 import { helloFrame } from '../support/raw-node.ts'
 import { frameOf } from '../support/raw-peer.ts'
 import { gatewayAddress, RelayHarness } from '../support/relay-harness.ts'
+import { http, http2Post, upgrade, webSocketFrame } from '../support/wire-bytes.ts'
 import type { Request, Step } from './hostile-client.ts'
 
 /** A kind of port that must pass `listeners.test.ts`. */
@@ -80,21 +81,6 @@ function overTls(requests: Listener['requests']): Listener['requests'] {
     'an invalid TLS record': [tlsHandshake, client => client.tcp.write(garbage)],
     'half a TLS record': [Buffer.from([0x16, 3, 1, 2, 0, 1, 0])]
   }
-}
-
-function http(line: string, headers: readonly string[] = []): string {
-  return [`${line} HTTP/1.1`, 'host: 127.0.0.1', ...headers, '', ''].join('\r\n')
-}
-
-function upgrade(...headers: string[]): string {
-  const key = `sec-websocket-key: ${'A'.repeat(22)}==`
-  const usual = ['connection: upgrade', 'upgrade: websocket', 'sec-websocket-version: 13', key]
-  return http('GET /', [...usual, ...headers])
-}
-
-/** A WebSocket frame with a mask of zeros. @param payload at most 125 bytes. */
-function webSocketFrame(opcode: number, payload: Buffer = Buffer.alloc(0)): Buffer {
-  return Buffer.concat([Buffer.from([0x80 | opcode, 0x80 | payload.length, 0, 0, 0, 0]), payload])
 }
 
 /** What every port that speaks HTTP may receive. */
@@ -276,34 +262,10 @@ const peerPort: Listener = {
   }
 }
 
-function http2Frame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
-  const head = Buffer.from([0, 0, 0, type, flags, 0, 0, 0, stream])
-  head.writeUIntBE(payload.length, 0, 3)
-  return Buffer.concat([head, payload])
-}
-
 /** The steps of a gRPC call with an empty request. */
 function grpcCall(method: string, service = 'control.v1.NodeControl'): Step[] {
   const fields = { ':path': `/ringset.${service}/${method}`, 'content-type': 'application/grpc' }
   return http2Post(fields, Buffer.alloc(5))
-}
-
-function http2Post(fields: Record<string, string>, body: Buffer): Step[] {
-  const headers = Object.entries({
-    ':method': 'POST',
-    ':scheme': 'http',
-    ':authority': 'n1',
-    ...fields
-  })
-  // Literal fields without compression: RFC 7541, section 6.2.2.
-  const text = (value: string) => String.fromCharCode(value.length) + value
-  const block = headers.map(([name, value]) => `\0${text(name)}${text(value)}`).join('')
-  return [
-    'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n',
-    http2Frame(4, 0, 0, Buffer.alloc(0)),
-    http2Frame(1, 4, 1, Buffer.from(block)),
-    http2Frame(0, 1, 1, body)
-  ]
 }
 
 const controlSignIn = await mutualTls('control', 'admin')

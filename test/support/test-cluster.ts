@@ -29,6 +29,8 @@ export const builtProgram = fileURLToPath(new URL('../../dist/bin/ringset.js', i
 
 interface TestClientOptions extends ClientSettings {
   readonly token?: TokenSource
+  /** PEM text of the authority of the gateways. */
+  readonly ca?: string
 }
 
 const leaderWithinMs = 20_000
@@ -122,9 +124,10 @@ export class TestCluster {
   /** Starts a cluster from a folder that has data. `close` removes the folder. */
   static async startIn(
     directory: string,
-    config: string | ClusterConfigInput
+    config: string | ClusterConfigInput,
+    spawning: SpawnOptions = {}
   ): Promise<TestCluster> {
-    const options = { config, dataDirectory: directory, program: [builtProgram] }
+    const options = { config, dataDirectory: directory, program: [builtProgram], ...spawning }
     return new TestCluster(await startCluster(options), directory)
   }
 

@@ -1,0 +1,67 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import type { FuzzCase } from './fuzz-case.ts'
+import { FuzzTarget } from './fuzz-target.ts'
+import { Fuzzer } from './fuzzer.ts'
+
+/** The content of a file with failing inputs. */
+export interface KeptCases {
+  /** What the cases caused. */
+  readonly finding: string
+  readonly isEncrypted: boolean
+  readonly cases: readonly FuzzCase[]
+}
+
+const regressionsFolder = fileURLToPath(new URL('regressions', import.meta.url))
+/** Many faults depend on a race, so a replay runs each case this often. */
+const replays = 10
+/** Only the last cases before a crash are searched for its cause. */
+const suspectsMax = 150
+
+export function readKept(file: string): KeptCases {
+  return JSON.parse(readFileSync(file, 'utf8'))
+}
+
+/** The committed inputs that once made a check fail. */
+export function regressions(): KeptCases[] {
+  return readdirSync(regressionsFolder).map(name => readKept(join(regressionsFolder, name)))
+}
+
+export function repeated(cases: readonly FuzzCase[]): FuzzCase[] {
+  return Array.from({ length: replays }, () => cases).flat()
+}
+
+/** Writes a file to the folder `failures`, and returns its path. */
+export function keep(name: string, kept: KeptCases): string {
+  mkdirSync('failures', { recursive: true })
+  const file = resolve('failures', `${name}.json`)
+  writeFileSync(file, `${JSON.stringify(kept, undefined, 2)}\n`)
+  return file
+}
+
+/** The one case that also ends a new process; undefined if none does so alone. */
+export async function causeOfCrash(
+  programFile: string,
+  { isEncrypted, cases }: KeptCases
+): Promise<FuzzCase | undefined> {
+  const target = await FuzzTarget.start(programFile, isEncrypted)
+  const fuzzer = new Fuzzer(target)
+  try {
+    for (const suspect of cases.slice(-suspectsMax).reverse()) {
+      // The harmless case gives the process time to end.
+      const pause = { ...suspect, actions: [{ waitMs: 150 }], ending: 'reset' } as const
+      try {
+        await fuzzer.attack(repeated([suspect]))
+        fuzzer.close()
+        await fuzzer.attack([pause])
+      } catch {
+        return suspect
+      }
+    }
+    return undefined
+  } finally {
+    fuzzer.close()
+    await target.close()
+  }
+}
