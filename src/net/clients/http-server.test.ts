@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import type { RequestListener, ServerResponse } from 'node:http'
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { expect, it, onTestFinished } from 'vitest'
@@ -95,4 +95,14 @@ it('a later head does not have the time of an idle connection', async () => {
   const { client, closed } = await listen((_, response) => response.end(), timeouts)
   client.once('data', () => client.write('GET / HT')).write(get())
   await closed
+})
+
+it('a request keeps the address of its client after a reset', async () => {
+  const requests: IncomingMessage[] = []
+  const { client, closed } = await listen(request => requests.push(request))
+  client.write(get())
+  await expect.poll(() => requests).toHaveLength(1)
+  client.resetAndDestroy()
+  await closed
+  expect(requests[0]!.socket.remoteAddress).toBe('127.0.0.1')
 })
