@@ -21,7 +21,7 @@ export type Action =
 
 export const endings = ['reset', 'close', 'half-close', 'stall'] as const
 
-/** All that one connection does. It contains no port and no secret, so another run can replay it. */
+/** All that one connection does. It has no port number and no secret, so any run can replay it. */
 export interface FuzzCase {
   /** The field of the configuration that opens the port. */
   readonly port: string

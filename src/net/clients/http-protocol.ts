@@ -25,7 +25,7 @@ export interface HttpTimeouts {
 
 export interface HttpProtocolOptions {
   readonly timeouts?: Partial<HttpTimeouts>
-  /** The whole response to bytes that are not a request, or are late. Default: one without a body. */
+  /** The whole response to a malformed or late request. Default: one without a body. */
   readonly malformedAnswer?: string | undefined
   /** A connection was closed because too many of its requests were waiting. */
   onRefused(): void
@@ -161,7 +161,7 @@ export class HttpConnection {
     return this.#exchanges.length === 0
   }
 
-  /** Gives the request in progress, with its body, `extraMs` and the time of a response from now. */
+  /** Gives the request in progress and its body the time of a response again, plus `extraMs`. */
   extend(extraMs = 0): void {
     if (this.isIdle) return
     this.#after(extraMs + this.#timeouts.responseMs, () => this.socket.destroy())

@@ -27,11 +27,11 @@ export function closingAfterEnd<Stream extends Duplex>(stream: Stream): Stream {
 
 type StreamHandler = (interceptors: unknown, stream: ServerHttp2Stream, headers: unknown) => void
 
-/** The methods of `Server` in @grpc/grpc-js 1.14 that get a new stream, with and without channelz. */
+/** The methods of `Server` in @grpc/grpc-js 1.14 that get a new stream. */
 const handlerNames = ['_channelzHandler', '_streamHandler']
 
 /**
- * Makes a new `Server` of gRPC drop the streams that have ended before it sees them, and returns it.
+ * Makes a new `Server` of gRPC drop the streams that have already ended, and returns it.
  *
  * Node reports a stream one tick after its headers, and the client may have reset it by then. The
  * library answers an unknown method or content type without a check, which throws and ends the
