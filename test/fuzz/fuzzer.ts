@@ -8,6 +8,8 @@ import { type FuzzCase, perform } from './fuzz-case.ts'
 import type { FuzzTarget } from './fuzz-target.ts'
 import type { Memory, WatchedProcess } from './watched-process.ts'
 
+/** Of the end of a log, in a finding. */
+const logCharacters = 4_000
 const parallelCases = 24
 /** Limit of the connections that have stalled or are half-closed. The oldest one is reset. */
 const lingeringMax = 200
@@ -69,7 +71,7 @@ export class Fuzzer {
 
   checkAlive(): void {
     const ended = this.#target.processes.find(({ isAlive }) => !isAlive)
-    if (ended) throw new Error(`the ${ended.name} has ended:\n${ended.log.slice(-2_500)}`)
+    if (ended) throw new Error(`the ${ended.name} has ended:\n${ended.log.slice(-logCharacters)}`)
   }
 
   /** A connected user can send, and each port serves a new connection. */
@@ -90,7 +92,9 @@ export class Fuzzer {
     const all = await within(3 * servedWithinMs, Promise.all([...served, sent]))
     const failures = all?.flat() ?? ['no answer']
     this.checkAlive()
-    if (failures.length > 0) throw new Error(`a bystander was not served:\n${failures.join('\n')}`)
+    if (failures.length === 0) return
+    const logs = this.#target.processes.map(({ log }) => log.slice(-logCharacters))
+    throw new Error(['a bystander was not served:', ...failures, ...logs].join('\n'))
   }
 
   /** Ends all connections of the cases. Then descriptors and memory must return. */
