@@ -182,6 +182,11 @@ export class FuzzTarget implements Access, CorpusContext {
       consolePlaceholder: this.#hide('console', ofConsole),
       gatewayAddress: gatewayAddressOf(this.isEncrypted)
     }
+    await this.waitLinked()
+  }
+
+  /** Waits until the relay has its links to the gateway. */
+  async waitLinked(): Promise<void> {
     await eventually('the relay is linked', withinMs, async () => {
       const ready = await this.#fetch('cluster.relays[].monitorPort', '/readyz').catch(() => '')
       return String(ready) === 'ok\n'

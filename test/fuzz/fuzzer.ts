@@ -48,6 +48,8 @@ export class Fuzzer {
     await this.checkServed()
     for (const watched of this.#target.processes) {
       const memory = await watched.memory()
+      // On a busy machine, the measurement pauses a process until the links time out.
+      await this.#target.waitLinked()
       this.#baselines.set(watched, { ...memory, descriptors: watched.descriptors().length })
     }
   }
