@@ -226,7 +226,11 @@ export class Filler {
     await this.#writeMessages(place)
     const { msgid } = place.targets[0]!
     await this.#api.addReaction({ uid: member, session, msgid, emoji: commonEmoji })
-    await this.#api.sendMessage({ from: member, session, content: { text: 'a', thread: msgid } })
+    await this.#api.sendMessage({
+      from: member,
+      session,
+      content: { text: 'a', thread: msgid, mentions: [], files: [] }
+    })
     await this.#api.markRead({ uid: member, session, msgid: msgid + 100, thread: msgid })
     await this.#victim.send(session, { text: 'a', mentions: [member] })
     await group.update(this.#description(place))

@@ -197,17 +197,16 @@ const plainFields = new Set(
   intervalMs fromNewest periodic mode data visible patch firstMessage following notice hasFiles only
   ttlSeconds role untilMs expiresAtMs keep readOnly ban unban status picture isListed email phone
   secondFactors webhookUrl newKey commands index last idleSeconds sizeBytes users dryRun title
-  description open archived former firstPosition lastPosition messageCount skipped schemes sdkVersion
-  environment rotates deviceKey deviceName ifNew isSaved hours link url download hasVideo number
-  hasEncoder hasFailed pieces received action generation feed sdp showsText type disposition expires
-  reader`.split(/\s+/)
+  description open archived former firstPosition lastPosition messageCount skipped schemes
+  sdkVersion environment rotates deviceKey deviceName ifNew isSaved hours link url download hasVideo
+  number hasEncoder hasFailed pieces received action generation feed sdp showsText type
+  disposition expires reader`.split(/\s+/)
 )
 
 /** The holder of such a secret is no outsider, so the requests have a wrong one or none. */
 const secretFields = new Set(
-  'invite invitation code ticket attempt renewal password current credential signature key secret'.split(
-    ' '
-  )
+  `invite invitation code ticket attempt renewal password current credential signature key
+  secret`.split(/\s+/)
 )
 
 /** A request has at most one of these fields, in this order of preference. */

@@ -41,12 +41,16 @@ export interface Viewer {
 /** When an item was written: before the removals and bans, after them, or after the joins. */
 export type Era = 'early' | 'late' | 'last'
 
-export interface Item {
+/** What the rules need to know about an item. */
+interface Origin {
+  readonly era: Era
+  readonly place?: Place | undefined
+}
+
+export interface Item extends Origin {
   readonly kind: keyof typeof rules
   /** For the report. */
   readonly label: string
-  readonly era: Era
-  readonly place?: Place | undefined
   /** Of `attack`. */
   readonly writer?: Viewer
 }
@@ -70,7 +74,7 @@ const isPublic = (place: Place): boolean =>
   isOpen(place) && place.settings?.history === 'all' && place.settings.reading === 'anyone'
 
 /** The timeline of a conversation has its messages, and the changes of its members and settings. */
-function readsTimeline({ relation, joined }: Viewer, { place, era }: Item): boolean {
+function readsTimeline({ relation, joined }: Viewer, { place, era }: Origin): boolean {
   if (place?.type === 'room') return relation !== 'removed'
   if (place?.type !== 'group') return false
   if (joined.has(place) && (era === 'last' || place.settings?.history === 'all')) return true
@@ -80,7 +84,7 @@ function readsTimeline({ relation, joined }: Viewer, { place, era }: Item): bool
 
 interface Rule {
   /** Decides for an active user or bot of the same tenant. */
-  user(viewer: Viewer, item: Item): boolean
+  user(viewer: Viewer, item: Origin): boolean
   /** A key of the same tenant needs one of these. */
   readonly scopes: readonly string[]
 }

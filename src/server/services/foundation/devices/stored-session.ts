@@ -242,8 +242,8 @@ export class StoredSession {
 
   /**
    * Saves run one after the other. Rejects with DEVICE_REPLACED if a newer connection has the
-   * session, with TOO_MANY_MQTT_SESSIONS at the first save, and with the errors of records; the next
-   * save then stores the same changes.
+   * session, with TOO_MANY_MQTT_SESSIONS at the first save, and with the errors of records; the
+   * next save then stores the same changes.
    * @param isLast the connection has ended, and the lifetime begins.
    */
   save(subscriptions: MqttSubscription[], isLast = false): Promise<void> {

@@ -314,7 +314,7 @@ export class Devices {
     }
   }
 
-  /** It counts after the write, so that the last of several concurrent sign-ins sees all of them. */
+  /** It counts after the write, so that the last of concurrent sign-ins sees all of them. */
   async #endExcess(uid: string, newId: number, access: UserAccess): Promise<void> {
     const lastUse = ([id, { lastUsedAtMs }]: [number, StoredSignIn]): number =>
       access.routeSignIns?.includes(id) ? Number.MAX_SAFE_INTEGER : lastUsedAtMs
