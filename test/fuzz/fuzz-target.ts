@@ -115,6 +115,19 @@ export class FuzzTarget implements Access, CorpusContext {
     return sockets.filter(({ isListening }) => isListening).map(({ port }) => this.nameOf(port))
   }
 
+  /**
+   * The descriptors of a process, without the connections whose other end is open in the node, the
+   * relay or this process. Those are links and bystanders, which a busy machine makes reconnect.
+   */
+  descriptorsOf(watched: WatchedProcess): string[] {
+    const all = [...this.processes, new WatchedProcess('test', process.pid, '', [])]
+    const sockets = all.flatMap(one => one.sockets())
+    const ends = new Set(sockets.map(({ port, remotePort }) => `${port} ${remotePort}`))
+    const inUse = sockets.filter(({ port, remotePort }) => ends.has(`${remotePort} ${port}`))
+    const names = new Set(inUse.map(({ name }) => name))
+    return watched.descriptors().filter(name => !names.has(name))
+  }
+
   nameOf(port: number): string {
     return [...this.#ports].find(([, used]) => used === port)?.[0] ?? `${port}`
   }

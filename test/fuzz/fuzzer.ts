@@ -1,5 +1,5 @@
 import { Prng } from '@ringset/core/base/prng.ts'
-import { within } from '@ringset/core/base/wait.ts'
+import { waitUntil, within } from '@ringset/core/base/wait.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import type { HostileClient } from '../contract/hostile-client.ts'
 import { eventually } from '../support/eventually.ts'
@@ -14,6 +14,11 @@ const parallelCases = 24
 /** Limit of the connections that have stalled or are half-closed. The oldest one is reset. */
 const lingeringMax = 200
 const servedWithinMs = 30_000
+/** It is below each timeout of a handshake. A client that is closed sooner was refused. */
+const refusedWithinMs = 4_000
+const bystanderAttempts = 3
+/** A measurement reads all sockets of the machine, or pauses a process. */
+const measureEveryMs = 500
 /** It exceeds the longest time for which a node keeps the state of a client that has gone. */
 const returnWithinMs = 75_000
 /** Compiled code, caches and the stored data of the cases may stay. */
@@ -47,10 +52,11 @@ export class Fuzzer {
     await this.#bystander.connect()
     await this.checkServed()
     for (const watched of this.#target.processes) {
-      const memory = await watched.memory()
-      // On a busy machine, the measurement pauses a process until the links time out.
+      // On a busy machine, the previous measurement pauses a process until the links time out.
       await this.#target.waitLinked()
-      this.#baselines.set(watched, { ...memory, descriptors: watched.descriptors().length })
+      const memory = await watched.memory()
+      const descriptors = this.#target.descriptorsOf(watched).length
+      this.#baselines.set(watched, { ...memory, descriptors })
     }
   }
 
@@ -58,17 +64,20 @@ export class Fuzzer {
   async attack(cases: readonly FuzzCase[]): Promise<void> {
     this.recent = this.recent.slice(-4 * parallelCases)
     const waiting = cases.values()
+    const hanging: string[] = []
     const work = async (): Promise<void> => {
       for (const fuzzCase of waiting) {
         if (this.#target.processes.some(({ isAlive }) => !isAlive)) return
         this.recent.push(fuzzCase)
-        this.#linger((await perform(fuzzCase, this.#target)).client)
+        const performed = await within(returnWithinMs, perform(fuzzCase, this.#target))
+        if (performed === undefined) hanging.push(`${fuzzCase.port}, ${fuzzCase.exchange}`)
+        else this.#linger(performed.client)
+        if (hanging.length > 0) return
       }
     }
-    const done = Promise.all(Array.from({ length: parallelCases }, work))
-    const isDone = (await within(returnWithinMs, done)) !== undefined
+    await Promise.all(Array.from({ length: parallelCases }, work))
     this.checkAlive()
-    if (!isDone) throw new Error('a connection or a TLS handshake was neither served nor closed')
+    if (hanging.length > 0) throw new Error(`neither served nor closed:\n${hanging.join('\n')}`)
   }
 
   checkAlive(): void {
@@ -79,20 +88,21 @@ export class Fuzzer {
   /** A connected user can send, and each port serves a new connection. */
   async checkServed(): Promise<void> {
     const cases = bystanderCases(new Prng(1), this.#target, servedWithinMs)
-    const served = cases.map(async ([fuzzCase, answer]) => {
-      const { client, received } = await perform(fuzzCase, this.#target)
-      const isOver = () => answer.test(received()) || client.tcp.readableEnded || client.tcp.closed
-      await eventually('an answer', servedWithinMs, isOver).catch(() => {})
-      client.reset()
-      const text = JSON.stringify(received().slice(0, 400))
-      return answer.test(received()) ? [] : [`${fuzzCase.port}, ${fuzzCase.exchange}: ${text}`]
-    })
-    const sent = this.#bystander.send({ to: 'neighbour' }, 'still there').then(
-      () => [],
-      error => [`a message: ${error}`]
+    const served = cases.map(([fuzzCase, answer]) =>
+      failuresOf(`${fuzzCase.port}, ${fuzzCase.exchange}`, async () => {
+        const { client, received } = await perform(fuzzCase, this.#target)
+        const { tcp } = client
+        const isOver = () => answer.test(received()) || tcp.readableEnded || tcp.closed
+        await eventually('an answer', servedWithinMs, isOver).catch(() => {})
+        client.reset()
+        if (!answer.test(received())) throw new Error(JSON.stringify(received().slice(0, 400)))
+      })
     )
-    const all = await within(3 * servedWithinMs, Promise.all([...served, sent]))
-    const failures = all?.flat() ?? ['no answer']
+    const send = () => this.#bystander.send({ to: 'neighbour' }, 'still there')
+    const all = Promise.all([...served, failuresOf('a message', send)])
+    const failures = (await within(2 * bystanderAttempts * servedWithinMs, all))?.flat() ?? [
+      'no answer'
+    ]
     this.checkAlive()
     if (failures.length === 0) return
     const logs = this.#target.processes.map(({ log }) => log.slice(-logCharacters))
@@ -105,12 +115,20 @@ export class Fuzzer {
     for (const [watched, before] of this.#baselines) {
       let excess = ''
       const hasReturned = async (): Promise<boolean> => {
-        excess = watched.isAlive ? await excessOf(this.#target, watched, before) : ''
+        excess = await excessOf(this.#target, watched, before).catch(error =>
+          watched.isAlive ? Promise.reject(error) : ''
+        )
         return excess === ''
       }
-      await eventually('the return', returnWithinMs, hasReturned).catch(() => {})
+      await waitUntil(hasReturned, { timeoutMs: returnWithinMs, intervalMs: measureEveryMs })
       this.checkAlive()
-      if (excess !== '') throw new Error(`the ${watched.name} keeps ${excess}`)
+      if (excess === '') continue
+      const open = (await watched.memory()).accepted.map(
+        ({ port, from = 'a client that had reset it' }) =>
+          `${this.#target.nameOf(port)} from ${from}`
+      )
+      const finding = `the ${watched.name} keeps ${excess}`
+      throw new Error([finding, 'its accepted connections, with the links:', ...open].join('\n'))
     }
   }
 
@@ -137,21 +155,36 @@ export class Fuzzer {
   }
 }
 
+/**
+ * Runs an exchange of a bystander. On a busy machine, a correct client also meets the timeouts of a
+ * node, and connects again. A refusal fails at once.
+ */
+async function failuresOf(name: string, attempt: () => Promise<unknown>): Promise<string[]> {
+  const failures: string[] = []
+  while (failures.length < bystanderAttempts) {
+    const startMs = performance.now()
+    try {
+      await attempt()
+      return []
+    } catch (error) {
+      const elapsedMs = Math.round(performance.now() - startMs)
+      failures.push(`${name}, after ${elapsedMs} ms: ${error}`)
+      if (elapsedMs < refusedWithinMs) break
+    }
+  }
+  return failures
+}
+
 /** What a process has more than before; empty if nothing. */
 async function excessOf(
   target: FuzzTarget,
   watched: WatchedProcess,
   before: Baseline
 ): Promise<string> {
-  const descriptors = watched.descriptors()
+  const descriptors = target.descriptorsOf(watched)
   if (descriptors.length > before.descriptors) {
-    const connections = watched
-      .sockets()
-      .filter(({ isListening }) => !isListening)
-      .map(({ port, remotePort }) => `${target.nameOf(port)} to ${target.nameOf(remotePort)}`)
-    const files = descriptors.filter(name => name.startsWith('/'))
-    const open = [...connections, ...files].join('\n')
-    return `${descriptors.length} descriptors instead of ${before.descriptors}, among them:\n${open}`
+    const files = descriptors.filter(name => name.startsWith('/')).join('\n')
+    return `${descriptors.length} descriptors instead of ${before.descriptors}, among them:\n${files}`
   }
   const { streams, sizeBytes } = await watched.memory()
   if (streams > before.streams + streamsGrowthMax) {

@@ -7,6 +7,8 @@ export interface Memory {
   readonly streams: number
   /** Of the heap and of buffers, after a garbage collection. */
   readonly sizeBytes: number
+  /** The open connections that it has accepted: the local port, and the address of the client. */
+  readonly accepted: readonly { readonly port: number; readonly from?: string }[]
 }
 
 /** The states of a socket that accepts data from any address, in the tables of /proc. */
@@ -56,7 +58,7 @@ export class WatchedProcess {
   }
 
   /** Its sockets of TCP and UDP that the kernel still lists. A reset one is not among them. */
-  sockets(): { port: number; remotePort: number; isListening: boolean }[] {
+  sockets(): { name: string; port: number; remotePort: number; isListening: boolean }[] {
     const own = new Set(this.descriptors())
     const portOf = (address = '') => Number.parseInt(address.split(':')[1]!, 16)
     return Object.entries(listeningStates).flatMap(([table, state]) => {
@@ -66,6 +68,7 @@ export class WatchedProcess {
         .map(row => row.trim().split(/\s+/))
         .filter(fields => own.has(`socket:[${fields[9]}]`))
         .map(fields => ({
+          name: `socket:[${fields[9]}]`,
           port: portOf(fields[1]),
           remotePort: portOf(fields[2]),
           isListening: fields[3] === state

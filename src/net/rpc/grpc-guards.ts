@@ -1,28 +1,43 @@
 import type { ServerHttp2Stream } from 'node:http2'
-import type { Duplex } from 'node:stream'
+import type { Socket } from 'node:net'
 import { assert } from '@ringset/core/base/errors.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
 
 const pingIntervalMs = 10_000
 const pingTimeoutMs = 20_000
+/** A client that answers the pings is never silent for longer. */
+const silenceMs = pingIntervalMs + pingTimeoutMs
 /** Time for the client to read the last frames, which a reset could discard. */
 const lingerMs = 2_000
 
-/**
- * Options of a `Server` of gRPC. After some errors of HTTP/2, Node stops reading a connection and
- * reports nothing, not even its end. Only an unanswered ping then frees the descriptor.
- */
+/** Options of a `Server` of gRPC. Its pings make each live client send data. */
 export const keepaliveOptions = {
   'grpc.keepalive_time_ms': pingIntervalMs,
   'grpc.keepalive_timeout_ms': pingTimeoutMs
 } as const
 
 /**
- * Prepares a connection for a `Server` of gRPC, and returns it. After a GOAWAY, Node ends its side
- * and waits for the end of the other one, although it may no longer read.
+ * Prepares a connection for a `Server` of gRPC with `keepaliveOptions`, and returns it. The
+ * connection is closed soon after its session has ended it, or when no data has been read for the
+ * time of a ping and its answer.
+ *
+ * A session of Node cannot be relied on for this. It stops reading after some errors of HTTP/2 and
+ * during a write, so it misses a reset. Even its `destroy` waits for that write, which never ends
+ * if the client does not read, or has reset a TLS connection at the wrong moment (ADR 303).
  */
-export function closingAfterEnd<Stream extends Duplex>(stream: Stream): Stream {
-  return stream.once('finish', () => setTimeout(() => stream.destroy(), lingerMs).unref())
+export function closingWhenDead(socket: Socket): Socket {
+  let { bytesRead } = socket
+  let silentMs = 0
+  // The intervals are counted, so that a pause of this process is not taken for silence.
+  const timer = setInterval(() => {
+    silentMs = socket.bytesRead === bytesRead ? silentMs + pingIntervalMs : 0
+    bytesRead = socket.bytesRead
+    if (silentMs < silenceMs) return
+    clearInterval(timer)
+    socket.destroy()
+  }, pingIntervalMs).unref()
+  socket.once('close', () => clearInterval(timer))
+  return socket.once('finish', () => setTimeout(() => socket.destroy(), lingerMs).unref())
 }
 
 type StreamHandler = (interceptors: unknown, stream: ServerHttp2Stream, headers: unknown) => void

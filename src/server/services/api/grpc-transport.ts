@@ -16,7 +16,7 @@ import type { HttpServerOptions } from '@ringset/net/clients/http-server.ts'
 import { SocketPacer, stopPacing } from '@ringset/net/clients/paced-socket.ts'
 import { type Problem, ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import {
-  closingAfterEnd,
+  closingWhenDead,
   droppingEndedStreams,
   keepaliveOptions
 } from '@ringset/net/rpc/grpc-guards.ts'
@@ -162,7 +162,7 @@ export class GrpcTransport {
       grpc.register(path, this.#reflect.bind(this, connection), same, same, 'bidi')
     }
     const input = this.#pacer.pace(socket, connection.origin).on('error', ignoreError)
-    closingAfterEnd(input)
+    closingWhenDead(input)
     Object.assign(connection, { grpc, input })
     grpc.createConnectionInjector(ServerCredentials.createInsecure()).injectConnection(input)
     if (connection.origin.exempt) return

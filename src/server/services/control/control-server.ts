@@ -16,7 +16,7 @@ import {
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import {
-  closingAfterEnd,
+  closingWhenDead,
   droppingEndedStreams,
   keepaliveOptions
 } from '@ringset/net/rpc/grpc-guards.ts'
@@ -103,7 +103,7 @@ export async function startControlServer(options: ControlServerOptions): Promise
       const peer = `${socket.remoteAddress}:${socket.remotePort}`
       operators.set(peer, { name, via: 'control', isPerson: role === 'admin' })
       socket.once('close', () => operators.delete(peer))
-      injector.injectConnection(closingAfterEnd(socket))
+      injector.injectConnection(closingWhenDead(socket))
     },
     refusal: refusalFrames
   })
