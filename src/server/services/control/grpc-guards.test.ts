@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { Server, ServerCredentials } from '@grpc/grpc-js'
+import { closingWhenDead, keepaliveOptions } from '@ringset/net/rpc/grpc-guards.ts'
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest'
-import { closingWhenDead, keepaliveOptions } from './grpc-guards.ts'
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] })
