@@ -187,8 +187,11 @@ export class Admission {
     const known = this.#knownEpoch(slot)
     if (asked > known) return 'ROUTER_BEHIND'
     if (asked < known) return 'MOVED'
+    const owner = env.table().owner(slot)
+    // No routing table gives this slot, so the request proves nothing about the cluster.
+    if (owner === undefined) return 'MOVED'
     // The table assigns the slot to this set; the log does not yet.
-    if (env.table().owner(slot)?.setId === setId) return 'ROUTER_BEHIND'
+    if (owner.setId === setId) return 'ROUTER_BEHIND'
     env.log.error('slot_routed_to_wrong_set', { slot, slotEpoch: asked, setId })
     env.metrics.count('router_misrouted_total')
     return 'MOVED'
