@@ -128,3 +128,28 @@ it('the gRPC port of the server API answers a call over TLS', async () => {
   session.destroy()
   await close()
 })
+
+it.each([
+  ['one call has large headers', 1, 10],
+  ['many calls without a key have smaller ones', 40, 2]
+])('the gRPC port closes a connection if %s', async (_, calls, repetitions) => {
+  const { port, close } = await listeners.find(({ name }) => /grpc with TLS/.test(name))!.start('')
+  onTestFinished(close)
+  const session = connect(`https://127.0.0.1:${port}`, { rejectUnauthorized: false })
+  onTestFinished(() => session.destroy())
+  const headers = {
+    ':method': 'POST',
+    ':path': '/ringset.api.v1.ServerApi/GetKey',
+    'content-type': 'application/grpc',
+    // Compression makes one byte of each repetition.
+    padding: Array(repetitions).fill('a'.repeat(2_000))
+  }
+  const isAnswered = () =>
+    new Promise<boolean>(resolve => {
+      const call = session.request(headers).end(Buffer.alloc(5))
+      call.on('response', () => resolve(true)).on('close', () => resolve(false))
+      call.on('error', () => {})
+    })
+  session.on('error', () => {})
+  expect(await Promise.all(Array.from({ length: calls }, isAnswered))).toContain(false)
+})

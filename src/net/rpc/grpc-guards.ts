@@ -1,4 +1,4 @@
-import type { ServerHttp2Stream } from 'node:http2'
+import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import { assert } from '@ringset/core/base/errors.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
@@ -40,7 +40,11 @@ export function closingWhenDead(socket: Socket): Socket {
   return socket.once('finish', () => setTimeout(() => socket.destroy(), lingerMs).unref())
 }
 
-type StreamHandler = (interceptors: unknown, stream: ServerHttp2Stream, headers: unknown) => void
+type StreamHandler = (
+  interceptors: unknown,
+  stream: ServerHttp2Stream,
+  headers: IncomingHttpHeaders
+) => void
 
 /** The methods of `Server` in @grpc/grpc-js 1.14 that get a new stream. */
 const handlerNames = ['_channelzHandler', '_streamHandler']
@@ -51,15 +55,25 @@ const handlerNames = ['_channelzHandler', '_streamHandler']
  * Node reports a stream one tick after its headers, and the client may have reset it by then. The
  * library answers an unknown method or content type without a check, which throws and ends the
  * process. It has no option or event before that point, so this replaces private methods (ADR 303).
+ * @param admits gets the decoded size of the headers of each call, before the library converts
+ * them. A few bytes can refer to a large header many times. False drops the call.
  */
-export function droppingEndedStreams<Server extends object>(server: Server): Server {
+export function droppingEndedStreams<Server extends object>(
+  server: Server,
+  admits: (headerBytes: number) => boolean = () => true
+): Server {
   const methods = server as Record<string, StreamHandler | undefined>
   for (const name of handlerNames) {
     const handle = methods[name]
     assert(handle !== undefined, `the server of gRPC has the method ${name}`)
     methods[name] = (interceptors, stream, headers) => {
-      if (stream.destroyed || stream.closed) stream.on('error', ignoreError).destroy()
-      else handle.call(server, interceptors, stream, headers)
+      const headerBytes = Object.entries(headers).reduce(
+        (sum, [name, value]) => sum + name.length + `${value}`.length,
+        0
+      )
+      if (!admits(headerBytes) || stream.destroyed || stream.closed) {
+        stream.on('error', ignoreError).destroy()
+      } else handle.call(server, interceptors, stream, headers)
     }
   }
   return server

@@ -39,6 +39,9 @@ const idleMs = 600_000
 
 /** Limit of the data that one address has sent without a key, and that no call has read. */
 const unreadBytesPerAddress = 16 * 1024 * 1024
+/** Limits of the decoded headers: of one call, and of all calls before a valid key or token. */
+const headerBytesPerCall = 16 * 1024
+const anonymousHeaderBytes = 128 * 1024
 /** The flag and the length before each message. */
 const prefixBytes = 5
 
@@ -143,6 +146,14 @@ export class GrpcTransport {
 
   /** Each connection has its own server, because a call cannot name a paced connection. */
   #open(connection: Connection, socket: Socket): void {
+    let sumBytes = 0
+    const admits = (headerBytes: number): boolean => {
+      if (connection.socket.destroyed) return false
+      if (this.#anonymous.has(connection)) sumBytes += headerBytes
+      const fits = headerBytes <= headerBytesPerCall && sumBytes <= anonymousHeaderBytes
+      if (!fits) this.#refuse(connection)
+      return fits
+    }
     const grpc = droppingEndedStreams(
       new Server({
         'grpc.enable_channelz': 0,
@@ -150,7 +161,8 @@ export class GrpcTransport {
         'grpc.max_receive_message_length': requestBytes,
         'grpc.max_concurrent_streams': callsPerConnection,
         'grpc.max_connection_idle_ms': idleMs
-      })
+      }),
+      admits
     )
     for (const method of ServerApi.methods) {
       const handler = (stream: Stream, done: sendUnaryData<Buffer>) =>
