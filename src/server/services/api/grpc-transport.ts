@@ -133,7 +133,7 @@ export class GrpcTransport {
       this.#connections.delete(connection)
       this.#origins.leave(origin)
       this.#addUnread(connection, -connection.unreadBytes)
-      connection.grpc?.forceShutdown()
+      if (connection.grpc !== undefined) dispose(connection.grpc)
     })
     return connection
   }
@@ -146,14 +146,6 @@ export class GrpcTransport {
 
   /** Each connection has its own server, because a call cannot name a paced connection. */
   #open(connection: Connection, socket: Socket): void {
-    let sumBytes = 0
-    const admits = (headerBytes: number): boolean => {
-      if (connection.socket.destroyed) return false
-      if (this.#anonymous.has(connection)) sumBytes += headerBytes
-      const fits = headerBytes <= headerBytesPerCall && sumBytes <= anonymousHeaderBytes
-      if (!fits) this.#refuse(connection)
-      return fits
-    }
     const grpc = droppingEndedStreams(
       new Server({
         'grpc.enable_channelz': 0,
@@ -162,7 +154,7 @@ export class GrpcTransport {
         'grpc.max_concurrent_streams': callsPerConnection,
         'grpc.max_connection_idle_ms': idleMs
       }),
-      admits
+      this.#headerCheck(new WeakRef(connection))
     )
     for (const method of ServerApi.methods) {
       const handler = (stream: Stream, done: sendUnaryData<Buffer>) =>
@@ -184,6 +176,19 @@ export class GrpcTransport {
       const unreadBytes = this.#addUnread(connection, frames.take(chunk))
       if (frames.isFragmented || unreadBytes > unreadBytesPerAddress) this.#refuse(connection)
     })
+  }
+
+  /** @param reference is weak, because the server keeps the check: see `dispose`. */
+  #headerCheck(reference: WeakRef<Connection>): (headerBytes: number) => boolean {
+    let sumBytes = 0
+    return headerBytes => {
+      const connection = reference.deref()
+      if (connection === undefined || connection.socket.destroyed) return false
+      if (this.#anonymous.has(connection)) sumBytes += headerBytes
+      const fits = headerBytes <= headerBytesPerCall && sumBytes <= anonymousHeaderBytes
+      if (!fits) this.#refuse(connection)
+      return fits
+    }
   }
 
   /** Returns the new sum of the connection's address. */
@@ -252,6 +257,20 @@ export class GrpcTransport {
     })
     if ('problem' in outcome) done(statusOf(outcome.problem))
     else done(null, Buffer.concat(outcome.pieces))
+  }
+}
+
+/**
+ * Ends the server of a closed connection, and removes its handlers, which refer to the socket.
+ *
+ * The native part of a session keeps the server reachable while its settings are unacknowledged.
+ * The socket keeps the error of a failed session, whose stack trace refers to that native part. The
+ * garbage collector cannot free a cycle through native code (ADR 303).
+ */
+function dispose(grpc: Server): void {
+  grpc.forceShutdown()
+  for (const path of [...ServerApi.methods.map(grpcPathOf), ...reflectionPaths]) {
+    grpc.unregister(path)
   }
 }
 
