@@ -150,6 +150,8 @@ export class RelayPort {
       log.info('relay_unlinked', { relay, reason })
       this.#links.delete(link)
       session.destroy()
+      // The listener refers to the socket, so a failed session would never be collected (ADR 303).
+      session.removeAllListeners('stream')
       // The session would wait for the other side.
       socket.destroy()
     }
