@@ -49,7 +49,7 @@ export class IncomingWebhooks {
     this.#postsOfUser = new RateLimit(webhookLimits.postsPerMinutePerUser, nowMs)
   }
 
-  /** Like the other calls of admins, it rejects with FORBIDDEN. */
+  /** Like the other calls of admins, it rejects with FORBIDDEN and OUTSIDE_TENANT. */
   async list(admin: string, group: string) {
     await this.#requireAdmin(admin, group)
     const { items } = await this.#webhooks.list(group)
@@ -128,7 +128,7 @@ export class IncomingWebhooks {
     if (manager === undefined) {
       throw new RingsetError(
         'FORBIDDEN',
-        'this webhook is suspended: it or its creator is banned or has left the group, or no admin can take it over'
+        'this webhook is suspended: it or its creator is banned or has left the group or its tenant, or no admin can take it over'
       )
     }
     const session = groupSession(group)
@@ -199,7 +199,8 @@ export class IncomingWebhooks {
     let manager: string | undefined
     if (role && !hasBan) {
       const isActive = ofManager === 'active' || ofManager === 'unknown'
-      if (isActive && (await this.#context.asUser(managedBy).roleIn(group))) manager = managedBy
+      const mayPost = isActive && !this.#isSeparated(managedBy, group)
+      if (mayPost && (await this.#context.asUser(managedBy).roleIn(group))) manager = managedBy
       // The creator knows the address. It must not outlast a ban, or the creator's membership.
       else if (!isActive || managedBy !== createdBy) manager = await this.#activeAdmin(group)
     }
@@ -214,7 +215,7 @@ export class IncomingWebhooks {
   async #activeAdmin(group: string): Promise<string | undefined> {
     const { asBackend } = this.#context
     for (const { uid } of await asBackend().group(group).members({ only: 'admins' })) {
-      if (isBotUid(uid)) continue
+      if (isBotUid(uid) || this.#isSeparated(uid, group)) continue
       if (!(await asBackend().isBanned(uid).catch(ignoring('SET_UNAVAILABLE')))) return uid
     }
     return undefined
@@ -232,7 +233,14 @@ export class IncomingWebhooks {
     }
   }
 
+  /** A member can be of another tenant, if that tenant or its isolation is newer. */
+  #isSeparated(uid: string, group: string): boolean {
+    const { config, directory } = this.#context
+    return config.cluster.isolateTenants && directory.prefixOf(uid) !== directory.prefixOf(group)
+  }
+
   async #requireAdmin(uid: string, group: string): Promise<void> {
+    if (this.#isSeparated(uid, group)) throw new RingsetError('OUTSIDE_TENANT')
     const role = (await this.#context.asUser(uid).roleIn(group)) ?? 'member'
     if (role === 'member')
       throw new RingsetError('FORBIDDEN', 'only an admin of the group manages its webhooks')

@@ -66,7 +66,9 @@ export class UserGateway {
   async admit(uid: string, request: Packet): Promise<void> {
     const { backend, config, env } = this.ports
     const { table } = env.table()
-    if (table && config.cluster.isolateTenants && !withinTenant(table, uid, request)) {
+    // The uid of a webhook can be older than the tenant of the member for whom it posts.
+    const actor = (request.kind === 'APPEND' && request.payload.header?.onBehalfOf) || uid
+    if (table && config.cluster.isolateTenants && !withinTenant(table, actor, request)) {
       throw new RingsetError('OUTSIDE_TENANT')
     }
     if (await backend.isBanned(uid).catch(ignoring('SET_UNAVAILABLE'))) {

@@ -14,12 +14,13 @@ import type { RouterParts } from '../admission.ts'
 
 /**
  * Whether a request names a conversation of an isolated tenant in which its user has never taken
- * part. A user keeps what has arrived from a back end, or before the isolation. The result does not
- * depend on the kind of the request, or on whether the conversation exists.
+ * part. A user keeps what has arrived from a back end, or before the isolation, and may withdraw
+ * a request to join. The result does not depend on whether the conversation exists.
  *
  * The caller must have admitted the request, so that the rows are those of a leader.
  */
-export function isOutsideTenant(parts: RouterParts, { payload }: Packet): boolean {
+export function isOutsideTenant(parts: RouterParts, request: Packet): boolean {
+  const { payload } = request
   if (!parts.isolatesTenants() || !('uid' in payload && 'session' in payload)) return false
   const { uid, session } = payload
   const routingKey = readSession(session)?.routingKey
@@ -27,6 +28,8 @@ export function isOutsideTenant(parts: RouterParts, { payload }: Packet): boolea
   if (uid === '' || routingKey === undefined || !isForeign(parts, uid, session)) return false
   const { env, machine, rows } = parts
   const row = machine.sessions.get(rows, env.table().slotOf(routingKey), session)
+  const isLeaving = request.kind === 'GROUP_CHANGE' && request.payload.change.action === 'leave'
+  if (isLeaving && machine.groups.info(rows, row).requests.includes(uid)) return false
   const user = { slot: env.table().slotOf(uid), uid }
   return rulesOf(session).participant(machine, rows, row, user) === undefined
 }
