@@ -134,7 +134,7 @@ it.each([
   ['many calls without a key have smaller ones', 40, 2]
 ])('the gRPC port closes a connection if %s', async (_, calls, repetitions) => {
   const { port, close } = await listeners.find(({ name }) => /grpc with TLS/.test(name))!.start('')
-  onTestFinished(close)
+  onTestFinished(async () => void (await close()))
   const session = connect(`https://127.0.0.1:${port}`, { rejectUnauthorized: false })
   onTestFinished(() => session.destroy())
   const headers = {

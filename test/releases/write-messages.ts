@@ -115,7 +115,7 @@ export async function chatInPair(mei: BasicClient, raj: BasicClient, link: strin
   await raj.send({ to: 'mei' }, { text: 'unread', thread: root.msgid })
   await mei.updateSettings(root.session, { notify: 'nothing' })
   await mei.setNotifyLevel('mentions')
-  await raj.group('brief').update({ slowMode: '1h' })
+  await raj.group('brief').update({ slowMode: '1h', reading: 'anyone' })
   await mei.send({ group: 'brief' }, 'slowly')
 }
 
