@@ -31,6 +31,7 @@ const layers = {
   'core/base': [],
   'core/protocol/table': ['core/base'],
   'core/protocol': ['core/base', 'core/protocol/table'],
+  'core/limits': ['core/base', 'core/protocol/table'],
   'core/raft': ['core/base'],
   'server/storage': ['core/base', 'core/raft'],
   net: ['core/base', 'core/protocol/table', 'core/protocol'],
@@ -399,6 +400,12 @@ const layers = {
   ]
 }
 
+/** These folders apply rate limits, or choose gateways. */
+const limited = /^(net|core\/roles\/(route|router|transfer)|server\/(node|services)|verify\/sim)\b/
+for (const [folder, allowed] of Object.entries(layers)) {
+  if (limited.test(folder)) layers[folder] = [...allowed, 'core/limits']
+}
+
 /** The folders that may import an npm package. */
 const homes = {
   level: ['server/storage'],
@@ -467,6 +474,7 @@ const homes = {
 
 const pure = [
   'core/base',
+  'core/limits',
   'core/protocol/table',
   'core/protocol',
   'core/raft',

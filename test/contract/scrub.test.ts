@@ -22,6 +22,7 @@ const fast = { ...small, scrubMs: 50 }
 class Gauges implements Metrics {
   readonly count = noMetrics.count
   readonly observe = noMetrics.observe
+  readonly limited = noMetrics.limited
   readonly values = new Map<string, number>()
 
   gauge(name: string, value: number): void {

@@ -1,5 +1,6 @@
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { expect, it } from 'vitest'
+import { searchIndirectCosts } from '../support/costs/indirect.ts'
 import { searchCosts, worstOf } from '../support/costs/search.ts'
 
 /**
@@ -26,3 +27,27 @@ it('no request of a user causes much more work than it is charged', async () => 
   // Otherwise the probes do not reach the hostile state, or the counting is broken.
   expect(Math.max(...findings.map(({ rowsRead }) => rowsRead))).toBeGreaterThan(1_000)
 }, 1_200_000)
+
+const mib = 1024 * 1024
+/**
+ * The bytes that the node may allocate in each second of an attack, by its audience, and for one
+ * read of another user. If a cause exceeds one, add a price to later-work.ts.
+ */
+const indirectCeilings = {
+  'no reader': 12 * mib,
+  '32 own streams': 48 * mib,
+  'the stream of a bot': 24 * mib,
+  read: 4 * mib
+}
+
+it('no request causes much work later, or for other users', async () => {
+  const program = packagePath('dist', 'bin', 'ringset.js')
+  const { attacks, reads } = await searchIndirectCosts(program, true)
+  console.table({ ...attacks, ...reads })
+  for (const [name, { allocatedBytes }] of Object.entries({ ...attacks, ...reads })) {
+    const kind = name in reads ? 'read' : name.split(' for ')[1]
+    const ceiling = indirectCeilings[kind as keyof typeof indirectCeilings]
+    expect.soft(allocatedBytes, name).toBeLessThan(ceiling)
+    expect.soft(allocatedBytes, name).toBeGreaterThan(0)
+  }
+}, 600_000)

@@ -95,6 +95,7 @@ export class FakeRoleEnv implements RoleEnv {
       this.counts.set(name, (this.counts.get(name) ?? 0) + amount)
     },
     gauge() {},
+    limited() {},
     observe() {}
   }
 

@@ -1,9 +1,11 @@
 /**
  * What the most expensive requests of one user cost the others: `node --import tsx
  * test/support/measure-costs.ts [seconds] [probes…]`, on Linux, after `npm run build`. With
- * `search` in place of the seconds, it times all probes. The environment variable PROGRAM names
- * another build. See docs/reference/measurements.md.
+ * `search` in place of the seconds, it times all probes, and with `indirect` the work that
+ * requests cause later. The environment variable PROGRAM names another build. See
+ * docs/reference/measurements.md.
  */
+
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -12,6 +14,7 @@ import { packagePath } from '@ringset/server/config/package-path.ts'
 import { LatencyRecorder } from '../../src/verify/bench/latency.ts'
 import { openLoop } from '../../src/verify/bench/load.ts'
 import { startTarget, type Target } from './costs/hostile-state.ts'
+import { searchIndirectCosts } from './costs/indirect.ts'
 import { Attack } from './costs/probes.ts'
 import { inspect, meterUsage, searchCosts, worstOf } from './costs/search.ts'
 
@@ -147,4 +150,7 @@ else if (first === 'search') {
     only: new RegExp(others[0] ?? '')
   })
   for (const column of ['cpuMs', 'stretchMs'] as const) console.table(worstOf(findings, column, 20))
+} else if (first === 'indirect') {
+  const { attacks, reads } = await searchIndirectCosts(program, false)
+  console.table({ ...attacks, ...reads }, ['cpuMs'])
 } else await measure(program, Number(first), others.length > 0 ? others : worst)

@@ -18,7 +18,7 @@ export class RingsetError extends Error {
 
   /** `not-done` when the request certainly had no effect, else `unknown`. */
   get outcome(): 'not-done' | 'unknown' {
-    return errorCodes[this.code].outcome
+    return this.facts.hasEffect === true ? 'unknown' : errorCodes[this.code].outcome
   }
 
   /** What the reader can do about it. */

@@ -42,12 +42,20 @@ export function logWith(log: Log, common: LogFacts): Log {
   }
 }
 
+/** What a rate limit does to a request. */
+export type LimitAction = 'delayed' | 'refused'
+
 /** Counters and gauges by name (snake_case with unit suffix, e.g. `router_appends_total`). */
 export interface Metrics {
   count(name: string, amount?: number): void
   gauge(name: string, value: number): void
   /** One observation of a distribution (batch sizes, milliseconds). */
   observe(name: string, value: number): void
+  /**
+   * A limit of the `limitTable` has acted on a request.
+   * @param caller empty if it must not be named.
+   */
+  limited(limit: string, caller: string, action: LimitAction): void
 }
 
 /** What a server measures and reports with. */
@@ -58,4 +66,4 @@ export interface Instruments {
 }
 
 export const silentLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
-export const noMetrics: Metrics = { count() {}, gauge() {}, observe() {} }
+export const noMetrics: Metrics = { count() {}, gauge() {}, observe() {}, limited() {} }

@@ -4,18 +4,8 @@ export interface Rate {
   readonly capacity: number
 }
 
-/**
- * @param perSecond 0 = no limit.
- * @param burstMs the capacity is what is added in this time.
- */
-export function rateOf(perSecond: number, burstMs: number): Rate {
-  const limit = perSecond || Number.POSITIVE_INFINITY
-  return { perSecond: limit, capacity: (limit * burstMs) / 1_000 }
-}
-
 /** After exactly `waitMs`, the sum of the tokens may be just below 1. */
 const roundingError = 1e-9
-const sweepMs = 5_000
 
 /** A token bucket. A token stands for an event or a byte. All times are monotonic. */
 export class TokenBucket {
@@ -53,61 +43,7 @@ export class TokenBucket {
 
   /** Time from `atMs` until there is a whole token. */
   get waitMs(): number {
-    return this.tokens >= 1 ? 0 : Math.ceil(((1 - this.tokens) * 1_000) / this.#rate.perSecond)
-  }
-}
-
-/** One token bucket per key, such as a uid. A key without a bucket counts as having a full one. */
-export class TokenBuckets<B extends TokenBucket> {
-  readonly #rate: Rate
-  readonly #create: new (
-    rate: Rate,
-    nowMs: number
-  ) => B
-  readonly #keysMax: number | undefined
-  /** With `keysMax`, in the order of the last use. */
-  readonly #buckets = new Map<string, B>()
-  #sweptAtMs = 0
-
-  /**
-   * @param keysMax above it, the key that was used longest ago is forgotten. Without it, the owner
-   * must call `sweep`.
-   */
-  constructor(rate: Rate, create: new (rate: Rate, nowMs: number) => B, keysMax?: number) {
-    this.#rate = rate
-    this.#create = create
-    this.#keysMax = keysMax
-  }
-
-  find(key: string): B | undefined {
-    return this.#buckets.get(key)
-  }
-
-  /** The refilled bucket of the key. */
-  of(key: string, nowMs: number): B {
-    const known = this.#buckets.get(key)
-    known?.refill(nowMs)
-    if (known !== undefined && this.#keysMax === undefined) return known
-    const bucket = known ?? new this.#create(this.#rate, nowMs)
-    this.#buckets.delete(key)
-    this.#buckets.set(key, bucket)
-    if (this.#keysMax !== undefined && this.#buckets.size > this.#keysMax) {
-      const [oldest] = this.#buckets.keys()
-      this.#buckets.delete(oldest!)
-    }
-    return bucket
-  }
-
-  /**
-   * Removes full buckets every few seconds.
-   * @param isUnused whether a bucket has no other state.
-   */
-  sweep(nowMs: number, isUnused: (bucket: B) => boolean): void {
-    if (nowMs - this.#sweptAtMs < sweepMs) return
-    this.#sweptAtMs = nowMs
-    this.#buckets.forEach((bucket, key) => {
-      bucket.refill(nowMs)
-      if (bucket.tokens >= this.#rate.capacity && isUnused(bucket)) this.#buckets.delete(key)
-    })
+    if (this.tokens + roundingError >= 1) return 0
+    return Math.ceil(((1 - this.tokens) * 1_000) / this.#rate.perSecond)
   }
 }

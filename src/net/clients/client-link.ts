@@ -4,7 +4,7 @@ import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
 import type { Transport } from '../transports/transport.ts'
 import type { ClientOrigin } from './client-origins.ts'
-import type { Pace, PacedLink } from './client-pacer.ts'
+import type { PacedLink } from './client-pacer.ts'
 
 /** Invalid packets after which a connection is closed. One is forgiven after each `forgiveMs`. */
 const violationsMax = 100
@@ -30,8 +30,6 @@ export class ClientLink implements StreamOwner, PacedLink {
   state: 'greeting' | 'authenticated' | 'closing' = 'greeting'
   uid: string | undefined
   paused = false
-  pace: Pace | undefined
-  pacedTurn = -1
   /** Start of the present state. */
   sinceMs: number
   /** Undefined when the connection is closed, or was refused. */

@@ -134,7 +134,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#pacer = new ClientPacer(options.clock, schedule, this.#limits, options.metrics)
     this.#addresses = new ClientAddresses(this.#limits, options.log, options.metrics)
     this.#limitedAddresses = new FailureLog(options.log, 'client_address_limited')
-    this.#origins = new ClientOrigins(this.#limits, options.clock)
+    this.#origins = new ClientOrigins(this.#limits, options.clock, options.metrics)
     this.#relays = new RelayShares(this.#limits)
     this.#limitedRelays = new FailureLog(options.log, 'relay_limited')
     this.#backlogs = new ClientBacklogs(this.#limits, {
@@ -226,7 +226,6 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     const link = this.#links.get(connId)
     if (link === undefined || link.state === 'closing') return
     link.uid = account
-    link.pacedTurn = -1
     this.#pacer.charge(link, 'CONNECT', 0)
     if (link.state !== 'greeting') return
     link.state = 'authenticated'
@@ -497,7 +496,6 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       link.stream.destroy()
     }
     this.#backlogs.sweep(this.#links, nowMs)
-    this.#pacer.sweep(nowMs, this.#limits)
     this.#options.metrics.gauge('client_connections', this.#links.size)
     this.#options.metrics.gauge('client_polling_connections', this.#polling.connections)
   }

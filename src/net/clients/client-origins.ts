@@ -1,10 +1,8 @@
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { networkOf, RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { networkOf } from '@ringset/core/base/network-of.ts'
+import { type Clock, noMetrics } from '@ringset/core/base/ports.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import type { ClientLimits } from './client-limits.ts'
 import { NetworkBlock } from './network-block.ts'
-
-/** Seconds whose connections may arrive at once. */
-const burstSeconds = 2
 
 export type OriginLimits = Pick<
   ClientLimits,
@@ -26,18 +24,14 @@ export interface ClientOrigin {
 export class ClientOrigins {
   readonly #limits: OriginLimits
   readonly #exempt: readonly NetworkBlock[]
-  readonly #openings: RateLimit
+  readonly #openings: Limiter
   readonly #origins = new Map<string, ClientOrigin>()
 
-  constructor(limits: OriginLimits, clock: Clock) {
+  constructor(limits: OriginLimits, clock: Clock, metrics = noMetrics) {
     const perSecond = () => limits.connectionsPerSecondPerAddress
     this.#limits = limits
     this.#exempt = limits.exemptNetworks.map(cidr => new NetworkBlock(cidr))
-    this.#openings = new RateLimit(
-      () => perSecond() * 60,
-      () => clock.nowMs(),
-      () => perSecond() * burstSeconds
-    )
+    this.#openings = new Limiter('newConnections', limiterEnv({ clock, metrics }), perSecond)
   }
 
   /** Counts a new connection; `leave` must follow. Undefined: it exceeds a limit. */
@@ -47,7 +41,7 @@ export class ClientOrigins {
     const origin = this.#origins.get(network) ?? { network, exempt, connections: 0 }
     if (!exempt) {
       if (origin.connections >= this.#limits.connectionsPerAddress) return undefined
-      if (this.#openings.tryTake(network) > 0) return undefined
+      if (this.#openings.of(network).tryTake() > 0) return undefined
     }
     origin.connections++
     this.#origins.set(network, origin)

@@ -6,6 +6,7 @@ import {
   type ServerResponse
 } from 'node:http'
 import type { Socket } from 'node:net'
+import type { Metrics } from '@ringset/core/base/ports.ts'
 import { PieceBudget } from '../piece-budget.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
 import type { ClientOrigin } from './client-origins.ts'
@@ -25,6 +26,8 @@ export interface HttpTimeouts {
 
 export interface HttpProtocolOptions {
   readonly timeouts?: Partial<HttpTimeouts>
+  /** Learns which addresses are limited. */
+  readonly metrics?: Metrics
   /** The whole response to a malformed or late request. Default: one without a body. */
   readonly malformedAnswer?: string | undefined
   /** A connection was closed because too many of its requests were waiting. */
@@ -71,12 +74,13 @@ export class HttpProtocol {
   readonly #timeouts: HttpTimeouts
   /** It never listens, so the request timeouts of Node do not apply. */
   readonly #parser: Server
-  readonly #pacer = new SocketPacer()
+  readonly #pacer: SocketPacer
   readonly #connections = new WeakMap<object, HttpConnection>()
 
   constructor(options: HttpProtocolOptions, handler: RequestListener) {
     const { malformedAnswer, onUpgrade } = options
     this.#options = options
+    this.#pacer = new SocketPacer(options.metrics)
     this.#timeouts = { ...defaultTimeouts, ...options.timeouts }
     // Node must not answer a request itself, because the queue of its connection would miss it.
     this.#parser = createServer({

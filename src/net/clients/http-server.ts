@@ -16,7 +16,7 @@ export interface HttpLimits extends OriginLimits, Partial<HttpTimeouts> {
 }
 
 export interface HttpServerOptions
-  extends Pick<HttpProtocolOptions, 'malformedAnswer' | 'onUpgrade'> {
+  extends Pick<HttpProtocolOptions, 'malformedAnswer' | 'metrics' | 'onUpgrade'> {
   /** Without it, the server speaks plain HTTP. */
   readonly certificate?: Certificate | undefined
   readonly limits: HttpLimits
@@ -57,7 +57,7 @@ export class HttpServer {
 
   constructor(options: HttpServerOptions, handler: RequestListener) {
     this.#options = options
-    this.#origins = new ClientOrigins(options.limits, options.clock)
+    this.#origins = new ClientOrigins(options.limits, options.clock, options.metrics)
     this.#protocol = new HttpProtocol({ ...options, timeouts: options.limits }, handler)
     this.server = createServer({ allowHalfOpen: true, noDelay: true }, socket => {
       this.adopt(socket, socket.remoteAddress ?? '')

@@ -1,6 +1,9 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { TokenBucket, TokenBuckets } from '@ringset/core/base/token-bucket.ts'
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { noMetrics } from '@ringset/core/base/ports.ts'
+import type { Account } from '@ringset/core/limits/account.ts'
+import { Limiter } from '@ringset/core/limits/limiter.ts'
 import type { ClientOrigin } from './client-origins.ts'
 
 /** The limits of one client address at one port. See docs/reference/limits.md. */
@@ -10,18 +13,22 @@ export const parsingLimits = {
   /** No further slice begins in a turn of the event loop after this time. */
   turnMs: 0.25,
   msPerSecond: 200,
-  burstMs: 100
+  /** A pause of the whole process must not stop an address for five times as long. */
+  chargeMaxMs: 100
 } as const
 
-const rate = { perSecond: parsingLimits.msPerSecond, capacity: parsingLimits.burstMs }
-/** Limit of the budgets; the one that was used longest ago is forgotten. */
-const addressesMax = 20_000
-
-/** The time that one address may use, in milliseconds, and its connections that have data. */
-class Turns extends TokenBucket {
+/** The connections of one address that have data. Their cost is their time, in milliseconds. */
+class Turns {
+  readonly #account: () => Account
+  readonly #onIdle: () => void
   readonly #waiting = new Set<PacedSocket>()
   #isScheduled = false
   #startedMs = 0
+
+  constructor(account: () => Account, onIdle: () => void) {
+    this.#account = account
+    this.#onIdle = onIdle
+  }
 
   enqueue(socket: PacedSocket): void {
     this.#waiting.add(socket)
@@ -46,16 +53,18 @@ class Turns extends TokenBucket {
   }
 
   readonly #charge = (): void => {
-    this.refill(this.#startedMs)
-    // A pause of the whole process must not stop the address for five times as long.
-    this.tokens -= Math.min(performance.now() - this.#startedMs, parsingLimits.burstMs)
-    if (this.tokens < 0) setTimeout(this.#continue, this.waitMs)
-    else this.#continue()
+    const account = this.#account()
+    account.charge(Math.min(performance.now() - this.#startedMs, parsingLimits.chargeMaxMs))
+    if (account.hasRoom) this.#continue()
+    else {
+      account.report('delayed')
+      setTimeout(this.#continue, account.debtMs)
+    }
   }
 
   readonly #continue = (): void => {
     if (this.#waiting.size > 0) this.#schedule()
-    else this.#isScheduled = false
+    else this.#onIdle()
   }
 }
 
@@ -65,14 +74,26 @@ class Turns extends TokenBucket {
  * has arrived in one turn: thousands of requests, chunks or frames from each connection (ADR 263).
  */
 export class SocketPacer {
-  readonly #turns = new TokenBuckets(rate, Turns, addressesMax)
+  readonly #limiter: Limiter
+  /** By address, while it has data or a debt. */
+  readonly #turns = new Map<string, Turns>()
+
+  constructor(metrics = noMetrics) {
+    const env = { nowMs: () => performance.now(), metrics }
+    this.#limiter = new Limiter('parsing', env, parsingLimits.msPerSecond)
+  }
 
   /** Returns the stream that the parser must read. A proxy is not paced. */
   pace(socket: Socket, { network, exempt }: ClientOrigin): Socket {
     if (exempt) return socket
-    const turns = this.#turns.of(network, performance.now())
+    const create = () =>
+      new Turns(
+        () => this.#limiter.of(network),
+        () => this.#turns.delete(network)
+      )
+    const enqueue = (paced: PacedSocket) => getOrInsert(this.#turns, network, create).enqueue(paced)
     // The servers of Node accept any duplex stream as a connection.
-    return new PacedSocket(socket, paced => turns.enqueue(paced)) as unknown as Socket
+    return new PacedSocket(socket, enqueue) as unknown as Socket
   }
 }
 

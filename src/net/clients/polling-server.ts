@@ -75,7 +75,7 @@ export class PollingServer {
     // A proxy that has kept the socket then repeats the upgrade on a new one.
     const onUpgrade = (_: IncomingMessage, socket: Socket) => socket.destroy()
     this.#http = new HttpServer(
-      { limits: httpLimits, clock, onRefused, onUpgrade },
+      { limits: httpLimits, clock, metrics: options.metrics, onRefused, onUpgrade },
       (request, response) => this.#onRequest(request, response)
     )
   }

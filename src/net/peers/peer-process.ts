@@ -1,5 +1,5 @@
 import type { Metrics } from '@ringset/core/base/ports.ts'
-import { type Congestion, LinkWindow } from '@ringset/core/base/retry/link-window.ts'
+import { type Congestion, LinkWindow } from '@ringset/core/limits/link-window.ts'
 import { type CarryMode, TableCarrier } from '@ringset/core/protocol/carrier.ts'
 import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
 import { linkIndex } from '@ringset/core/protocol/packets/frame.ts'

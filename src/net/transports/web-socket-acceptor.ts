@@ -52,6 +52,7 @@ export class WebSocketAcceptor {
     this.#http = new HttpProtocol(
       {
         timeouts: { requestMs: upgradeMs },
+        metrics: options.metrics,
         onRefused() {},
         onUpgrade: (request, socket, head) => this.#upgrade(request, socket, head)
       },

@@ -83,6 +83,7 @@ describe('the checks of a cluster', () => {
       ...[
         'nodes',
         'resources',
+        'rate-limits',
         'leaders',
         'replicas',
         'tables',
@@ -98,7 +99,7 @@ describe('the checks of a cluster', () => {
   it('name the replicas of a lost machine, and its replacement', () => {
     const say: Shape['say'] = (status, id) =>
       id === 3 ? undefined : { ...status, supervised: true }
-    const [nodes, , , replicas] = clusterChecks(sampleOf({ say }), plain)
+    const [nodes, , , , replicas] = clusterChecks(sampleOf({ say }), plain)
     expect(nodes!.remedy).toContain('if its machine is lost, replace it')
     expect(replicas!.text).toBe('1 of 5 are down; the others are healthy and up to date')
   })

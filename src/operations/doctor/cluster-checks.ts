@@ -22,7 +22,7 @@ import { spaceFinding } from './machine-checks.ts'
 import { adviceFor, promiseChecks } from './promise-checks.ts'
 import { nodeKeys } from './security-checks.ts'
 import { serviceChecks } from './service-checks.ts'
-import { shortageChecks, shortagesIn } from './shortage-checks.ts'
+import { limitChecks, shortageChecks, shortagesIn } from './shortage-checks.ts'
 import { sinkChecks } from './sink-checks.ts'
 
 /** The arbiters log few entries, and each of them is a routing table. */
@@ -71,6 +71,7 @@ export function clusterChecks(
   return [
     ...nodeChecks(sample, living),
     ...resources(sample),
+    ...limitChecks(sample),
     ...leaders(sample),
     ...serviceChecks(sample),
     ...lostSets(sample),

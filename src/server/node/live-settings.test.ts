@@ -1,6 +1,6 @@
 import { withDefaults } from '@ringset/core/base/live-options.ts'
-import { silentLog } from '@ringset/core/base/ports.ts'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
+import { Limiter } from '@ringset/core/limits/limiter.ts'
 import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
 import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { twoSetTable } from '@ringset/test/support/router-table.ts'
@@ -33,13 +33,11 @@ describe('live settings', () => {
     const { limits, entry } = settings.config
     const derived = settings.derive(() => ({ bytes: limits.bodyBytes }))
     const options = withDefaults({ bytes: 0, other: 5 }, derived)
-    const rate = new RateLimit(
-      () => entry.failuresPerMinutePerUser,
-      () => 0
-    )
+    const env = { nowMs: () => 0, metrics: noMetrics }
+    const rate = new Limiter('nameGuesses', env, () => entry.failuresPerMinutePerUser)
     publish({ 'entry.failuresPerMinutePerUser': 1, 'limits.bodyBytes': 100 })
     expect([options.bytes, options.other]).toEqual([100, 5])
-    expect([rate.tryTake('ann'), rate.tryTake('ann')]).toEqual([0, 60_000])
+    expect([rate.of('ann').tryTake(), rate.of('ann').tryTake()]).toEqual([0, 60_000])
     expect(file.limits.bodyBytes).toBe(65_536)
     publish({})
     expect(options.bytes).toBe(65_536)

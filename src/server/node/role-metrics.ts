@@ -1,4 +1,4 @@
-import type { Metrics } from '@ringset/core/base/ports.ts'
+import type { LimitAction, Metrics } from '@ringset/core/base/ports.ts'
 import type { MetricValues } from './observe/metrics.ts'
 
 /**
@@ -35,5 +35,9 @@ export class RoleMetrics implements Metrics {
 
   observe(name: string, value: number): void {
     this.#metrics.observe(name, value)
+  }
+
+  limited(limit: string, caller: string, action: LimitAction): void {
+    this.#metrics.limited(limit, caller, action)
   }
 }

@@ -7,7 +7,7 @@ import { openDatabase } from './database.ts'
 
 const ignore = (): void => {}
 const log = { debug: ignore, info: ignore, warn: ignore, error: ignore }
-const metrics = { count: ignore, gauge: ignore, observe: ignore }
+const metrics = { count: ignore, gauge: ignore, observe: ignore, limited: ignore }
 
 function folderWith(files: Record<string, string>): string {
   const directory = mkdtempSync(join(tmpdir(), 'ringset-format-'))

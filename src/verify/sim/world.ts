@@ -1,4 +1,5 @@
 import type { Metrics } from '@ringset/core/base/ports.ts'
+import { noMetrics } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { endpointOf, observerEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
@@ -126,7 +127,7 @@ export class World {
   /** All processes share the compiled table. */
   readonly tables = new SharedTables(64)
 
-  readonly metrics: Metrics = { count: () => {}, gauge: () => {}, observe: () => {} }
+  readonly metrics: Metrics = noMetrics
 
   #gatewayAddresses(): string[] {
     const { spare } = this.topology

@@ -269,7 +269,7 @@ describe('sync', () => {
     }
     const token = cluster.token('hasty')
     // More calls than a user may make at once. The limit refuses them before their first event.
-    const refusals = Array.from({ length: 150 }, async () => {
+    const refusals = Array.from({ length: 300 }, async () => {
       const answer = await open(token)
       expect(await answer.text()).toMatch(/^retry: \d+\nevent: problem\n.*RATE_LIMITED/)
       return answer.status
@@ -394,7 +394,9 @@ describe('a call with a token', () => {
   it('uses the budget of its user with its bytes, and not that of others', async () => {
     const lou = new HttpUser('lou')
     const send = () => lou.post('send-message', { to: 'max', text: 'a '.repeat(30_000) })
-    await expect.poll(send, { interval: 1 }).toMatchObject({ code: 'RATE_LIMITED' })
+    // The first 1 MiB waits for the budget, and the rest is refused.
+    const isRefused = async () => expect(await send()).toMatchObject({ code: 'RATE_LIMITED' })
+    await Promise.any(Array.from({ length: 40 }, isRefused))
     expect(await new HttpUser('max').post('get-key', {})).toMatchObject({ name: 'max' })
   })
 

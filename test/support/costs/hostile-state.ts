@@ -1,7 +1,6 @@
 import { connect, type Socket } from 'node:net'
 import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { apiScopes } from '@ringset/core/protocol/table/api-keys.ts'
-import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
@@ -9,8 +8,9 @@ import { generate } from 'mqtt-packet'
 import pMap from 'p-map'
 import type { Handler } from '../../../src/sdk/backend/backend.ts'
 import { inspectorArguments } from '../../../src/verify/bench/counts/inspected.ts'
+import { startOneNode } from '../one-node.ts'
 import { frameOf } from '../raw-peer.ts'
-import { TestCluster } from '../test-cluster.ts'
+import type { TestCluster } from '../test-cluster.ts'
 
 export const attacker = 'mallory'
 export const attackerBot = 'mallory:bot'
@@ -49,30 +49,14 @@ export interface Target {
 
 /** One process with all roles, as on one server. It listens for the inspector. */
 export async function startTarget(program: string, settings: Partial<ClusterConfigInput> = {}) {
-  const [peerPort, controlPort, ...free] = (await freePorts(7)) as [number, number, ...number[]]
-  const [tcp, mqtt, api, grpc, entry] = free as [number, number, number, number, number]
-  const set = 's1'
-  const roles: ClusterConfigInput['nodes'][number]['roles'] = [
-    { role: 'arbiter', replica: 1 },
-    { role: 'router', set, replica: 1 },
-    { role: 'transfer', id: 't1', set, tcpPort: tcp, mqttPort: mqtt },
-    { role: 'logic', id: 'l1', set },
-    { role: 'entry', id: 'e1', httpPort: entry },
-    { role: 'api', id: 'api1', httpPort: api, grpcPort: grpc }
-  ]
-  const nodes = [{ id: 'n1', peerPort, controlPort, roles }]
-  const test = await TestCluster.start(
-    { sets: [{ id: set }], nodes, api: { callsPerSecond: 1_000_000 }, ...settings },
-    { program: [...inspectorArguments, program] }
-  )
+  const { test, ports } = await startOneNode([...inspectorArguments, program], settings)
   const sockets: Socket[] = []
   const close = (): Promise<void> => {
     for (const socket of sockets) socket.destroy()
     return test.close()
   }
   try {
-    const ports = { tcp, mqtt, api, grpc, entry }
-    const botKey = await addPeople(test, api)
+    const botKey = await addPeople(test, ports.api)
     await addConversations(test.logicClient({ deadlineMs: 60_000 }))
     const echo: Handler = ({ data }) => data
     await test.logicClient().serve({ a: echo, 'orders.cancel': echo })

@@ -101,6 +101,7 @@ async function countersOf(test: TestCluster) {
   const { metrics } = await test.cluster.control.node('n1').status()
   return {
     workBytes: metrics.user_work_bytes_total ?? 0,
+    deliveryBytes: metrics.user_delivery_bytes_total ?? 0,
     sentBytes: metrics.user_sent_bytes_total ?? 0,
     rowsRead: metrics.router_rows_read_total ?? 0
   }
@@ -160,7 +161,11 @@ export async function searchCosts({
       const seconds = Math.max(
         rate ? sums.requests / rate : 0,
         sentBytes / allowed.sentBytes,
-        (after.workBytes - before.workBytes) / allowed.workBytes
+        (after.workBytes - before.workBytes) / allowed.workBytes,
+        // For other probes, the readers pay for the events, which does not slow the sender.
+        probe.operation === 'sync'
+          ? (after.deliveryBytes - before.deliveryBytes) / allowed.workBytes
+          : 0
       )
       return {
         probe,

@@ -336,3 +336,9 @@ export type UserChange = (typeof userChanges)[number]
  * `rows`: all other data, once the slot is sealed · `seal` · `journal`: its full blocks.
  */
 export const slotParts = ['sessions', 'messages', 'rows', 'seal', 'journal'] as const
+
+/**
+ * Set by a logic: for how long a message has waited for the hook. A gateway does not count that
+ * time as congestion.
+ */
+export const hookMs = added(optional(uint()), undefined)

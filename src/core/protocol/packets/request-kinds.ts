@@ -23,6 +23,7 @@ import {
   deviceId,
   hardLimits,
   highWaterMark,
+  hookMs,
   isRolledBack,
   messageHeader,
   name,
@@ -92,7 +93,7 @@ const append = struct(
 const registered = struct({ newerConnSeq: uint(), position, isRolledBack })
 /** Set by a logic if a hook has changed the message. */
 export const rewritten = added(optional(rewrittenBody), undefined)
-const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint(), rewritten })
+const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint(), rewritten, hookMs })
 /** Routers of a lower feature level ignore `received`. */
 export const receivedHistoryLevel = 4
 /**

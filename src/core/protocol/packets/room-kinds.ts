@@ -14,7 +14,7 @@ import {
   type ValueOf
 } from '#base/fields.ts'
 import { kind, request } from './kind.ts'
-import { body, hardLimits, uid } from './layouts.ts'
+import { body, hardLimits, hookMs, uid } from './layouts.ts'
 
 /** Limits of rooms that several roles apply. */
 export const roomLimits = {
@@ -62,6 +62,7 @@ export const roomChange = {
 const room = struct({ room: roomName })
 const messages = list(roomMessage, hardLimits.listItems)
 const accepted = struct({ id: uint(), atMs: uint() })
+const published = struct({ id: uint(), atMs: uint(), hookMs })
 const update = struct({ room: roomName, listeners: uint(), readOnly: bool(), messages })
 const fromBackends = { clients: true, gateways: false, users: false, waits: true } as const
 
@@ -101,7 +102,7 @@ export const roomKinds = {
   ),
 
   // Gateway → logic → router, and logic client → router
-  ...request('ROOM_PUBLISH', 190, struct(roomPublication), accepted, {
+  ...request('ROOM_PUBLISH', 190, struct(roomPublication), published, {
     ...fromBackends,
     gateways: true
   }),

@@ -1,6 +1,6 @@
 /*
  * The work that a request causes is counted by the layers that do it, and is charged to the budget
- * of its user (ADR 255). Its unit is the byte: the work to pass one byte of a message to a reader.
+ * of its user (ADR 310). Its unit is the byte: the work to pass one byte of a message to a reader.
  */
 
 /** The prices of work, in bytes. */
@@ -24,12 +24,27 @@ export const prices = {
   /** A step of a long read, in addition to its rows. */
   step: 8,
   /** A query of the archive, without its answer. */
-  archiveQuery: 32 * 1024
+  archiveQuery: 32 * 1024,
+  /** A value in the content of a message, which the ports of its readers convert later. */
+  contentValue: 128,
+  /** A user whom a change of a group names. The sets of all members process the change later. */
+  namedMember: 4 * 1024,
+  /** A character of the title or description of a group, which searches split into words. */
+  searchedCharacter: 64,
+  /** The copy of a message for a further device of its sender. */
+  ownDevice: 1024,
+  /** An event that is written to a stream, with its position. */
+  streamedEvent: 4 * 1024
 } as const
+
+/** What requests have changed: only records of services, or also other data. */
+export type Effect = 'records' | 'data'
 
 /** Adds up work. */
 export interface WorkMeter {
   bytes: number
+  /** Undefined while no request has changed anything. */
+  effect?: Effect | undefined
 }
 
 /**

@@ -14,6 +14,8 @@ const namedRefusals = 2
  * be repeated, so a retry begins with the first one again.
  */
 export class CompoundRequest<K extends RequestKind> {
+  /** For how long a message has waited for the hook. Its answer states it. */
+  hookMs = 0
   readonly #env: RouteEnv
   readonly #route: RouteClient
   readonly #deadlineAtMs: number
@@ -33,7 +35,9 @@ export class CompoundRequest<K extends RequestKind> {
   readonly finish = (result: RouteResult<K>): void => {
     if (this.#isDone) return
     this.#isDone = true
-    this.#onDone(result)
+    const { hookMs } = this
+    if (hookMs === 0 || result instanceof RingsetError) this.#onDone(result)
+    else this.#onDone({ ...result, payload: { ...result.payload, hookMs } })
   }
 
   /** Asks the set of a routing key. */

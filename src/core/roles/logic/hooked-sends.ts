@@ -42,6 +42,7 @@ const groupFields = ['title', 'description'] as const
 export class HookedSends {
   readonly #hook: Hook
   readonly #options: LogicOptions
+  readonly #nowMs: () => number
   /**
    * The open messages of one device to one session. The hook examines them concurrently, but they
    * continue in their order: the router would refuse one that overtakes another.
@@ -49,7 +50,8 @@ export class HookedSends {
   readonly #lanes = new Map<string, Turn[]>()
   readonly #calls = new HookCalls()
 
-  constructor(hook: Hook, options: LogicOptions) {
+  constructor(hook: Hook, options: LogicOptions, nowMs: () => number) {
+    this.#nowMs = nowMs
     this.#hook = hook
     this.#options = options
   }
@@ -63,16 +65,21 @@ export class HookedSends {
     const inTurn = this.#enter(`${uid}\n${session}\n${deviceId}`)
     const kind = hookedKinds.get(header.kind)
     if (kind === undefined || !this.#hook.wants(kind, uid)) {
-      inTurn(() => store(message, request.finish))
+      // An earlier message of the lane may be at the hook.
+      const waited = this.#timeWait(request)
+      inTurn(waited(() => store(message, request.finish)))
       return
     }
     request.send(parseSession(session).routingKey, 'APPEND_CHECK', message, checked => {
       if (checked instanceof RingsetError) return inTurn(() => request.finish(checked))
       const { stored } = checked.payload
-      if (stored !== undefined) return inTurn(() => request.finish(duplicateOf(stored)))
+      const waited = this.#timeWait(request)
+      if (stored !== undefined) return inTurn(waited(() => request.finish(duplicateOf(stored))))
       const { target } = header
       const asked = { kind, place: session, uid, deviceId, clientMsgId, target, type, body }
-      this.#ask(asked, verdict => inTurn(() => this.#apply(request, message, verdict, store)))
+      this.#ask(asked, verdict =>
+        inTurn(waited(() => this.#apply(request, message, verdict, store)))
+      )
     })
   }
 
@@ -87,9 +94,10 @@ export class HookedSends {
     request.step(room, 'ROOM_CHECK', message, ({ stored }) => {
       if (stored !== undefined) return request.finish(packet('ROOM_PUBLISH_OK', stored))
       const sender = { uid, deviceId: '', clientMsgId: nonce }
+      const waited = this.#timeWait(request)
       this.#ask({ kind: 'room', place: room, ...sender, target: 0, type, body }, verdict => {
         if (verdict instanceof RingsetError) request.finish(verdict)
-        else publish(verdict === 'allow' ? {} : verdict)
+        else waited(() => publish(verdict === 'allow' ? {} : verdict))()
       })
     })
   }
@@ -175,6 +183,15 @@ export class HookedSends {
       } else if (result.payload.duplicate) unlessStored(result)
       else request.finish({ ...result, payload: { ...result.payload, rewritten } })
     })
+  }
+
+  /** Counts the time from now until the wrapped function runs as time at the hook. */
+  #timeWait(request: { hookMs: number }): (proceed: () => void) => () => void {
+    const startMs = this.#nowMs()
+    return proceed => () => {
+      request.hookMs = Math.round(this.#nowMs() - startMs)
+      proceed()
+    }
   }
 
   #ask(message: HookedMessage, done: (verdict: HookVerdict) => void): void {

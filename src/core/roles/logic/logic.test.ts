@@ -3,10 +3,14 @@ import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { noChanges, position } from '@ringset/test/support/heartbeats.ts'
 import { describe, expect, it } from 'vitest'
 import { type ErrorCode, errorCodes } from '#base/error-codes/error-codes.ts'
+import { encodeBody } from '#protocol/content/content.ts'
+import type { Hook } from '#protocol/hook.ts'
+import { blankChange } from '#protocol/packets/group-layouts.ts'
 import type { KindName, PayloadOf } from '#protocol/packets/kinds.ts'
 import { answer, type Packet, packet, workOf } from '#protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '#protocol/session.ts'
 import { emptyTableView } from '#protocol/table/compile-table.ts'
+import { prices } from '#protocol/work/work.ts'
 import { Logic } from './logic.ts'
 import { defaultLogicLimits } from './logic-options.ts'
 
@@ -21,18 +25,22 @@ class Harness {
   readonly logic: Logic
   #sequence = 0
 
-  constructor() {
+  constructor(hook?: Hook) {
     this.env.view = () => this.view
-    this.logic = new Logic(this.env, {
-      ...defaultLogicLimits,
-      id: 'l1',
-      setId: 's1',
-      nodeId: 'n1',
-      address: '127.0.0.1:7001',
-      version: '1',
-      arbiters: [],
-      bodyLimitBytes: 100
-    })
+    this.logic = new Logic(
+      this.env,
+      {
+        ...defaultLogicLimits,
+        id: 'l1',
+        setId: 's1',
+        nodeId: 'n1',
+        address: '127.0.0.1:7001',
+        version: '1',
+        arbiters: [],
+        bodyLimitBytes: 100
+      },
+      hook
+    )
   }
 
   ask<K extends KindName>(kind: K, payload: PayloadOf<K>, deadlineMs = 1_000): number {
@@ -233,5 +241,42 @@ describe('a logic', () => {
     harness.logic.onPacket(sync!.to, answer(sync!.packet, 'SYNC_OK', pages, 0, 2_048))
     const work = harness.take('SYNC_OK').map(({ packet }) => workOf(packet))
     expect(work, 'that of the router, and the request to it').toEqual([2_048 + 512])
+  })
+})
+
+describe('the answer to a gateway', () => {
+  const stored = { msgid: 1, duplicate: false, atMs: 1 }
+  function reply<K extends KindName>(harness: Harness, kind: K, payload: object): void {
+    const { to, packet: request } = harness.take(kind)[0]!
+    harness.logic.onPacket(to, answer(request, `${kind}_OK` as KindName, payload as never))
+  }
+
+  it('states the time at the hook, and not that at the set', () => {
+    let allow = (): void => {}
+    const ask: Hook['ask'] = (_, done) => {
+      allow = () => done('allow')
+    }
+    const harness = new Harness({ concurrency: 10, wants: () => true, ask })
+    harness.submit(p2pSession(harness.ann, harness.bob), harness.ann)
+    harness.pass(20)
+    reply(harness, 'APPEND_CHECK', {})
+    harness.pass(400)
+    allow()
+    harness.pass(30)
+    reply(harness, 'APPEND', stored)
+    expect(harness.take('APPEND_OK')[0]!.packet.payload.hookMs).toBe(400)
+  })
+
+  it('charges the work that readers and members have later', () => {
+    const harness = new Harness()
+    const { type, body } = encodeBody({ text: 'a', fields: { a: Array(50).fill(0) } }, 'body')
+    harness.submit(p2pSession(harness.ann, harness.bob), harness.ann, Buffer.from(body), type)
+    reply(harness, 'APPEND', stored)
+    expect(workOf(harness.take('APPEND_OK')[0]!.packet)).toBeGreaterThan(50 * prices.contentValue)
+    const change = { ...blankChange, action: 'remove' as const, uids: ['a', 'b', 'c'] }
+    harness.ask('GROUP_CHANGE', { uid: harness.ann, session: 'group/a', id: 1, change })
+    reply(harness, 'GROUP_CHANGE', { msgid: 1, changed: true })
+    const { packet: changed } = harness.take('GROUP_CHANGE_OK')[0]!
+    expect(workOf(changed)).toBeGreaterThan(3 * prices.namedMember)
   })
 })

@@ -26,6 +26,7 @@ import {
   changeSettings
 } from './compound-requests.ts'
 import { HookedSends } from './hooked-sends.ts'
+import { laterWorkOf } from './later-work.ts'
 import type { LogicOptions } from './logic-options.ts'
 
 /** From this feature level, the home of a group answers THREAD, PINS and REACTIONS of visitors. */
@@ -55,7 +56,7 @@ export class Logic implements Role {
     this.#options = options
     this.#route = new RouteClient(env, { maxPending: options.maxPending })
     this.#history = new HistoryReads(env, this.#route)
-    this.#hooked = hook && new HookedSends(hook, options)
+    this.#hooked = hook && new HookedSends(hook, options, () => env.nowMs())
     this.#announcer = new Announcer(
       env,
       () => arbitersOf(env.table(), options.arbiters),
@@ -295,7 +296,10 @@ export class Logic implements Role {
     return {
       deadlineMs: this.#budgetMs(request),
       meter,
-      onDone: result => this.#answer(from, request, result as Packet | RingsetError, meter)
+      onDone: result => {
+        if (!(result instanceof RingsetError)) meter.bytes += laterWorkOf(request)
+        this.#answer(from, request, result as Packet | RingsetError, meter)
+      }
     }
   }
 

@@ -7,6 +7,7 @@ import { isFrom } from '#protocol/endpoint.ts'
 import { answerTo, type PayloadOf, type RequestKind } from '#protocol/packets/kinds.ts'
 import type { LeaderHint } from '#protocol/packets/layouts.ts'
 import { type Packet, workOf } from '#protocol/packets/packet.ts'
+import { noteEffect } from '#protocol/work/effects.ts'
 import { prices } from '#protocol/work/work.ts'
 import { carriesMessage, isRetriedInTransit, refusal } from './message-refusal.ts'
 import {
@@ -143,8 +144,10 @@ export class RouteClient {
     const { flow, meter } = pending
     if (meter !== undefined) meter.bytes += prices.request + workOf(received)
     if (received.kind === 'ERROR') this.#onError(pending, from, received)
-    else if (received.kind === answerTo[pending.kind]) this.#onAnswer(pending, from, received)
-    else return false
+    else if (received.kind === answerTo[pending.kind]) {
+      if (meter !== undefined) noteEffect(meter, pending.kind, pending.payload)
+      this.#onAnswer(pending, from, received)
+    } else return false
     if (flow !== undefined) this.#pump(flow)
     return true
   }

@@ -2,6 +2,7 @@ import { FairQueue, type Queued } from '#base/collections/fair-queue.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { PendingEntry } from '#base/pending-table.ts'
 import { RoundTrip } from '#base/retry/round-trip.ts'
+import { AdaptiveWindow } from '#limits/adaptive-window.ts'
 import { type EndpointId, routerEndpoint } from '#protocol/endpoint.ts'
 import type { PayloadOf, RequestKind } from '#protocol/packets/kinds.ts'
 import type { LeaderHint } from '#protocol/packets/layouts.ts'
@@ -206,7 +207,7 @@ export class SetFlow {
   absence: ErrorCode = 'NO_LEADER'
   readonly roundTrip = new RoundTrip()
   readonly #options: RouteOptions
-  #window: number
+  readonly #window: AdaptiveWindow
   #halvedAtMs = 0
   readonly #probes = new Set<Pending>()
   /** Waiting requests that were sent before. They come first. */
@@ -219,7 +220,8 @@ export class SetFlow {
   constructor(setId: string, options: RouteOptions) {
     this.setId = setId
     this.#options = options
-    this.#window = options.firstWindow
+    const { firstWindow: first, minWindow: min, maxWindow: max } = options
+    this.#window = new AdaptiveWindow({ first, min, max, increase: 0, decrease: 1 / 2 })
   }
 
   endpoint(replicaId: number): EndpointId {
@@ -263,7 +265,7 @@ export class SetFlow {
    * @param probes how many may search for the leader; undefined when it is known.
    */
   admits(pending: Pending, probes: number | undefined): boolean {
-    if (probes === undefined) return !this.waiting && this.inFlight < this.#window
+    if (probes === undefined) return !this.waiting && this.inFlight < this.#window.size
     if (this.#probes.has(pending)) return true
     if (this.#probes.size >= probes) return false
     this.#probes.add(pending)
@@ -288,7 +290,8 @@ export class SetFlow {
 
   /** Removes the next request that may be sent from the queue. `probes` as in `admits`. */
   next(probes: number | undefined): Pending | undefined {
-    const busy = probes === undefined ? this.inFlight >= this.#window : this.#probes.size >= probes
+    const busy =
+      probes === undefined ? this.inFlight >= this.#window.size : this.#probes.size >= probes
     if (busy) return undefined
     const [again] = this.#again
     const first = again ?? this.#fresh.take()
@@ -310,25 +313,22 @@ export class SetFlow {
     if (maybeDone) return
     this.roundTrip.sample(nowMs - sentAtMs)
     this.answeredSentMs = Math.max(this.answeredSentMs, sentAtMs)
-    const { firstWindow, maxWindow } = this.#options
-    if (this.roundTrip.meanMs > roundTripMaxMs) {
-      if (this.#window > firstWindow) this.#window -= 1 / 2
-    } else if (this.waiting && this.#window < maxWindow) {
-      this.#window += this.#halvedAtMs > 0 ? 1 / this.#window : 1
-    }
+    const window = this.#window
+    if (this.roundTrip.meanMs <= roundTripMaxMs) window.succeeded(this.waiting, 1)
+    else if (window.size > this.#options.firstWindow) window.resize(window.size - 1 / 2)
   }
 
   /** The leader refused a request of `sentAtMs`. One overload halves the window once. */
   overloaded(nowMs: number, sentAtMs: number): void {
     if (sentAtMs <= this.#halvedAtMs) return
     this.#halvedAtMs = nowMs
-    this.#window = Math.max(this.#options.minWindow, Math.floor(this.inFlight / 2))
+    this.#window.congested(this.inFlight - (this.inFlight % 2))
   }
 
   /** The link to the leader is full. False when there is no request in flight to wait for. */
   full(): boolean {
     if (this.inFlight === 0) return false
-    this.#window = this.inFlight
+    this.#window.resize(this.inFlight)
     return true
   }
 }

@@ -1,7 +1,7 @@
 import { type ClientScheme, hasScheme } from '#base/host-port.ts'
+import { gatewayRank, gatewayRanks } from '#limits/gateway-rank.ts'
 import type { TransferEntry } from '#protocol/table/table.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
-import { isDrained } from '#protocol/table/zones.ts'
 
 /** Limit of the packet's field. */
 const maxAddresses = 64
@@ -20,11 +20,11 @@ export function addressesOf(
   standbys: readonly string[] = [],
   isWanted?: (gateway: TransferEntry) => boolean
 ): string[] {
-  const byRank: string[][] = [[], [], [], []]
+  const byRank = Array.from({ length: gatewayRanks.draining }, (): string[] => [])
   for (const gateway of view.set(setId)?.transfers ?? []) {
-    const { id, nodeId, state, clientAddresses } = gateway
-    if (state !== 'up' || isWanted?.(gateway) === false) continue
-    const rank = 2 * Number(isDrained(view.table, nodeId)) + Number(standbys.includes(id))
+    const { id, clientAddresses } = gateway
+    const rank = gatewayRank(view.table, gateway, { isStandby: standbys.includes(id) })
+    if (rank >= gatewayRanks.draining || isWanted?.(gateway) === false) continue
     byRank[rank]!.push(...clientAddresses.filter(address => hasScheme(address, scheme)))
   }
   return byRank.find(addresses => addresses.length > 0)?.slice(0, maxAddresses) ?? []

@@ -3,8 +3,21 @@ import { page, TransferHarness } from '@ringset/test/support/transfer-harness.ts
 import { describe, expect, it } from 'vitest'
 import { errorCodes } from '#base/error-codes/error-codes.ts'
 import { errorPayload, packet } from '#protocol/packets/packet.ts'
+import { prices } from '#protocol/work/work.ts'
 
 describe('a gateway', () => {
+  it.for([
+    { devices: 4, copies: 0 },
+    { devices: 32, copies: 28 }
+  ])('charges a sender with $devices devices for $copies copies', ({ devices, copies }) => {
+    const harness = new TransferHarness()
+    const [connId] = Array.from({ length: devices }, (_, n) => harness.online(harness.uid, `d${n}`))
+    harness.send(connId!)
+    harness.reply(harness.take('APPEND')[0]!, 'APPEND_OK', { msgid: 1, duplicate: false, atMs: 1 })
+    const workBytes = copies * prices.ownDevice
+    expect(harness.links.charged).toEqual([{ account: harness.uid, workBytes }])
+  })
+
   it('charges reads to the user, on all connections and also for PING', () => {
     const harness = new TransferHarness({ readBytesPerSecond: 2_000 })
     const range = { session: 'p2p/a/b', from: 1, limit: 4 }

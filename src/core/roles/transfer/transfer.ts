@@ -134,7 +134,15 @@ export class Transfer implements TransferRole {
     this.#gateways = new GatewayList(env, links, setId, options.standbys)
     const fanOut = new FanOut(env)
     this.#fanOut = fanOut
-    this.#requests = new ClientRequests(env, links, this.#route, this.#caller, fanOut, options)
+    this.#requests = new ClientRequests(
+      env,
+      links,
+      this.#route,
+      this.#caller,
+      fanOut,
+      this.#connections,
+      options
+    )
     this.#rooms = new Rooms(env, links, this.#route, this.#caller, fanOut)
     this.handlers = new HandlerRequests(env, links, options)
     const { pushes, repeats } = this.#requests

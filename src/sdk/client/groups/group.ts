@@ -11,6 +11,7 @@ import {
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { groupSession } from '@ringset/core/protocol/session.ts'
+import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
 import type { CallAnswer } from '../calls.ts'
 import type { CallOptions } from '../message-api.ts'
 import { freshStream } from '../sending/message-key.ts'
@@ -61,6 +62,13 @@ const invitationCode = optional(rules.text(groupLimits.inviteBytes), '')
 const foreverMs = 8.64e15
 const time = integer(1, foreverMs)
 
+/** For a later step of a call: its error must not hide the effect of the earlier steps. */
+const failAfter =
+  ({ changed }: GroupResult) =>
+  (error: unknown): never => {
+    throw afterEffect(error, changed ? 'data' : undefined)
+  }
+
 /** See `Group`. Shared by the clients of users and of back ends. */
 export class GroupHandle implements Group {
   readonly name: string
@@ -89,7 +97,7 @@ export class GroupHandle implements Group {
       }
     )
     if (members.length === 0) return created
-    const added = await this.add(members, options)
+    const added = await this.add(members, options).catch(failAfter(created))
     return { msgid: added.msgid, changed: created.changed || added.changed }
   }
 
@@ -201,7 +209,9 @@ export class GroupHandle implements Group {
     let result = { msgid: 0, changed: false }
     do {
       const uids = remaining.splice(0, groupLimits.changeUsers)
-      const { msgid, changed } = await this.#change({ ...change, uids }, options)
+      const { msgid, changed } = await this.#change({ ...change, uids }, options).catch(
+        failAfter(result)
+      )
       result = { msgid, changed: changed || result.changed }
     } while (remaining.length > 0)
     return result

@@ -51,14 +51,14 @@ export const limits = z.strictObject({
   sendBytesPerSecondPerUser: bytes({
     range: { initial: 64 * kib, min: 0, max: 1024 * mib },
     about:
-      'Bytes per second that one gateway receives from one user, over all connections. Each packet has an additional cost, 128 bytes for a message. Above the limit, the gateway reads the connections of the user more slowly. 0 turns the limit off.',
+      'Bytes per second that one gateway receives from one user, over all connections, and again the HTTP ports of a node. Each packet has an additional cost, 128 bytes for a message. Above the limit, the requests of the user are read more slowly. 0 turns the limit off.',
     tradeOff: 'Less protects the other users of the set from one very active user.',
     isSettable: true
   }),
   readBytesPerSecondPerUser: bytes({
     range: { initial: 2 * mib, min: 0, max: 1024 * mib },
     about:
-      'Work per second for the requests of one user at one gateway, and again at the other ports of a node. It counts the bytes of answers, and the values and rows that are read for them. New messages do not count. 0 turns the limit off.',
+      'Work per second for the requests of one user at one gateway, and again at the other ports of a node. It counts the bytes of answers, and the values and rows that are read for them. New messages do not count. Requests to handlers, and events by HTTP and MQTT, each have this amount again. 0 turns the limit off.',
     tradeOff: 'Less protects the other users of the set, but a new device catches up more slowly.',
     isSettable: true
   }),

@@ -1,6 +1,7 @@
 import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { emptyHash, extendHash, hashValue } from '@ringset/core/base/text-hash.ts'
+import { gatewayRank, gatewayRanks } from '@ringset/core/limits/gateway-rank.ts'
 import { type EndpointId, transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
@@ -20,10 +21,19 @@ export class GatewayCaller {
   readonly #pending = new Map<number, { gateway: EndpointId; end(result: Result): void }>()
   readonly #avoidedAtMs = new Map<EndpointId, number>()
   readonly #isReachable: (gateway: EndpointId) => boolean
+  readonly #standbys: readonly string[]
   #sequence = 0
 
-  /** @param isReachable whether there is a link to a gateway. It opens one if there is none. */
-  constructor(env: RouteEnv, isReachable: (gateway: EndpointId) => boolean) {
+  /**
+   * @param standbys the ids of the gateways that are used only when the others have failed.
+   * @param isReachable whether there is a link to a gateway. It opens one if there is none.
+   */
+  constructor(
+    env: RouteEnv,
+    standbys: readonly string[],
+    isReachable: (gateway: EndpointId) => boolean
+  ) {
+    this.#standbys = standbys
     this.#isReachable = isReachable
     this.#env = env
   }
@@ -82,12 +92,14 @@ export class GatewayCaller {
     const view = this.#env.table()
     const nowMs = this.#env.nowMs()
     const transfers = view.set(view.owner(view.slotOf(uid))?.setId ?? '')?.transfers ?? []
-    const ranked = transfers.flatMap(({ id, state }) => {
+    const ranked = transfers.flatMap(gateway => {
+      const { id } = gateway
       const endpoint = transferEndpoint(id)
       if (!this.#isReachable(endpoint)) return []
       const isAvoided = nowMs - (this.#avoidedAtMs.get(endpoint) ?? -avoidMs) < avoidMs
       const hash = hashValue(extendHash(emptyHash, `${id}/${uid}`)) / 2 ** 32
-      return [{ endpoint, rank: 2 * +isAvoided + +(state !== 'up') + hash }]
+      const rank = gatewayRank(view.table, gateway, { isStandby: this.#standbys.includes(id) })
+      return [{ endpoint, rank: (isAvoided ? gatewayRanks.down + 1 : 0) + rank + hash }]
     })
     const [best] = ranked.sort((a, b) => a.rank - b.rank)
     if (best === undefined) throw new RingsetError('UNREACHABLE')

@@ -3,6 +3,7 @@ import { noMetrics } from '@ringset/core/base/ports.ts'
 import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { noteEffect } from '@ringset/core/protocol/work/effects.ts'
 import type { RequestOptions, RouteEnv } from '@ringset/core/roles/route/route-types.ts'
 import {
   LogicCaller,
@@ -31,6 +32,7 @@ export class LogicCallers {
   ): void {
     this.#of(setId).request(kind, payload, deadlineMs, (result, workBytes) => {
       if (meter !== undefined) meter.bytes += workBytes
+      if (meter !== undefined && !(result instanceof Error)) noteEffect(meter, kind, payload)
       onDone(result as never)
     })
   }

@@ -73,6 +73,7 @@ export class NodeReport {
       secretIds: this.#parts.secrets.secretIds(),
       authorityIds: this.#parts.secrets.authorityIds(),
       shortages: this.#parts.shortages.check(),
+      limits: this.#parts.metrics.limitedCallers.report(),
       ...this.#parts.promises.report()
     }
   }

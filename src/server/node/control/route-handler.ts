@@ -16,6 +16,7 @@ import type {
 import { keyInSet, setsOfPrefix } from '@ringset/core/roles/route/set-keys.ts'
 import { outageError } from '@ringset/core/roles/route/set-outages.ts'
 import type { LogicRequest } from '@ringset/core/roles/transfer/requests/logic-caller.ts'
+import { standbyGateways } from '#config/node-ports.ts'
 import type { CallSet } from '#services/adapters/events/exporter.ts'
 import { Budgets } from '#services/foundation/budgets/budgets.ts'
 import { chargedRequest } from '#services/foundation/budgets/call-work.ts'
@@ -72,7 +73,7 @@ export class RouteHandler extends RouteRole {
     this.budgets = new Budgets(parts.config.limits, clock, metrics)
     this.#parts = parts
     this.#logics = new LogicCallers(env, node.id)
-    this.gateways = new GatewayCaller(env, gateway => {
+    this.gateways = new GatewayCaller(env, standbyGateways(parts.config), gateway => {
       network.interest(gateway)
       return network.reaches(gateway)
     })

@@ -40,6 +40,10 @@ export function nodeMetrics(
     out.counter('sink_delivered_events_total', events, { sink })
     out.counter('sink_failed_attempts_total', failures, { sink })
   }
+  for (const [limit, { delayed, refused }] of metrics.limitedCallers.totals) {
+    out.counter('limit_delayed_total', delayed, { limit })
+    out.counter('limit_refused_total', refused, { limit })
+  }
   addRecorded(out, metrics.values(), roles === undefined ? [] : scopesOf(roles))
   for (const [name, buckets] of metrics.distributions()) out.histogram(name, buckets)
   return out.text()

@@ -1,4 +1,5 @@
 import type { Metrics } from '@ringset/core/base/ports.ts'
+import { LimitedCallers } from '@ringset/core/limits/limited-callers.ts'
 import { Buckets, type Distribution } from './buckets.ts'
 
 export interface MetricValues {
@@ -7,6 +8,7 @@ export interface MetricValues {
 }
 
 export interface MetricsRegistry extends Metrics {
+  readonly limitedCallers: LimitedCallers
   /**
    * Counters and gauges by name; distributions as NAME_count, NAME_mean, NAME_p50, NAME_p99,
    * NAME_max. Cheap.
@@ -27,6 +29,7 @@ export function createMetrics(): MetricsRegistry {
   const counters = new Map<string, number>()
   const gauges = new Map<string, number>()
   const distributions = new Map<string, Buckets>()
+  const limitedCallers = new LimitedCallers(() => performance.now())
   const room = () => counters.size + gauges.size + distributions.size < maxNames
 
   return {
@@ -47,6 +50,8 @@ export function createMetrics(): MetricsRegistry {
       }
       buckets.observe(value)
     },
+    limitedCallers,
+    limited: (limit, caller, action) => limitedCallers.add(limit, caller, action),
     snapshot() {
       const all: Record<string, number> = {}
       for (const [name, value] of counters) all[name] = value

@@ -1,6 +1,6 @@
 import { schemeOf, sdkAddresses } from '@ringset/core/base/host-port.ts'
+import { gatewayRank, gatewayRanks } from '@ringset/core/limits/gateway-rank.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import { isAllowedAtGateway, originRefusal } from '@ringset/net/clients/allowed-pages.ts'
 import type { ClientListener } from '@ringset/net/clients/client-listener.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
@@ -57,11 +57,13 @@ export async function openRelayPort(
 function directoryOf(view: TableView, relays: string[], standbys: readonly string[]): Directory {
   const gateways = (view.table?.sets ?? [])
     .flatMap(({ transfers }) => transfers)
-    .flatMap(({ id, nodeId, state, clientAddresses: all }) => {
+    .flatMap(gateway => {
+      const { id, nodeId, clientAddresses: all } = gateway
       const port = all.find(address => address.startsWith(relayScheme))
       if (port === undefined) return []
       const link = `${nodeId}@${port.slice(relayScheme.length)}`
-      const isSpare = state !== 'up' || standbys.includes(id) || isDrained(view.table, nodeId)
+      const rank = gatewayRank(view.table, gateway, { isStandby: standbys.includes(id) })
+      const isSpare = rank !== gatewayRanks.regular
       return [{ id, link, addresses: sdkAddresses(all), isSpare }]
     })
   return { epoch: view.epoch, relays, gateways }

@@ -6,9 +6,7 @@ import * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { isStruct } from '@ringset/net/rpc/plain.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { Account } from '../foundation/budgets/account.ts'
-import { keyLimits } from '../foundation/budgets/budgets.ts'
-import { CallWork } from '../foundation/budgets/call-work.ts'
+import { Budgets } from '../foundation/budgets/budgets.ts'
 import { keyShape, rulesOf, userShape } from './admission.ts'
 import { binaryAnswers, encodeAnswer, jsonAnswers } from './answer-pieces.ts'
 import { binaryRequests, jsonRequests } from './wire.ts'
@@ -107,6 +105,7 @@ describe('a request', () => {
 
 describe('an answer in pieces', () => {
   const clock = { nowMs: () => performance.now(), wallMs: Date.now }
+  const budgets = new Budgets({ readBytesPerSecondPerUser: 0, sendBytesPerSecondPerUser: 0 }, clock)
   const text = fc.nat(3).map(n => '"\u0001é'.repeat(n * 4_000))
   const message = fc.record({ msgid: fc.nat(), text })
 
@@ -118,7 +117,7 @@ describe('an answer in pieces', () => {
       nextPageToken: fc.option(text, { nil: undefined })
     })
     const isSame = fc.asyncProperty(answers, async answer => {
-      const work = new CallWork(new Account(keyLimits, clock), false)
+      const work = budgets.admit('key', budgets.keyWork)
       const json = Buffer.concat(await encodeAnswer(jsonAnswers, schema, answer, work))
       expect(json.toString()).toBe(jsonAnswers.whole(schema, answer).toString())
       expect(work.spentBytes).toBeGreaterThanOrEqual(json.length)

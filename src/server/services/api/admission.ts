@@ -7,7 +7,7 @@ import { checkShape, type ShapeLimits } from '@ringset/core/protocol/work/json-s
 import { max_items, required, values } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { isStruct } from '@ringset/net/rpc/plain.ts'
 
-/* What is checked of a request before it is converted, which takes much longer (ADR 256). */
+/* What is checked of a request before it is converted, which takes much longer (ADR 310). */
 
 /** A user can name all members of a group that is not large. */
 export const userShape: ShapeLimits = { values: 6_000, depth: 32 }

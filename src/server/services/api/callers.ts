@@ -1,20 +1,16 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Clock } from '@ringset/core/base/ports.ts'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
-import { type Rate, rateOf, TokenBucket } from '@ringset/core/base/token-bucket.ts'
+import type { Account } from '@ringset/core/limits/account.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import type { StoredBot } from '@ringset/core/protocol/records/bot-records.ts'
 import { type ApiKey, rolesScope } from '@ringset/core/protocol/table/api-keys.ts'
 import type { RoutingTable, Tenant } from '@ringset/core/protocol/table/table.ts'
-import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { hashOfApiKey } from '@ringset/net/clients/token.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import type { ApiOperator } from '@ringset/net/rpc/api-calls.ts'
 import { LRUCache } from 'lru-cache'
-import type { ClusterConfig } from '#config/schema/schema.ts'
 import { Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
-import { Account } from '../foundation/budgets/account.ts'
-import { type InputMeter, keyLimits, type UserAccount } from '../foundation/budgets/budgets.ts'
-import { CallWork } from '../foundation/budgets/call-work.ts'
+import type { InputMeter } from '../foundation/budgets/budgets.ts'
+import type { CallWork } from '../foundation/budgets/call-work.ts'
 import { ConnectTokens } from '../foundation/callers/connect-tokens.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { keyShape, userShape } from './admission.ts'
@@ -24,8 +20,6 @@ export const requestBytes = 1024 * 1024
 export const callsPerKey = 256
 /** This many of them may wait for handlers. The others remain for messages. */
 const handlerCallsMax = 128
-/** The calls of this time may arrive at once. */
-const burstMs = 2_000
 /** This many requests to sets count as one call of a key. */
 const requestsPerCall = 8
 
@@ -50,6 +44,29 @@ export function operatorCaller(operator: ApiOperator): Caller {
   return { ...operator, owns: () => true, hasScope: () => true, charge: () => {} }
 }
 
+/** What a call does, as far as the limits differ. */
+export type CallClass = 'plain' | 'handler' | 'sync'
+
+/** The limits on the number of calls at one server. */
+export class CallLimits {
+  readonly context: ServiceContext
+  readonly ofKeys: Limiter
+  readonly ofUsers: Limiter
+  /** Other users decide how often a user calls `Sync`, so it does not count for `ofUsers`. */
+  readonly ofSync: Limiter
+  readonly ofHandlers: Limiter
+
+  constructor(context: ServiceContext) {
+    const env = limiterEnv(context)
+    const pacing = { seats: callsPerKey }
+    this.context = context
+    this.ofKeys = new Limiter('keyCalls', env, () => context.config.api.callsPerSecond, pacing)
+    this.ofUsers = new Limiter('userCalls', env, botLimits.callsPerSecond, pacing)
+    this.ofSync = new Limiter('syncCalls', env, botLimits.callsPerSecond, pacing)
+    this.ofHandlers = new Limiter('handlerCalls', env, 0, { seats: handlerCallsMax })
+  }
+}
+
 /** A key, and its use of this server. */
 export class KeyCaller implements Caller {
   readonly via = 'api'
@@ -58,26 +75,17 @@ export class KeyCaller implements Caller {
   readonly name: string
   readonly key: ApiKey
   readonly tenant: Tenant | undefined
-  readonly #config: ClusterConfig
-  readonly #clock: Clock
-  readonly #rate: Rate
-  readonly #bucket: TokenBucket
-  #account: Account | undefined
-  #calls = 0
-  #handlerCalls = 0
+  protected readonly limits: CallLimits
 
-  constructor(key: ApiKey, table: RoutingTable, config: ClusterConfig, clock: Clock) {
+  constructor(key: ApiKey, table: RoutingTable, limits: CallLimits) {
     this.name = key.name
     this.key = key
     this.tenant = table.tenants.find(({ id }) => id === key.tenant)
-    this.#config = config
-    this.#clock = clock
-    this.#rate = rateOf(this.callsPerSecond, burstMs)
-    this.#bucket = new TokenBucket(this.#rate, clock.nowMs())
+    this.limits = limits
   }
 
   get callsPerSecond(): number {
-    return this.key.callsPerSecond || this.#config.api.callsPerSecond
+    return this.key.callsPerSecond || this.limits.context.config.api.callsPerSecond
   }
 
   owns(name: string): boolean {
@@ -91,37 +99,34 @@ export class KeyCaller implements Caller {
     return this.key.scopes.includes(scope)
   }
 
-  /** Counts a call; `leave` must follow. Throws RATE_LIMITED. */
-  enter(isForHandler = false): void {
-    if (isForHandler && this.#handlerCalls >= handlerCallsMax) {
-      throw new RingsetError('RATE_LIMITED', `${handlerCallsMax} calls wait for handlers`)
+  /** Counts a call, and returns the function that ends it. Throws RATE_LIMITED. */
+  enter(callClass: CallClass): () => void {
+    const calls = this.callsOf(callClass)
+    if (callClass !== 'handler') {
+      calls.enter()
+      return () => calls.leave()
     }
-    if (this.#calls >= callsPerKey) {
-      throw new RingsetError('RATE_LIMITED', `the key has ${callsPerKey} calls in progress`)
+    const handlers = this.limits.ofHandlers.of(
+      `${this instanceof UserCaller ? 'user' : 'key'} ${this.name}`
+    )
+    if (!handlers.hasSeat) throw handlers.refuse(1_000)
+    calls.enter()
+    handlers.enter()
+    return () => {
+      calls.leave()
+      handlers.leave()
     }
-    Object.assign(this.#rate, rateOf(this.callsPerSecond, burstMs))
-    if (this.#bucket.take(this.#clock.nowMs()) === 0) {
-      const text = `the key may make ${this.callsPerSecond} calls per second`
-      throw new RingsetError('RATE_LIMITED', text, { retryAfterMs: this.#bucket.waitMs })
-    }
-    this.#calls++
-    if (isForHandler) this.#handlerCalls++
   }
 
   /** Later calls wait longer, so a batch may exceed the capacity of the bucket. */
   charge(calls: number): void {
-    this.#bucket.tokens -= calls
-  }
-
-  leave(isForHandler = false): void {
-    this.#calls--
-    if (isForHandler) this.#handlerCalls--
+    this.callsOf('plain').charge(calls)
   }
 
   /** Begins the work of a call; `end` must follow. Throws RATE_LIMITED. */
-  begin(): CallWork {
-    this.#account ??= new Account(keyLimits, this.#clock)
-    return new CallWork(this.#account, true)
+  begin(_: CallClass): CallWork {
+    const { budgets } = this.limits.context
+    return budgets.admit(this.name, budgets.keyWork)
   }
 
   /** A call counts as several if it has stored several messages, or has sent many requests. */
@@ -129,22 +134,25 @@ export class KeyCaller implements Caller {
     this.charge(Math.max(messages, Math.floor(requests / requestsPerCall), 1) - 1)
   }
 
-  /** Undefined if the bytes of requests are free. */
-  meterInput(): InputMeter | undefined {
-    return undefined
+  /** Receives the body of a call. The bytes of a key are free, so `read` gets no meter. */
+  receive(_: CallClass, read: (meter?: InputMeter) => Promise<Buffer>): Promise<Buffer> {
+    return read()
   }
 
   /** Resolves when a refusal for a limit may be sent. */
   async delayRefusal(): Promise<void> {}
+
+  protected callsOf(_: CallClass): Account {
+    return this.limits.ofKeys.of(this.name, this.callsPerSecond)
+  }
 }
 
 /** A user or a bot. It has no scopes (user-rules.ts), and only isolated tenants confine it. */
 export class UserCaller extends KeyCaller {
   readonly actsAs = this.name
   override readonly shape = userShape
-  readonly #context: ServiceContext
 
-  constructor(name: string, hash: string, context: ServiceContext) {
+  constructor(name: string, hash: string, limits: CallLimits) {
     const { callsPerSecond } = botLimits
     const key = {
       name,
@@ -155,34 +163,37 @@ export class UserCaller extends KeyCaller {
       createdAtMs: 0,
       expiresAtMs: 0
     }
-    super(key, context.table().table!, context.config, context.clock)
-    this.#context = context
+    super(key, limits.context.table().table!, limits)
   }
 
   override owns(name: string): boolean {
-    const { config, directory } = this.#context
+    const { config, directory } = this.limits.context
     return (
       !config.cluster.isolateTenants || directory.prefixOf(name) === directory.prefixOf(this.name)
     )
   }
 
-  override begin(): CallWork {
-    return this.#account().admit()
+  override begin(callClass: CallClass): CallWork {
+    const { budgets } = this.limits.context
+    return budgets.admit(this.name, callClass === 'sync' ? budgets.delivery : budgets.work)
   }
 
-  /** The budget of the user has paid for the work. */
+  /** The limit on work has paid for the requests of the call. */
   override end(): void {}
 
-  override meterInput(): InputMeter {
-    return this.#account().meterInput()
+  override receive(
+    callClass: CallClass,
+    read: (meter: InputMeter) => Promise<Buffer>
+  ): Promise<Buffer> {
+    return this.limits.context.budgets.receive(this.name, callClass === 'handler', read)
   }
 
   override delayRefusal(): Promise<void> {
-    return this.#account().delayRefusal()
+    return this.limits.context.budgets.delayRefusal(this.name)
   }
 
-  #account(): UserAccount {
-    return this.#context.budgets.of(this.name)
+  protected override callsOf(callClass: CallClass): Account {
+    return (callClass === 'sync' ? this.limits.ofSync : this.limits.ofUsers).of(this.name)
   }
 }
 
@@ -199,8 +210,10 @@ export class UserCallers {
   readonly #ports: TokenPorts
   readonly #tokens: ConnectTokens
   readonly #byUid = new LRUCache<string, UserCaller>({ max: 100_000 })
+  readonly #limits: CallLimits
 
-  constructor(ports: TokenPorts) {
+  constructor(ports: TokenPorts, limits: CallLimits) {
+    this.#limits = limits
     this.#ports = ports
     const { tokenKeys, clock } = ports
     const accessOf = async (uid: string) =>
@@ -216,7 +229,7 @@ export class UserCallers {
     const { uid, issuedAtMs } = this.#tokens.claimOf(token)
     if (this.#ports.table().table === undefined) throw new RingsetError('NO_TABLE')
     if (!isConnected) await this.#tokens.check(uid, issuedAtMs)
-    const caller = this.#byUid.get(uid) ?? new UserCaller(uid, '', this.#ports)
+    const caller = this.#byUid.get(uid) ?? new UserCaller(uid, '', this.#limits)
     this.#byUid.set(uid, caller)
     return caller
   }
@@ -226,14 +239,14 @@ export const isToken = (secret: string): boolean => /^rs\d+\./.test(secret)
 
 /** Finds the keys of bots in their records. A replaced key or a ban counts after a second. */
 export class BotCallers {
-  readonly #context: ServiceContext
+  readonly #limits: CallLimits
   readonly #bots = new LRUCache<string, Promise<StoredBot | undefined>>({ max: 10_000, ttl: 1_000 })
   readonly #byHash = new LRUCache<string, BotCaller>({ max: 10_000 })
-  readonly #newKeys: RateLimit
+  readonly #newKeys: Limiter
 
-  constructor(context: ServiceContext) {
-    this.#context = context
-    this.#newKeys = new RateLimit(60_000, context.clock.nowMs, 1_000)
+  constructor(limits: CallLimits) {
+    this.#limits = limits
+    this.#newKeys = new Limiter('unknownBotKeys', limiterEnv(limits.context), 1_000)
   }
 
   /** Rejects with API_KEY_INVALID, RATE_LIMITED, and the errors of the bot's set. */
@@ -242,11 +255,11 @@ export class BotCallers {
     const hash = hashOfApiKey(secret)
     if (uid === undefined) throw new RingsetError('API_KEY_INVALID')
     // Guessed keys must not overload the routers.
-    if (!this.#byHash.has(hash)) this.#newKeys.take('')
-    if (!this.#bots.has(hash)) this.#bots.set(hash, new Bots(this.#context).active(uid))
+    if (!this.#byHash.has(hash)) this.#newKeys.of('').take()
+    if (!this.#bots.has(hash)) this.#bots.set(hash, new Bots(this.#limits.context).active(uid))
     const bot = await this.#bots.get(hash, { allowStale: true })
     if (bot?.keyHash !== hash) throw new RingsetError('API_KEY_INVALID')
-    const caller = this.#byHash.get(hash) ?? new BotCaller(uid, hash, this.#context)
+    const caller = this.#byHash.get(hash) ?? new BotCaller(uid, hash, this.#limits)
     this.#byHash.set(hash, caller)
     return caller
   }
@@ -257,16 +270,12 @@ export const secretOf = (authorization: string | undefined): string | undefined 
 
 /** Finds keys in the routing table. A revoked key is refused as soon as the node has the table. */
 export class KeyCallers {
-  readonly #view: () => TableView
-  readonly #config: ClusterConfig
-  readonly #clock: Clock
+  readonly #limits: CallLimits
   #table: RoutingTable | undefined
   #byHash = new Map<string, KeyCaller>()
 
-  constructor(view: () => TableView, config: ClusterConfig, clock: Clock) {
-    this.#view = view
-    this.#config = config
-    this.#clock = clock
+  constructor(limits: CallLimits) {
+    this.#limits = limits
   }
 
   /** Throws API_KEY_INVALID, API_KEY_EXPIRED and NO_TABLE. */
@@ -280,20 +289,17 @@ export class KeyCallers {
     const caller = this.#byHash.get(hashOfApiKey(secret))
     if (caller === undefined) throw new RingsetError('API_KEY_INVALID')
     const { expiresAtMs } = caller.key
-    if (expiresAtMs === 0 || this.#clock.wallMs() < expiresAtMs) return caller
+    if (expiresAtMs === 0 || this.#limits.context.clock.wallMs() < expiresAtMs) return caller
     throw new RingsetError('API_KEY_EXPIRED')
   }
 
   #refresh(): void {
-    const { table } = this.#view()
+    const { table } = this.#limits.context.table()
     if (table === undefined) throw new RingsetError('NO_TABLE')
     if (table === this.#table) return
     this.#table = table
-    const callerOf = (key: ApiKey): KeyCaller => {
-      const known = this.#byHash.get(key.hash)
-      const isSame = JSON.stringify(known?.key) === JSON.stringify(key)
-      return isSame ? known! : new KeyCaller(key, table, this.#config, this.#clock)
-    }
-    this.#byHash = new Map((table.apiKeys ?? []).map(key => [key.hash, callerOf(key)]))
+    this.#byHash = new Map(
+      (table.apiKeys ?? []).map(key => [key.hash, new KeyCaller(key, table, this.#limits)])
+    )
   }
 }

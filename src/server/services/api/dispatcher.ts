@@ -6,6 +6,7 @@ import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import type { RecordRequest } from '@ringset/core/protocol/handlers/request-record.ts'
 import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
 import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
+import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
 import { prices } from '@ringset/core/protocol/work/work.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import {
@@ -27,7 +28,9 @@ import type { CallWork } from '../foundation/budgets/call-work.ts'
 import { type AnswerFormat, encodeAnswer } from './answer-pieces.ts'
 import {
   BotCallers,
+  type CallClass,
   type Caller,
+  CallLimits,
   isToken,
   type KeyCaller,
   KeyCallers,
@@ -76,6 +79,11 @@ const callerLeft = new RingsetError('BAD_REQUEST', 'the connection has ended')
 export const hasEffects = ({ idempotency }: DescMethod): boolean =>
   idempotency === MethodOptions_IdempotencyLevel.IDEMPOTENCY_UNKNOWN
 
+function classOf(method: DescMethod): CallClass {
+  if (method === ServerApi.method.sync) return 'sync'
+  return method === ServerApi.method.request ? 'handler' : 'plain'
+}
+
 /** `SendMessage` has the path `/v1/send-message`. */
 export const pathOf = ({ localName }: DescMethod): string =>
   `/v1/${localName.replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)}`
@@ -113,9 +121,10 @@ export class Dispatcher {
     this.#ports = ports
     this.#log = log
     this.#metrics = metrics
-    this.#keyCallers = new KeyCallers(ports.table, ports.config, ports.clock)
-    this.#botCallers = new BotCallers(ports)
-    this.#userCallers = new UserCallers(ports)
+    const limits = new CallLimits(ports)
+    this.#keyCallers = new KeyCallers(limits)
+    this.#botCallers = new BotCallers(limits)
+    this.#userCallers = new UserCallers(ports, limits)
     this.#failures = new FailureLog(log, 'api_failed')
     this.#bugs = new FailureLog(log, 'api_failed', 'error')
   }
@@ -240,9 +249,8 @@ export class Dispatcher {
   /** Everything that the call does, up to the encoding of its answer, is charged to the caller. */
   async #charged(incoming: Incoming, caller: KeyCaller): Promise<Outcome> {
     const { method, connection } = incoming
-    const work = caller.begin()
-    const isForHandler = method === ServerApi.method.request
-    caller.enter(isForHandler)
+    const work = caller.begin(classOf(method))
+    const leave = caller.enter(classOf(method))
     // The answer stays in memory until the client has read it.
     const closed = new Promise<void>(connection.onClose)
     if (!hasEffects(method) && method !== ServerApi.method.sync) {
@@ -254,8 +262,11 @@ export class Dispatcher {
         const pieces = await encodeAnswer(incoming.answers, method.output, answer, work)
         return { pieces, isReplayed }
       })
+    } catch (error) {
+      // What `Sync` stores is only its own position.
+      throw method === ServerApi.method.sync ? error : afterEffect(error, work.effect)
     } finally {
-      caller.leave(isForHandler)
+      leave()
       caller.end(work)
       void closed.then(() => work.release())
     }
@@ -267,7 +278,7 @@ export class Dispatcher {
     requirePermission(caller, described)
     const field = ownFieldOf(described)
     const defaults = actsAs && field ? { [field]: actsAs } : {}
-    const body = await incoming.receive(work, caller.meterInput())
+    const body = await caller.receive(classOf(described), meter => incoming.receive(work, meter))
     work.debit(body.length)
     await work.pace()
     const admitted = await incoming.requests(described.input, body, caller.shape)
@@ -284,6 +295,7 @@ export class Dispatcher {
     await verify()
     const origin = { secret: secretOf(authorization)!, connection: incoming.connection, verify }
     await work.pace()
+    if (described.idempotency !== MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS) work.accept()
     return await this.#execute(caller, described, request, idempotencyKey, origin)
   }
 

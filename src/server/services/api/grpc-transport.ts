@@ -77,7 +77,7 @@ export class GrpcTransport {
   readonly #options: HttpServerOptions
   readonly #dispatcher: Dispatcher
   readonly #origins: ClientOrigins
-  readonly #pacer = new SocketPacer()
+  readonly #pacer: SocketPacer
   readonly #connections = new Set<Connection>()
   /** The connections that have not shown a key or a token yet, oldest first. */
   readonly #anonymous = new Set<Connection>()
@@ -86,7 +86,8 @@ export class GrpcTransport {
   constructor(options: HttpServerOptions, dispatcher: Dispatcher) {
     this.#options = options
     this.#dispatcher = dispatcher
-    this.#origins = new ClientOrigins(options.limits, options.clock)
+    this.#pacer = new SocketPacer(options.metrics)
+    this.#origins = new ClientOrigins(options.limits, options.clock, options.metrics)
     this.server = createServer({ noDelay: true }, plain => {
       const connection = this.#accept(plain)
       if (connection === undefined) return
@@ -212,8 +213,8 @@ export class GrpcTransport {
       for await (const request of stream.iterator({ destroyOnReturn: false })) {
         this.#addUnread(connection, -prefixBytes - request.length)
         const caller = await this.#dispatcher.authenticate(authorization)
-        caller.enter()
-        caller.leave()
+        const leave = caller.enter('plain')
+        leave()
         await new Promise(resolve => stream.write(reflect(request), resolve))
       }
       stream.end()

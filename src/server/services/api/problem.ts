@@ -77,7 +77,7 @@ function statusOf(code: ErrorCode): number {
 export function problemOf(thrown: unknown): Plain<Problem> {
   const error = thrown instanceof RingsetError ? thrown : new RingsetError('INTERNAL')
   const code = error.code === 'MESSAGE_ID_REUSED' ? 'IDEMPOTENCY_KEY_REUSED' : error.code
-  const { summary, remedy, outcome } = errorCodes[code]
+  const { summary, remedy } = errorCodes[code]
   const status = statusOf(code)
   const retry = errorCodes[code].retry || status === 503
   const retryAfterMs = Math.ceil(Number(error.facts.retryAfterMs)) || defaultRetryMs
@@ -90,7 +90,7 @@ export function problemOf(thrown: unknown): Plain<Problem> {
     status,
     code,
     reason,
-    outcome,
+    outcome: error.outcome,
     retry,
     retryAfterMs: retry ? retryAfterMs : undefined
   }

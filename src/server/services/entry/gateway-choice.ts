@@ -1,9 +1,9 @@
 import { type ClientScheme, hasScheme } from '@ringset/core/base/host-port.ts'
 import { emptyHash, extendHash, hashValue } from '@ringset/core/base/text-hash.ts'
+import { gatewayRank, gatewayRanks } from '@ringset/core/limits/gateway-rank.ts'
 import { tenantOf } from '@ringset/core/protocol/table/slot-of.ts'
 import type { SetEntry, TransferEntry } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { ChoiceRules, ClientTraits } from './choice-rules.ts'
 import type { GatewayLoad } from './gateway-loads.ts'
 
@@ -23,6 +23,8 @@ export interface RankedGateway {
   readonly zone: string
   readonly weight: number
   readonly standby: boolean
+  /** See `gatewayRank`. */
+  readonly rank: number
   /** Undefined if it is unknown. */
   readonly load: GatewayLoad | undefined
   readonly addresses: readonly string[]
@@ -59,8 +61,6 @@ const gatewaysMax = 16
 const fallbackSets = 3
 const defaultPool = 'default'
 
-/** A stopped gateway is listed last: the table may be old, and the gateway may run again. */
-const ranks = { up: 0, full: 1, standby: 2, draining: 3, down: 4 } as const
 /** A gateway is full when less than this share of its connections is free. */
 const reserve = 0.05
 /** Steps per doubling of the free connections. Smaller changes do not change the order. */
@@ -140,13 +140,19 @@ function gatewaysOf(
   { schemes }: GatewayQuery
 ): RankedGateway[] {
   return set.transfers.flatMap(({ id, nodeId: node, state: listed, weight, clientAddresses }) => {
-    const state = listed === 'up' && isDrained(table, node) ? 'draining' : listed
     const addresses = ofSchemes(clientAddresses, schemes)
     if (addresses.length === 0) return []
     const unknown = { zone: set.zone, pool: defaultPool, weight: 1, standby: false }
     const facts = rules.gateways.get(id) ?? unknown
     const load = loads.of(id)
-    return [{ id, node, state, ...facts, weight: weight * facts.weight, load, addresses }]
+    const isFull = load !== undefined && load.connections > load.capacity * (1 - reserve)
+    const rank = gatewayRank(
+      table,
+      { state: listed, nodeId: node },
+      { isStandby: facts.standby, isFull }
+    )
+    const state = listed === 'up' && rank >= gatewayRanks.drained ? 'draining' : listed
+    return [{ id, node, state, rank, ...facts, weight: weight * facts.weight, load, addresses }]
   })
 }
 
@@ -163,7 +169,7 @@ function ranked(
     : byCost(gateways, ({ id, weight }) => costOf(uid, id, weight * free(id)))
   return order.sort(
     (a, b) =>
-      rankOf(a) - rankOf(b) ||
+      a.rank - b.rank ||
       other(pool, a.pool) - other(pool, b.pool) ||
       other(zone, a.zone) - other(zone, b.zone)
   )
@@ -182,12 +188,6 @@ function orderOfRoom(gateways: readonly RankedGateway[], room: string): RankedGa
   return byCost(gateways, ({ id, weight }) => costOf(`room/${room}`, id, weight)).sort(
     (a, b) => isCrowded(a) - isCrowded(b)
   )
-}
-
-function rankOf({ state, load, standby }: RankedGateway): number {
-  if (state === 'up' && standby) return ranks.standby
-  const isFull = load !== undefined && load.connections > load.capacity * (1 - reserve)
-  return ranks[state === 'up' && isFull ? 'full' : state]
 }
 
 /** By gateway, rounded. An unknown number counts as the average of the known ones. */

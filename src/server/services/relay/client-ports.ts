@@ -52,7 +52,7 @@ export class ClientPorts {
     const greetings = Math.min(greetingsMax, Math.ceil(limits.connections / 4))
     this.#options = options
     this.#accepted = new AcceptedConnections(limits.connections, greetings)
-    this.#origins = new ClientOrigins(limits, clock)
+    this.#origins = new ClientOrigins(limits, clock, options.metrics)
     // The gateway checks the origin of a page.
     const sizes = { messageBytes: limits.frameBytes, unauthenticatedBytes: greetingBytes }
     this.#webSockets = new WebSocketAcceptor({ ...sizes, pages: undefined, log, metrics })

@@ -1,4 +1,4 @@
-import type { LinkWindow } from '@ringset/core/base/retry/link-window.ts'
+import type { LinkWindow } from '@ringset/core/limits/link-window.ts'
 import { type CarryMode, TableCarrier } from '@ringset/core/protocol/carrier.ts'
 import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
 import { observerEndpoint } from '@ringset/core/protocol/endpoint.ts'

@@ -1,7 +1,7 @@
 import { ByteWriter } from '@ringset/core/base/bytes.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
-import { LinkWindow } from '@ringset/core/base/retry/link-window.ts'
+import { LinkWindow } from '@ringset/core/limits/link-window.ts'
 import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
 import { decodeFrame, encodeFrame } from '@ringset/core/protocol/packets/frame.ts'
 import { answer, isUrgent, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'

@@ -12,6 +12,11 @@ export class ConnectionTable {
     return this.#ofUser.size
   }
 
+  /** The number of the open connections of a user. */
+  countOf(uid: string): number {
+    return this.#ofUser.get(uid) ?? 0
+  }
+
   get size(): number {
     return this.#byId.size
   }

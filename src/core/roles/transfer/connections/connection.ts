@@ -1,9 +1,9 @@
 import type { SmallMap } from '#base/collections/small-map.ts'
 import type { ClientScheme } from '#base/host-port.ts'
 import type { WheelEntry } from '#base/timer-wheel.ts'
+import type { Pause } from '#limits/set-load.ts'
 import type { Page, Route } from '#protocol/packets/layouts.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
-import type { Pause } from '../requests/set-load.ts'
 import type { RecentPushes } from './recent-pushes.ts'
 
 /** A user whom connections of this gateway watch. */

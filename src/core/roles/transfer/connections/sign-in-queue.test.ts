@@ -1,9 +1,11 @@
 import { TransferHarness } from '@ringset/test/support/transfer-harness.ts'
 import { expect, it } from 'vitest'
+import { signInRule } from '#limits/sign-in-window.ts'
 import { packet } from '#protocol/packets/packet.ts'
-import { firstWindow } from './admission-window.ts'
+import { p2pSession } from '#protocol/session.ts'
 import { queuedMs, signInWaitMs } from './sign-in-queue.ts'
 
+const firstWindow = signInRule.first
 const registered = { newerConnSeq: 0, position: { slotEpoch: 1, index: 5 } }
 
 /** A gateway whose window is full, and behind which this many idle clients wait. */
@@ -75,4 +77,21 @@ it('only a set whose leader does not answer is reported as unavailable', () => {
   expect(harness.links.closed.size).toBe(0)
   harness.pass(2_000)
   expect([...harness.links.closed]).toEqual(connIds.map(connId => [connId, 'SET_UNAVAILABLE']))
+})
+
+it.for([
+  { cause: 'a hook', hookMs: 200, admitted: firstWindow },
+  { cause: 'the set', hookMs: undefined, admitted: 1 }
+])('a message that $cause delays leaves room for $admitted sign-ins', ({ hookMs, admitted }) => {
+  const harness = new TransferHarness()
+  const connId = harness.online()
+  const stored = { msgid: 1, duplicate: false, atMs: 1 }
+  const session = p2pSession(harness.uid, harness.uid)
+  harness.send(connId, 1, undefined, session)
+  harness.reply(harness.take('APPEND')[0]!, 'APPEND_OK', stored)
+  harness.send(connId, 2, undefined, session)
+  harness.pass(200)
+  harness.reply(harness.take('APPEND')[0]!, 'APPEND_OK', { ...stored, hookMs })
+  for (let i = 0; i < 30; i++) harness.connect(harness.open(), harness.uid, `device ${i}`)
+  expect(harness.take('REGISTER')).toHaveLength(admitted)
 })

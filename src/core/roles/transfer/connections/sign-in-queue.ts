@@ -1,8 +1,8 @@
 import { RingsetError } from '#base/errors.ts'
+import { SignInWindow } from '#limits/sign-in-window.ts'
 import type { ClientLinks } from '#protocol/client-links.ts'
 import { packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
-import { AdmissionWindow } from './admission-window.ts'
 import type { Connection } from './connection.ts'
 
 /** A client gives up after 8 s, and a registration may take some of them. */
@@ -37,7 +37,7 @@ export interface SignInPorts {
 }
 
 /**
- * The one queue in which sign-ins wait for the `AdmissionWindow`. A client that understands QUEUED
+ * The one queue in which sign-ins wait for the `SignInWindow`. A client that understands QUEUED
  * keeps its place while the set works, because a refusal costs almost as much as a success
  * (ADR 245, ADR 248).
  */
@@ -45,7 +45,7 @@ export class SignInQueue {
   readonly #env: RoleEnv
   readonly #links: ClientLinks
   readonly #ports: SignInPorts
-  readonly #window = new AdmissionWindow()
+  readonly #window = new SignInWindow()
   /** Oldest first. */
   readonly #queues: Readonly<Record<Urgency, Map<Connection, Register>>> = {
     urgent: new Map(),

@@ -1,5 +1,5 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
-import { rateOf, TokenBucket, TokenBuckets } from '#base/token-bucket.ts'
+import { Limiter } from '#limits/limiter.ts'
 import { type Packet, packet, priorities } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { peerOf, readSession } from '#protocol/session.ts'
@@ -8,7 +8,6 @@ import type { LogicCaller } from '../requests/logic-caller.ts'
 
 /** Average rate of one user over all connections of the gateway, and the longest burst. */
 const signalsPerSecond = 2
-const burstMs = 5_000
 
 /**
  * Forwards the signals of users once. Signals above the limit of their user are dropped without an
@@ -17,15 +16,12 @@ const burstMs = 5_000
 export class Signals {
   readonly #env: RoleEnv
   readonly #caller: LogicCaller
-  readonly #rates = new TokenBuckets(rateOf(signalsPerSecond, burstMs), TokenBucket)
+  readonly #rates: Limiter
 
   constructor(env: RoleEnv, caller: LogicCaller) {
     this.#env = env
     this.#caller = caller
-  }
-
-  tick(): void {
-    this.#rates.sweep(this.#env.nowMs(), () => true)
+    this.#rates = new Limiter('signals', env, signalsPerSecond)
   }
 
   /** @returns why the signal is invalid. */
@@ -35,8 +31,7 @@ export class Signals {
     const peer = parts.type === 'group' ? '' : peerOf(parts, uid)
     if (payload.uid !== uid || peer === undefined || payload.piece) return 'FORBIDDEN'
     if (payload.name === '') return 'BAD_PACKET'
-    const nowMs = this.#env.nowMs()
-    const accepted = peer !== uid && this.#rates.of(uid, nowMs).take(nowMs) > 0
+    const accepted = peer !== uid && this.#rates.of(uid).tryTake() === 0
     const sent =
       accepted && this.#caller.post(packet('SIGNAL', payload, { priority: priorities.low }))
     this.#env.metrics.count(sent ? 'transfer_signals_total' : 'transfer_signals_dropped_total')

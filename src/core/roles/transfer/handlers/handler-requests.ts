@@ -11,7 +11,7 @@ import { answer, errorPayload, type Packet, packet } from '#protocol/packets/pac
 import type { RoleEnv } from '#protocol/role.ts'
 import { tenantOf } from '#protocol/table/slot-of.ts'
 import type { Connection } from '../connections/connection.ts'
-import { UserBudgets } from '../requests/user-budgets.ts'
+import { WorkQueue } from '../requests/work-queue.ts'
 import type { TransferOptions } from '../transfer-options.ts'
 import { type HandlerInstance, Instances } from './instances.ts'
 
@@ -76,7 +76,7 @@ export class HandlerRequests implements Ticking {
   readonly #env: RoleEnv
   readonly #links: ClientLinks
   readonly #options: TransferOptions
-  readonly #budgets: UserBudgets<Pending>
+  readonly #budgets: WorkQueue<Pending>
   readonly #pending = new Map<number, Pending>()
   /** Those for which there is no instance yet. */
   readonly #unplaced = new Set<Pending>()
@@ -92,13 +92,9 @@ export class HandlerRequests implements Ticking {
     this.#options = options
     this.#wheel = new TimerWheel(env.nowMs())
     this.instances = new Instances(env, options.hashApiKey, instance => this.#lost(instance))
-    this.#budgets = new UserBudgets({
-      get bytesPerSecond() {
-        return options.limits.readBytesPerSecond
-      },
-      atOnce: pendingMax.ofUser,
-      start: pending => this.#begin(pending)
-    })
+    this.#budgets = new WorkQueue('handlerWork', env, options, pendingMax.ofUser, pending =>
+      this.#begin(pending)
+    )
   }
 
   get pending(): number {
@@ -128,7 +124,7 @@ export class HandlerRequests implements Ticking {
   }
 
   tick(nowMs: number): number {
-    this.#budgets.tick(nowMs)
+    this.#budgets.tick()
     this.#wheel.advance(nowMs, this.#expire)
     if (nowMs >= this.#sweepAtMs) {
       this.#sweepAtMs = nowMs + 1_000
@@ -174,7 +170,7 @@ export class HandlerRequests implements Ticking {
     this.#ofUsers.add(uid, 1)
     this.#pendingBytes += data.length
     this.#wheel.schedule(pending, pending.deadlineAtMs)
-    this.#budgets.run(uid, pending, priceOf(pending), nowMs)
+    this.#budgets.run(uid, pending, priceOf(pending))
   }
 
   #refusalOf(pending: Pending): RingsetError | undefined {
@@ -184,7 +180,7 @@ export class HandlerRequests implements Ticking {
     const isFull =
       this.#pending.size >= pendingMax.ofGateway || this.#pendingBytes >= pendingMax.bytesOfGateway
     if (isFull || this.#ofUsers.get(uid) >= pendingMax.ofUser) return busy()
-    const retryAfterMs = this.#budgets.retryAfterMs(uid, priceOf(pending), pending.startedAtMs)
+    const retryAfterMs = this.#budgets.admit(uid, priceOf(pending))
     return retryAfterMs > 0 ? new RingsetError('RATE_LIMITED', '', { retryAfterMs }) : undefined
   }
 
@@ -305,7 +301,7 @@ export class HandlerRequests implements Ticking {
     if (!pending.isCharged) return
     const priceBytes = priceOf(pending)
     const resultBytes = result instanceof RingsetError ? 0 : result.data.length
-    this.#budgets.finished(uid, priceBytes, priceBytes + resultBytes, this.#env.nowMs())
+    this.#budgets.finished(uid, priceBytes, priceBytes + resultBytes)
   }
 
   #reply({ asker, request, tenant, instance, startedAtMs }: Pending, result: Result): void {

@@ -20,6 +20,7 @@ import { isGroup } from '#protocol/session.ts'
 import { prices, workOfValue } from '#protocol/work/work.ts'
 import type { RouteClient } from '../../route/route-client.ts'
 import type { Connection } from '../connections/connection.ts'
+import type { ConnectionTable } from '../connections/connection-table.ts'
 import { RecentPushes } from '../connections/recent-pushes.ts'
 import type { FanOut } from '../delivery/fan-out.ts'
 import { Interests } from '../delivery/interests.ts'
@@ -31,10 +32,12 @@ import { Signals } from '../delivery/signals.ts'
 import { Watches } from '../delivery/watches.ts'
 import type { TransferOptions } from '../transfer-options.ts'
 import type { LogicCaller, LogicRequest, LogicResult } from './logic-caller.ts'
-import { UserBudgets } from './user-budgets.ts'
+import { WorkQueue } from './work-queue.ts'
 
 /** The price of one contact whose presence is read until the next heartbeat. */
 const watchedCostBytes = 64
+/** Each device of a sender gets a copy of its message. The price of a message covers this many. */
+const freeDevices = 4
 const historyMessages = 1_000
 /**
  * A request of a few bytes returns a page of about 256 KiB: the limit prevents that one user keeps
@@ -86,10 +89,11 @@ export class ClientRequests {
   readonly #env: RoleEnv
   readonly #links: ClientLinks
   readonly #caller: LogicCaller
+  readonly #connections: ConnectionTable
   readonly #options: TransferOptions
   /** Size of the unanswered messages of each user, including the cost of each message. */
   readonly #heldBytes = new Tally()
-  readonly #reads: UserBudgets<Read>
+  readonly #reads: WorkQueue<Read>
   readonly #signals: Signals
   readonly #receipts: Receipts
   #heartbeats: SyncPart[] = []
@@ -101,8 +105,10 @@ export class ClientRequests {
     route: RouteClient,
     caller: LogicCaller,
     fanOut: FanOut,
+    connections: ConnectionTable,
     options: TransferOptions
   ) {
+    this.#connections = connections
     this.#env = env
     this.#links = links
     this.#caller = caller
@@ -114,13 +120,7 @@ export class ClientRequests {
     this.#options = options
     this.#signals = new Signals(env, caller)
     this.watches = new Watches(env, links, caller)
-    this.#reads = new UserBudgets({
-      get bytesPerSecond() {
-        return options.limits.readBytesPerSecond
-      },
-      atOnce: readsAtOnce,
-      start: asked => this.#read(asked)
-    })
+    this.#reads = new WorkQueue('work', env, options, readsAtOnce, asked => this.#read(asked))
   }
 
   /** The parts with timeouts or background work. */
@@ -131,7 +131,6 @@ export class ClientRequests {
     }
     const expiries = (): number => {
       this.repeats.tick()
-      this.#signals.tick()
       return restMs
     }
     const receipts = (): number => this.#receipts.tick(this.#caller.queueDelayMs)
@@ -220,12 +219,17 @@ export class ClientRequests {
       submit,
       this.#options.times.submitDeadlineMs,
       (result, workBytes) => {
-        this.#links.charge(uid, workBytes)
+        this.#links.charge(uid, workBytes + this.#workOfCopies(uid))
         this.#env.metrics.observe('transfer_ack_ms', this.#env.nowMs() - heardAtMs)
         this.#heldBytes.add(connection.uid, -costBytes)
         this.#submitted(connection, request, result)
       }
     )
+  }
+
+  /** The work to send a message or an event of a group to the devices of its author. */
+  #workOfCopies(uid: string): number {
+    return Math.max(this.#connections.countOf(uid) - freeDevices, 0) * prices.ownDevice
   }
 
   #submitted(connection: Connection, request: Packet<'SEND'>, result: LogicResult<'APPEND'>): void {
@@ -284,7 +288,7 @@ export class ClientRequests {
 
   /** A heartbeat is answered before the history requests of the user's other devices. */
   #sync(part: SyncPart): void {
-    this.#reads.run(part.connection.uid, part, part.costBytes, this.#env.nowMs(), true)
+    this.#reads.run(part.connection.uid, part, part.costBytes, true)
   }
 
   #forward(connection: Connection, received: Packet): void {
@@ -299,12 +303,11 @@ export class ClientRequests {
 
   #query(connection: Connection, request: Read['request']): void {
     const { uid } = connection
-    const nowMs = this.#env.nowMs()
     const costBytes = this.#reads.expectedBytes(uid)
-    const retryAfterMs = this.#reads.retryAfterMs(uid, costBytes, nowMs)
+    const retryAfterMs = this.#reads.admit(uid, costBytes)
     if (retryAfterMs > 0) this.#rateLimit(connection, request, retryAfterMs)
     else if (this.#admit(connection, request)) {
-      this.#reads.run(uid, { connection, request, costBytes }, costBytes, nowMs)
+      this.#reads.run(uid, { connection, request, costBytes }, costBytes)
     }
   }
 
@@ -396,7 +399,8 @@ export class ClientRequests {
         connection.inFlight--
         // The set does not answer: each waiting request would wait for the whole timeout again.
         if (failed && errorCodes[result.code].retry) this.#failWaiting(uid, result)
-        this.#finished(read, costOf(result, workBytes))
+        const copiesBytes = kind === 'GROUP_CHANGE' ? this.#workOfCopies(uid) : 0
+        this.#finished(read, costOf(result, workBytes) + copiesBytes)
         const isOpen = connection.phase === 'open'
         if (isOpen && !failed) {
           this.#links.send(connection.connId, answer(request, answerKind, result.payload))
@@ -411,7 +415,7 @@ export class ClientRequests {
 
   #finished({ connection, costBytes }: Read, workBytes: number): void {
     this.#env.metrics.count('user_work_bytes_total', workBytes)
-    this.#reads.finished(connection.uid, costBytes, workBytes, this.#env.nowMs())
+    this.#reads.finished(connection.uid, costBytes, workBytes)
   }
 
   #failWaiting(uid: string, error: RingsetError): void {

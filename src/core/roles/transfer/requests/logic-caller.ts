@@ -3,6 +3,7 @@ import { type ErrorCode, errorCodeOf, errorCodes } from '#base/error-codes/error
 import { RingsetError } from '#base/errors.ts'
 import { type PendingEntry, PendingTable } from '#base/pending-table.ts'
 import { backoffMs, withJitter } from '#base/retry/backoff.ts'
+import { type Sender, SetLoad } from '#limits/set-load.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { answerTo, type PayloadOf, type RequestWith } from '#protocol/packets/kinds.ts'
 import { messageBytes } from '#protocol/packets/message-header.ts'
@@ -18,7 +19,6 @@ import {
 import { type SetQuota, SetQuotas } from '../../route/set-quotas.ts'
 import { LogicPicker } from './logic-picker.ts'
 import { ServiceMeter, servedWithinMs } from './service-meter.ts'
-import { type Sender, SetLoad } from './set-load.ts'
 
 /** Requests that concern one user; logic checks them and forwards them to a router. */
 export type LogicRequest = RequestWith<'gateways'>
@@ -39,7 +39,7 @@ export interface LogicCallerOptions {
   readonly maxHeldBytes: number
   /** Shortest timeout of an attempt; slow answers and failures raise it up to four times. */
   readonly attemptMs: number
-  /** The gateway's own set has acknowledged a message after this time. */
+  /** The gateway's own set has acknowledged a message after this time, not counting the hook. */
   onMessageAnswered?(tookMs: number): void
 }
 
@@ -248,12 +248,14 @@ export class LogicCaller {
     else if (received.kind === answerTo[call.kind]) {
       this.#picker.answered(from)
       const { load } = call.set
-      load.answered()
+      const hookMs = 'hookMs' in received.payload ? (received.payload.hookMs ?? 0) : 0
+      load.answered(hookMs)
       const tookMs = this.#env.nowMs() - call.sentAtMs
       if (call.isFirst) load.roundTrip.sample(tookMs)
       const isOwnMessage =
         call.kind === 'APPEND' && call.set === this.#sets.get(this.#options.setId)
-      if (isOwnMessage && call.isFirst) this.#options.onMessageAnswered?.(tookMs)
+      if (isOwnMessage && call.isFirst)
+        this.#options.onMessageAnswered?.(Math.max(tookMs - hookMs, 0))
       this.#finish(call, received as LogicResult<LogicRequest>)
     } else return false
     if (call.set.deferred.size > 0) this.#startDeferred(call.set)

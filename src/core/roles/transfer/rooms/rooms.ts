@@ -1,7 +1,7 @@
 import { restMs } from '#base/collections/tick-list.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
-import { rateOf, TokenBucket, TokenBuckets } from '#base/token-bucket.ts'
+import { Limiter } from '#limits/limiter.ts'
 import type { ClientLinks } from '#protocol/client-links.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { isFrom } from '#protocol/endpoint.ts'
@@ -21,7 +21,6 @@ const roomsMax = 50_000
 /** Rates of one user over all rooms and all connections of the gateway, and the longest burst. */
 const joinsPerSecond = 8
 const messagesPerSecond = 5
-const burstMs = 4_000
 const sendDeadlineMs = 5_000
 /** Changed numbers of listeners are reported to the home and to the listeners at this interval. */
 const recountMs = 1_000
@@ -35,8 +34,8 @@ export class Rooms {
   readonly #caller: LogicCaller
   readonly #leases: RoomLeases
   readonly #ports: LocalRoomPorts
-  readonly #joinRates = new TokenBuckets(rateOf(joinsPerSecond, burstMs), TokenBucket)
-  readonly #sendRates = new TokenBuckets(rateOf(messagesPerSecond, burstMs), TokenBucket)
+  readonly #joinRates: Limiter
+  readonly #sendRates: Limiter
   readonly #recounted = new Set<LocalRoom>()
   #recountAtMs = 0
   #listeners = 0
@@ -49,6 +48,8 @@ export class Rooms {
     fanOut: FanOut
   ) {
     this.#env = env
+    this.#joinRates = new Limiter('roomJoins', env, joinsPerSecond)
+    this.#sendRates = new Limiter('roomMessages', env, messagesPerSecond)
     this.#links = links
     this.#caller = caller
     this.#leases = new RoomLeases(env, route)
@@ -92,8 +93,6 @@ export class Rooms {
 
   tick(nowMs: number): number {
     this.#leases.tick()
-    this.#joinRates.sweep(nowMs, () => true)
-    this.#sendRates.sweep(nowMs, () => true)
     this.#env.metrics.gauge('room_listeners', this.#listeners)
     if (nowMs >= this.#recountAtMs) this.#recount(nowMs)
     return this.#listeners > 0 ? 0 : restMs
@@ -153,21 +152,17 @@ export class Rooms {
     const publication = { ...payload, uid: connection.uid }
     this.#caller.request('ROOM_PUBLISH', publication, sendDeadlineMs, result => {
       if (result instanceof RingsetError) this.#fail(connection, request, result)
-      else this.#links.send(connection.connId, answer(request, 'ROOM_SEND_OK', result.payload))
+      else {
+        const { id, atMs } = result.payload
+        this.#links.send(connection.connId, answer(request, 'ROOM_SEND_OK', { id, atMs }))
+      }
     })
   }
 
   /** Refuses the request and returns false if the user is over the rate. */
-  #charge(
-    connection: Connection,
-    request: Packet,
-    rates: TokenBuckets<TokenBucket>,
-    cost: number
-  ): boolean {
-    const bucket = rates.of(connection.uid, this.#env.nowMs())
-    const { waitMs } = bucket
-    if (waitMs === 0) bucket.tokens -= cost
-    else this.#refuse(connection, request, 'RATE_LIMITED', waitMs)
+  #charge(connection: Connection, request: Packet, rates: Limiter, cost: number): boolean {
+    const waitMs = rates.of(connection.uid).tryTake(cost)
+    if (waitMs > 0) this.#refuse(connection, request, 'RATE_LIMITED', waitMs)
     return waitMs === 0
   }
 

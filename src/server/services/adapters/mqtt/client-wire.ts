@@ -14,9 +14,9 @@ export interface ClientWire {
   answer(packet: MqttPacket, error: RingsetError | undefined): void
   /** False when the packet was dropped. */
   toGateway(packet: Packet): boolean
-  /** Charges the conversion of a message for the client to the budget of its user. */
+  /** Charges the conversion of a message for the client to the limit `delivery`. */
   debit(workBytes: number): void
-  /** Whether that budget allows the next message. Otherwise the connection is flushed later. */
+  /** Whether that limit allows the next message. Otherwise the connection is flushed later. */
   mayWork(): boolean
   /** Ends the connection. */
   fail(error: RingsetError): void

@@ -218,17 +218,17 @@ export class MqttConnection implements ClientWire {
   }
 
   debit(workBytes: number): void {
-    if (workBytes > 0) this.#env.budgets.of(this.#request!.uid).debit(workBytes)
+    if (workBytes > 0) this.#env.budgets.delivery.of(this.#request!.uid).charge(workBytes)
   }
 
   mayWork(): boolean {
     const { budgets } = this.#env
     const { uid } = this.#request!
     if (this.#isPaced) return false
-    if (budgets.find(uid)?.hasRoom !== false) return true
+    if (budgets.delivery.of(uid).hasRoom) return true
     this.#isPaced = true
     void budgets
-      .run(uid, work => work.pace())
+      .run(uid, work => work.pace(), budgets.delivery)
       .then(() => {
         this.#isPaced = false
         this.#link.wake()

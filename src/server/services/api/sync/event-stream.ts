@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http'
-import { workOfValue } from '@ringset/core/protocol/work/work.ts'
+import { prices, workOfValue } from '@ringset/core/protocol/work/work.ts'
 import { EventSchema, type Problem } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
@@ -45,7 +45,7 @@ export class EventStream {
     const data = event && `data: ${lineOf(jsonOf(EventSchema, event))}\n`
     this.#response.write(`id: ${position}\n${data ?? ''}\n`)
     const work = currentWork()
-    work?.debit(Math.max(workOfValue(event), data?.length ?? 0))
+    work?.debit(prices.streamedEvent + Math.max(workOfValue(event), data?.length ?? 0))
     // The memory of the call is released, because a stream keeps nothing of what it has read for
     // earlier events.
     work?.release()

@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { botCommand, botRecords } from '@ringset/core/protocol/records/bot-records.ts'
 import { isBotUid, isUid, parseSession, readSession } from '@ringset/core/protocol/session.ts'
@@ -77,7 +77,7 @@ function addReads({ routes }: EntryContext, context: ServiceContext): void {
     ({ caller, body }) => streams.of(caller.uid, body.session)
   )
   // Each request may read all members of a large group.
-  const commandReads = new RateLimit(60, context.clock.nowMs)
+  const commandReads = new Limiter('commandReads', limiterEnv(context), 60)
   routes.add(
     {
       method: 'POST',
@@ -88,7 +88,7 @@ function addReads({ routes }: EntryContext, context: ServiceContext): void {
       answer: z.array(botCommand.extend({ bot: z.string() }))
     },
     async ({ caller: { uid }, body }) => {
-      commandReads.take(uid)
+      commandReads.of(uid).take()
       const parts = parseSession(body.session)
       const ofGroup = () =>
         context.asUser(uid).group(parts.routingKey).members({ only: 'bots', limit: botsMax })

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import { serviceFieldsLevel } from '@ringset/core/protocol/packets/message-header.ts'
 import {
   botRecords,
@@ -35,18 +35,25 @@ export class IncomingWebhooks {
   readonly #context: ServiceContext
   readonly #parser: ParserThread
   readonly #webhooks: Collection<StoredWebhook>
-  readonly #creations: RateLimit
-  readonly #posts: RateLimit
-  readonly #postsOfUser: RateLimit
+  readonly #creations: Limiter
+  readonly #posts: Limiter
+  readonly #postsOfUser: Limiter
 
   constructor(context: ServiceContext, parser: ParserThread) {
-    const { nowMs } = context.clock
     this.#context = context
     this.#parser = parser
     this.#webhooks = context.records.collection(botRecords.incoming)
-    this.#creations = new RateLimit(webhookLimits.creationsPerMinute, nowMs)
-    this.#posts = new RateLimit(webhookLimits.postsPerMinute, nowMs)
-    this.#postsOfUser = new RateLimit(webhookLimits.postsPerMinutePerUser, nowMs)
+    this.#creations = new Limiter(
+      'webhookCreations',
+      limiterEnv(context),
+      webhookLimits.creationsPerMinute
+    )
+    this.#posts = new Limiter('webhookPosts', limiterEnv(context), webhookLimits.postsPerMinute)
+    this.#postsOfUser = new Limiter(
+      'creatorPosts',
+      limiterEnv(context),
+      webhookLimits.postsPerMinutePerUser
+    )
   }
 
   /** Like the other calls of admins, it rejects with FORBIDDEN and OUTSIDE_TENANT. */
@@ -69,7 +76,7 @@ export class IncomingWebhooks {
     const { asBackend, asUser, clock, directory } = this.#context
     await this.#requireAdmin(admin, group)
     await asUser(admin).check(groupSession(group))
-    this.#creations.take(admin)
+    this.#creations.of(admin).take()
     if ((await this.#webhooks.list(group)).items.length >= webhooksPerGroup) {
       throw new RingsetError('FORBIDDEN', `a group has at most ${webhooksPerGroup} webhooks`)
     }
@@ -122,8 +129,8 @@ export class IncomingWebhooks {
     if (webhook?.value.secretHash !== secretHash)
       throw new RingsetError('FORBIDDEN', 'no webhook has this address')
     const { uid, createdBy } = webhook.value
-    this.#posts.take(uid)
-    this.#postsOfUser.take(createdBy)
+    this.#posts.of(uid).take()
+    this.#postsOfUser.of(createdBy).take()
     const manager = await this.#managerOf(webhook)
     if (manager === undefined) {
       throw new RingsetError(

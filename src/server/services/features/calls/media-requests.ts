@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import type { StoredCall } from '@ringset/core/protocol/records/call-records.ts'
 import { readKeyFile } from '#config/secrets.ts'
 import type { Caller } from '../../foundation/callers/callers.ts'
@@ -19,12 +19,13 @@ export const linksPerMinute = 120
 export class MediaRequests {
   readonly #config: ServiceContext['config']
   readonly #store: CallStore
-  readonly #links: RateLimit
+  readonly #links: Limiter
 
-  constructor({ config, clock }: ServiceContext, store: CallStore) {
+  constructor(context: ServiceContext, store: CallStore) {
+    const { config } = context
     this.#config = config
     this.#store = store
-    this.#links = new RateLimit(linksPerMinute, clock.nowMs)
+    this.#links = new Limiter('mediaLinks', limiterEnv(context), linksPerMinute)
   }
 
   /** Rejects with CALL_OVER, MEDIA_FAILED, and the refusals of `CallAccess`. */
@@ -32,7 +33,8 @@ export class MediaRequests {
     const store = this.#store
     const { action, leg, source } = request
     const call = await this.#authorize(uid, request)
-    if (action !== 'keep' && action !== 'progress' && action !== 'accept') this.#links.take(uid)
+    if (action !== 'keep' && action !== 'progress' && action !== 'accept')
+      this.#links.of(uid).take()
     // Viewers are not stored. Each sign-in has one link, whatever leg it names.
     const isViewer = call.kind === 'stream' && source !== undefined
     const link = store.linkOf(call, isViewer ? `${signInId} ${uid}` : leg, source)

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import type {
   CallStatus,
   CallUpdate,
@@ -26,17 +26,18 @@ export class Signalling {
   readonly #activeCalls: ActiveCalls
   readonly #config: ServiceContext['config']
   readonly #channel: SignallingChannel
-  readonly #starts: RateLimit
-  readonly #pieces: RateLimit
+  readonly #starts: Limiter
+  readonly #pieces: Limiter
   readonly #credentials: ReturnType<typeof turnCredentials>
 
-  constructor({ records, clock, config }: ServiceContext, store: CallStore) {
+  constructor(context: ServiceContext, store: CallStore) {
+    const { records, config } = context
     this.#store = store
     this.#activeCalls = new ActiveCalls(records, store)
     this.#config = config
     this.#channel = new SignallingChannel(records)
-    this.#starts = new RateLimit(signallingLimits.startsPerMinute, clock.nowMs)
-    this.#pieces = new RateLimit(signallingLimits.chunksPerMinute, clock.nowMs)
+    this.#starts = new Limiter('callStarts', limiterEnv(context), signallingLimits.startsPerMinute)
+    this.#pieces = new Limiter('callChunks', limiterEnv(context), signallingLimits.chunksPerMinute)
     this.#credentials = turnCredentials(config.calls.turn)
   }
 
@@ -57,7 +58,7 @@ export class Signalling {
     const place = callTargetOf(request.place)
     const { kind } = place
     const { leg, hasVideo } = request
-    this.#starts.take(uid)
+    this.#starts.of(uid).take()
     const mayRing = await store.access.checkStart(uid, place, request.number)
     const wanted = {
       id: randomBytes(8).toString('hex'),
@@ -132,7 +133,9 @@ export class Signalling {
     const stored = await Promise.all(
       request.pieces.map(
         chunk =>
-          isOfPeer(chunk) && this.#pieces.tryTake(uid) === 0 && this.#channel.put(call, leg, chunk)
+          isOfPeer(chunk) &&
+          this.#pieces.of(uid).tryTake() === 0 &&
+          this.#channel.put(call, leg, chunk)
       )
     )
     const isDone = (chunk: SignallingChunk): boolean =>

@@ -1,7 +1,8 @@
 import { timingSafeEqual } from 'node:crypto'
 import send from '@fastify/send'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { networkOf } from '@ringset/core/base/rate-limit.ts'
+import { networkOf } from '@ringset/core/base/network-of.ts'
+import { Limiter, type LimiterEnv } from '@ringset/core/limits/limiter.ts'
 import { fileIdPattern, fileLimits } from '@ringset/core/protocol/files.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { readSession } from '@ringset/core/protocol/session.ts'
@@ -10,7 +11,6 @@ import { z } from 'zod'
 import { storedFilePath } from '#config/data-folder.ts'
 import type { ExamineField } from '../../foundation/routes/examine-field.ts'
 import type { EntryContext, EntryService } from '../../foundation/routes/service.ts'
-import { DownloadBudget } from './download-budget.ts'
 import type { FileRef } from './file-catalog.ts'
 import type { Files } from './files.ts'
 import type { FolderStore } from './folder-store.ts'
@@ -197,6 +197,17 @@ function addContents(
   )
 }
 
+/** A page may load many thumbnails at once. */
+const downloadsPerReader = 128
+
+function downloadLimits({ settings }: Files, env: LimiterEnv) {
+  const seats = downloadsPerReader
+  return {
+    downloads: new Limiter('downloads', env, () => settings.downloadsPerMinute, { seats }),
+    downloadBytes: new Limiter('downloadBytes', env, () => settings.downloadBytesPerMinute)
+  }
+}
+
 function addDownloads(context: EntryContext, files: Files): void {
   const { routes, extendDeadline } = context
   routes.add(
@@ -219,7 +230,7 @@ function addDownloads(context: EntryContext, files: Files): void {
   const { folder } = files
   if (folder === undefined) return
   const text = z.string()
-  const budget = new DownloadBudget(files.settings, () => performance.now())
+  const { downloads, downloadBytes } = downloadLimits(files, context.callers.budgets.env)
   routes.add(
     {
       method: 'GET',
@@ -245,8 +256,9 @@ function addDownloads(context: EntryContext, files: Files): void {
         throw error
       }
       const reader = query.reader ?? networkOf(request.ip ?? '')
-      budget.enter(reader)
-      onEnd(request, reply, () => budget.leave(reader))
+      downloadBytes.of(reader).take()
+      downloads.of(reader).enter()
+      onEnd(request, reply, () => downloads.of(reader).leave())
       const stream = await openContent(folder, id, request, reply)
       reply.headers({
         'content-type': query.type,
@@ -257,7 +269,8 @@ function addDownloads(context: EntryContext, files: Files): void {
       const { minBytesPerSecond } = files.settings
       const content = paced(stream, {
         minBytesPerSecond,
-        onBytes: sizeBytes => budget.sent(reader, sizeBytes),
+        // Only sent bytes count: a player asks for the rest of a video, and reads a part of it.
+        onBytes: sizeBytes => downloadBytes.of(reader).charge(sizeBytes),
         onProgress: () => extendDeadline(request)
       })
       content.once('close', () => stream.destroy())

@@ -1,5 +1,5 @@
 import { isFinalRefusal } from '@ringset/core/base/errors.ts'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import { decodeBody } from '@ringset/core/protocol/content/content.ts'
 import type { LinkPreview } from '@ringset/core/protocol/content/content-types.ts'
 import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
@@ -14,12 +14,16 @@ import { PageFetcher, previewLimits } from './page-fetcher.ts'
 export class LinkPreviews {
   readonly #context: ServiceContext
   readonly #pages: PageFetcher
-  readonly #requests: RateLimit
+  readonly #requests: Limiter
 
   constructor(context: ServiceContext, parser: ParserThread) {
     this.#context = context
     this.#pages = new PageFetcher(context.config, parser)
-    this.#requests = new RateLimit(previewLimits.requestsPerMinute, context.clock.nowMs)
+    this.#requests = new Limiter(
+      'linkPreviews',
+      limiterEnv(context),
+      previewLimits.requestsPerMinute
+    )
   }
 
   /** Undefined if there is no preview, or the user may not add it. */
@@ -32,7 +36,7 @@ export class LinkPreviews {
     const { config, table } = this.#context
     if (!config.linkPreviews.enabled || !hasLevel(table().table, serviceFieldsLevel))
       return undefined
-    this.#requests.take(uid)
+    this.#requests.of(uid).take()
     try {
       return await this.#add(uid, session, msgid, link)
     } catch (error) {

@@ -1,6 +1,6 @@
 import { ECDH } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import type { Notification } from '@ringset/core/protocol/push/notification-kinds.ts'
 import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
@@ -96,7 +96,7 @@ export class PushService {
   readonly #client: WebPushClient
   readonly #clients: PushClients
   readonly #sender: PushSender
-  readonly #tests: RateLimit
+  readonly #tests: Limiter
 
   constructor(options: PushOptions, { records, callers }: EntryContext) {
     const { config, clock } = options
@@ -114,7 +114,7 @@ export class PushService {
       fcm: config.push.fcm.keyFile ? new FcmClient(config.push, clock) : undefined
     }
     this.#sender = new PushSender({ ...options, clients: this.#clients, subscriptions })
-    this.#tests = new RateLimit(() => testsPerMinute, clock.nowMs)
+    this.#tests = new Limiter('pushTests', limiterEnv(options), () => testsPerMinute)
   }
 
   /** Takes the items of a WEB_PUSH, and returns the `backlog` of its answer. */
@@ -233,7 +233,7 @@ export class PushService {
   async #test(uid: string): Promise<z.input<typeof tested>[]> {
     this.#checkEnabled()
     if (!this.#options.isProduction()) throw new RingsetError('NOT_IN_PRODUCTION')
-    this.#tests.take(uid)
+    this.#tests.of(uid).take()
     const atMs = Math.floor(this.#options.clock.wallMs())
     const payload = { type: 'test', uid, session: '', msgid: 0, atMs, unread: 0 } as const
     const skipped = { result: 'skipped', detail: 'a gateway delivers its notifications' } as const

@@ -1,14 +1,50 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ignoring } from '@ringset/core/base/errors.ts'
 import type { OpenGroup } from '@ringset/core/protocol/records/profile.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
+import { normalized } from '@ringset/core/protocol/search/normal-form.ts'
 import { nameWords } from '@ringset/core/protocol/search/words.ts'
+import { LRUCache } from 'lru-cache'
 import type { ServiceContext } from '../../foundation/context/context.ts'
-import { matches } from '../../foundation/directory/people-index.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
 
 /** One request returns this many groups, and examines this many pages of 200. */
 const resultsMax = 50
 const pagesMax = 5
+/**
+ * The characters of a group that are searched, after their decomposition. The longest texts in any
+ * language fit, but not those of signs that expand to whole phrases, such as U+FDFA.
+ */
+const searchedLength = 2_048
+/** A search splits this many characters into words in one turn of the event loop. */
+const turnLength = 4_096
+
+/**
+ * The words of the texts of groups, each after a space. A text is split once for all searches, and
+ * its author has paid for that (ADR 310).
+ */
+const wordsByText = new LRUCache<string, string>({
+  maxSize: 8 * 1024 * 1024,
+  sizeCalculation: (words, text) => 100 + words.length + text.length
+})
+
+/** Returns the function that gives the `wordsByText` of a text to one search. */
+function wordReader(): (text: string) => Promise<string> {
+  let splitLength = 0
+  return async text => {
+    const known = wordsByText.get(text)
+    if (known !== undefined) return known
+    const searched = normalized(text, 'NFKD').slice(0, searchedLength)
+    const words = ` ${nameWords(searched).join(' ')}`
+    wordsByText.set(text, words)
+    splitLength += searched.length
+    if (splitLength >= turnLength) {
+      splitLength = 0
+      await nextTurn()
+    }
+    return words
+  }
+}
 
 /**
  * A page of the open groups of the user's tenant that match `text`. It may be empty with `next`.
@@ -23,7 +59,8 @@ export async function findOpenGroups(
   const own = directory.prefixOf(uid)
   // Without isolation, the groups of a tenant's users need not have its prefix.
   const range = config.cluster.isolateTenants ? { prefix: own, tenant: own } : {}
-  const query = nameWords(text)
+  const query = [...new Set(nameWords(text))].map(word => ` ${word}`)
+  const wordsOf = wordReader()
   const names: string[] = []
   let next = after
   let isPartial = false
@@ -31,7 +68,9 @@ export async function findOpenGroups(
     const page = await records.collection(teamRecords.openGroup).find({ ...range, after: next })
     for (const { key, value } of page.items) {
       if (![own, ''].includes(directory.prefixOf(key))) continue
-      if (matches(query, nameWords(`${key} ${value.title} ${value.description}`))) names.push(key)
+      const words =
+        query.length > 0 ? await wordsOf(`${key} ${value.title} ${value.description}`) : ''
+      if (query.every(start => words.includes(start))) names.push(key)
     }
     isPartial ||= page.isPartial
     next = page.next

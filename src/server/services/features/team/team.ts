@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import { type ApiCalls, type ApiOperator, pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import { z } from 'zod'
 import { accountUid } from '../../foundation/accounts/accounts.ts'
@@ -48,7 +48,7 @@ export function teamService(options: TeamOptions): EntryService {
 }
 
 function addGroupDirectory({ routes }: EntryContext, options: TeamOptions): void {
-  const searches = new RateLimit(groupSearchesPerMinute, options.clock.nowMs)
+  const searches = new Limiter('groupSearches', limiterEnv(options), groupSearchesPerMinute)
   routes.add(
     {
       method: 'POST',
@@ -64,7 +64,7 @@ function addGroupDirectory({ routes }: EntryContext, options: TeamOptions): void
     },
     async ({ caller, body }) => {
       if (!options.config.directory.search) throw new RingsetError('DIRECTORY_SEARCH_OFF')
-      searches.take(caller.uid)
+      searches.of(caller.uid).take()
       return await findOpenGroups(options, caller.uid, body.text ?? '', body.after)
     }
   )

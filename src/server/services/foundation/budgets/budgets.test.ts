@@ -1,7 +1,8 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { waitMaxMs } from '@ringset/core/limits/account.ts'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { Budgets, userLimits } from './budgets.ts'
-import { type CallWork, chargedRequest, stepBytes, uncharged, waitMaxMs } from './call-work.ts'
+import { Budgets, userPacing } from './budgets.ts'
+import { type CallWork, chargedRequest, stepBytes, uncharged } from './call-work.ts'
 
 const mib = 1024 * 1024
 const clock = { nowMs: () => Date.now(), wallMs: () => Date.now() }
@@ -22,7 +23,7 @@ describe('the budget of a user', () => {
 
   /** Starts a call, whose name or error is added to `ended`. */
   function call(uid: string, name: string, task: () => Promise<unknown>): CallWork {
-    const work = budgets.of(uid).admit()
+    const work = budgets.admit(uid)
     work.run(task).then(
       () => ended.push(name),
       error => ended.push(`${name} ${error.code}`)
@@ -53,12 +54,40 @@ describe('the budget of a user', () => {
     const twice = () => read(2 * mib).then(() => read())
     for (let i = 0; i < 100; i++) call('eve', `${i}`, twice)
     await pass(waitMaxMs + 10)
-    expect(ended.filter(name => name.endsWith('RATE_LIMITED'))).toHaveLength(
-      100 - userLimits.readers
-    )
-    expect(() => budgets.of('eve').admit()).toThrow(/too much work/)
+    expect(ended.filter(name => name.endsWith('RATE_LIMITED'))).toHaveLength(100 - userPacing.seats)
+    expect(() => budgets.admit('eve')).toThrow(/the limit on the work/)
     await pass(5_000)
     expect(ended.filter(name => /^\d+$/.test(name))).toEqual(['0', '1', '2', '3'])
+  })
+
+  it('refuses no accepted call, and none that waits only for a slow set', async () => {
+    const slow = () => chargedRequest(false, () => new Promise(done => setTimeout(done, 5_000)))
+    for (let i = 0; i < 2 * userPacing.seats; i++) call('ann', 'slow', slow)
+    const accepted = call('eve', 'accepted', async () => {
+      await new Promise(resolve => setTimeout(resolve, 10))
+      await accepted.pace()
+    })
+    accepted.accept()
+    accepted.debit(8 * mib)
+    await pass(10_100)
+    expect(ended.sort()).toEqual(['accepted', ...Array(2 * userPacing.seats).fill('slow')])
+  })
+
+  it('delays bodies in their order, and refuses only one that would wait too long', async () => {
+    const receive = (name: string, sizeBytes: number, isForHandler = false) =>
+      budgets
+        .receive('eve', isForHandler, async meter => meter(sizeBytes))
+        .then(
+          () => ended.push(name),
+          error => ended.push(`${name} ${error.code}`)
+        )
+    for (const name of ['first', 'second', 'third']) void receive(name, 0.45 * mib)
+    void receive('small', 1_000)
+    void receive('handler', 60_000, true)
+    await pass(6_500)
+    expect(ended.sort()).toEqual(['first', 'handler', 'small', 'third RATE_LIMITED'])
+    await pass(1_000)
+    expect(ended.at(-1)).toBe('second')
   })
 
   it('charges the work of a request that fails', async () => {

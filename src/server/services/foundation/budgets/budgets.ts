@@ -1,38 +1,37 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type Clock, type Metrics, noMetrics } from '@ringset/core/base/ports.ts'
-import { type Rate, rateOf, TokenBucket } from '@ringset/core/base/token-bucket.ts'
-import { Account, type AccountLimits } from './account.ts'
-import { CallWork, overdrawn, waitMaxMs } from './call-work.ts'
+import { type Account, waitMaxMs } from '@ringset/core/limits/account.ts'
+import { Limiter, type LimiterEnv, limiterEnv } from '@ringset/core/limits/limiter.ts'
+import { SentBytes } from '@ringset/core/limits/sent-bytes.ts'
+import { CallWork } from './call-work.ts'
 
 /** The first bytes of a request are part of the price of a call. */
 const freeInputBytes = 1024
+/** A body waits only if it and the earlier ones of its user are paid within this time. */
+export const inputWaitMaxMs = 16_000
+/** Further refusals are delayed, so that a client which ignores them causes little work. */
+const refusalsPerSecond = 20
+const refusalPauseMaxMs = 5_000
 
-/** The limits of a user or a bot at one node, apart from the rates of the configuration. */
-export const userLimits = {
-  turnBytes: 32 * 1024,
-  readers: 4,
+/**
+ * `seats`: the calls that wait for reads at once, because the size of an answer is known only when
+ * it arrives. One call continues in each turn, because the work of a step is known only afterwards.
+ */
+export const userPacing = {
+  turnCost: 32 * 1024,
+  seats: 4,
   heldBytes: 4 * 1024 * 1024,
-  /** Received bytes may exceed their budget by this, so that the largest request succeeds. */
-  overdraftBytes: 1024 * 1024,
-  /** Further refusals are delayed, so that a client which ignores them causes little work. */
-  refusalsPerSecond: 20,
-  refusalPauseMaxMs: 5_000
+  burstPauseMs: 5,
+  startsPerTurn: 1
 } as const
 
-/** A key has no budget of work, only a rate of calls. */
-export const keyLimits: AccountLimits = {
-  work: rateOf(0, 1),
-  turnBytes: 1024 * 1024,
-  readers: 256,
-  heldBytes: 64 * 1024 * 1024
-}
-
-/** The capacity of a token bucket is the amount that is added in this time. */
-const burstMs = 2_000
-const refusalRate = rateOf(userLimits.refusalsPerSecond, 5_000)
-/** Limit of the accounts; the one that was used longest ago is forgotten. */
-const accountsMax = 20_000
+/** A key has no rate of work, only a rate of calls. */
+const keyPacing = {
+  turnCost: 1024 * 1024,
+  seats: 256,
+  heldBytes: 64 * 1024 * 1024,
+  startsPerTurn: 1
+} as const
 
 /** The fields of `limits` in the configuration. They change in place. */
 export interface BudgetRates {
@@ -43,115 +42,117 @@ export interface BudgetRates {
 /** Gets the size of a request so far, before it is parsed. Throws to refuse the request. */
 export type InputMeter = (totalBytes: number) => void
 
-/** The account of a user, with the budgets that keys do not have. */
-export class UserAccount extends Account {
-  readonly #clock: Clock
-  readonly #input: TokenBucket
-  readonly #refusals: TokenBucket
+function schedule(run: () => void, afterMs: number): void {
+  if (afterMs === 0) setImmediate(run)
+  else setTimeout(run, afterMs).unref()
+}
 
-  constructor(limits: AccountLimits, input: Rate, clock: Clock) {
-    super(limits, clock)
-    this.#clock = clock
-    this.#input = new TokenBucket(input, clock.nowMs())
-    this.#refusals = new TokenBucket(refusalRate, clock.nowMs())
+/** The limiters that the server API, the entry points and MQTT of one node share (ADR 310). */
+export class Budgets {
+  /** For further limiters of the node. */
+  readonly env: LimiterEnv
+  /** What a user asks for. */
+  readonly work: Limiter
+  /** What others send to a user. It is apart, so that they cannot use up `work` (ADR 310). */
+  readonly delivery: Limiter
+  readonly keyWork: Limiter
+  readonly #sent: SentBytes
+  readonly #refusals: Limiter
+
+  constructor(rates: BudgetRates, clock: Clock, metrics: Metrics = noMetrics) {
+    const env = limiterEnv({ clock, metrics })
+    this.env = env
+    const workBytes = (): number => rates.readBytesPerSecondPerUser
+    const ofUsers = (metric: string) => ({ ...userPacing, schedule, metric })
+    this.work = new Limiter('work', env, workBytes, ofUsers('user_work_bytes_total'))
+    this.delivery = new Limiter('delivery', env, workBytes, ofUsers('user_delivery_bytes_total'))
+    this.keyWork = new Limiter('keyWork', env, 0, { ...keyPacing, schedule })
+    this.#refusals = new Limiter('refusals', env, refusalsPerSecond)
+    const sentRates = {
+      get userBytesPerSecond() {
+        return rates.sendBytesPerSecondPerUser
+      },
+      get userRequestBytesPerSecond() {
+        return workBytes()
+      }
+    }
+    this.#sent = new SentBytes(env, sentRates, { schedule, metric: 'user_sent_bytes_total' })
   }
 
   /** Begins a call of a client. Throws RATE_LIMITED. */
-  admit(): CallWork {
-    if (this.debtMs > waitMaxMs) throw overdrawn(this)
-    return new CallWork(this, true)
+  admit(caller: string, limiter = this.work): CallWork {
+    const account = limiter.of(caller)
+    if (account.debtMs > waitMaxMs) throw account.refuse(account.debtMs)
+    return new CallWork(limiter, caller)
+  }
+
+  /** Runs work for a connected user. It waits for the limit, and is never refused. */
+  run<T>(uid: string, task: (work: CallWork) => Promise<T>, limiter = this.work): Promise<T> {
+    const work = new CallWork(limiter, uid)
+    work.accept()
+    return work.run(() => task(work)).finally(() => work.release())
   }
 
   /**
-   * Charges the bytes of one request as they arrive. The function throws RATE_LIMITED for a large
-   * request while earlier ones are not paid, and beyond the overdraft. It then returns the charge,
-   * so that one of several large requests succeeds. A small request is never refused.
+   * Receives the body of a request, and resolves when the user's earlier bodies are paid, as a
+   * gateway reads a connection later. A small body never waits. The meter throws RATE_LIMITED for
+   * one beyond `inputWaitMaxMs`.
    */
-  meterInput(): InputMeter {
-    const input = this.#input
-    input.refill(this.#clock.nowMs())
-    const isInDebt = input.tokens < 0
-    let chargedBytes = 0
-    return totalBytes => {
-      const dueBytes = totalBytes - freeInputBytes
-      if (dueBytes <= 0) return
-      if (isInDebt) throw this.#sentTooMuch()
-      input.tokens -= dueBytes - chargedBytes
-      chargedBytes = dueBytes
-      if (input.tokens >= -userLimits.overdraftBytes) return
-      input.tokens += chargedBytes
-      throw this.#sentTooMuch()
+  async receive<T>(
+    uid: string,
+    isForHandler: boolean,
+    read: (meter: InputMeter) => Promise<T>
+  ): Promise<T> {
+    const body = { countedBytes: freeInputBytes, dueBytes: 0 }
+    const meter: InputMeter = totalBytes => {
+      const newBytes = totalBytes - body.countedBytes
+      if (newBytes <= 0) return
+      body.countedBytes = totalBytes
+      if (isForHandler && this.#sent.takeAllowance(uid, newBytes)) return
+      const account = this.#sent.of(uid)
+      // A body that waits for no other one always passes, whatever its size is.
+      const isNext = account.waitMsAfter(account.heldBytes - body.dueBytes) === 0
+      const paidAfterMs = account.waitMsAfter(account.heldBytes + newBytes)
+      const excessMs = isNext ? 0 : paidAfterMs - inputWaitMaxMs
+      body.dueBytes = excessMs > 0 ? 0 : body.dueBytes + newBytes
+      account.hold(body, body.dueBytes)
+      if (excessMs > 0) throw account.refuse(Math.max(Math.ceil(excessMs), 1_000))
+    }
+    try {
+      return await read(meter)
+    } finally {
+      // A body that ends early is paid for too.
+      if (body.dueBytes > 0) await pay(this.#sent.of(uid), body)
     }
   }
 
   /** Call it before a refusal for a limit is sent. */
-  async delayRefusal(): Promise<void> {
-    const refusals = this.#refusals
-    if (refusals.take(this.#clock.nowMs()) > 0) return
-    const { waitMs } = refusals
-    if (waitMs < userLimits.refusalPauseMaxMs) refusals.tokens--
-    await pause(Math.min(waitMs, userLimits.refusalPauseMaxMs), undefined, { ref: false })
+  async delayRefusal(uid: string): Promise<void> {
+    const account = this.#refusals.of(uid)
+    const { debtMs } = account
+    if (debtMs < refusalPauseMaxMs) account.charge(1)
+    if (debtMs > 0) await pause(Math.min(debtMs, refusalPauseMaxMs), undefined, { ref: false })
   }
 
   /** Runs the check of a limit, and delays its refusal. */
-  async limited<T>(check: () => T): Promise<T> {
+  async limited<T>(uid: string, check: () => T): Promise<T> {
     try {
       return check()
     } catch (error) {
-      await this.delayRefusal()
+      await this.delayRefusal(uid)
       throw error
     }
   }
-
-  #sentTooMuch(): RingsetError {
-    const retryAfterMs = Math.max(this.#input.waitMs, 1_000)
-    return new RingsetError('RATE_LIMITED', 'the user has sent too many bytes', { retryAfterMs })
-  }
 }
 
-/** The accounts of users at one node. The server API, the entry points and MQTT share them. */
-export class Budgets {
-  readonly #limits: AccountLimits
-  readonly #input: Rate
-  readonly #clock: Clock
-  /** In the order of their last use. */
-  readonly #accounts = new Map<string, UserAccount>()
-
-  constructor(rates: BudgetRates, clock: Clock, metrics: Metrics = noMetrics) {
-    const work = liveRate(() => rates.readBytesPerSecondPerUser)
-    this.#limits = { ...userLimits, work, metrics }
-    this.#input = liveRate(() => rates.sendBytesPerSecondPerUser)
-    this.#clock = clock
-  }
-
-  of(uid: string): UserAccount {
-    const accounts = this.#accounts
-    const account = accounts.get(uid) ?? new UserAccount(this.#limits, this.#input, this.#clock)
-    accounts.delete(uid)
-    accounts.set(uid, account)
-    if (accounts.size > accountsMax) accounts.delete(accounts.keys().next().value!)
-    return account
-  }
-
-  /** Undefined for a user who has caused no work recently. */
-  find(uid: string): UserAccount | undefined {
-    return this.#accounts.get(uid)
-  }
-
-  /** Runs work for a connected user. It waits for the budget, and is never refused. */
-  run<T>(uid: string, task: (work: CallWork) => Promise<T>): Promise<T> {
-    const work = new CallWork(this.of(uid), false)
-    return work.run(() => task(work)).finally(() => work.release())
-  }
-}
-
-function liveRate(perSecond: () => number): Rate {
-  return {
-    get perSecond() {
-      return rateOf(perSecond(), burstMs).perSecond
-    },
-    get capacity() {
-      return rateOf(perSecond(), burstMs).capacity
+function pay(account: Account, body: { readonly dueBytes: number }): Promise<void> {
+  return new Promise(resolve => {
+    const start = (): void => {
+      account.hold(body, 0)
+      account.charge(body.dueBytes)
+      resolve()
     }
-  }
+    account.enqueue({ rank: 0, cost: body.dueBytes, start })
+    account.serve()
+  })
 }

@@ -1,13 +1,12 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { Queue } from '@ringset/core/base/collections/queue.ts'
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { type WorkMeter, workOfValue } from '@ringset/core/protocol/work/work.ts'
-import type { Account, Scheduled } from './account.ts'
+import type { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Account, type Waiter, waitMaxMs } from '@ringset/core/limits/account.ts'
+import type { Limiter } from '@ringset/core/limits/limiter.ts'
+import { type Effect, type WorkMeter, workOfValue } from '@ringset/core/protocol/work/work.ts'
 
 /** The price of a request of a service to a set, in addition to the work that its answer states. */
 export const stepBytes = 4 * 1024
-/** A call that has not begun after this time is refused. */
-export const waitMaxMs = 2_000
 
 interface Step {
   readonly isRead: boolean
@@ -21,10 +20,13 @@ let lastNumber = 0
 
 /**
  * The work of one call of a user or a key. Code that runs within `run`, also after an `await`,
- * finds it by `currentWork`. So an operation is charged and paced without knowing it (ADR 256).
+ * finds it by `currentWork`. So an operation is charged and paced without knowing it (ADR 310).
  */
-export class CallWork implements Scheduled {
-  readonly number = ++lastNumber
+export class CallWork implements Waiter {
+  /** The oldest call continues first, so that few answers are incomplete at any time. */
+  readonly rank = ++lastNumber
+  /** The cost of a step is known only afterwards. */
+  readonly cost = 0
   /** All of its work so far. */
   spentBytes = 0
   /** The answers of sets that it has got, and the answer that it has made. */
@@ -32,26 +34,32 @@ export class CallWork implements Scheduled {
   /** Its requests to sets, and those of them that store a message. */
   requests = 0
   messages = 0
-  readonly #account: Account
+  /** What it has changed so far: see `afterEffect`. */
+  effect: Effect | undefined
+  readonly #limiter: Limiter
+  readonly #caller: string
   readonly #steps = new Queue<Step>()
+  /** While it has reads in progress, it has one seat of the account. */
   #reads = 0
-  /** Whether it is refused if its first request to a set would wait too long. */
-  readonly #isRefusable: boolean
+  #isRefusable = true
   #refusalTimer: NodeJS.Timeout | undefined
   #error: RingsetError | undefined
   #isRunning = false
 
-  constructor(account: Account, isRefusable: boolean) {
-    this.#account = account
-    this.#isRefusable = isRefusable
+  /** Until `accept` or its first request to a set, it is refused if a step waits too long. */
+  constructor(limiter: Limiter, caller: string) {
+    this.#limiter = limiter
+    this.#caller = caller
   }
 
-  get isReading(): boolean {
-    return this.#reads > 0
+  get #account(): Account {
+    return this.#limiter.of(this.#caller)
   }
 
-  get waitsToRead(): boolean {
-    return this.#steps.peek()?.isRead === true
+  /** From now on, the limit only delays the call. This must precede its first effect. */
+  accept(): void {
+    this.#isRefusable = false
+    clearTimeout(this.#refusalTimer)
   }
 
   /** Whether `run` has begun and not ended. Timers that it has started may outlive it. */
@@ -72,7 +80,7 @@ export class CallWork implements Scheduled {
   /** Charges work that is done. */
   debit(bytes: number): void {
     this.spentBytes += bytes
-    this.#account.debit(bytes)
+    this.#account.charge(bytes)
   }
 
   /** Charges for data that stays in memory until `release`. */
@@ -80,14 +88,13 @@ export class CallWork implements Scheduled {
     this.debit(bytes)
     if (!this.#isRunning) return
     this.heldBytes += bytes
-    this.#account.held(this, bytes)
+    this.#account.hold(this, this.heldBytes)
   }
 
   /** The answer so far has been sent, or its connection has ended. */
   release(): void {
-    const { heldBytes } = this
+    if (this.heldBytes > 0) this.#account.hold(this, 0)
     this.heldBytes = 0
-    this.#account.held(this, -heldBytes)
   }
 
   /** Ends `run` for a task that may never settle. Its further work is not charged. */
@@ -100,7 +107,7 @@ export class CallWork implements Scheduled {
   cancel(error: RingsetError): void {
     this.#error ??= error
     clearTimeout(this.#refusalTimer)
-    if (this.#steps.size > 0) this.#account.dequeue(this)
+    if (this.#steps.size > 0) this.#account.withdraw(this)
     while (this.#steps.size > 0) this.#steps.shift()!.fail(error)
   }
 
@@ -115,15 +122,15 @@ export class CallWork implements Scheduled {
     try {
       return await receive()
     } finally {
-      if (--this.#reads === 0) this.#account.readers--
-      this.#account.wake()
+      if (--this.#reads === 0) this.#account.leave()
     }
   }
 
   /** See `chargedRequest`. */
   async request<T>(isMessage: boolean, send: (meter: WorkMeter) => Promise<T>): Promise<T> {
-    const meter = { bytes: 0 }
+    const meter: WorkMeter = { bytes: 0 }
     const sendOnce = (): Promise<T> => {
+      this.accept()
       this.requests++
       if (isMessage) this.messages++
       return uncharged(() => send(meter))
@@ -136,48 +143,56 @@ export class CallWork implements Scheduled {
       return answer
     } finally {
       this.debit(meter.bytes)
+      if (this.effect !== 'data') this.effect = meter.effect ?? this.effect
     }
   }
 
-  startStep(): boolean {
-    const step = this.#steps.shift()!
-    this.#begin(step)
-    step.start()
-    if (this.#steps.size > 0) return true
-    clearTimeout(this.#refusalTimer)
-    return false
+  isReady(): boolean {
+    return this.#mayBegin(this.#account, this.#steps.peek()!.isRead)
+  }
+
+  start(): void {
+    const account = this.#account
+    do {
+      const step = this.#steps.shift()!
+      this.#begin(step)
+      step.start()
+    } while (this.#steps.size > 0 && account.hasRoom && this.isReady())
+    if (this.#steps.size > 0) account.enqueue(this)
+    else clearTimeout(this.#refusalTimer)
+  }
+
+  #mayBegin(account: Account, isRead: boolean): boolean {
+    return (!isRead || this.#reads > 0 || account.hasSeat) && account.mayHold(this)
   }
 
   #step(isRead: boolean, priceBytes: number): Promise<void> {
     if (this.#error !== undefined) return Promise.reject(this.#error)
-    if (this.#steps.size === 0 && this.#account.admits(this, isRead)) {
+    const account = this.#account
+    const isNext = this.#steps.size === 0 && account.hasRoom && this.#mayBegin(account, isRead)
+    if (isNext && !account.hasReadyBefore(this.rank)) {
       this.#begin({ isRead, priceBytes })
       return Promise.resolve()
     }
     return new Promise((start, fail) => {
       this.#steps.push({ isRead, priceBytes, start, fail })
       if (this.#steps.size > 1) return
-      this.#account.enqueue(this)
-      if (this.#isRefusable && this.requests === 0) {
-        this.#refusalTimer = setTimeout(() => this.#refuse(), waitMaxMs)
-      }
+      account.enqueue(this)
+      if (this.#isRefusable) this.#refusalTimer = setTimeout(() => this.#refuse(), waitMaxMs)
     })
   }
 
   #begin({ isRead, priceBytes }: Pick<Step, 'isRead' | 'priceBytes'>): void {
-    if (isRead && this.#reads++ === 0) this.#account.readers++
+    if (isRead && this.#reads++ === 0) this.#account.begin(0)
     if (priceBytes > 0) this.debit(priceBytes)
   }
 
+  /** A call that waits only because the set or this machine is slow has not reached a limit. */
   #refuse(): void {
-    if (this.requests === 0) this.cancel(overdrawn(this.#account))
+    const account = this.#account
+    if (account.debtMs === 0 && account.mayHold(this)) this.#refusalTimer?.refresh()
+    else this.cancel(account.refuse(Math.max(account.debtMs, 1_000)))
   }
-}
-
-/** RATE_LIMITED, for a call that the account cannot begin in time. */
-export function overdrawn({ debtMs }: Account): RingsetError {
-  const text = 'earlier requests have caused too much work, or their answers are not read yet'
-  return new RingsetError('RATE_LIMITED', text, { retryAfterMs: Math.max(debtMs, 1_000) })
 }
 
 /** Undefined outside the calls of users and keys. */
@@ -197,7 +212,7 @@ export function uncharged<T>(run: () => T): T {
 /**
  * Sends a request of a service to a set, when the budget of the present call allows it, and charges
  * its work and its answer. The requests of one call start in their order. Rejects with
- * RATE_LIMITED only if the call has sent no request yet.
+ * RATE_LIMITED only if the call is not accepted yet.
  * @param isMessage it stores a message. Its answer is small, and a hook may delay it.
  */
 export function chargedRequest<T>(

@@ -1,9 +1,10 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { networkOf, RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { networkOf } from '@ringset/core/base/network-of.ts'
+import { Limiter } from '@ringset/core/limits/limiter.ts'
 import { type UserRole, userRoles } from '@ringset/core/protocol/records/account-records.ts'
 import { operatorOrigin } from '@ringset/net/clients/token.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
-import type { Budgets, UserAccount } from '../budgets/budgets.ts'
+import type { Budgets } from '../budgets/budgets.ts'
 import { ConnectTokens, type TokenOptions } from './connect-tokens.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
@@ -37,9 +38,9 @@ const recoveryRequestsPerMinute = 30
 /** Authenticates requests by their connect token, and limits them per user or per address. */
 export class Callers {
   readonly #options: CallerOptions
-  readonly #ofAddress: RateLimit
-  readonly #ofUser: RateLimit
-  readonly #ofSignIn: RateLimit
+  readonly #ofAddress: Limiter
+  readonly #ofUser: Limiter
+  readonly #ofSignIn: Limiter
   readonly #tokens: ConnectTokens
   readonly #roles: RecentAnswers<UserRole>
   readonly #roleOfSignIn: (caller: Caller) => Promise<UserRole | undefined>
@@ -52,10 +53,15 @@ export class Callers {
     roleOfSignIn: (caller: Caller) => Promise<UserRole | undefined>
   ) {
     const { settings, clock } = options
+    const { env } = options.budgets
     this.#options = options
-    this.#ofAddress = new RateLimit(() => settings.requestsPerMinutePerAddress, clock.nowMs)
-    this.#ofUser = new RateLimit(() => settings.requestsPerMinutePerUser, clock.nowMs)
-    this.#ofSignIn = new RateLimit(recoveryRequestsPerMinute, clock.nowMs)
+    this.#ofAddress = new Limiter(
+      'addressRequests',
+      env,
+      () => settings.requestsPerMinutePerAddress
+    )
+    this.#ofUser = new Limiter('userRequests', env, () => settings.requestsPerMinutePerUser)
+    this.#ofSignIn = new Limiter('recoveryRequests', env, recoveryRequestsPerMinute)
     this.#roleOfSignIn = roleOfSignIn
     this.#roles = new RecentAnswers(clock.nowMs)
     this.#tokens = new ConnectTokens(options)
@@ -65,7 +71,7 @@ export class Callers {
   limitAddress({ ip }: Pick<Request, 'ip'>): void {
     // A socket that was reset before this has no address.
     if (ip === undefined) throw new RingsetError('BAD_REQUEST', 'the connection has ended')
-    this.#ofAddress.take(networkOf(ip))
+    this.#ofAddress.of(networkOf(ip)).take()
   }
 
   /**
@@ -87,15 +93,15 @@ export class Callers {
       throw error
     }
     const { uid, signInId, isSignedIn } = caller
-    await this.accountOf(caller).limited(() => {
-      if (!isRecovery || !isSignedIn) this.#ofUser.take(uid)
-      else if (this.#ofUser.tryTake(uid) > 0) this.#ofSignIn.take(`${signInId} ${uid}`)
+    await this.budgets.limited(uid, () => {
+      if (!isRecovery || !isSignedIn) this.#ofUser.of(uid).take()
+      else if (this.#ofUser.of(uid).tryTake() > 0) this.#ofSignIn.of(`${signInId} ${uid}`).take()
     })
     return caller
   }
 
-  accountOf({ uid }: Caller): UserAccount {
-    return this.#options.budgets.of(uid)
+  get budgets(): Budgets {
+    return this.#options.budgets
   }
 
   /**

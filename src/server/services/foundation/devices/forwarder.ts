@@ -2,9 +2,9 @@ import { type Duplex, duplexPair } from 'node:stream'
 import { connect } from 'node:tls'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isMqtt, schemeOf } from '@ringset/core/base/host-port.ts'
+import { gatewayRank } from '@ringset/core/limits/gateway-rank.ts'
 import type { TransferEntry } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
-import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import { parseAddress } from '@ringset/net/address.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import type { Credential } from '@ringset/net/tls/credential.ts'
@@ -82,7 +82,7 @@ export class Forwarder {
     })
   }
 
-  /** Those on this node first, the others in random order. */
+  /** Among equals, those on this node come first, and the others in random order. */
   #gatewaysOf(uid: string, protocol: ForwardedProtocol): TransferEntry[] {
     const { table, nodeId, standbys } = this.#options
     const view = table()
@@ -93,14 +93,8 @@ export class Forwarder {
           protocol === 'client' || clientAddresses.some(address => isMqtt(schemeOf(address)))
       )
       .map(gateway => {
-        // The table may be old, and a draining gateway accepts clients if it is the last one.
-        const rank =
-          gateway.state !== 'up' || isDrained(view.table, gateway.nodeId)
-            ? 3 + Number(gateway.state !== 'up')
-            : standbys.includes(gateway.id)
-              ? 2
-              : Number(gateway.nodeId !== nodeId)
-        return { gateway, rank: rank + Math.random() }
+        const rank = gatewayRank(view.table, gateway, { isStandby: standbys.includes(gateway.id) })
+        return { gateway, rank: 2 * rank + Number(gateway.nodeId !== nodeId) + Math.random() }
       })
       .sort((a, b) => a.rank - b.rank)
       .map(({ gateway }) => gateway)

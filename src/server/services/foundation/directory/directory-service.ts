@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Clock, Log } from '@ringset/core/base/ports.ts'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
 import { within } from '@ringset/core/base/wait.ts'
+import { Limiter } from '@ringset/core/limits/limiter.ts'
 import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
 import type { OwnProfile, ProfileChange } from '@ringset/core/protocol/records/profile.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
@@ -84,7 +84,11 @@ export function directoryService(options: DirectoryServiceOptions): EntryService
 
 function addOwnProfile({ routes, callers }: EntryContext, options: DirectoryServiceOptions): void {
   const { directory, config } = options
-  const changes = new RateLimit(() => serviceLimits.changesPerMinute, options.clock.nowMs)
+  const changes = new Limiter(
+    'profileChanges',
+    callers.budgets.env,
+    () => serviceLimits.changesPerMinute
+  )
   const mayInvite = async (caller: Caller): Promise<boolean> =>
     config.entry.signIn === 'accounts' &&
     config.console.enabled &&
@@ -111,7 +115,7 @@ function addOwnProfile({ routes, callers }: EntryContext, options: DirectoryServ
       options: { bodyLimit: 2 * pictureLimits.bytes }
     },
     async ({ caller, body }) => {
-      changes.take(caller.uid)
+      changes.of(caller.uid).take()
       const picture = body.picture === undefined ? undefined : Buffer.from(body.picture, 'base64')
       const change = await examined(options, caller.uid, { ...body, picture })
       return own(caller, await directory.update(caller.uid, change))

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { afterEffect } from '@ringset/core/protocol/work/effects.ts'
 import { prices, workOfValue } from '@ringset/core/protocol/work/work.ts'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
 import type { z } from 'zod'
@@ -131,8 +132,8 @@ export class ServiceRoutes {
     await this.#requireAccess(caller, access)
     // An intruder could use up the budget of the user.
     if (isRecovery) return { caller }
-    const account = this.#callers.accountOf(caller)
-    return { caller, work: await account.limited(() => account.admit()) }
+    const { budgets } = this.#callers
+    return { caller, work: await budgets.limited(caller.uid, () => budgets.admit(caller.uid)) }
   }
 
   /** Charges the body, all that the handler does, and its answer if that is JSON. */
@@ -143,15 +144,18 @@ export class ServiceRoutes {
     isJson: boolean
   ): Promise<unknown> {
     const { bytes, values } = jsonSizeOf(request)
-    this.#callers.accountOf(caller).meterInput()(bytes)
+    await this.#callers.budgets.receive(caller.uid, false, async meter => meter(bytes))
     work.debit(bytes + values * prices.requestValue)
     try {
       return await work.run(async () => {
         await work.pace()
+        if (request.method !== 'GET') work.accept()
         const result = await run()
         if (isJson) work.hold(workOfValue(result))
         return result
       })
+    } catch (error) {
+      throw afterEffect(error, work.effect)
     } finally {
       if (raw.destroyed || raw.writableFinished) work.release()
       else raw.once('close', () => work.release())

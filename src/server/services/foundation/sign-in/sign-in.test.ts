@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
-import { RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { Limiter } from '@ringset/core/limits/limiter.ts'
 import { EntryHarness, post } from '@ringset/test/support/entry-harness.ts'
 import { exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -189,7 +189,7 @@ describe('a service of the operator', () => {
     const url = await serve((_, answer) => answer.writeHead(401).end())
     const webhook = { url, secretFile: file('hook', secret) }
     const login = `${await test.start({ signIn: 'webhook', webhook })}/v1/login`
-    const take = vi.spyOn(RateLimit.prototype, 'take')
+    const take = vi.spyOn(Limiter.prototype, 'of')
     onTestFinished(() => take.mockRestore())
     expect(await post(login, { user: '\ufdfa'.repeat(256) })).toMatchObject(refused)
     expect(Math.max(...take.mock.calls.map(([key]) => key.length))).toBeLessThan(100)

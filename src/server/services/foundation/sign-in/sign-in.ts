@@ -1,6 +1,7 @@
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Clock, Instruments } from '@ringset/core/base/ports.ts'
 import { pause, within } from '@ringset/core/base/wait.ts'
+import { limiterEnv } from '@ringset/core/limits/limiter.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Records } from '../records/records.ts'
@@ -44,7 +45,7 @@ export class SignIn {
     options.metrics.count('entry_sign_ins_total', 0)
     this.#badUids = new FailureLog(options.log, 'uid_refused')
     this.#verify = userVerifier(settings, clock)
-    this.#limits = new GuessLimits(settings, clock.nowMs)
+    this.#limits = new GuessLimits(settings, limiterEnv(options))
     this.#sources = new KnownSources(options.records, clock.wallMs)
     this.#uidOf = user => this.#sources.uidOf(keyOf(user))
     options.records.onErase(uid => this.#sources.forget(uid))

@@ -1,6 +1,6 @@
 import { assert } from '#base/errors.ts'
 import { backoffMs, withJitter } from '#base/retry/backoff.ts'
-import { windowBytesMin } from '#base/retry/link-window.ts'
+import { windowBytesMin } from '#limits/link-window.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'

@@ -1,5 +1,5 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
-import { RateLimit } from '#base/rate-limit.ts'
+import { Limiter } from '#limits/limiter.ts'
 import { firstKeyId } from '#protocol/message-key.ts'
 import { encodeGroupEvent, groupLimits } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
@@ -23,18 +23,13 @@ export class ChangeBudget {
   readonly #limits: RouterLimits
   readonly #storage: StorageQuota
   /** The recent joins, by group and joining user. */
-  readonly #joins: RateLimit
+  readonly #joins: Limiter
 
   constructor(parts: RouterParts, limits: RouterLimits, storage: StorageQuota) {
     this.#parts = parts
     this.#limits = limits
     this.#storage = storage
-    const perHour = (): number => limits.joinsPerHour
-    this.#joins = new RateLimit(
-      () => perHour() / 60,
-      () => parts.env.nowMs(),
-      perHour
-    )
+    this.#joins = new Limiter('groupJoins', parts.env, () => limits.joinsPerHour)
   }
 
   /**
@@ -52,7 +47,7 @@ export class ChangeBudget {
     } = this.#parts
     const taken: string[] = []
     const giveBack = (): void => {
-      for (const key of taken) this.#joins.giveBack(key)
+      for (const key of taken) this.#joins.of(key).charge(-1)
     }
     if (uid === '' || freeActions.has(change.action)) return { giveBack }
     const group = sessionRowOf(this.#parts, session)
@@ -69,8 +64,8 @@ export class ChangeBudget {
     const isLimitedAdd = change.action === 'add' && member(uid)?.role === 'member'
     for (const one of new Set(change.action === 'join' ? [uid] : isLimitedAdd ? change.uids : [])) {
       if (isSettled && isPresent(member(one))) continue
-      const key = `${session}\n${one}`
-      if (this.#joins.tryTake(key) > 0) {
+      const key = `${one} in ${session}`
+      if (this.#joins.of(key).tryTake() > 0) {
         giveBack()
         return 'TOO_MANY_JOINS'
       }

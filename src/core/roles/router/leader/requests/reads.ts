@@ -6,6 +6,7 @@ import { isFrom } from '#protocol/endpoint.ts'
 import { answerTo, type KindName, type PayloadOf } from '#protocol/packets/kinds.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import { checkUid, isGroup } from '#protocol/session.ts'
+import { readKinds } from '#protocol/work/effects.ts'
 import { prices } from '#protocol/work/work.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { writeCommand } from '../../state/commands.ts'
@@ -41,35 +42,6 @@ import { ConversationList, placeOf } from './conversation-list.ts'
 import { HistoryAnswers } from './history-answers.ts'
 import { slotNames } from './slot-names.ts'
 
-const readKinds = [
-  'LOOKUP',
-  'LATEST',
-  'HISTORY_READ',
-  'SYNC',
-  'CONVERSATIONS',
-  'CONTACTS',
-  'ONLINE',
-  'PRIVACY',
-  'PINS',
-  'REACTIONS',
-  'THREAD',
-  'THREADS',
-  'MENTIONS',
-  'MAY_ADD',
-  'RETENTION',
-  'STORAGE',
-  'APPEND_CHECK',
-  'EXTENT',
-  'GROUP_INFO',
-  'GROUP_MEMBERS',
-  'GROUP_READERS',
-  'SEARCH',
-  'SEARCH_OPEN',
-  'USER_DATA',
-  'NAMES',
-  'RECORDS_FIND',
-  'RECORDS_READ'
-] as const
 /** Reads that may examine many sessions, members or messages, or wait for the disk. */
 const longKinds = [
   'HISTORY_READ',

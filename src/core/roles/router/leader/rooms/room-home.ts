@@ -2,7 +2,7 @@ import type { ByteWriter } from '#base/bytes.ts'
 import { getOrInsert } from '#base/collections/lookup.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
-import { rateOf, TokenBucket, TokenBuckets } from '#base/token-bucket.ts'
+import { Limiter } from '#limits/limiter.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import { isBackEnd, isFrom } from '#protocol/endpoint.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
@@ -16,8 +16,6 @@ import { type Audience, Subscriptions } from './subscriptions.ts'
 
 /** The limit of a room's input from all users, and again from all back ends: 200 small messages. */
 const roomBytesPerSecond = 100 * 1024
-const burstMs = 1_000
-const ratedRoomsMax = 10_000
 /** Changed numbers of listeners are sent at this interval. */
 const recountMs = 1_000
 
@@ -43,16 +41,13 @@ export class RoomHome {
   hasWork = false
   readonly #ports: SharedPorts
   readonly #subscriptions: Subscriptions
-  readonly #rates = new TokenBuckets(
-    rateOf(roomBytesPerSecond, burstMs),
-    TokenBucket,
-    ratedRoomsMax
-  )
+  readonly #rates: Limiter
   /** What the gateways receive at the end of the turn. */
   readonly #news = new Map<Audience, News>()
 
   constructor(ports: SharedPorts) {
     this.#ports = ports
+    this.#rates = new Limiter('roomBytes', ports.parts.env, roomBytesPerSecond)
     this.#subscriptions = new Subscriptions(ports.parts.env)
   }
 
@@ -160,10 +155,13 @@ export class RoomHome {
     const isUser = !isBackEnd(from)
     const refusal = (isUser ? senderRefusal(settings, uid) : undefined) ?? admission.room()
     if (refusal !== undefined) return refusal
-    const rate = this.#rates.of(`${isUser} ${room}`, parts.env.nowMs())
+    const rate = this.#rates.of(`${isUser ? 'users' : 'back ends'} in ${room}`)
     // A large message may overdraw the bucket. Otherwise small ones would always displace it.
-    if (rate.tokens < leastCostBytes) return 'ROOM_BUSY'
-    if (request.kind === 'ROOM_PUBLISH') rate.tokens -= Math.max(body.length, leastCostBytes)
+    if (rate.waitMsAfter(leastCostBytes) > 0) {
+      rate.report('refused')
+      return 'ROOM_BUSY'
+    }
+    if (request.kind === 'ROOM_PUBLISH') rate.charge(Math.max(body.length, leastCostBytes))
     return undefined
   }
 

@@ -1,3 +1,4 @@
+import { noMetrics } from '@ringset/core/base/ports.ts'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { entry } from '#config/schema/entry-schema.ts'
 import { type Attempt, GuessLimits } from './guess-limits.ts'
@@ -10,7 +11,7 @@ const hashMs = 200
 
 /** The default limits and the queue of the hashes, after 20 s of 50 guesses per second. */
 async function attacked(guessOf: (i: number) => [name: string, address: string]) {
-  const limits = new GuessLimits(entry.parse({}), () => Date.now())
+  const limits = new GuessLimits(entry.parse({}), { nowMs: () => Date.now(), metrics: noMetrics })
   const hashes = new PrefixScheduler(1)
   const hash = ({ path }: Attempt) =>
     hashes.run(path, () => new Promise(resolve => setTimeout(resolve, hashMs)))

@@ -1,5 +1,5 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
-import { networkOf, RateLimit } from '@ringset/core/base/rate-limit.ts'
+import { networkOf } from '@ringset/core/base/network-of.ts'
+import { Limiter, type LimiterEnv } from '@ringset/core/limits/limiter.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { PrefixQueue, prefixesOf, type QueuePath, waitMaxMs } from './prefix-queue.ts'
 
@@ -17,31 +17,32 @@ export const reservedPath = (user: string): QueuePath => ['known', user]
 
 /** The budgets of refused sign-ins (ADR 150). All methods fail with RATE_LIMITED. */
 export class GuessLimits {
-  readonly #ofAddress: RateLimit
-  readonly #ofName: RateLimit
-  readonly #ofKnown: RateLimit
+  readonly #ofAddress: Limiter
+  readonly #ofName: Limiter
+  readonly #ofKnown: Limiter
   readonly #queue = new PrefixQueue('RATE_LIMITED')
   #timer: NodeJS.Timeout | undefined
 
-  constructor(settings: ClusterConfig['entry'], nowMs: () => number) {
-    this.#ofAddress = new RateLimit(() => settings.failuresPerMinutePerAddress, nowMs)
-    this.#ofName = new RateLimit(() => settings.failuresPerMinutePerUser, nowMs)
-    this.#ofKnown = new RateLimit(() => settings.failuresPerMinutePerUser, nowMs)
+  constructor(settings: ClusterConfig['entry'], env: LimiterEnv) {
+    this.#ofAddress = new Limiter('addressGuesses', env, () => settings.failuresPerMinutePerAddress)
+    this.#ofName = new Limiter('nameGuesses', env, () => settings.failuresPerMinutePerUser)
+    this.#ofKnown = new Limiter('deviceGuesses', env, () => settings.failuresPerMinutePerUser)
   }
 
   countRefusal(address: string): void {
-    this.#ofAddress.take(networkOf(address))
+    this.#ofAddress.of(networkOf(address)).take()
   }
 
   /** @param source a device or network of the user. Only its own refusals limit it. */
   admitKnown(name: string, address: string, source: string): Attempt {
     const key = `${name} ${source}`
     const network = networkOf(address)
-    this.#ofKnown.take(key)
-    const isCounted = this.#ofAddress.tryTake(network) === 0
+    this.#ofKnown.of(key).take()
+    const isCounted = this.#ofAddress.of(network).debtMs === 0
+    if (isCounted) this.#ofAddress.of(network).charge(1)
     const forget = (): void => {
-      this.#ofKnown.giveBack(key)
-      if (isCounted) this.#ofAddress.giveBack(network)
+      this.#ofKnown.of(key).charge(-1)
+      if (isCounted) this.#ofAddress.of(network).charge(-1)
     }
     return { path: [...reservedPath(name), source], forget }
   }
@@ -50,16 +51,16 @@ export class GuessLimits {
   async admitUnknown(name: string, address: string): Promise<Attempt> {
     const network = networkOf(address)
     const prefixes = prefixesOf(address)
-    this.#ofAddress.take(network)
+    this.#ofAddress.of(network).take()
     try {
       if (name !== '') await this.#turn(name, prefixes)
     } catch (error) {
-      this.#ofAddress.giveBack(network)
+      this.#ofAddress.of(network).charge(-1)
       throw error
     }
     const forget = (): void => {
-      this.#ofAddress.giveBack(network)
-      this.#ofName.giveBack(name)
+      this.#ofAddress.of(network).charge(-1)
+      this.#ofName.of(name).charge(-1)
     }
     return { path: ['unknown', ...prefixes], forget }
   }
@@ -69,7 +70,7 @@ export class GuessLimits {
     if (waitMs > waitMaxMs) {
       // The client must be in the queue in time, and may wait twice the requested delay.
       const retryAfterMs = Math.ceil((waitMs - waitMaxMs) / 2) + pollMs
-      throw new RingsetError('RATE_LIMITED', 'too many sign-ins', { retryAfterMs })
+      throw this.#ofName.of(name).refuse(retryAfterMs)
     }
     const turn = this.#queue.wait([name, ...prefixes], () => this.#waitMs(name) === 0)
     this.#startAllowed()
@@ -78,15 +79,13 @@ export class GuessLimits {
 
   #startAllowed(): void {
     for (let name = this.#queue.startNext(); name; name = this.#queue.startNext()) {
-      this.#ofName.tryTake(name)
+      this.#ofName.of(name).tryTake()
     }
     clearTimeout(this.#timer)
     if (!this.#queue.isEmpty) this.#timer = setTimeout(() => this.#startAllowed(), pollMs).unref()
   }
 
   #waitMs(name: string): number {
-    const waitMs = this.#ofName.tryTake(name)
-    if (waitMs === 0) this.#ofName.giveBack(name)
-    return waitMs
+    return this.#ofName.of(name).debtMs
   }
 }

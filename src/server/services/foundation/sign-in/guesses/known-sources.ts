@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { networkOf } from '@ringset/core/base/rate-limit.ts'
+import { networkOf } from '@ringset/core/base/network-of.ts'
 import { accountRecords } from '@ringset/core/protocol/records/account-records.ts'
 import type { ValueOfCollection } from '@ringset/core/protocol/records/declaration.ts'
 import type { Collection } from '../../records/collection.ts'

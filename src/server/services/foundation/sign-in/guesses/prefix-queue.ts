@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { networkOf } from '@ringset/core/base/rate-limit.ts'
+import { networkOf } from '@ringset/core/base/network-of.ts'
 import { LRUCache } from 'lru-cache'
 
 /** The groups to which a request belongs, the widest first. */

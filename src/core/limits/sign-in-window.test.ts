@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { AdmissionWindow, firstWindow, lateMarginMs } from './admission-window.ts'
+import { lateMarginMs, SignInWindow, signInRule } from './sign-in-window.ts'
 
 interface Set {
   /** The time of a sign-in that waits in no queue. */
@@ -8,12 +8,7 @@ interface Set {
 }
 
 /** A storm at a set with one queue. Returns the figures of its second half. */
-function storm(
-  window: AdmissionWindow,
-  { usualMs, perSecond }: Set,
-  fromMs: number,
-  forMs: number
-) {
+function storm(window: SignInWindow, { usualMs, perSecond }: Set, fromMs: number, forMs: number) {
   let signIns = 0
   let slowestMs = 0
   for (let nowMs = fromMs; nowMs < fromMs + forMs; ) {
@@ -34,7 +29,7 @@ it.for([
   { name: 'a distant set', usualMs: 150, perSecond: 2_000 },
   { name: 'a slow disk', usualMs: 1_200, perSecond: 500 }
 ])('uses the capacity of $name, and keeps its queue short', set => {
-  const window = new AdmissionWindow()
+  const window = new SignInWindow()
   window.signInAnswered(set.usualMs, 0, false)
   const { usedShare, slowestMs } = storm(window, set, 0, 50_000)
   expect(usedShare).toBeGreaterThan(0.9)
@@ -42,17 +37,17 @@ it.for([
 })
 
 it('recovers when the leader moves to a distant site', () => {
-  const window = new AdmissionWindow()
+  const window = new SignInWindow()
   storm(window, { usualMs: 2, perSecond: 300 }, 0, 5_000)
   const { usedShare } = storm(window, { usualMs: 150, perSecond: 300 }, 5_000, 20_000)
   expect(usedShare).toBeGreaterThan(0.9)
 })
 
 it('admits one sign-in at a time while messages are late', () => {
-  const window = new AdmissionWindow()
+  const window = new SignInWindow()
   window.messageAnswered(5, 0)
   window.messageAnswered(500, 1_000)
   expect(window.sizeAt(1_100)).toBe(1)
   window.messageAnswered(6, 1_150)
-  expect(window.sizeAt(1_160)).toBe(firstWindow)
+  expect(window.sizeAt(1_160)).toBe(signInRule.first)
 })

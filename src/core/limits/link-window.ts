@@ -1,7 +1,17 @@
-/** Bounds and first value of the window. The upper bound is above the limit of each transfer. */
+import { AdaptiveWindow, Baseline, type WindowRule } from './adaptive-window.ts'
+
+/** Bounds of the window. The upper bound is above the limit of each transfer. */
 export const windowBytesMin = 8 * 1024
 export const windowBytesMax = 16 * 1024 * 1024
-const firstWindowBytes = 32 * 1024
+/** The delay gives the factor of each decrease. */
+const linkRule: WindowRule = {
+  first: 32 * 1024,
+  min: windowBytesMin,
+  max: windowBytesMax,
+  increase: 1,
+  decrease: 1,
+  roundsToAdopt: 8
+}
 /** Queueing delays: the window grows below `low`, and above `high` it is cut to fit `target`. */
 const delaysMs = { low: 100, target: 200, high: 300 }
 /** A probe follows this many bytes, or an eighth of the window if that is more. */
@@ -10,8 +20,6 @@ const probeEveryBytes = 16 * 1024
 const probeLostMs = 30_000
 /** The time constant of the average of the sent bytes. */
 const recentMs = 1_000
-/** After this many long delays at the smallest window, the delay belongs to the path itself. */
-const unchangedDelaysMax = 8
 /** The link counts as congested after this many delayed probes in a row, and for this time. */
 const congestedProbes = 8
 const congestedMs = 30_000
@@ -38,18 +46,22 @@ interface Episode {
  * grows only while it is in use, because light traffic says nothing about the capacity (RFC 7661).
  */
 export class LinkWindow {
-  /** A transfer may exceed it with a single item that cannot be divided. */
-  bytes = firstWindowBytes
-  #baseMs = Number.POSITIVE_INFINITY
+  readonly #window = new AdaptiveWindow(linkRule)
+  /** A transfer can fill the link for any time, so the shortest round trip never expires. */
+  readonly #baseline = new Baseline(Infinity)
   /** The last probe. `sentBytes` counts all data of the link before it. */
   #probe = { atMs: 0, sentBytes: Number.NEGATIVE_INFINITY, isAnswered: true }
   #answered: { readonly atMs: number; readonly sentBytes: number } | undefined
   #recentBytes = 0
-  #unchangedDelays = 0
   #lastDelayMs = 0
   #queue = { delayMs: 0, untilMs: 0 }
   #episode: Episode | undefined
   #congestion: (Congestion & { readonly atMs: number }) | undefined
+
+  /** A transfer may exceed it with a single item that cannot be divided. */
+  get bytes(): number {
+    return Math.floor(this.#window.size)
+  }
 
   /**
    * Whether the caller must send a probe now. The first probe should precede all large packets.
@@ -78,8 +90,8 @@ export class LinkWindow {
     const recentShare = recentMs / Math.max(nowMs - before.atMs, recentMs)
     this.#recentBytes += recentShare * (sentBytes - before.sentBytes)
     const roundTripMs = nowMs - probe.atMs
-    this.#baseMs = Math.min(this.#baseMs, roundTripMs)
-    const delayMs = roundTripMs - this.#baseMs - lagMs
+    this.#baseline.add(roundTripMs, nowMs)
+    const delayMs = roundTripMs - this.#baseline.latencyMs - lagMs
     this.#adapt(delayMs, roundTripMs)
     this.#record(delayMs, nowMs)
     // A pause of a process delays only one probe.
@@ -107,16 +119,14 @@ export class LinkWindow {
   }
 
   #adapt(delayMs: number, roundTripMs: number): void {
-    const isStuck = delayMs > delaysMs.high && this.bytes === windowBytesMin
-    this.#unchangedDelays = isStuck ? this.#unchangedDelays + 1 : 0
-    if (this.#unchangedDelays === unchangedDelaysMax) {
-      this.#unchangedDelays = 0
-      this.#baseMs = roundTripMs
-    } else if (delayMs > delaysMs.high) {
-      const usedBytes = Math.min(this.bytes, this.#recentBytes)
-      this.bytes = Math.max(Math.floor((usedBytes * delaysMs.target) / delayMs), windowBytesMin)
-    } else if (delayMs < delaysMs.low && this.#recentBytes >= this.bytes / 2) {
-      this.bytes = Math.min(2 * this.bytes, windowBytesMax)
+    const window = this.#window
+    if (delayMs <= delaysMs.high) {
+      window.succeeded(delayMs < delaysMs.low && this.#recentBytes >= window.size / 2)
+    } else if (
+      window.congested(Math.min(window.size, this.#recentBytes), delaysMs.target / delayMs)
+    ) {
+      // The delay belongs to the path itself.
+      this.#baseline.replace(roundTripMs)
     }
   }
 

@@ -1,32 +1,39 @@
 import { describe, expect, it } from 'vitest'
-import { UserBudgets } from './user-budgets.ts'
+import { noMetrics } from '#base/ports.ts'
+import { WorkQueue } from './work-queue.ts'
 
 /** 1,000 bytes per second, at most 2,000 at once. */
 class Harness {
   nowMs = 0
   wanted = true
   readonly started: string[] = []
-  readonly budgets: UserBudgets<string>
+  readonly budgets: WorkQueue<string>
 
   constructor(bytesPerSecond = 1_000, atOnce = 100) {
     const start = (work: string): boolean => {
       if (this.wanted) this.started.push(work)
       return this.wanted
     }
-    this.budgets = new UserBudgets({ bytesPerSecond, atOnce, start })
+    this.budgets = new WorkQueue(
+      'work',
+      { nowMs: () => this.nowMs, metrics: noMetrics },
+      { limits: { readBytesPerSecond: bytesPerSecond } },
+      atOnce,
+      start
+    )
   }
 
   /** Like a gateway: refused work is not run. */
   offer(uid: string, work: string, costBytes: number): number {
-    const retryAfterMs = this.budgets.retryAfterMs(uid, costBytes, this.nowMs)
-    if (retryAfterMs === 0) this.budgets.run(uid, work, costBytes, this.nowMs)
+    const retryAfterMs = this.budgets.admit(uid, costBytes)
+    if (retryAfterMs === 0) this.budgets.run(uid, work, costBytes)
     return retryAfterMs
   }
 
   pass(ms: number): void {
     for (const end = this.nowMs + ms; this.nowMs < end; ) {
       this.nowMs += 20
-      this.budgets.tick(this.nowMs)
+      this.budgets.tick()
     }
   }
 }
@@ -51,7 +58,7 @@ describe('budgets of users', () => {
     const harness = new Harness(1_000, 2)
     for (const work of ['a', 'b', 'c', 'd']) harness.offer('ann', work, 10)
     expect(harness.started).toEqual(['a', 'b'])
-    harness.budgets.finished('ann', 10, 5_000, harness.nowMs)
+    harness.budgets.finished('ann', 10, 5_000)
     expect(harness.started).toEqual(['a', 'b'])
     harness.pass(2_900)
     expect(harness.started).toEqual(['a', 'b'])

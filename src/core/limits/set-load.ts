@@ -44,7 +44,10 @@ export interface Sender {
 /**
  * The load that a gateway puts on one set, and the admission of further requests (ADR 79). The
  * queueing delay follows from Little's law: unanswered requests divided by the rate of answers. It
- * covers all queues on the way, and rises with each request, before any answer is late.
+ * covers all queues on the way, and rises with each request, before any answer is late. The mean
+ * time at the hook is subtracted, because refusing requests would not shorten it.
+ *
+ * This is no `AdaptiveWindow`: it decides which requests to refuse (ADR 310).
  */
 export class SetLoad {
   readonly roundTrip = new RoundTrip()
@@ -56,6 +59,8 @@ export class SetLoad {
   #capacity = firstCapacity
   /** Since the last tick. */
   #answers = 0
+  /** The moving average of the time for which requests wait for the hook. */
+  #hookMs = 0
   #wasLong = false
   #tickedAtMs: number
   #silentTicks = 0
@@ -68,7 +73,8 @@ export class SetLoad {
 
   /** How long a new request would wait; 0 while the set is unavailable. */
   get delayMs(): number {
-    return this.#queued < shortQueue || this.isSilent ? 0 : this.#queued / this.#capacity
+    if (this.#queued < shortQueue || this.isSilent) return 0
+    return Math.max(0, this.#queued / this.#capacity - this.#hookMs)
   }
 
   get isSilent(): boolean {
@@ -118,8 +124,12 @@ export class SetLoad {
     if (this.#requests.add(uid, -1) < countedPerUser) this.#queued--
   }
 
-  /** The set has answered any attempt. */
-  answered(): void {
+  /**
+   * The set has answered any attempt.
+   * @param hookMs for how long the request has waited for the hook.
+   */
+  answered(hookMs = 0): void {
+    this.#hookMs += (hookMs - this.#hookMs) / shortQueue
     this.#answers++
     this.#silentTicks = 0
   }

@@ -121,6 +121,22 @@ describe('an overloaded gateway', () => {
 })
 
 describe('the load of a set', () => {
+  it('does not count the time at a hook as a queue', () => {
+    const load = new SetLoad(0)
+    const hookMs = 400
+    // Each tick of 10 ms has five messages, which the set answers at once after the hook.
+    for (let nowMs = 10; nowMs <= 20_000; nowMs += 10) {
+      for (let i = 0; i < 5; i++) {
+        load.entered(`u${nowMs + i}`)
+        if (nowMs <= hookMs) continue
+        load.left(`u${nowMs - hookMs + i}`)
+        load.answered(hookMs)
+      }
+      load.tick(nowMs)
+    }
+    expect(load.delayMs).toBeLessThan(10)
+  })
+
   /** Offers five times the capacity for 20 s. Refused senders wait as they were asked to. */
   function overload(perTick: number, users: number) {
     const load = new SetLoad(0)

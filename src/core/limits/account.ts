@@ -1,0 +1,310 @@
+import type { RingsetError } from '#base/errors.ts'
+import type { LimitAction } from '#base/ports.ts'
+import { TokenBucket } from '#base/token-bucket.ts'
+import type { LimitRule } from './limit-table.ts'
+
+/** Work that would wait longer than this for its account is refused before it begins. */
+export const waitMaxMs = 2_000
+/** A caller is in a burst when it has used this share of the capacity of its token bucket. */
+const burstShare = 1 / 4
+/** The weight of the latest cost in `meanCost`. */
+const smoothing = 1 / 4
+/** The time after which a caller may retry when all its seats are taken. */
+const seatRetryMs = 1_000
+
+/**
+ * How a port spreads the work of one caller over time. The rate is the same at every port, but
+ * the ports differ in what they can hold back. A missing field sets no limit.
+ */
+export interface Pacing {
+  /** The seats of a caller: how many of its requests may be in progress at once. */
+  readonly seats?: number
+  /** The cost of a caller in one turn. The last piece of work may exceed it. */
+  readonly turnCost?: number
+  /** The shortest time of a turn. It applies only while the limit has a rate. */
+  readonly turnMs?: number
+  /** A caller in a burst pauses for this time after each full turn. */
+  readonly burstPauseMs?: number
+  /** How many waiters of a caller start in one turn. */
+  readonly startsPerTurn?: number
+  /** Above this much memory of a caller, only the holder of the most bytes may continue. */
+  readonly heldBytes?: number
+}
+
+/** Work that waits for an account. */
+export interface Waiter {
+  /** Waiters start in ascending order of this number, and equal ones in their order of arrival. */
+  readonly rank: number
+  /** The expected cost, for the time that later work would wait. */
+  readonly cost: number
+  /**
+   * A waiter with this method decides itself whether it needs a seat or memory, and later waiters
+   * pass it while it returns false. A waiter without it waits for a free seat.
+   */
+  isReady?(): boolean
+  /** The waiter has left the queue. It must charge its own cost, and may enter the queue again. */
+  start(): void
+}
+
+/** What an account needs from its `Limiter`. */
+export interface AccountOwner {
+  readonly rule: LimitRule
+  readonly pacing: Pacing
+  /** The number of the present turn; undefined if only `turnMs` ends a turn. */
+  readonly turn: number | undefined
+  nowMs(): number
+  charged(cost: number): void
+  /** The account must be served in a later turn. */
+  wake(account: Account): void
+  report(account: Account, action: LimitAction): void
+  refusal(retryAfterMs: number): RingsetError
+}
+
+/**
+ * What one caller has used of one limit: a token bucket, the seats and the memory of its requests
+ * in progress, and the work that waits. The cost of most work is known only afterwards, so the
+ * last piece may overdraw the bucket, and later work waits until the debt is paid (ADR 310).
+ */
+export class Account {
+  readonly caller: string
+  /** The moving average of the costs that `end` has got; 0 before the first one. */
+  meanCost = 0
+  readonly #owner: AccountOwner
+  readonly #rate = { perSecond: Infinity, capacity: Infinity }
+  readonly #bucket: TokenBucket
+  #amount = 0
+  #usedSeats = 0
+  #waiting: Waiter[] = []
+  #waitingCost = 0
+  #holders: Map<object, number> | undefined
+  #heldBytes = 0
+  #turn: number | undefined
+  #turnCost = 0
+  #turnEndMs = 0
+  /** Refused work was asked to retry before this time. */
+  #promisedMs = 0
+  #isServing = false
+
+  constructor(caller: string, owner: AccountOwner, amount: number) {
+    this.caller = caller
+    this.#owner = owner
+    this.#bucket = new TokenBucket(this.#rate, owner.nowMs())
+    this.setAmount(amount)
+  }
+
+  /** Sets what the caller may use in the period of the rule; 0 = no limit. */
+  setAmount(amount: number): void {
+    if (amount === this.#amount) return
+    const { periodMs, burstMs = periodMs } = this.#owner.rule
+    this.#amount = amount
+    this.#rate.perSecond = ((amount || Infinity) * 1_000) / periodMs
+    this.#rate.capacity = ((amount || Infinity) * burstMs) / periodMs
+    this.#bucket.add(amount === 0 ? Infinity : 0)
+  }
+
+  /** Adds the tokens for the time that has passed, and begins a new turn if one is due. */
+  refresh(): void {
+    const { turn, pacing } = this.#owner
+    const nowMs = this.#owner.nowMs()
+    this.#bucket.refill(nowMs)
+    if (nowMs < this.#turnEndMs || (turn !== undefined && turn === this.#turn)) return
+    this.#turn = turn
+    this.#turnCost = 0
+    this.#turnEndMs = nowMs + (Number.isFinite(this.#rate.perSecond) ? (pacing.turnMs ?? 0) : 0)
+  }
+
+  /** Whether the rate and the present turn allow more work. */
+  get hasRoom(): boolean {
+    return this.#bucket.tokens > 0 && this.#turnCost < (this.#owner.pacing.turnCost ?? Infinity)
+  }
+
+  get hasSeat(): boolean {
+    return this.#usedSeats < (this.#owner.pacing.seats ?? Infinity)
+  }
+
+  /** The time until the bucket has a token again. */
+  get debtMs(): number {
+    return this.#bucket.waitMs
+  }
+
+  /** The memory that the requests in progress hold. */
+  get heldBytes(): number {
+    return this.#heldBytes
+  }
+
+  /** The time until the bucket would have paid for this cost too. */
+  waitMsAfter(cost: number): number {
+    const { tokens } = this.#bucket
+    return cost <= tokens ? 0 : ((cost - tokens) * 1_000) / this.#rate.perSecond
+  }
+
+  get hasWaiters(): boolean {
+    return this.#waiting.length > 0
+  }
+
+  /** Whether work of the caller is in progress or waits. */
+  get isBusy(): boolean {
+    return this.#usedSeats > 0 || this.#heldBytes > 0 || this.hasWaiters
+  }
+
+  /** Whether a new account would behave like this one. */
+  get isUnused(): boolean {
+    const isFull = this.#bucket.tokens >= this.#rate.capacity
+    return isFull && this.#turnCost === 0 && !this.isBusy
+  }
+
+  /**
+   * Charges work, also beyond the tokens. A negative cost is a refund.
+   * @param turnCost the part that counts for the present turn.
+   */
+  charge(cost: number, turnCost = cost): void {
+    const { pacing } = this.#owner
+    const turnMax = pacing.turnCost ?? Infinity
+    const bucket = this.#bucket
+    const fillsTurn = this.#turnCost < turnMax && this.#turnCost + turnCost >= turnMax
+    bucket.add(-cost)
+    this.#turnCost += turnCost
+    this.#owner.charged(cost)
+    if (!fillsTurn || pacing.burstPauseMs === undefined) return
+    // Without the pause, a burst would be in each of the turns that another user's message needs.
+    const isInBurst = bucket.tokens < (1 - burstShare) * this.#rate.capacity
+    if (isInBurst) this.#turnEndMs = bucket.atMs + pacing.burstPauseMs
+  }
+
+  /** Charges the cost and returns 0 if the bucket has a token. Otherwise returns `debtMs`. */
+  tryTake(cost = 1): number {
+    const { debtMs } = this
+    if (debtMs === 0) this.charge(cost)
+    else this.report('refused')
+    return debtMs
+  }
+
+  /** Like `tryTake`, but throws RATE_LIMITED with `retryAfterMs`. */
+  take(cost = 1): void {
+    const retryAfterMs = this.tryTake(cost)
+    if (retryAfterMs > 0) throw this.#owner.refusal(retryAfterMs)
+  }
+
+  /** Takes a token and a seat, which `leave` frees. Throws RATE_LIMITED. */
+  enter(): void {
+    if (!this.hasSeat) throw this.refuse(seatRetryMs)
+    this.take()
+    this.#usedSeats++
+  }
+
+  /** Takes a seat for work that was admitted, and charges its expected cost. */
+  begin(expectedCost: number): void {
+    this.#usedSeats++
+    this.charge(expectedCost)
+  }
+
+  /** Frees the seat of `begin`, corrects its charge, and starts the work that waited for it. */
+  end(expectedCost: number, cost: number): void {
+    this.#usedSeats--
+    this.charge(cost - expectedCost)
+    this.meanCost += smoothing * (cost - this.meanCost)
+    this.serve()
+  }
+
+  /** Frees a seat. Waiting work starts in a later turn. */
+  leave(): void {
+    this.#usedSeats--
+    if (this.hasWaiters) this.#owner.wake(this)
+  }
+
+  /**
+   * Decides about new work, before its first effect. Returns 0 if it would wait at most
+   * `waitMaxMs`, and otherwise the time after which the caller may retry.
+   */
+  admit(expectedCost: number): number {
+    const { perSecond } = this.#rate
+    const nowMs = this.#bucket.atMs
+    const waitMs = this.waitMsAfter(this.#waitingCost)
+    if (waitMs <= waitMaxMs) return 0
+    // Each refused request gets its own time: if all retried together, most would be refused again.
+    const atMs = Math.max(this.#promisedMs, nowMs + waitMs - waitMaxMs)
+    this.#promisedMs = atMs + (expectedCost * 1_000) / perSecond
+    this.report('refused')
+    return Math.ceil(atMs - nowMs)
+  }
+
+  /** Reports a refusal, and returns its RATE_LIMITED. */
+  refuse(retryAfterMs: number): RingsetError {
+    this.report('refused')
+    return this.#owner.refusal(retryAfterMs)
+  }
+
+  /** Tells operators that the limit has acted on this caller. */
+  report(action: LimitAction): void {
+    this.#owner.report(this, action)
+  }
+
+  /** Sets the memory that one request in progress holds; 0 when it has ended. */
+  hold(holder: object, sizeBytes: number): void {
+    this.#holders ??= new Map()
+    const changeBytes = sizeBytes - (this.#holders.get(holder) ?? 0)
+    this.#heldBytes += changeBytes
+    if (sizeBytes > 0) this.#holders.set(holder, sizeBytes)
+    else this.#holders.delete(holder)
+    if (this.#holders.size === 0) this.#heldBytes = 0
+    if (changeBytes < 0 && this.hasWaiters) this.#owner.wake(this)
+  }
+
+  /** Whether this request may use more memory. The largest always may, so that one of them ends. */
+  mayHold(holder: object): boolean {
+    if (this.#heldBytes <= (this.#owner.pacing.heldBytes ?? Infinity)) return true
+    const ownBytes = this.#holders!.get(holder) ?? 0
+    for (const sizeBytes of this.#holders!.values()) if (sizeBytes > ownBytes) return false
+    return true
+  }
+
+  /** Whether a waiter before this rank could start now. New work must not pass it. */
+  hasReadyBefore(rank: number): boolean {
+    return this.#waiting.some(waiter => waiter.rank < rank && (waiter.isReady?.() ?? this.hasSeat))
+  }
+
+  /** The waiter starts in `serve`, at the latest in the first turn that has room for it. */
+  enqueue(waiter: Waiter): void {
+    const at = this.#waiting.findLastIndex(other => other.rank <= waiter.rank) + 1
+    this.#waiting.splice(at, 0, waiter)
+    this.#waitingCost += waiter.cost
+    if (this.#bucket.tokens <= 0) this.report('delayed')
+    this.#owner.wake(this)
+  }
+
+  /** Removes one waiter, or all of them, and returns those that were removed. */
+  withdraw(only?: Waiter): Waiter[] {
+    const removed = this.#waiting.filter(waiter => waiter === (only ?? waiter))
+    this.#waiting = this.#waiting.filter(waiter => waiter !== (only ?? waiter))
+    for (const { cost } of removed) this.#waitingCost -= cost
+    return removed
+  }
+
+  /** Starts the waiters for which there is room. Returns whether it has started one. */
+  serve(): boolean {
+    // Work may end before its `start` returns.
+    if (this.#isServing) return false
+    this.#isServing = true
+    const startsMax = this.#owner.pacing.startsPerTurn ?? Infinity
+    let starts = 0
+    for (; starts < startsMax && this.hasWaiters; starts++) {
+      this.refresh()
+      const waiter = this.hasRoom ? this.#takeReady() : undefined
+      if (waiter === undefined) break
+      waiter.start()
+    }
+    this.#isServing = false
+    return starts > 0
+  }
+
+  #takeReady(): Waiter | undefined {
+    const waiting = this.#waiting
+    const at = waiting.findIndex(waiter => waiter.isReady?.() ?? true)
+    const waiter = waiting[at]
+    if (waiter === undefined || (waiter.isReady === undefined && !this.hasSeat)) return undefined
+    if (at === 0) waiting.shift()
+    else waiting.splice(at, 1)
+    this.#waitingCost = waiting.length === 0 ? 0 : this.#waitingCost - waiter.cost
+    return waiter
+  }
+}

@@ -1,0 +1,106 @@
+/** The parameters of one use of `AdaptiveWindow`. The sizes are in requests or in bytes. */
+export interface WindowRule {
+  readonly first: number
+  readonly min: number
+  readonly max: number
+  /** After the slow start, a round adds this share of the size, and at least 1. */
+  readonly increase: number
+  /** Congestion multiplies the size by this. */
+  readonly decrease: number
+  /**
+   * After this many congested rounds at the smallest size, the window cannot be the cause, and
+   * their latency becomes the baseline. Default: never.
+   */
+  readonly roundsToAdopt?: number
+}
+
+/** The latency of a request that waits in no queue: the shortest of the last one to two periods. */
+export class Baseline {
+  readonly #periodMs: number
+  #earlierMs = Infinity
+  #recentMs = Infinity
+  #periodEndMs = 0
+
+  constructor(periodMs: number) {
+    this.#periodMs = periodMs
+  }
+
+  /** Infinity before the first sample. */
+  get latencyMs(): number {
+    return Math.min(this.#earlierMs, this.#recentMs)
+  }
+
+  add(latencyMs: number, nowMs: number): void {
+    if (nowMs >= this.#periodEndMs) {
+      this.#earlierMs = this.#recentMs
+      this.#recentMs = latencyMs
+      this.#periodEndMs = nowMs + this.#periodMs
+    } else if (latencyMs < this.#recentMs) this.#recentMs = latencyMs
+  }
+
+  replace(latencyMs: number): void {
+    this.#earlierMs = this.#recentMs = latencyMs
+  }
+}
+
+/**
+ * The controller of every adaptive concurrency limit (ADR 310). As in TCP (RFC 5681), the size
+ * doubles in each round until the first congestion, then grows slowly and shrinks by a factor. Its
+ * owner decides what congestion is, and must not count the latency of other systems.
+ */
+export class AdaptiveWindow {
+  readonly #rule: WindowRule
+  #size: number
+  #isSlowStart = true
+  #roundsAtMin = 0
+
+  constructor(rule: WindowRule) {
+    this.#rule = rule
+    this.#size = rule.first
+  }
+
+  /** It may have a fraction. */
+  get size(): number {
+    return this.#size
+  }
+
+  /** Forgets what it has learned about the capacity. */
+  restart(): void {
+    this.#size = this.#rule.first
+    this.#isSlowStart = true
+    this.#roundsAtMin = 0
+  }
+
+  /**
+   * Requests were answered in time.
+   * @param isUsed the window has held work back. Light use says nothing about the capacity, so the
+   * window grows only then (RFC 7661).
+   * @param answers how many there were. Default: a whole round.
+   */
+  succeeded(isUsed: boolean, answers = this.#size): void {
+    this.#roundsAtMin = 0
+    if (!isUsed) return
+    const size = this.#size
+    const perRound = this.#isSlowStart ? size : Math.max(this.#rule.increase * size, 1)
+    this.#size = Math.min(size + (perRound * answers) / size, this.#rule.max)
+  }
+
+  /**
+   * A round was congested. Returns true if its latency must become the baseline.
+   * @param used what was in flight. Default: the whole window.
+   */
+  congested(used = this.#size, decrease = this.#rule.decrease): boolean {
+    const { min, roundsToAdopt = Infinity } = this.#rule
+    this.#isSlowStart = false
+    this.#roundsAtMin = this.#size <= min ? this.#roundsAtMin + 1 : 0
+    this.#size = Math.max(decrease * used, min)
+    if (this.#roundsAtMin < roundsToAdopt) return false
+    this.#roundsAtMin = 0
+    return true
+  }
+
+  /** Sets the size for a reason that says nothing about congestion, such as a full buffer. */
+  resize(size: number): void {
+    this.#size = size
+  }
+}

@@ -1,0 +1,100 @@
+/** One rate limit on callers. Every port that applies it uses the same rule (ADR 310). */
+export interface LimitRule {
+  /** What the limit counts, as `doctor` and the console show it. */
+  readonly counts: string
+  /** The field of the configuration that has the amount. Without it, the amount is a constant. */
+  readonly setting?: string
+  /** A caller may use the amount in this time. */
+  readonly periodMs: number
+  /** After a pause, a caller may use the amount of this time at once. Default: `periodMs`. */
+  readonly burstMs?: number
+  /** The names of the callers may contain secrets, so no report has them. */
+  readonly hidesCallers?: boolean
+}
+
+const perSecond = (counts: string, burstMs: number, setting?: string): LimitRule => ({
+  counts,
+  periodMs: 1_000,
+  burstMs,
+  ...(setting && { setting })
+})
+
+const perMinute = (counts: string, setting?: string): LimitRule => ({
+  counts,
+  periodMs: 60_000,
+  ...(setting && { setting })
+})
+
+const sendSetting = 'limits.sendBytesPerSecondPerUser'
+const workSetting = 'limits.readBytesPerSecondPerUser'
+
+/**
+ * All rate limits on callers, by the names that reports and metrics use. To add one, add a line
+ * here and create a `Limiter` with its name: see docs/internals/rate-limiting.md.
+ */
+export const limitTable = {
+  sentBytes: perSecond('the bytes that a user sends', 250, sendSetting),
+  work: perSecond('the work for the requests of a user', 2_000, workSetting),
+  delivery: perSecond('the work for events to a user by HTTP and MQTT', 2_000, workSetting),
+  handlerWork: perSecond('the requests of a user to handlers', 2_000, workSetting),
+  handlerBytes: perSecond('the bytes that a user sends to handlers', 2_000, workSetting),
+  keyCalls: perSecond('the calls of an API key', 2_000, 'api.callsPerSecond'),
+  keyWork: perSecond('the unread answers of an API key', 2_000),
+  userCalls: perSecond('the calls of a user or a bot to the server API', 2_000),
+  syncCalls: perSecond('the calls with which a user or a bot waits for events', 2_000),
+  handlerCalls: perSecond('the calls of a user or a key that wait for handlers', 2_000),
+  refusals: perSecond('the refused calls of a user', 5_000),
+  unknownBotKeys: perSecond('the keys of bots that a server does not know yet', 1_000),
+  signals: perSecond('the signals of a user', 5_000),
+  roomJoins: perSecond('the rooms that a user joins', 4_000),
+  roomMessages: perSecond('the messages of a user to rooms', 4_000),
+  roomBytes: perSecond('the bytes that are sent to a room', 1_000),
+  parsing: perSecond('the time that the bytes of an address take in the parsers of HTTP', 500),
+  newConnections: perSecond(
+    'the new connections of an address',
+    2_000,
+    'limits.connectionsPerSecondPerAddress'
+  ),
+  addressRequests: perMinute(
+    'the requests of an address to an entry point',
+    'entry.requestsPerMinutePerAddress'
+  ),
+  userRequests: perMinute(
+    'the requests of a user to an entry point',
+    'entry.requestsPerMinutePerUser'
+  ),
+  recoveryRequests: perMinute('the requests of a device that recover an account'),
+  addressGuesses: perMinute(
+    'the refused sign-ins of an address',
+    'entry.failuresPerMinutePerAddress'
+  ),
+  // People sometimes type a password into the field for the name.
+  nameGuesses: {
+    ...perMinute('the refused sign-ins for a name', 'entry.failuresPerMinutePerUser'),
+    hidesCallers: true
+  },
+  deviceGuesses: {
+    ...perMinute('the refused sign-ins of a known device', 'entry.failuresPerMinutePerUser'),
+    hidesCallers: true
+  },
+  downloads: perMinute('the downloads of a reader', 'files.downloadsPerMinute'),
+  downloadBytes: perMinute('the bytes that a reader downloads', 'files.downloadBytesPerMinute'),
+  groupJoins: {
+    counts: 'how often a user joins one group',
+    setting: 'limits.joinsPerHour',
+    periodMs: 3_600_000
+  },
+  groupSearches: perMinute('the searches of a user for groups'),
+  profileChanges: perMinute('the changes of a profile'),
+  commandReads: perMinute('the requests of a user for the commands of bots'),
+  webhookCreations: perMinute('the incoming webhooks that a user creates'),
+  webhookPosts: perMinute('the posts of an incoming webhook'),
+  creatorPosts: perMinute('the posts of all incoming webhooks of a user'),
+  callStarts: perMinute('the voice and video calls that a user starts'),
+  callChunks: perMinute('the signalling data of a user'),
+  mediaLinks: perMinute('the requests of a user to media servers'),
+  linkPreviews: perMinute('the link previews of a user'),
+  pushTests: perMinute('the test notifications of a user')
+} as const satisfies Record<string, LimitRule>
+
+export type LimitName = keyof typeof limitTable

@@ -1,0 +1,91 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import type { LimitAction } from '#base/ports.ts'
+import { type LimitName, type LimitRule, limitTable } from './limit-table.ts'
+
+/** A report covers the present period and the one before it. */
+export const periodMs = 5 * 60_000
+/** The callers of one limit that are counted in one period, and those that a report names. */
+const countedMax = 32
+const namedMax = 5
+
+/** How often one limit has acted recently, and on whom. */
+export interface LimitUse {
+  readonly limit: string
+  /** See `LimitRule`. `setting` is empty for a constant. */
+  readonly counts: string
+  readonly setting: string
+  readonly delayed: number
+  readonly refused: number
+  /** Those on whom it has acted most often come first. */
+  readonly callers: string[]
+}
+
+type Actions = Record<LimitAction, number>
+type Period = Map<string, Actions & { readonly callers: Map<string, number> }>
+
+/**
+ * Remembers on whom the limits of one process have acted. The memory is bounded: a new caller
+ * replaces the one with the lowest count and inherits it, which keeps every frequent caller
+ * (Space-Saving: Metwally, Agrawal and El Abbadi, 2005).
+ */
+export class LimitedCallers {
+  /** By limit, since the start of the process. */
+  readonly totals = new Map<string, Actions>()
+  readonly #nowMs: () => number
+  #present: Period = new Map()
+  #earlier: Period = new Map()
+  #periodEndMs = 0
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs
+  }
+
+  /** @param caller empty if it must not be named. */
+  add(limit: string, caller: string, action: LimitAction): void {
+    this.#advance()
+    getOrInsert(this.totals, limit, () => ({ delayed: 0, refused: 0 }))[action]++
+    const use = getOrInsert(this.#present, limit, () => ({
+      delayed: 0,
+      refused: 0,
+      callers: new Map()
+    }))
+    use[action]++
+    if (caller === '') return
+    const { callers } = use
+    let count = callers.get(caller)
+    if (count === undefined && callers.size >= countedMax) {
+      const [rarest, least] = [...callers].reduce((a, b) => (b[1] < a[1] ? b : a))
+      callers.delete(rarest)
+      count = least
+    }
+    callers.set(caller, (count ?? 0) + 1)
+  }
+
+  /** The limits that have acted in the last one to two periods. */
+  report(): LimitUse[] {
+    this.#advance()
+    return [...new Set([...this.#earlier.keys(), ...this.#present.keys()])].map(limit => {
+      const { counts, setting = '' }: LimitRule = limitTable[limit as LimitName]
+      const sums = { delayed: 0, refused: 0 }
+      const byCaller = new Map<string, number>()
+      for (const use of [this.#earlier.get(limit), this.#present.get(limit)]) {
+        sums.delayed += use?.delayed ?? 0
+        sums.refused += use?.refused ?? 0
+        for (const [caller, count] of use?.callers ?? []) {
+          byCaller.set(caller, (byCaller.get(caller) ?? 0) + count)
+        }
+      }
+      const ranked = [...byCaller].sort((a, b) => b[1] - a[1]).slice(0, namedMax)
+      return { limit, counts, setting, ...sums, callers: ranked.map(([caller]) => caller) }
+    })
+  }
+
+  #advance(): void {
+    const nowMs = this.#nowMs()
+    if (nowMs < this.#periodEndMs) return
+    const isNext = nowMs < this.#periodEndMs + periodMs
+    this.#earlier = isNext ? this.#present : new Map()
+    this.#present = new Map()
+    this.#periodEndMs = (isNext ? this.#periodEndMs : nowMs) + periodMs
+  }
+}

@@ -1,0 +1,162 @@
+import { RingsetError } from '#base/errors.ts'
+import { type Live, present } from '#base/live-options.ts'
+import type { Metrics } from '#base/ports.ts'
+import { Account, type AccountOwner, type Pacing } from './account.ts'
+import { type LimitName, type LimitRule, limitTable } from './limit-table.ts'
+
+/** Above this number of accounts, those without work in progress are forgotten, also with debts. */
+const accountsMax = 100_000
+/** The interval at which accounts without room are examined. */
+const retryMs = 5
+
+/** What a limiter measures and reports with. */
+export interface LimiterEnv {
+  /** Monotonic. */
+  nowMs(): number
+  readonly metrics: Metrics
+}
+
+/** The `LimiterEnv` of a service. */
+export function limiterEnv(parts: {
+  readonly clock: { nowMs(): number }
+  readonly metrics: Metrics
+}): LimiterEnv {
+  return { nowMs: () => parts.clock.nowMs(), metrics: parts.metrics }
+}
+
+export interface LimiterOptions extends Pacing {
+  /**
+   * Runs a function after a time; for 0, in the next turn of the event loop. Without it, an owner
+   * whose work waits must call `tick`.
+   */
+  schedule?(run: () => void, afterMs: number): void
+  /** A counter that gets the sum of the costs in each `tick`. */
+  readonly metric?: string
+}
+
+/**
+ * Applies one rule of the `limitTable` to all callers of a port. Each caller has an `Account`, so
+ * that no caller waits for another one. It reports each delay and refusal (ADR 310).
+ */
+export class Limiter {
+  readonly #env: LimiterEnv
+  readonly #amount: Live<number>
+  readonly #options: LimiterOptions
+  readonly #owner: AccountOwner & { turn: number | undefined }
+  readonly #accounts = new Map<string, Account>()
+  /** The position of the search for accounts that can be forgotten. */
+  #sweep = this.#accounts.values()
+  /** The accounts with waiters. */
+  readonly #delayed = new Set<Account>()
+  #unreportedCost = 0
+  #isTurnScheduled = false
+  #isRetryScheduled = false
+
+  /** @param amount what a caller may use in the period of the rule; 0 = no limit. */
+  constructor(
+    name: LimitName,
+    env: LimiterEnv,
+    amount: Live<number>,
+    options: LimiterOptions = {}
+  ) {
+    const rule: LimitRule = limitTable[name]
+    this.#env = env
+    this.#amount = amount
+    this.#options = options
+    this.#owner = {
+      rule,
+      pacing: options,
+      turn: options.schedule && 0,
+      nowMs: () => env.nowMs(),
+      charged: cost => {
+        this.#unreportedCost += cost
+        this.#scheduleTurn()
+      },
+      wake: account => {
+        this.#delayed.add(account)
+        this.#scheduleTurn()
+      },
+      report: ({ caller }, action) =>
+        env.metrics.limited(name, rule.hidesCallers ? '' : caller, action),
+      refusal: retryAfterMs =>
+        new RingsetError('RATE_LIMITED', `the limit on ${rule.counts} is reached`, { retryAfterMs })
+    }
+  }
+
+  /**
+   * The account of a caller, up to date. An unused account may be forgotten, so do not keep one
+   * beyond the present turn unless it has a seat or a waiter.
+   * @param caller its length must be bounded.
+   * @param amount replaces that of the limiter, for a caller whose work never waits.
+   */
+  of(caller: string, amount = present(this.#amount)): Account {
+    const known = this.#accounts.get(caller)
+    if (known !== undefined) {
+      known.setAmount(amount)
+      known.refresh()
+      return known
+    }
+    // Two for each new one, so that the number of accounts follows that of the active callers.
+    this.#forgetOne()
+    this.#forgetOne()
+    const account = new Account(caller, this.#owner, amount)
+    account.refresh()
+    this.#accounts.set(caller, account)
+    return account
+  }
+
+  /** The number of the callers that it remembers. */
+  get size(): number {
+    return this.#accounts.size
+  }
+
+  /** Begins the next turn, and starts the waiting work that has room in it. */
+  tick(): void {
+    const { schedule, metric } = this.#options
+    if (this.#owner.turn !== undefined) this.#owner.turn++
+    if (metric !== undefined && this.#unreportedCost > 0) {
+      this.#env.metrics.count(metric, this.#unreportedCost)
+      this.#unreportedCost = 0
+    }
+    if (this.#delayed.size === 0) return
+    let waitsForTime = false
+    for (const account of this.#delayed) {
+      account.setAmount(present(this.#amount))
+      const hasStarted = account.serve()
+      if (!account.hasWaiters) this.#delayed.delete(account)
+      else if (hasStarted) this.#scheduleTurn()
+      else waitsForTime ||= !account.hasRoom
+    }
+    if (schedule === undefined || !waitsForTime || this.#isRetryScheduled) return
+    this.#isRetryScheduled = true
+    schedule(this.#retry, retryMs)
+  }
+
+  #scheduleTurn(): void {
+    if (this.#isTurnScheduled || this.#options.schedule === undefined) return
+    this.#isTurnScheduled = true
+    this.#options.schedule(this.#nextTurn, 0)
+  }
+
+  readonly #nextTurn = (): void => {
+    this.#isTurnScheduled = false
+    this.tick()
+  }
+
+  readonly #retry = (): void => {
+    this.#isRetryScheduled = false
+    if (!this.#isTurnScheduled) this.tick()
+  }
+
+  #forgetOne(): void {
+    let account = this.#sweep.next().value
+    if (account === undefined) {
+      this.#sweep = this.#accounts.values()
+      account = this.#sweep.next().value
+      if (account === undefined) return
+    }
+    account.refresh()
+    const isOver = this.#accounts.size >= accountsMax ? !account.isBusy : account.isUnused
+    if (isOver) this.#accounts.delete(account.caller)
+  }
+}

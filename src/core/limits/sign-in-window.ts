@@ -1,0 +1,75 @@
+import { AdaptiveWindow, Baseline, type WindowRule } from './adaptive-window.ts'
+
+/** A set that stays slow still admits `min` sign-ins at a time. */
+export const signInRule = {
+  first: 16,
+  min: 2,
+  max: 1_024,
+  increase: 0.05,
+  decrease: 0.7,
+  roundsToAdopt: 4
+} as const satisfies WindowRule
+/** An answer is late if it takes longer than this multiple of the baseline, plus the margin. */
+const lateFactor = 1.5
+export const lateMarginMs = 15
+const baselinePeriodMs = 60_000
+/** A late message pauses admission for at most this time, unless another one follows. */
+const pauseMs = 250
+
+/** @param margins how many times the margin is allowed. */
+const isLate = (tookMs: number, { latencyMs }: Baseline, margins = 1): boolean =>
+  tookMs > lateFactor * latencyMs + margins * lateMarginMs
+
+/**
+ * How many sign-ins a gateway may have in progress (ADR 310).
+ *
+ * Sign-ins and messages share the queues on the way to the leader, and the processors. So the
+ * window follows the delay, as in TCP Vegas (Brakmo, Peterson 1995): it grows while sign-ins take
+ * their usual time, and shrinks when they take longer. The set then works at its capacity, whatever
+ * that is, and a message finds short queues. A distant set or a slow disk has a long usual time,
+ * and gets a large window.
+ */
+export class SignInWindow {
+  readonly #window = new AdaptiveWindow(signInRule)
+  readonly #signIns = new Baseline(baselinePeriodMs)
+  readonly #messages = new Baseline(baselinePeriodMs)
+  /** A round ends when a whole window of sign-ins is answered. */
+  #round = { answers: 0, sumMs: 0 }
+  #pausedUntilMs = 0
+
+  /** While the messages of connected users are late, sign-ins proceed one at a time. */
+  sizeAt(nowMs: number): number {
+    return nowMs < this.#pausedUntilMs ? 1 : Math.floor(this.#window.size)
+  }
+
+  /** No sign-in waits or is in progress. The capacity may be another one in the next storm. */
+  restart(): void {
+    this.#window.restart()
+    this.#round = { answers: 0, sumMs: 0 }
+  }
+
+  /**
+   * The set has acknowledged a message.
+   * @param tookMs without the time for which it has waited for a hook.
+   */
+  messageAnswered(tookMs: number, nowMs: number): void {
+    this.#messages.add(tookMs, nowMs)
+    this.#pausedUntilMs = isLate(tookMs, this.#messages, 3) ? nowMs + pauseMs : 0
+  }
+
+  /** @param hasQueue further sign-ins wait, so a larger window would be used. */
+  signInAnswered(tookMs: number, nowMs: number, hasQueue: boolean): void {
+    this.#signIns.add(tookMs, nowMs)
+    const round = this.#round
+    round.sumMs += tookMs
+    if (++round.answers < this.#window.size) return
+    this.#round = { answers: 0, sumMs: 0 }
+    const meanMs = round.sumMs / round.answers
+    if (!isLate(meanMs, this.#signIns)) {
+      this.#window.succeeded(hasQueue && nowMs >= this.#pausedUntilMs)
+    } else if (this.#window.congested()) {
+      // Two sign-ins do not cause the delay. The leader has moved away, or the machine is busy.
+      this.#signIns.replace(meanMs)
+    }
+  }
+}

@@ -1,0 +1,17 @@
+import { workOfDecoding } from '#protocol/content/content.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { prices } from '#protocol/work/work.ts'
+
+/**
+ * The work that a successful request causes after its answer, or for other users. No meter of the
+ * request sees it, so it is estimated here and charged to the actor in advance (ADR 310).
+ */
+export function laterWorkOf(request: Packet): number {
+  if (request.kind === 'APPEND') {
+    return (workOfDecoding(request.payload) / prices.value) * prices.contentValue
+  }
+  if (request.kind !== 'GROUP_CHANGE') return 0
+  const { uids, settings } = request.payload.change
+  const characters = (settings.title?.length ?? 0) + (settings.description?.length ?? 0)
+  return uids.length * prices.namedMember + characters * prices.searchedCharacter
+}

@@ -1,0 +1,79 @@
+import type { Waiter } from '#limits/account.ts'
+import { Limiter, type LimiterEnv } from '#limits/limiter.ts'
+import { prices } from '#protocol/work/work.ts'
+
+/**
+ * The work of one user that starts without a pause, and the time until more may start. A burst
+ * would occupy the event loop of each process on its way.
+ */
+const pacing = { turnCost: 256 * 1024, turnMs: 20 } as const
+
+interface QueuedRequest<T> extends Waiter {
+  readonly request: T
+}
+
+/** The requests of a gateway that wait for a limit on work, in the order of their arrival. */
+export class WorkQueue<T> {
+  readonly #limiter: Limiter
+  readonly #start: (request: T) => boolean
+
+  /**
+   * @param options its limit may change in place.
+   * @param seats the requests of one user that are in progress at once.
+   * @param start returns false for a request that is not needed; otherwise `finished` must follow.
+   */
+  constructor(
+    limit: 'work' | 'handlerWork',
+    env: LimiterEnv,
+    options: { readonly limits: { readonly readBytesPerSecond: number } },
+    seats: number,
+    start: (request: T) => boolean
+  ) {
+    const amount = (): number => options.limits.readBytesPerSecond
+    this.#limiter = new Limiter(limit, env, amount, { ...pacing, seats })
+    this.#start = start
+  }
+
+  /** The expected cost of a request whose cost is known only afterwards. */
+  expectedBytes(uid: string): number {
+    return Math.max(this.#limiter.of(uid).meanCost, prices.request)
+  }
+
+  /** See `Account.admit`. */
+  admit(uid: string, costBytes: number): number {
+    return this.#limiter.of(uid).admit(costBytes)
+  }
+
+  /**
+   * Starts the request now, or when its turn comes.
+   * @param isUrgent it precedes all other waiting requests.
+   */
+  run(uid: string, request: T, costBytes: number, isUrgent = false): void {
+    const account = this.#limiter.of(uid)
+    const start = (): void => {
+      account.begin(costBytes)
+      if (this.#start(request)) return
+      account.charge(-costBytes)
+      account.leave()
+    }
+    const waiter: QueuedRequest<T> = { rank: isUrgent ? 0 : 1, cost: costBytes, request, start }
+    account.enqueue(waiter)
+    account.serve()
+  }
+
+  /** A request has ended. Its expected cost was `expectedBytes`, the real one is `costBytes`. */
+  finished(uid: string, expectedBytes: number, costBytes: number): void {
+    this.#limiter.of(uid).end(expectedBytes, costBytes)
+  }
+
+  /** Removes all waiting requests of a user. */
+  withdraw(uid: string): T[] {
+    const waiters = this.#limiter.of(uid).withdraw() as QueuedRequest<T>[]
+    return waiters.map(({ request }) => request)
+  }
+
+  tick(): number {
+    this.#limiter.tick()
+    return 0
+  }
+}
