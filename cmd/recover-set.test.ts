@@ -20,6 +20,8 @@ const survivor: LogEnd = {
 const plan: RecoveryPlan = {
   set: 's2',
   lost: false,
+  awaited: [],
+  avoided: [],
   survivor,
   others: [silent(1), silent(2)],
   moves: [
@@ -78,6 +80,14 @@ afterEach(() => {
 })
 
 describe('ringset set recover', () => {
+  it('counts the loss of a fenced set, and names the sets that it waits for', () => {
+    const fence = { witness: 's1', index: 900, messages: 40, uncopied: 10 }
+    const text = recoveryLines({ ...plan, fence, awaited: ['s3'] }, []).join('\n')
+    expect(text).toContain('Set s2 is fenced')
+    expect(text).toMatch(/at least 40 acknowledged messages\. Lost: 10, .* other sets: 30\./)
+    expect(text).toContain('Set s3 has no leader')
+  })
+
   it('changes nothing without consent, and prints the possible loss', async () => {
     const { code, done, out } = await ran({ from: 3 })
     expect([code, done]).toEqual(['LOSS_NOT_ACCEPTED', ['plan s2 3']])

@@ -1,3 +1,4 @@
+import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
   isBeyond,
@@ -18,8 +19,9 @@ const folders =
   'never start them again, but keep their folders: they may hold data that the other sets lack'
 
 /**
- * Removes a set that has lost its majority. The other sets read its data from one replica. Throws
- * LOSS_NOT_ACCEPTED after printing the possible loss, and the errors of `planRecovery`.
+ * Removes a set that has lost its majority, or is fenced. The other sets read its data from one
+ * replica and from their copies. Throws LOSS_NOT_ACCEPTED after printing the possible loss, and the
+ * errors of `planRecovery`.
  */
 export async function recoverSet(
   scene: SetScene,
@@ -55,7 +57,7 @@ export async function recoverSet(
 
 /** What a recovery of the set would do and lose. @param nodes the nodes that would be stopped. */
 export function recoveryLines(plan: RecoveryPlan, nodes: readonly string[]): string[] {
-  const { set, lost, survivor, others, moves } = plan
+  const { set, lost, fence, awaited, survivor, others, moves } = plan
   const ends = [survivor, ...others].sort((a, b) => a.replica - b.replica)
   const rows = ends.map(end => [
     end.replica,
@@ -63,15 +65,22 @@ export function recoveryLines(plan: RecoveryPlan, nodes: readonly string[]): str
     endsText(end),
     end === survivor ? 'is read' : ''
   ])
+  const why = fence
+    ? 'is fenced, because it runs on older data'
+    : 'has no leader and cannot elect one'
   const first = lost
     ? `The recovery of set ${set} has already started. With --accept-loss it continues.`
-    : `Set ${set} has no leader and cannot elect one. With --accept-loss it is removed permanently. Its name cannot be reused.`
+    : `Set ${set} ${why}. With --accept-loss it is removed permanently. Its name cannot be reused.`
   return [
     first,
     '',
     ...tableLines(['replica', 'node', 'log', ''], rows),
     '',
     `${moves.length} slots move to other sets, which read them from ${placeText(survivor)}: ${targetsText(moves)}`,
+    ...awaited.map(
+      id =>
+        `Set ${id} has no leader. Its copies are read too: the slots wait unless one of its replicas runs.`
+    ),
     ...(nodes.length === 0 ? [] : [`Then these nodes are stopped: ${nodes.join(', ')}`]),
     '',
     'Possible data loss:',
@@ -79,14 +88,23 @@ export function recoveryLines(plan: RecoveryPlan, nodes: readonly string[]): str
   ]
 }
 
-function lossTexts({ lost, survivor, others }: RecoveryPlan): string[] {
+/** The counts are from the last position that a witness knows, so they are lower bounds. */
+function countedLoss({ messages, uncopied }: NonNullable<RecoveryPlan['fence']>): string[] {
+  return [
+    `The set lacks at least ${counted(messages, 'acknowledged message')}. Lost: ${uncopied}, in conversations without a member in another set. Taken from the copies in other sets: ${messages - uncopied}.`,
+    'Its other changes since the older copy are lost, such as bans, read positions and accounts.'
+  ]
+}
+
+function lossTexts({ lost, fence, survivor, others }: RecoveryPlan): string[] {
   const silent = others.filter(({ state }) => state === 'unreachable')
   const empty = survivor.lastIndex === 0
   const gone = [
     ...(empty
       ? ['All data of the set: no reachable replica holds any. The other sets keep their copies.']
       : []),
-    `Acknowledged messages that replica ${survivor.replica} does not have are lost. Their senders do not send them again.`,
+    ...(fence ? countedLoss(fence) : []),
+    `Acknowledged messages that neither replica ${survivor.replica} nor another set has are lost. Their senders do not send them again.`,
     'Senders repeat unacknowledged messages. These may appear twice.',
     'The message numbers of conversations, and other sequence numbers, have a gap.'
   ]

@@ -376,6 +376,21 @@ tests:
           - { value: 1, labels: '{cluster="c",node="n1",severity="critical"}' }
           - { value: 1, labels: '{cluster="c",node="n3",severity="critical"}' }
 
+  - name: SetFenced
+    interval: 1m
+    input_series:
+      - series: ringset_set_fenced{cluster="c",node="n1",set="s1"}
+        values: 0x20
+      - series: ringset_set_fenced{cluster="c",node="n1",set="s2"}
+        values: 0 1x19
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetSetFenced",alertstate="firing"}
+        eval_time: 0m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetSetFenced",alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",set="s2",severity="critical"}' }
+
   - name: InvariantViolated
     interval: 1m
     input_series:

@@ -190,6 +190,13 @@ groups:
           summary: A database file of {{ $labels.node }} was damaged.
           description: The node repairs it from other replicas. Check the disk, and replace it if it recurs.
 
+      - alert: RingsetSetFenced
+        expr: max by (cluster, set) (ringset_set_fenced) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: Set {{ $labels.set }} runs on older copies of its folders, and refuses its users.
+          description: Put its newest folders back, or run `ringset set recover {{ $labels.set }}`.
+
       - alert: RingsetInvariantViolated
         expr: |
           max by (cluster, node) (

@@ -277,6 +277,7 @@ function stateText(state: string): string {
     running: 'green',
     unreachable: 'red',
     unavailable: 'red',
+    fenced: 'red',
     lost: 'red'
   }
   return paint(state, colours[state] ?? 'yellow')

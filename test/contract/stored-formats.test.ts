@@ -546,6 +546,25 @@ routerScript.push(
   step('endDivision', { original: club.slot })
 )
 
+const mark = { branch: 0xc1d2e3f4a5b6, index: 70, messages: 9, uncopied: 4 }
+const rescued = { slot: 10, move: 72, session: 'p2p/eve/gus' }
+routerScript.push(
+  step('beginWitnessedBranch', { id: 0xd1e2f3a4b5c6, isStart: true }),
+  step('witness', { setId: 's2', clusterId: '0123456789ab', mark }),
+  step('configureJournal', { enabled: true, sinks: [] }),
+  slotStep('leave', 60, 71, rescued.slot),
+  slotStep('rescue', rescued.move, 0, rescued.slot),
+  step('importCopies', { ...rescued, messages: [{ ...rescued, message: stored(1, 'eve') }] }),
+  step('appendDiverged', {
+    ...rescued,
+    forkMsgid: 1,
+    targetSets: ['s2'],
+    messages: [stored(1, 'fay')]
+  }),
+  step('relisted', { era: 2 }),
+  step('fence', { witness: 's2', lost: mark })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,
@@ -627,7 +646,9 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'order', order: { type: 'addTenant', id: 'acme', prefix: 'acme-' } },
   { type: 'order', order: { type: 'settleSplit', prefix: 'acme-', changedEpoch: 1_000_027 } },
   { type: 'order', order: { type: 'placeTenant', tenant: 'acme', ...inFirstSet } },
-  { type: 'order', order: { type: 'removeTenant', id: 'acme' } }
+  { type: 'order', order: { type: 'removeTenant', id: 'acme' } },
+  { type: 'level', level: 7 },
+  { type: 'mark', setId: 's1', mark }
 ]
 
 /**

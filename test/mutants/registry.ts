@@ -9,6 +9,7 @@ import { logMutants } from './raft-log.ts'
 import { readMutants } from './raft-reads.ts'
 import { voteMutants } from './raft-votes.ts'
 import { readStateMutants } from './read-states.ts'
+import { rollbackMutants } from './rollbacks.ts'
 import { channelMutants } from './router-channels.ts'
 import { messageMutants } from './router-messages.ts'
 import { moveMutants } from './slot-moves.ts'
@@ -28,6 +29,7 @@ export const mutants: readonly Mutant[] = [
   ...messageMutants,
   ...channelMutants,
   ...moveMutants,
+  ...rollbackMutants,
   ...presenceMutants,
   ...transferMutants,
   ...historyMutants,

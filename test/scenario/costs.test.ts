@@ -22,13 +22,16 @@ const budget: Readonly<Record<string, number>> = {
   DELIVER: 1.6,
   NOTIFY: 0.75,
   RECEIPTS: 1.1,
-  // Four of them are heartbeats. Those and the following kinds do not depend on the messages.
-  RAFT: 10,
+  // Four of them are heartbeats, and a third of one stores the marks of sets at the arbiters. Those
+  // and the following kinds do not depend on the messages.
+  RAFT: 10.3,
   ANNOUNCE: 0.8,
   ANNOUNCE_OK: 0.8,
   LINK_PONG: 0.3,
   RENEW: 0.15,
-  RENEW_OK: 0.15
+  RENEW_OK: 0.15,
+  WITNESS: 0.07,
+  WITNESS_OK: 0.07
 }
 const otherKind = 0.05
 

@@ -4,6 +4,7 @@ import { judgeNames } from '@ringset/verify/check/check.ts'
 import { pick, type Swarm } from '@ringset/verify/sim/swarm.ts'
 import { describe, expect, it } from 'vitest'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
+import { recoverSet } from '../../src/verify/sim/faults/set-recovery.ts'
 import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
 import type { World } from '../../src/verify/sim/world.ts'
@@ -27,29 +28,7 @@ const survivorOf = (world: World): SimProcess =>
     .map(({ nodeId }) => world.node(nodeId))
     .find(({ retired }) => !retired)!
 
-/**
- * What an operator does: gives the set up, sends its slots to the others, and takes it out of the
- * table.
- */
-function recover(world: World): void {
-  const survivor = world.topology
-    .replicasOf('s1')
-    .find(({ nodeId }) => !world.node(nodeId).retired)!
-  const change = { setId: 's1', epoch: 0, zone: '', weight: 100, routers: [survivor] }
-  atArbiter(world, ({ changes }, view) => {
-    const set = view.set('s1')
-    if (set === undefined) return
-    if (set.state !== 'lost') changes.changeSet({ ...change, step: 'lose' }, () => {})
-    const others = view.table!.sets.filter(({ id }) => id !== 's1').map(({ id }) => id)
-    for (const run of view.table!.runs) {
-      if (run.setId !== 's1') continue
-      for (let slot = run.first; slot < run.first + run.count; slot++) {
-        changes.move(slot, others[slot % others.length]!, () => {})
-      }
-    }
-    changes.changeSet({ ...change, step: 'remove' }, () => {})
-  })
-}
+const recover = (world: World): void => recoverSet(world, 's1', survivorOf(world).nodeId)
 
 /**
  * A session goes on behind a jump, which the judges of contiguity do not expect, and read cursors

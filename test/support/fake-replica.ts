@@ -8,6 +8,7 @@ import { ReadAhead, type Readiness, ready } from '../../src/core/raft/replica/re
 
 interface LoggedEntry {
   readonly term: number
+  /** Empty in the entry with which a term begins. */
   readonly data: Buffer
 }
 
@@ -31,6 +32,11 @@ export class FakeGroup {
   /** While true, the leader has no majority and cannot commit. */
   stuck = false
 
+  /** The entries from this position on, without the empty ones. */
+  proposals(from = 0): LoggedEntry[] {
+    return this.log.slice(from).filter(({ data }) => data.length > 0)
+  }
+
   join(
     id: number,
     machine: StateMachine,
@@ -49,6 +55,7 @@ export class FakeGroup {
     this.leader = id
     this.term++
     before?.lost()
+    if (id !== 0) this.committed = this.log.push({ term: this.term, data: Buffer.alloc(0) })
     this.replicas.get(id)?.won()
   }
 }
@@ -231,6 +238,7 @@ export class FakeReplica implements ReplicaApi {
     while (!this.deaf && this.#disk.applied < group.committed) {
       const index = ++this.#disk.applied
       const { data } = group.log[index - 1]!
+      if (data.length === 0) continue
       if (!this.leading())
         this.readAhead(attempt => this.#machine.plan?.(data, this.#rows, attempt))
       const results = this.#machine.apply(index, data, this.#rows)

@@ -8,6 +8,7 @@ import type { Message, Page, Route } from '@ringset/core/protocol/packets/layout
 import { messageKinds, plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { wholeShare } from '@ringset/core/protocol/share.ts'
 
+const setMark = { branch: 0xa1b2c3d4e5f6, index: 812, messages: 700, uncopied: 350 }
 const session = 'p2p/ann/bob'
 const uid = 'ann'
 const deviceId = 'phone-1'
@@ -397,7 +398,9 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     firstPosition: 500,
     items: [{ session, message: encodeMessage(hello) }]
   },
-  CHANNEL_OK: { position: 500 },
+  CHANNEL_OK: { position: 500, mark: setMark },
+  WITNESS: { mark: setMark },
+  WITNESS_OK: { marks: [setMark] },
   ROOM_JOIN: { room, after: 40 },
   ROOM_JOIN_OK: roomUpdate,
   ROOM_LEAVE: { room },

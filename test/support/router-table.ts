@@ -18,7 +18,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
-    level: 6,
+    level: 7,
     pins: [],
     sets: setIds.map(id => ({
       id,

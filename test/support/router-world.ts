@@ -11,6 +11,11 @@ import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { assignRuns } from '@ringset/core/protocol/table/runs.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import {
+  type SetMark,
+  type WitnessedMarks,
+  withMark
+} from '@ringset/core/protocol/witnesses/set-marks.ts'
 import type { RouterLimits } from '@ringset/core/roles/router/limits.ts'
 import { Router } from '@ringset/core/roles/router/router.ts'
 import type { EventOptions } from '@ringset/core/roles/router/router-options.ts'
@@ -45,7 +50,8 @@ export interface WorldOptions {
 
 /**
  * Router groups of three replicas over a network without delay. Packets to other roles are
- * collected in `outside`. The arbiter accepts all announcements.
+ * collected in `outside`. The arbiter accepts all announcements. Sets outside the world know
+ * no marks.
  */
 export class RouterWorld {
   readonly groups = new Map<string, FakeGroup>()
@@ -56,6 +62,8 @@ export class RouterWorld {
   carried: WorldPacket[] = []
   /** Endpoints whose packets are dropped in both directions. */
   readonly cut = new Set<EndpointId>()
+  /** Set → what the arbiter knows about its log. */
+  readonly marks = new Map<string, WitnessedMarks>()
   view: TableView
   readonly #options: WorldOptions
   #sequence = 0
@@ -66,8 +74,12 @@ export class RouterWorld {
     for (const setId of setIds) {
       this.groups.set(setId, new FakeGroup())
       for (const replicaId of [1, 2, 3]) this.#add(setId, replicaId)
-      this.lead(setId, 1)
     }
+    // Each new leader asks the leaders of the other sets.
+    for (const group of this.groups.values()) group.lead(1)
+    this.settle()
+    for (const { router } of this.nodes.values()) router.tick()
+    this.settle()
   }
 
   #add(setId: string, replicaId: number): void {
@@ -85,7 +97,7 @@ export class RouterWorld {
       arbiters: [],
       announceMs: 1_000,
       transferLeaseMs,
-      limits: limits ?? {},
+      limits: { witnessWaitMs: 0, ...limits },
       events: this.#options.events,
       notifications: this.#options.notifications,
       diskLow: () => this.#options.diskLow?.(setId, replicaId) ?? false,
@@ -157,6 +169,14 @@ export class RouterWorld {
     for (const { endpoint, env } of this.nodes.values()) {
       for (const { to, packet: sent, epoch } of env.take()) {
         const target = this.nodes.get(to)
+        if (target === undefined && sent.kind === 'WITNESS') {
+          const { router } = this.nodes.get(endpoint)!
+          const marks =
+            to.startsWith('arbiter/') && !this.cut.has(to) ? this.#witness(endpoint, sent) : []
+          if (!this.cut.has(to)) router.onPacket(to, answer(sent, 'WITNESS_OK', { marks }))
+          moved = true
+          continue
+        }
         if (target === undefined) {
           this.outside.push({ from: endpoint, to, packet: sent, epoch })
           if (sent.kind === 'ANNOUNCE' && !this.cut.has(to)) {
@@ -171,6 +191,35 @@ export class RouterWorld {
       }
     }
     return moved
+  }
+
+  /** Stores the mark of a router as the arbiters do, and returns all marks of its set. */
+  #witness(from: EndpointId, { payload: { mark } }: Packet<'WITNESS'>): SetMark[] {
+    const { setId } = this.nodes.get(from)!
+    if (mark !== undefined) this.marks.set(setId, withMark(this.marks.get(setId), '', mark))
+    return [...(this.marks.get(setId)?.marks ?? [])]
+  }
+
+  /**
+   * Copies the disks of a set.
+   * @returns a function that starts all its replicas from the copies.
+   */
+  snapshot(setId: string): () => void {
+    const group = this.groups.get(setId)!
+    const log = group.log.slice(0, group.committed)
+    const nodes = [...this.nodes.values()].filter(node => node.setId === setId)
+    const disks = nodes.map(({ disk }) => ({ rows: new Map(disk.rows), applied: disk.applied }))
+    return () => {
+      group.lead(0)
+      group.log.splice(0, group.log.length, ...log)
+      group.committed = log.length
+      for (const [i, { router, replica, disk }] of nodes.entries()) {
+        replica.rewind('', disks[i]!.rows)
+        disk.applied = disks[i]!.applied
+        for (const up of [true, false]) router.onPeer(routerEndpoint(setId, 9), up, false)
+      }
+      this.lead(setId, 1)
+    }
   }
 
   /** Advances time in ticks of 10 ms. */

@@ -44,6 +44,7 @@ export const calm: Partial<Swarm> = {
   groups: false,
   amendments: false,
   retention: false,
+  rollback: 'none',
   faults: []
 }
 

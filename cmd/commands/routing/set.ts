@@ -81,7 +81,7 @@ export function configureSet(command: Command): void {
     .command('recover')
     .argument('<id>', 'name of the set', setId)
     .description(
-      'remove a set that has lost its majority permanently, and save the data of one replica'
+      'remove a set that has lost its majority permanently or is fenced, and save its data'
     )
     .option(
       '--from <replica>',

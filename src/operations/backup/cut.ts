@@ -8,6 +8,7 @@ import {
   listedSets
 } from '@ringset/server/services/control/cluster-status.ts'
 import type { ControlCalls, ResponseOf } from '@ringset/server/services/control/control-source.ts'
+import { fencedSets } from '@ringset/server/services/control/problems.ts'
 import pRetry from 'p-retry'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {
@@ -50,6 +51,12 @@ async function attemptCut(control: ClusterControl): Promise<Cut> {
   if (lost !== undefined) {
     const text = `set ${lost.id} is lost: complete \`ringset set recover\` first`
     throw new RingsetError('SET_UNAVAILABLE', text, { set: lost.id })
+  }
+  const [fenced] = fencedSets(status)
+  if (fenced !== undefined) {
+    throw new RingsetError('SET_UNAVAILABLE', `${fenced.text}; ${fenced.remedy}`, {
+      set: fenced.id
+    })
   }
   const leaderOf = (set: string, leader: string | null) => {
     if (leader !== null) return { set, calls: control.node(leader).calls }

@@ -48,11 +48,12 @@ export function restoredTable(
     declaredTenants(of).map(({ id, prefix, count }) => ({ id, prefix, slots: count }))
   mustMatch('cluster.slotCount', fresh.slotCount, table.slotCount)
   mustMatch('cluster.tenants', tenantsOf(fresh), tenantsOf(table))
+  const lastEra = Math.max(era, table.recovery?.era ?? 0)
   return {
     ...table,
     clusterId,
     epoch: table.epoch + 1,
-    origin: { clusterId: table.clusterId, backupAtMs: reader.manifest.atMs, era: era + 1 },
+    origin: { clusterId: table.clusterId, backupAtMs: reader.manifest.atMs, era: lastEra + 1 },
     lineage: { mode: 'trial', ancestors },
     drainedZones: undefined,
     arbiters: fresh.arbiters,

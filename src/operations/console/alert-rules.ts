@@ -2,7 +2,7 @@ import type { Alert } from '@ringset/core/protocol/records/operator-records.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import { ackQuantileMs } from '@ringset/server/services/control/history.ts'
-import { behindEntriesMax } from '@ringset/server/services/control/problems.ts'
+import { behindEntriesMax, fencedSets } from '@ringset/server/services/control/problems.ts'
 import { connectionsWatermark } from '../autoscale/measured-load.ts'
 import { reportsRefillMs } from '../doctor/archive-checks.ts'
 import { pendingDeletions, untrustedClocks } from '../doctor/deletion-checks.ts'
@@ -200,6 +200,12 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
     0,
     'The node repairs it from other replicas. Check the disk.',
     perNode('has a damaged database file', ({ metrics }) => !!metrics.storage_repair_pending)
+  ),
+  SetFenced: rule(
+    'critical',
+    0,
+    'Put its newest folders back, or run `ringset set recover`.',
+    ({ status }) => fencedSets(status).map(({ id, text }) => [id, sentence(text)])
   ),
   InvariantViolated: rule(
     'critical',

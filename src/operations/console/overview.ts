@@ -113,6 +113,12 @@ function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
     const detail = 'No node that responds has a routing table.'
     return verdict('critical', 'The state of the data is unknown', detail)
   }
+  const fenced = sets.find(({ state }) => state === 'fenced')
+  if (fenced !== undefined) {
+    const detail =
+      'It runs on older copies of its folders, and refuses its users. Keep all folders.'
+    return verdict('critical', `Data is at risk: set ${fenced.id} is fenced`, detail)
+  }
   if (lost !== undefined) {
     const detail = `The last copy of ${counted(lost.slots, 'slot')} is on one replica. The recovery of set ${lost.id} must be completed.`
     return verdict('critical', `Data is at risk: set ${lost.id} is lost`, detail)

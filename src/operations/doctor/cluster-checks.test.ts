@@ -214,6 +214,16 @@ describe('the checks of a cluster', () => {
     )
   })
 
+  it('report a fenced set and its remedy', () => {
+    const fence = { witness: 's2', index: 9, messages: 3, uncopied: 1 }
+    const say = (status: NodeStatus): NodeStatus => {
+      return { ...status, routers: status.routers.map(own => ({ ...own, fence })) }
+    }
+    const text = expect.stringMatching(/^set s1 is fenced: .* set s2 knows/)
+    const remedy = expect.stringContaining('ringset set recover s1')
+    expect(wrong({ say })).toMatchObject([{ check: 'fenced', level: 'fail', text, remedy }])
+  })
+
   it('report replicas in quarantine, behind, waiting or removed', () => {
     const router = (change: object) => (status: NodeStatus, id: number) => {
       if (id !== 2) return status

@@ -12,7 +12,11 @@ import {
   scrubView
 } from '@ringset/server/services/control/cluster-status.ts'
 import { foreignTables, type IssuedTable } from '@ringset/server/services/control/issued-tables.ts'
-import { behindEntriesMax, problemsOf } from '@ringset/server/services/control/problems.ts'
+import {
+  behindEntriesMax,
+  fencedSets,
+  problemsOf
+} from '@ringset/server/services/control/problems.ts'
 import { workIn } from '../zones/zone-work.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
 import { modeChecks } from './copy-checks.ts'
@@ -75,6 +79,7 @@ export function clusterChecks(
     ...leaders(sample),
     ...serviceChecks(sample),
     ...lostSets(sample),
+    ...fencedSets(clusterStatus(sample)).map(({ text, remedy }) => fail('fenced', text, remedy)),
     ...replicas(sample),
     ...tables(sample, issued, dueEpoch),
     ...addresses(sample),

@@ -10,7 +10,7 @@ const electionsMin = 10
 
 /** Whether users are served. */
 export interface Service {
-  /** `impaired`: requests are late or fail. `down`: a set lacks a leader, a gateway or a logic. */
+  /** `impaired`: requests are late or fail. `down`: a set is fenced, or lacks a role. */
   readonly level: 'served' | 'impaired' | 'down'
   /** A sentence without a full stop. */
   readonly text: string
@@ -21,8 +21,9 @@ type Case = readonly [subject: string, text: string]
 export function serviceOf(sample: ClusterSample): Service {
   const sets = listedSets(clusterStatus(sample)).filter(({ slots }) => slots > 0)
   const down = sets.filter(
-    ({ router, transfers, logics }) =>
+    ({ router, fence, transfers, logics }) =>
       router.leader === null ||
+      fence !== undefined ||
       [transfers, logics].some(views => views.every(({ state }) => state === 'unreachable'))
   )
   const usersOf = (ids: readonly string[]): string => {

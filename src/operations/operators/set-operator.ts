@@ -2,7 +2,7 @@ import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import { pinName } from '@ringset/core/protocol/table/pins.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { RoutingTable, SetEntry } from '@ringset/core/protocol/table/table.ts'
 import { placementText, sharedSets } from '@ringset/core/protocol/table/tenants/placements.ts'
 import {
   ArbiterCalls,
@@ -10,6 +10,7 @@ import {
   pollMs,
   type TableCluster
 } from '@ringset/server/services/control/arbiter-calls.ts'
+import { clusterStatus, type SetView } from '@ringset/server/services/control/cluster-status.ts'
 import type { Callable, RequestOf } from '@ringset/server/services/control/control-source.ts'
 import { outboxWait, remainsOf } from './move-waits.ts'
 import { type RecoveryPlan, ReplicaReports } from './set-recovery.ts'
@@ -131,8 +132,8 @@ export class SetOperator {
   }
 
   /**
-   * The plan for the recovery of a set that has lost its majority. Always waits until the timeout:
-   * a node may respond late, and replicas that have just started need time to elect a leader.
+   * The plan for the recovery of a set that has lost its majority, or is fenced. It waits until the
+   * timeout: a node may respond late, and replicas need time to elect a leader after their start.
    * Throws the errors of `planDrain`, and SET_ALIVE, NODE_UNKNOWN, NO_SURVIVOR, REPLICA_UNKNOWN,
    * REPLICA_DOWN, SURVIVOR_BEHIND, SET_LOST.
    *
@@ -143,20 +144,31 @@ export class SetOperator {
     mustLeave(table, id)
     const set = table.sets.find(set => set.id === id)!
     const reports = new ReplicaReports(set)
-    const collect = async () => void reports.add(await this.#cluster.sample())
+    let others: SetView[] = []
+    const collect = async (): Promise<undefined> => {
+      const sample = await this.#cluster.sample()
+      reports.add(sample)
+      others = clusterStatus(sample).sets.filter(other => other.id !== id)
+    }
     await waitUntil(collect, { timeoutMs: this.#timeoutMs, intervalMs: pollMs })
-    const moves = drainOf(table, id)
-    return { set: id, lost: set.state === 'lost', ...reports.choose(from), moves }
+    const inState = (wanted: string): string[] =>
+      others.filter(({ state }) => state === wanted).map(other => other.id)
+    const [awaited, avoided] = [inState('unavailable'), inState('fenced')]
+    const open = withClosed(table, avoided)
+    mustLeave(open, id)
+    const facts = { set: id, lost: set.state === 'lost', fence: reports.fence, awaited, avoided }
+    return { ...facts, ...reports.choose(from), moves: drainOf(open, id) }
   }
 
   /**
    * Marks the set as lost, permanently: data that the surviving replica lacks is lost. Then moves
    * its slots to the other sets, which read the data from that replica. May be repeated.
    */
-  async recover({ set, survivor }: RecoveryPlan, work: SetWork = {}): Promise<CarriedSlots> {
+  async recover(plan: RecoveryPlan, work: SetWork = {}): Promise<CarriedSlots> {
+    const { set, survivor, avoided } = plan
     const routers = [{ replica: survivor.replica, node: survivor.node, address: '' }]
     await this.#change({ set, change: 'lose', zone: '', weightHundredths: 0, routers })
-    return this.#carry(async () => drainOf(await this.table(), set), work)
+    return this.#carry(async () => drainOf(withClosed(await this.table(), avoided), set), work)
   }
 
   /**
@@ -248,6 +260,12 @@ function withPlanned(table: RoutingTable, { id, zone, weight }: NewSet): Routing
     routers: []
   } as const
   return { ...table, sets: [...table.sets, entry] }
+}
+
+/** The table as if these sets accepted no slots. */
+function withClosed(table: RoutingTable, ids: readonly string[]): RoutingTable {
+  const closed = (set: SetEntry): SetEntry => ({ ...set, state: 'draining' })
+  return { ...table, sets: table.sets.map(set => (ids.includes(set.id) ? closed(set) : set)) }
 }
 
 function fillOf(table: RoutingTable, id: string): PlannedMove[] {

@@ -15,6 +15,8 @@ const ring = (...ids: string[]): string[] =>
     ids.map(id => ({ id, weight: 1 }))
   )
 
+const fence = { witness: 's1', index: 12, messages: 5, uncopied: 2 }
+
 /** The report of replica 1, 2 or 3 of s2; null: it does not respond. */
 type Said = Partial<ReplicaStatus> | null
 
@@ -24,6 +26,8 @@ class FakeCluster implements SetCluster {
   said: Said[]
   readonly orders: RequestOf<'changeSet'>[] = []
   looks = 0
+  /** The sets that report a fence. Other sets than s2 report it on n9. */
+  fenced: string[] = []
 
   constructor(said: Said[], change: Partial<SetEntry> = {}) {
     this.said = said
@@ -68,11 +72,18 @@ class FakeCluster implements SetCluster {
       this.table = { ...this.table, epoch: now, runs: assignRuns(runs, arrived, now), moves: [] }
     }
     const said = [...this.said.entries()].map(([i, own]) => {
-      const routers = own && [{ set: 's2', raft: { ...plain, replica: i + 1, ...own } }]
+      const routers = own && [
+        {
+          set: 's2',
+          raft: { ...plain, replica: i + 1, ...own },
+          ...(this.fenced.includes('s2') && { fence })
+        }
+      ]
       return this.#node(`n${i + 1}`, routers && { routers })
     })
     const arbiters = [{ raft: { replica: 1, role: 'leader', term: 1 } }]
-    const nodes = [...said, this.#node('n9', { arbiters })]
+    const routers = this.fenced.filter(set => set !== 's2').map(set => ({ set, fence }))
+    const nodes = [...said, this.#node('n9', { arbiters, routers })]
     return { atMs: 0, nodes, table: this.table }
   }
 
@@ -92,6 +103,19 @@ const numbers = (cluster: FakeCluster, from?: number) =>
   )
 const quarantined = { quarantined: true }
 const damaged = { quarantined: true, damaged: true }
+
+it('a fenced set is recovered although it has a leader, but not into another fenced set', async () => {
+  const cluster = new FakeCluster([end(9, { role: 'leader', leader: 1 }), end(9), end(9)])
+  cluster.fenced = ['s2', 's3']
+  const operator = new SetOperator(cluster, 0)
+  const plan = await operator.planRecovery('s2')
+  expect(plan).toMatchObject({ fence, avoided: ['s3'] })
+  await operator.recover(plan)
+  const owners = ownersOf(cluster.table.runs)
+  expect(new Set(plan.moves.map(({ slot }) => owners[slot]))).toEqual(new Set(['s1']))
+  cluster.fenced = ['s1', 's2', 's3']
+  await expect(operator.planRecovery('s2')).rejects.toMatchObject({ code: 'LAST_SET' })
+})
 
 describe('the surviving replica of a set without a majority', () => {
   it('is the only reachable one, and the others are listed', async () => {

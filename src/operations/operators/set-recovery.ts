@@ -1,6 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { SetEntry } from '@ringset/core/protocol/table/table.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import type { SetFence } from '@ringset/server/services/control/cluster-status.ts'
 import type { ReplicaStatus } from '@ringset/server/services/control/control-source.ts'
 import type { PlannedMove } from './slot-operator.ts'
 
@@ -19,11 +20,17 @@ export interface LogEnd {
   readonly applied: number
 }
 
-/** The recovery of a set that has lost its majority. */
+/** The recovery of a set that has lost its majority, or is fenced. */
 export interface RecoveryPlan {
   readonly set: string
   /** The recovery has already started with this `survivor`. */
   readonly lost: boolean
+  /** Defined if the set is fenced: it counts the messages that the set lacks. */
+  readonly fence?: SetFence | undefined
+  /** The other sets without a leader. The recovery waits for them, to read their copies. */
+  readonly awaited: readonly string[]
+  /** The other sets that are fenced. They get no slots. */
+  readonly avoided: readonly string[]
   /** The replica whose data is read. */
   readonly survivor: LogEnd
   readonly others: readonly LogEnd[]
@@ -36,6 +43,8 @@ export interface RecoveryPlan {
  * reachable.
  */
 export class ReplicaReports {
+  /** Defined if the set is fenced. */
+  fence: SetFence | undefined
   readonly #set: SetEntry
   readonly #said = new Map<number, { readonly node: string; readonly raft: ReplicaStatus }>()
 
@@ -44,14 +53,15 @@ export class ReplicaReports {
   }
 
   /**
-   * Throws SET_ALIVE as soon as a replica is or may become the leader; NODE_UNKNOWN for a replica
-   * whose node is unknown.
+   * Throws SET_ALIVE as soon as a replica is or may become the leader of a set that is not fenced;
+   * NODE_UNKNOWN for a replica whose node is unknown.
    */
   add({ nodes }: ClusterSample): void {
     for (const { status } of nodes) {
-      for (const { set, raft } of status?.routers ?? []) {
+      for (const { set, raft, fence } of status?.routers ?? []) {
         if (set !== this.#set.id || raft === undefined) continue
         this.#said.set(raft.replica, { node: status!.nodeId, raft })
+        if (raft.role === 'leader' || this.fence === undefined) this.fence = fence
       }
     }
     if (this.#set.state === 'lost') return
@@ -60,7 +70,7 @@ export class ReplicaReports {
       const text = `replica ${unlisted.replicaId} of set ${this.#set.id} is on node ${unlisted.nodeId}, which is not in the configuration, so its state cannot be read`
       throw new RingsetError('NODE_UNKNOWN', text, { replica: unlisted.replicaId })
     }
-    this.#mustLackLeader()
+    if (this.fence === undefined) this.#mustLackLeader()
   }
 
   /**

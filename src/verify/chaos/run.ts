@@ -24,7 +24,7 @@ import { gatewaysOn } from './faults/targets.ts'
 import { firstRate, measureRoom, withFewerUsers } from './fit-load.ts'
 import { ClusterWatch } from './observe/cluster-watch.ts'
 import { externalFaults } from './observe/external-faults.ts'
-import { judgeRun } from './observe/judge-run.ts'
+import { judgeRun, unjudgedIn } from './observe/judge-run.ts'
 import { LogMeter } from './observe/log-growth.ts'
 import { PresenceLog } from './observe/presence-log.ts'
 import { PresenceWatch } from './observe/presence-watch.ts'
@@ -589,10 +589,7 @@ class ChaosRun {
     // Written first, because a history that cannot be checked is needed for debugging.
     if (reportDirectory !== undefined) this.#history.writeTo(historyFile(reportDirectory))
     // First, because it needs the most memory of all steps and releases it afterwards.
-    const judged = judgeRun(
-      this.#history,
-      taken.length > 0 ? ['presence'] : ['presence', 'ownership']
-    )
+    const judged = judgeRun(this.#history, unjudgedIn(scenario, taken.length > 0))
     return {
       scenario,
       interrupted: signal.aborted,

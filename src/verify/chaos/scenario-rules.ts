@@ -150,6 +150,9 @@ function targetViolations(fault: Written, at: FieldPath, names?: Planned): Viola
     if (field === 'to' && text === fault.from && ['node', 'leader'].includes(target.kind)) {
       return noEffect(path, 'with the same node as `from`')
     }
+    if (fault.do === 'rollBack' && (target.kind !== 'all' || target.group === 'arbiter')) {
+      return { path, rule: 'target', text: 'must be `all of SET` for `rollBack`' }
+    }
     if (fault.do === 'isolate' && target.kind !== 'all') {
       return { path, rule: 'target', text: 'must be `all of GROUP` for `isolate`' }
     }

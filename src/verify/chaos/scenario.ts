@@ -13,6 +13,8 @@ import { z } from 'zod'
  * - `bitRot`: SIGKILL, one bit of the newest log file flipped, restart
  * - `oldDirectory`: the data folder is copied at the beginning and restored at the end, after
  *   SIGKILL
+ * - `rollBack`: all nodes of a set run on earlier copies of their folders, and get the newest ones
+ *   back at the end
  * - `nearlyFullDisk`: restart with a disk that counts as nearly full
  * - `diskFull`, `syncError`: the next write fails, which stops the node; restart
  */
@@ -24,6 +26,7 @@ const processActions = [
   'wipe',
   'bitRot',
   'oldDirectory',
+  'rollBack',
   'nearlyFullDisk',
   'diskFull',
   'syncError'

@@ -7,6 +7,13 @@ import type { Topology } from './topology.ts'
 import type { Trace } from './trace.ts'
 import type { SendingOrder } from './users/sending-order.ts'
 
+/** What the checks need to know about the rollback of a set: see `SetRollback`. */
+export interface Rollback {
+  readonly setId: string
+  readonly hasHappened: boolean
+  acknowledged(session: string, msgid: number, message: number): boolean
+}
+
 /**
  * What every part of a simulation may use. `World` implements it and creates the parts. A part that
  * needs another part extends this interface, so no part imports `World`.
@@ -20,6 +27,8 @@ export interface SimContext {
   readonly invariants: Invariants
   readonly marks: Marks
   readonly history: SimHistory
+  /** Defined in a world in which a set goes back in time. */
+  readonly rollback: Rollback | undefined
   counted(what: string): void
 }
 

@@ -43,6 +43,11 @@ export const markNames = [
   'slot moved',
   'slot unsealed',
   'arrival of a slot called off',
+  // Rollbacks
+  'set rolled back',
+  'outdated set fenced',
+  'outdated set acknowledged in isolation',
+  'diverged message stored again',
   // Routers
   'proposal dropped by a leader change',
   'late repeat answered as before',

@@ -8,6 +8,7 @@ import { type JudgeName, judge } from '../check/check.ts'
 import type { HistoryLine } from '../check/history.ts'
 import type { Recording } from '../follow/journey.ts'
 import { type DueFault, Nemesis } from './faults/nemesis.ts'
+import { SetRollback } from './faults/set-rollback.ts'
 import { slotsOnTheirWay } from './faults/slot-operations.ts'
 import { unbanUsers } from './faults/user-operations.ts'
 import { workInDrainedZones } from './faults/zone-operations.ts'
@@ -95,6 +96,16 @@ const writtenMs = 20_000
 /** Presence is not recorded, and ownership does not change. */
 const notRecorded: readonly JudgeName[] = ['presence', 'ownership', 'epochs', 'terms', 'leaders']
 
+/** These checks allow neither lost messages nor a message that is stored again after a break. */
+const notAfterLoss: readonly JudgeName[] = [
+  'loss',
+  'duplicates',
+  'contiguity',
+  'reassigned',
+  'session-log',
+  'read-state'
+]
+
 /** Packets on a link without faults take less. */
 const latePacketMs = 500
 
@@ -147,10 +158,14 @@ class Run {
     const world = new World(seed, this.#trace, variant, swarm)
     this.#world = world
     this.#options.script?.(world)
+    const rollback = world.swarm.rollback === 'none' ? undefined : new SetRollback(world, faultMs)
+    world.rollback = rollback
+    if (rollback !== undefined) for (const device of world.devices) device.onlyMessages = true
     const nemesis = new Nemesis(world, this.#options.faults)
     this.#nemesis = nemesis
     world.kernel.runUntil(faultMs)
     nemesis.stop()
+    rollback?.run()
     for (const device of world.devices) device.sending = false
     for (const backend of world.backends) backend.working = false
     world.groups?.stop()
@@ -168,7 +183,8 @@ class Run {
     world.transferWatch?.check()
     checkService(world)
     this.#compareReplicas(world, settledByMs() + writtenMs)
-    this.#compareCopies(world)
+    this.#compareCopies(world, rollback)
+    rollback?.check()
     this.#checkErasure(world)
     this.#readLists(world)
     world.groups?.check()
@@ -218,7 +234,8 @@ class Run {
     if (unexported !== undefined) return new SimFailure('journal', unexported)
     const misplaced = presenceProblem(world)
     if (misplaced !== undefined) return new SimFailure('presence', misplaced)
-    for (const { reader, presence } of world.devices) {
+    for (const { reader, presence, onlyMessages } of world.devices) {
+      if (onlyMessages && world.rollback !== undefined) continue
       const unseen = presence.problem()
       if (unseen !== undefined) return new SimFailure('presence', unseen)
       const differing = reader.problem()
@@ -289,12 +306,13 @@ class Run {
   }
 
   /** Every acknowledged message must be in the set of every member. */
-  #compareCopies(world: World): void {
+  #compareCopies(world: World, rollback: SetRollback | undefined): void {
     const view = world.nodes.find(({ retired }) => !retired)!.keeper.view()
     for (const [key, message] of world.acks) {
       const at = key.lastIndexOf(' ')
       const session = key.slice(0, at)
       const msgid = Number(key.slice(at + 1))
+      if (rollback?.isLost(session, msgid)) continue
       const slot = view.slotOf(parseSession(session).routingKey)
       const sets = new Set(world.members(session).map(uid => view.owner(view.slotOf(uid))!.setId))
       for (const setId of world.topology.setIds) {
@@ -342,7 +360,8 @@ class Run {
   #judge(world: World): void {
     const { unjudged = [] } = this.#options
     const silent = world.backends.length > 0 ? [] : ['sequences' as const]
-    const without = [...notRecorded, ...silent, ...unjudged]
+    const lossy = world.rollback === undefined ? [] : notAfterLoss
+    const without = [...notRecorded, ...silent, ...lossy, ...unjudged]
     const { lines } = world.history
     const quick = judge(lines, { without, stepsPerKey: 200_000 })
     // If a short search is undecided, search longer. If that is also undecided, the run must not

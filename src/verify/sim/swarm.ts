@@ -126,6 +126,11 @@ export interface Swarm extends ClusterShape {
   readonly retention: boolean
   /** With `retention` and without `groups`: all conversations keep this many messages; 0: all. */
   readonly keptMessages: number
+  /**
+   * After the faults, all replicas of one set start from older disks: see `SetRollback`. With
+   * `isolated` they first reach no other node. It needs a world for which `mayRollBack` holds.
+   */
+  readonly rollback: 'none' | 'connected' | 'isolated'
   /** Lifetime of a token; 0: unlimited. */
   readonly tokenMs: number
   /** Never random: share of the pushes and notices that devices lose until the faults end. */
@@ -150,7 +155,60 @@ export const defaultShape: ClusterShape & Pick<Swarm, 'tickMs'> = {
   tickMs: 20
 }
 
+/** Faults that change the members or the disks of a set, or whose checks allow no loss of data. */
+const notWithRollback: readonly FaultKind[] = [
+  ...(['logDamage', 'wipe', 'newDisk', 'oldDisk', 'crashInstall', 'changeMembers'] as const),
+  ...(['lateRepeat', setsKind, newcomersKind, usersKind, zonesKind, tenantsKind] as const)
+]
+
+/** The properties of each world with a rollback. The checks of these features allow no loss. */
+export const withRollback = {
+  shared: false,
+  spare: false,
+  newcomers: 0,
+  lasting: false,
+  backends: 0,
+  rooms: false,
+  groups: false,
+  amendments: false,
+  retention: false
+} as const
+
+/** What an isolated set accepts for a slot that has left it is lost: see ADR 321. */
+function isExcluded(kind: FaultKind, rollback: Swarm['rollback']): boolean {
+  return notWithRollback.includes(kind) || (rollback === 'isolated' && kind === 'moveSlots')
+}
+
+function mayRollBack(swarm: Swarm): boolean {
+  const names = Object.keys(withRollback) as (keyof typeof withRollback)[]
+  return (
+    swarm.sets > 1 &&
+    names.every(name => swarm[name] === withRollback[name]) &&
+    swarm.faults.every(({ kind }) => !isExcluded(kind, swarm.rollback))
+  )
+}
+
+/** The world without its rollback, if properties that were not drawn exclude one. */
+export function checkedSwarm(swarm: Swarm): Swarm {
+  return mayRollBack(swarm) ? swarm : { ...swarm, rollback: 'none' }
+}
+
+/** The world of a seed. An eighth of the worlds have a rollback. */
 export function drawSwarm(seed: number): Swarm {
+  const swarm = drawWithoutRollback(seed)
+  const random = new Prng(seed, 'rollbacks')
+  if (random.below(8) > 0) return swarm
+  const rollback = pick(random, ['connected', 'isolated'] as const)
+  return {
+    ...swarm,
+    ...withRollback,
+    sets: pick(random, [2, 3]),
+    rollback,
+    faults: swarm.faults.filter(({ kind }) => !isExcluded(kind, rollback))
+  }
+}
+
+function drawWithoutRollback(seed: number): Swarm {
   const random = new Prng(seed, 'swarm')
   const chosen = shuffled(faultKinds, random).slice(0, 2 + random.below(7))
   const shape = new Prng(seed, 'shape')
@@ -232,6 +290,7 @@ function sometimes(kind: FaultKind, random: Random, timesMs: number[]): Swarm['f
 function drawFeatures(seed: number) {
   return {
     pushLoss: 0,
+    rollback: 'none' as const,
     rooms: new Prng(seed, 'rooms').below(3) === 0,
     journal: new Prng(seed, 'journal').below(2) === 0,
     groups: new Prng(seed, 'groups').below(3) === 0,

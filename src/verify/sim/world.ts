@@ -2,6 +2,7 @@ import type { Metrics } from '@ringset/core/base/ports.ts'
 import { noMetrics } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { endpointOf, observerEndpoint } from '@ringset/core/protocol/endpoint.ts'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { SharedTables } from '@ringset/core/protocol/table/shared-tables.ts'
 import { clientAddressOf, SimGates } from './cluster/sim-gates.ts'
@@ -9,6 +10,7 @@ import { SimNetwork } from './cluster/sim-network.ts'
 import { operatorEndpoint } from './cluster/sim-operator.ts'
 import { type HostedReplica, SimProcess } from './cluster/sim-process.ts'
 import { buildRoles } from './cluster/sim-roles.ts'
+import type { Rollback } from './context.ts'
 import { noteText } from './explain.ts'
 import { StepKiller } from './faults/step-killer.ts'
 import { SimGroups } from './groups/sim-groups.ts'
@@ -22,7 +24,7 @@ import { TrafficWatch } from './invariants/traffic-watch.ts'
 import { TransferWatch } from './invariants/transfer-watch.ts'
 import { Kernel } from './kernel.ts'
 import { Marks } from './marks.ts'
-import { defaultShape, drawSwarm, type Swarm } from './swarm.ts'
+import { checkedSwarm, defaultShape, drawSwarm, type Swarm } from './swarm.ts'
 import type { Tampering, Variant } from './tampering.ts'
 import { Topology } from './topology.ts'
 import type { Trace } from './trace.ts'
@@ -63,6 +65,7 @@ export class World {
   readonly groups: SimGroups | undefined
   amender: SimAmender | undefined
   exporter: SimExporter | undefined
+  rollback: Rollback | undefined
   readonly sessions: string[] = []
   readonly #membersOf = new Map<string, readonly string[]>()
   /** Session → newest msgid that was acknowledged or received. */
@@ -90,9 +93,10 @@ export class World {
       groups: false,
       amendments: false,
       retention: false,
+      rollback: 'none' as const,
       ...variant.world
     }
-    this.swarm = { ...drawSwarm(seed), ...varied, ...fixed }
+    this.swarm = checkedSwarm({ ...drawSwarm(seed), ...varied, ...fixed })
     this.accessWatch = new AccessWatch(this)
     this.transferWatch = this.swarm.scarce ? new TransferWatch() : undefined
     const { stepKill, faults } = this.swarm
@@ -220,6 +224,7 @@ export class World {
   }
 
   acked(session: string, msgid: number, message: number): void {
+    if (this.rollback?.acknowledged(session, msgid, message) === false) return
     const key = `${session} ${msgid}`
     const known = this.acks.get(key)
     if (known !== undefined && known !== message) {
@@ -231,6 +236,11 @@ export class World {
 
   received(session: string, msgid: number): void {
     if (msgid > this.latestOf(session)) this.#latest.set(session, msgid)
+  }
+
+  /** The messages of a session after `msgid` are lost, unless it has begun a new era. */
+  rewind(session: string, msgid: number): void {
+    if (this.latestOf(session) < eraMessages) this.#latest.set(session, msgid)
   }
 
   latestOf(session: string): number {

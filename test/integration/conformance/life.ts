@@ -88,10 +88,14 @@ export class Life {
     this.#instances.push({ client, seen })
   }
 
-  /** Each peer sends messages to the user. Returns the last text of each. */
-  async write(count: number): Promise<string[]> {
+  /**
+   * Peers send messages to the user. Returns the last text of each.
+   * @param peers their indexes.
+   */
+  async write(count: number, peers = [0, 1]): Promise<string[]> {
     if (this.adapter.position === 'none') return []
-    const writing = this.cast.peers.map(async (uid, i) => {
+    const writing = peers.map(async i => {
+      const uid = this.cast.peers[i]!
       const texts = Array.from({ length: count }, () => `to the client ${++this.#count}`)
       const append = (body: string) =>
         this.#stage.backend.append({ uid, to: this.cast.uid, body, key: body })
@@ -100,6 +104,22 @@ export class Life {
       return texts.at(-1)!
     })
     return await Promise.all(writing)
+  }
+
+  /** Waits until the client has the last text of each peer. */
+  async awaitWritten(): Promise<void> {
+    const last = this.#written.flatMap(written => written.slice(-1))
+    const hasAll = () => last.every(text => textsOf(this.current.seen).includes(text))
+    await eventually('the last texts arrive', patienceMs, hasAll)
+  }
+
+  /** The history must have each text of the peers once. */
+  async checkWritten(): Promise<void> {
+    for (const [i, to] of this.cast.peers.entries()) {
+      const { messages } = await this.#stage.backend.history(this.cast.uid, { to }, 1, 1_000)
+      const stored = messages.map(({ text }) => text)
+      this.#misstored.push(...this.#written[i]!.filter(text => countOf(stored, text) !== 1))
+    }
   }
 
   /** The client sends a message. An error counts as a signal. */

@@ -111,6 +111,26 @@ export const scenarios: readonly Scenario[] = [
     }
   },
   {
+    name: 'one set starts from a snapshot of its disks, and is recovered',
+    layout: 'a server for each set',
+    async run(play) {
+      const { stage, each } = play
+      await begin(play)
+      await each(life => life.checkStored())
+      const snapshot = await stage.snapshot()
+      // The peers in the other set write, so their conversations have a copy there.
+      await each(life => life.write(5, [1]))
+      await each(life => life.awaitWritten())
+      await whileAway(play, 2, async () => {
+        await stage.rollBack(['m2'], snapshot)
+        const state = async () => (await stage.cluster.status()).sets[0]!.state
+        await expect.poll(state).toBe('fenced')
+        await stage.command('set', 'recover', 's1', '--accept-loss')
+      })
+      await each(life => life.checkWritten())
+    }
+  },
+  {
     name: 'all servers stop in an orderly way, and start again',
     layout: 'one server',
     async run(play) {

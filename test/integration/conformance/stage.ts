@@ -17,9 +17,10 @@ import type { Setup } from './adapter.ts'
  * - `one server`: one process has all roles.
  * - `three servers`: each has a replica of the set `s1`. The first also has the arbiter and the
  *   set `s2`, so that `s1` can be lost alone.
+ * - `a server for each set`: the first has the set `s2` and the arbiter, the second the set `s1`.
  * - `three zones`: each server has all roles, and is a zone with the name of its node.
  */
-export type Layout = 'one server' | 'three servers' | 'three zones'
+export type Layout = 'one server' | 'three servers' | 'a server for each set' | 'three zones'
 
 /** The conversations of the uids with this prefix keep only their newest messages. */
 export const shortPrefix = 'short-'
@@ -102,10 +103,12 @@ export class Stage {
         }
       ]
     }
-    const nodes = (layout === 'one server' ? [1] : [1, 2, 3]).map((replica): NodeInput => {
+    const isApart = layout === 'a server for each set'
+    const numbers = layout === 'one server' ? [1] : isApart ? [1, 2] : [1, 2, 3]
+    const nodes = numbers.map((replica): NodeInput => {
       const httpPort = port()
       ports.http.push(httpPort)
-      const roles = rolesOf('s1', replica)
+      const roles = isApart && replica === 1 ? [] : rolesOf('s1', replica)
       roles.push({ role: 'api', id: `api${replica}`, httpPort })
       const isZone = layout === 'three zones'
       if (replica === 1 || isZone)
@@ -186,6 +189,14 @@ export class Stage {
   startFrom(folder: string | undefined): Promise<string> {
     const { nodesFolder } = dataFolder(this.cluster.directory)
     return this.#replaceNodes(async () => folder && renameSync(folder, nodesFolder))
+  }
+
+  /** Starts these nodes from their folders in a result of `snapshot`. The others keep running. */
+  async rollBack(nodeIds: readonly string[], snapshot: string): Promise<void> {
+    await Promise.all(nodeIds.map(id => this.destroy(id)))
+    const folder = dataFolder(this.cluster.directory)
+    for (const id of nodeIds) renameSync(join(snapshot, id), folder.nodeFolder(id))
+    await this.cluster.startAll()
   }
 
   /** Stops all nodes in an orderly way, and starts them again. */

@@ -1,6 +1,7 @@
 import {
   added,
   bool,
+  type Field,
   id48,
   list,
   oneOf,
@@ -56,8 +57,27 @@ const eventFact = variant({
 export type EventFact = ValueOf<typeof eventFact>
 
 /** `atMs` never decreases within a slot. `era`: of the slot when the event was added. */
-export const journalItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journalItem')
-export type JournalItem = ValueOf<typeof journalItem>
+const plainItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journalItem')
+
+/** `branch`: of the log entry that added the event; none before `fencingLevel` (ADR 322). */
+export type JournalItem = ValueOf<typeof plainItem> & { branch?: number | undefined }
+
+/** Items have no length, so this number is added to `era` to show that a branch follows. */
+const branchFlag = 2 ** 20
+
+export const journalItem: Field<JournalItem> = {
+  ...plainItem,
+  write(writer, item) {
+    const { atMs, era, fact, branch } = item
+    plainItem.write(writer, branch === undefined ? item : { atMs, era: era + branchFlag, fact })
+    if (branch !== undefined) writer.u48(branch)
+  },
+  read(reader) {
+    const item = plainItem.read(reader)
+    if (item.era < branchFlag) return item
+    return { ...item, era: item.era - branchFlag, branch: reader.u48() }
+  }
+}
 
 /**
  * An item of the journal of a slot, with the stored message that it refers to.

@@ -19,6 +19,7 @@ import { handlerKinds } from '../handlers/handler-kinds.ts'
 import { messageOrder } from '../message-order.ts'
 import { notificationKinds } from '../push/notification-kinds.ts'
 import { shareMax } from '../share.ts'
+import { senderMark, witnessKinds } from '../witnesses/set-marks.ts'
 import { conversationKinds } from './conversation-kinds.ts'
 import { eventKinds } from './event-kinds.ts'
 import { groupKinds } from './group-kinds.ts'
@@ -310,7 +311,9 @@ export const kinds = {
       epoch: uint(),
       part: oneOf(slotParts),
       after: text(hardLimits.rowKeyBytes),
-      ranges: list(sessionRange, 1_000)
+      ranges: list(sessionRange, 1_000),
+      /** The slot's set is lost, and the receiver is asked for its copies of the sessions. */
+      ofCopies: added(optional(bool()), undefined)
     })
   ),
   /** `next`: where to continue, empty at the end. */
@@ -348,11 +351,13 @@ export const kinds = {
       targetSet: name,
       routeEpoch: uint(),
       firstPosition: uint(),
-      items: list(record({ session, message: storedMessage }), hardLimits.listItems)
+      items: list(record({ session, message: storedMessage }), hardLimits.listItems),
+      mark: senderMark
     })
   ),
   /** Everything up to `position` is applied at the target. */
-  CHANNEL_OK: kind(99, struct({ position: uint() })),
+  CHANNEL_OK: kind(99, struct({ position: uint(), mark: senderMark })),
+  ...witnessKinds,
 
   // Anybody and the arbiter
   ANNOUNCE: kind(

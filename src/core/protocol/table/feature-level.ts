@@ -5,14 +5,17 @@ import type { RoutingTable } from './table.ts'
 export const oldestLevel = 3
 
 /**
- * The highest feature level that this program knows: that of version 2.1.1. A level stands for
+ * The highest feature level that this program knows: the one after 2.1.1. A level stands for
  * commands, rows, packets and sections of the table that older programs cannot process: see
  * docs/internals/extending.md.
  */
-export const highestLevel = 6
+export const highestLevel = 7
 
 /** From this level on, tenants can be added to a running cluster, and placed in several sets. */
 export const splitsLevel = 5
+
+/** From this level on, outdated sets are fenced, and a recovery reads the copies of all sets. */
+export const fencingLevel = 7
 
 /** Whether all nodes can process what `level` has introduced. */
 export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: number): boolean {

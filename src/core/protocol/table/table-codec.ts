@@ -14,7 +14,7 @@ import {
   uint
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
-import { highestLevel, oldestLevel, splitsLevel } from './feature-level.ts'
+import { fencingLevel, highestLevel, oldestLevel, splitsLevel } from './feature-level.ts'
 import { lineageField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
@@ -192,7 +192,9 @@ export const drainedZoneField = struct({
   nodes: list(text(tableLimits.nodeIdBytes), tableLimits.drainedNodes)
 })
 
-/** The last section of a table. It exists only if the table has splits or placements. */
+const recoveryField = optional(struct({ era: uint(), epoch: uint() }))
+
+/** A section after the lists of a table. It exists only if the table has splits or placements. */
 function additionsLayoutOf(pool: StringPool) {
   const id = pool.text(tableLimits.idBytes)
   const prefix = pool.text(tableLimits.tenantPrefixBytes)
@@ -304,6 +306,7 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   layoutOf(pool, table.level).write(writer, original as Mutable<Required<RoutingTable>>)
   assert(additions === undefined || table.level >= splitsLevel, 'splits need their level')
   if (table.level >= splitsLevel) optional(additionsLayoutOf(pool)).write(writer, additions)
+  if (table.level >= fencingLevel) recoveryField.write(writer, table.recovery)
   return writer
 }
 
@@ -320,7 +323,9 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const level = reader.varint()
   const original = { ...head, slotCount, level, ...layoutOf(pool, level).read(reader) }
   const additions = level < splitsLevel ? undefined : optional(additionsLayoutOf(pool)).read(reader)
-  return additions === undefined ? original : joinAdditions(original, additions)
+  const table = additions === undefined ? original : joinAdditions(original, additions)
+  const recovery = level < fencingLevel ? undefined : recoveryField.read(reader)
+  return recovery === undefined ? table : { ...table, recovery }
 }
 
 /**

@@ -46,6 +46,19 @@ export interface RoutingTable {
   readonly lineage?: Lineage | undefined
   /** Sorted by name. Missing if no zone is drained. */
   readonly drainedZones?: readonly DrainedZone[] | undefined
+  /** Missing until a set is given up at `fencingLevel`. */
+  readonly recovery?: LastRecovery | undefined
+}
+
+/** The recovery of lost sets: see ADR 321. */
+export interface LastRecovery {
+  /**
+   * Recovered slots continue at least in this era. It rises with each lost set, because the
+   * survivor of a set may not know of an earlier recovery.
+   */
+  readonly era: number
+  /** The epoch of the table in which the recovery began. */
+  readonly epoch: number
 }
 
 /** A zone whose nodes get work only if no other node can do it: see ADR 296. */

@@ -14,8 +14,10 @@ import {
   variant
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from '#protocol/table/api-keys.ts'
+import { fencingLevel } from '#protocol/table/feature-level.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
 import { drainLevel } from '#protocol/table/zones.ts'
+import { setMark } from '#protocol/witnesses/set-marks.ts'
 import { orderField } from './orders.ts'
 import { settingsRevision } from './settings.ts'
 import { zoneChange } from './zones/zone-drains.ts'
@@ -98,7 +100,9 @@ const layouts = {
   /** Another cluster has taken over; see `withReplacement`. */
   replaced: struct({ knownEpoch: uint() }),
   keyScopes: struct({ hash: text(64), scopes: list(text(64), apiKeyLimits.scopes) }),
-  zone: struct({ change: zoneChange })
+  zone: struct({ change: zoneChange }),
+  /** A set has committed an entry of its own log. The table does not change. */
+  mark: struct({ setId: text(idBytes), mark: setMark })
 }
 const numbers = {
   settings: 40,
@@ -107,14 +111,18 @@ const numbers = {
   keyScopes: 43,
   takeOver: 50,
   replaced: 51,
-  zone: 68
+  zone: 68,
+  mark: 72
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
 export type ArbiterCommand = ValueOf<typeof commands>[number]
 
 /** The feature levels of the commands that version 1.1.0 does not know. */
-export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = { zone: drainLevel }
+export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
+  zone: drainLevel,
+  mark: fencingLevel
+}
 
 /** First byte of every entry. */
 const formatVersion = 1

@@ -27,6 +27,7 @@ import { recoveredTable } from './recovery.ts'
 import { arbiterGroupId, highestReplica, type PlaceRefusal, withPlaced } from './replicas.ts'
 import { applySet, restoreNotes, type SetRefusal } from './sets.ts'
 import { applySettings, type SettingsRefusal } from './settings.ts'
+import { applyMark } from './witness/witnessed-sets.ts'
 import { withZoneChange } from './zones/zone-drains.ts'
 
 /**
@@ -173,6 +174,10 @@ function applyCommand(
   if (command.type === 'zone') return withZoneChange(table, command.change)
   if (command.type === 'takeOver') return withTakeover(table, epoch)
   if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
+  if (command.type === 'mark') {
+    applyMark(table, command.setId, command.mark, rows)
+    return table
+  }
   if (command.type === 'level') {
     return command.level > table.level ? { ...table, level: command.level } : table
   }

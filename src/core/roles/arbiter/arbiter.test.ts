@@ -23,14 +23,14 @@ describe('arbiter: the first table', () => {
     const group = new FakeGroup()
     const nodes = [1, 2, 3].map(id => new ArbiterNode(group, id))
     for (const node of nodes) node.run(100)
-    expect(group.log).toHaveLength(0)
+    expect(group.proposals()).toHaveLength(0)
     group.lead(2)
     for (const id of [1, 0, 2]) nodes[id]!.run(1_000)
     nodes[1]!.run(10)
     expect(nodes.map(node => node.epoch)).toEqual([1, 1, 1])
     group.lead(3)
     nodes[2]!.run(1_000)
-    expect(group.log).toHaveLength(1)
+    expect(group.proposals()).toHaveLength(1)
   })
 
   it('is read from the disk first after a restart', () => {
@@ -88,7 +88,7 @@ describe('arbiter: the first table', () => {
     node.keeper.adopt(encodeTable({ ...old, epoch: 40 }))
     group.lead(1)
     node.run(2 * downAfterMs)
-    expect(group.log).toHaveLength(0)
+    expect(group.proposals()).toHaveLength(0)
     expect(node.arbiter.stateLost).toBe(true)
     expect(node.epoch).toBe(40)
   })
@@ -107,7 +107,7 @@ describe('arbiter: announcements', () => {
     node.announce()
     expect(node.answers()).toEqual(['ANNOUNCE_OK'])
     node.run(100)
-    expect(group.log).toHaveLength(2)
+    expect(group.proposals()).toHaveLength(2)
   })
 
   it('repeat the idempotency id of their request', () => {
@@ -122,7 +122,7 @@ describe('arbiter: announcements', () => {
     const { group, node } = leading()
     for (let i = 0; i < 100; i++) node.announce({ id: `t${i}`, bootId: 100 + i })
     node.run(10)
-    expect(group.log).toHaveLength(2)
+    expect(group.proposals()).toHaveLength(2)
     expect(node.epoch).toBe(2)
     expect(node.answers()).toEqual(new Array(100).fill('ANNOUNCE_OK'))
     expect(node.keeper.view().set('s1')!.transfers).toHaveLength(100)
@@ -135,10 +135,10 @@ describe('arbiter: announcements', () => {
       node.announce({ id: `t${i}`, bootId: 100 + i })
       node.run(10)
     }
-    expect(group.log).toHaveLength(2)
+    expect(group.proposals()).toHaveLength(2)
     group.stuck = false
     node.run(20)
-    expect(group.log).toHaveLength(3)
+    expect(group.proposals()).toHaveLength(3)
     expect(node.epoch).toBe(3)
     expect(node.answers()).toHaveLength(50)
   })
@@ -242,7 +242,7 @@ describe('arbiter: the rest', () => {
     node.announce()
     expect(node.answers()).toEqual(['EPOCH_CONFLICT'])
     node.run(downAfterMs)
-    expect(group.log).toHaveLength(1)
+    expect(group.proposals()).toHaveLength(1)
   })
 
   it('passes Raft messages to its replica only from the arbiter they name', () => {

@@ -14,6 +14,7 @@ import { hasLevel, highestLevel, oldestLevel } from '#protocol/table/feature-lev
 import type { ReplicaEntry, RoutingTable } from '#protocol/table/table.ts'
 import { encodeTable } from '#protocol/table/table-codec.ts'
 import type { TableKeeper } from '#protocol/table/table-keeper.ts'
+import { covers } from '#protocol/witnesses/set-marks.ts'
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '#raft/codec.ts'
 import type { ProposeOutcome, ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { StateMachine } from '#raft/replica/state-machine.ts'
@@ -41,6 +42,7 @@ import { LostState } from './lost-state.ts'
 import { OperatorChanges } from './operator-changes.ts'
 import { endpointOf, knownProcesses } from './processes.ts'
 import { hasLeader, judgeRecovery, type Recovery } from './recovery.ts'
+import { marksOfSet } from './witness/witnessed-sets.ts'
 
 /**
  * Creates this arbiter's replica with its state machine. `onLeadership` must be called when
@@ -206,6 +208,9 @@ export class Arbiter implements Role {
         break
       case 'ZONE_REPORT':
         this.changes.onZoneReport(from, packet.payload.zone)
+        break
+      case 'WITNESS':
+        this.#onWitness(from, packet)
         break
       case 'OBSERVE_OK':
         this.#probes.onAnswer(from, packet)
@@ -380,6 +385,19 @@ export class Arbiter implements Role {
     const waiting = [...this.#waiting.values()]
     this.#waiting.clear()
     for (const change of waiting) this.#callers.refuse(change.caller, 'NOT_LEADER')
+  }
+
+  /** Only the leader answers. The set repeats its mark until an answer has it. */
+  #onWitness(from: EndpointId, request: Packet<'WITNESS'>): void {
+    const [role, setId = ''] = from.split('/')
+    const table = this.#replica.leading() ? this.#table() : undefined
+    if (role !== 'router' || !table?.sets.some(({ id }) => id === setId)) return
+    const marks = [...marksOfSet(table, setId, this.#getRow)]
+    this.#env.send(from, answer(request, 'WITNESS_OK', { marks }))
+    const { mark } = request.payload
+    if (mark === undefined || covers(marks, mark) || this.#lostState.lost) return
+    const command = { type: 'mark', setId, mark } as const
+    this.#enqueue({ endpoint: `mark/${setId}`, command, caller: undefined })
   }
 
   #onAnnounce(from: EndpointId, request: PacketHeader, process: PayloadOf<'ANNOUNCE'>): void {

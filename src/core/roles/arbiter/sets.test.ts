@@ -2,6 +2,7 @@ import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { MapRows } from '@ringset/test/support/map-rows.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { fencingLevel } from '#protocol/table/feature-level.ts'
 import { slotOfKey } from '#protocol/table/slot-of.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
@@ -224,6 +225,17 @@ describe('a set that is lost', () => {
     }
     expect(scene.change('add', 's2')).toBe('usedSet')
     expect(scene.change('add', 's2', { routers: routersOf('s2').slice(2) })).toBe('usedSet')
+  })
+
+  it('begins an era that no earlier recovery has used', () => {
+    const scene = new Scene()
+    scene.apply({ type: 'level', level: fencingLevel })
+    scene.change('add', 's3')
+    scene.change('lose', 's2', survivor(1))
+    const { epoch } = scene.table
+    expect(scene.table.recovery).toEqual({ era: 1, epoch })
+    scene.change('lose', 's3', { routers: routersOf('s3').slice(2) })
+    expect(decodeTable(encodeTable(scene.table)).recovery).toEqual({ era: 2, epoch })
   })
 
   it('has one survivor and no other, however often it is requested', () => {

@@ -1,4 +1,5 @@
 import { assert } from '#base/errors.ts'
+import { fencingLevel, hasLevel } from '#protocol/table/feature-level.ts'
 import type { ReplicaEntry, RouterEntry, RoutingTable, SetEntry } from '#protocol/table/table.ts'
 import { processCount, tableFault, tableLimits, validReplica } from '#protocol/table/table-rules.ts'
 import { sharedSets } from '#protocol/table/tenants/placements.ts'
@@ -54,7 +55,7 @@ export function judgeSet(
     return step === 'remove' && note?.state === 'gone' ? unchanged(table) : 'unknownSet'
   }
   if (step === 'drain') return draining(table, set, epoch)
-  if (step === 'lose') return lost(table, set, change)
+  if (step === 'lose') return lost(table, set, change, epoch)
   const clean = note?.state === 'leaving' && note.clean
   if (step === 'remove') return removed(table, set, clean)
   // A report that is based on a table from before the set began to leave is ignored.
@@ -155,7 +156,12 @@ function draining(table: RoutingTable, set: SetEntry, epoch: number): JudgedSet 
  * Abandons a set that has lost its majority permanently: one of its replicas provides the remaining
  * data, and moves into the set are cancelled.
  */
-function lost(table: RoutingTable, set: SetEntry, { routers }: SetChange): JudgedSet | SetRefusal {
+function lost(
+  table: RoutingTable,
+  set: SetEntry,
+  { routers }: SetChange,
+  epoch: number
+): JudgedSet | SetRefusal {
   const [asked] = routers
   if (asked === undefined || routers.length > 1) return 'malformed'
   const survivor = set.routers.find(({ replicaId }) => replicaId === asked.replicaId)
@@ -167,7 +173,16 @@ function lost(table: RoutingTable, set: SetEntry, { routers }: SetChange): Judge
   const sets = table.sets.map(other => (other === set ? entry : other))
   const moves = table.moves.filter(({ to }) => to !== set.id)
   // Earlier reports of its routers are no longer valid.
-  return { table: { ...table, sets, moves }, note: null }
+  return { table: { ...table, sets, moves, ...nextRecovery(table, epoch) }, note: null }
+}
+
+/** Sets that are lost at the same time share the epoch of the first one. */
+function nextRecovery(table: RoutingTable, epoch: number): Pick<RoutingTable, 'recovery'> {
+  if (!hasLevel(table, fencingLevel)) return {}
+  const { recovery, origin, sets } = table
+  const era = Math.max(recovery?.era ?? 0, origin?.era ?? 0) + 1
+  const isRunning = recovery !== undefined && sets.some(({ state }) => state === 'lost')
+  return { recovery: { era, epoch: isRunning ? recovery.epoch : epoch } }
 }
 
 /** Why a set cannot be removed. */

@@ -9,7 +9,7 @@ import type { LeaderHint } from '#protocol/packets/layouts.ts'
 import { type Packet, workOf } from '#protocol/packets/packet.ts'
 import { noteEffect } from '#protocol/work/effects.ts'
 import { prices } from '#protocol/work/work.ts'
-import { carriesMessage, isRetriedInTransit, refusal } from './message-refusal.ts'
+import { carriesMessage, isOutage, isRetriedInTransit, refusal } from './message-refusal.ts'
 import {
   defaultRouteOptions,
   type RequestOptions,
@@ -20,7 +20,7 @@ import {
   type RouteTarget
 } from './route-types.ts'
 import { Pending, type SetFlow, SetFlows } from './set-flow.ts'
-import { outageError, SetOutages } from './set-outages.ts'
+import { SetOutages } from './set-outages.ts'
 import { SetQuotas } from './set-quotas.ts'
 
 /** Failures that a new leader resolves, so it wakes the requests that wait after them. */
@@ -304,7 +304,7 @@ export class RouteClient {
       (pending.maybeDone || pending.phase === 'sent') && !serviceReads.has(pending.kind)
     this.#finish(
       pending,
-      isInDoubt ? new RingsetError('TIMEOUT') : outageError(pending.flow!.setId)
+      isInDoubt ? new RingsetError('TIMEOUT') : this.#outages.error(pending.flow!.setId)
     )
   }
 
@@ -414,6 +414,7 @@ export class RouteClient {
       pending.avoid = pending.sentReplica
     }
     this.#backOff(pending, code, retryAfterMs)
+    if (isOutage(code, retryAfterMs)) this.#outages.onRefusal(flow.setId, text)
     const guided = hint !== undefined && this.learn(hint)
     const moved = code === 'STALE_SLOT' || code === 'MOVED'
     if (moved && this.#env.table().epoch > pending.sentEpoch) this.#attempt(pending)

@@ -1,5 +1,6 @@
 import { hint, RouteHarness } from '@ringset/test/support/route-harness.ts'
 import { expect, it } from 'vitest'
+import { errorCodes } from '#base/error-codes/error-codes.ts'
 import { routerEndpoint } from '#protocol/endpoint.ts'
 import { answer } from '#protocol/packets/packet.ts'
 
@@ -57,4 +58,28 @@ it('a set is down also if its idle leader was lost, and the probes wait behind o
   for (let i = 0; i < 3; i++) harness.append()
   markDown(harness, 3).pass(1_100)
   expect(harness.client.isDown('s1')).toBe(true)
+})
+
+it('refuses requests at once while a set says that it is fenced', () => {
+  const harness = new RouteHarness()
+  const text = 'set s1 is fenced'
+  const refusal = {
+    code: errorCodes.SET_UNAVAILABLE.number,
+    text,
+    retryAfterMs: 250,
+    hint: undefined
+  }
+  harness.append()
+  for (const { to, packet } of harness.take()) {
+    harness.client.onPacket(to, answer(packet, 'ERROR', refusal, 4))
+  }
+  harness.append()
+  harness.pass(20)
+  const error = { code: 'SET_UNAVAILABLE', message: text }
+  expect(harness.results).toMatchObject([error, error])
+  harness.pass(1_000)
+  for (const { to, packet } of harness.take()) {
+    harness.client.onPacket(to, answer(packet, 'LOOKUP_OK', { users: [] }, 4))
+  }
+  expect(harness.client.isDown('s1')).toBe(false)
 })

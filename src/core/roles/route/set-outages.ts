@@ -1,7 +1,7 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { RingsetError } from '#base/errors.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
-import type { RoutingTable } from '#protocol/table/table.ts'
+import type { RoutingTable, SetEntry } from '#protocol/table/table.ts'
 import { lacksMajority } from '#protocol/table/table.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 import { keyInSet } from './set-keys.ts'
@@ -11,8 +11,8 @@ const probeMs = 1_000
 /** Of the requests that are refused because their set is down. */
 const retryAfterMs = 250
 
-export function outageError(set: string): RingsetError {
-  return new RingsetError('SET_UNAVAILABLE', `set ${set} is down`, { set, retryAfterMs })
+export function outageError(set: string, text = `set ${set} is down`): RingsetError {
+  return new RingsetError('SET_UNAVAILABLE', text, { set, retryAfterMs })
 }
 
 const silences: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'NO_LEADER', 'SET_UNAVAILABLE']
@@ -20,6 +20,8 @@ const silences: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'NO_LEADER', '
 interface Suspect {
   isDown: boolean
   probeAtMs: number
+  /** What the set itself has said about its outage. */
+  reason?: string
 }
 
 interface Ports {
@@ -30,7 +32,7 @@ interface Ports {
 /**
  * A circuit breaker for each set. A set is down if the table shows it without a majority, and a
  * probe has found no leader. The table alone may be outdated, and a probe alone also fails during a
- * slow election (ADR 175).
+ * slow election (ADR 175). A fenced set says that it is down, until a probe succeeds.
  */
 export class SetOutages {
   /** The payloads of the probes in progress. */
@@ -49,13 +51,28 @@ export class SetOutages {
     return this.#suspects.get(setId)?.isDown === true
   }
 
+  /** The error for the requests to a set that is down. */
+  error(set: string): RingsetError {
+    return outageError(set, this.#suspects.get(set)?.reason)
+  }
+
+  /** The leader of a set has refused a request, because the set is fenced. */
+  onRefusal(setId: string, reason: string): void {
+    const wasDown = this.isDown(setId)
+    const suspect = this.#suspects.get(setId) ?? { probeAtMs: this.#env.nowMs() + probeMs }
+    this.#suspects.set(setId, Object.assign(suspect, { isDown: true, reason }))
+    if (!wasDown) this.#ports.onDown(setId)
+  }
+
   /** Call for each tick and each new table. */
   update(): void {
     const { table } = this.#env.table()
     if (table !== this.#table) {
       this.#table = table
       const stateOf = (id: string) => this.#suspects.get(id) ?? { isDown: false, probeAtMs: 0 }
-      this.#suspects = new Map(table?.sets.filter(lacksMajority).map(({ id }) => [id, stateOf(id)]))
+      const isSuspect = (set: SetEntry): boolean =>
+        lacksMajority(set) || this.#suspects.get(set.id)?.reason !== undefined
+      this.#suspects = new Map(table?.sets.filter(isSuspect).map(({ id }) => [id, stateOf(id)]))
     }
     if (this.#suspects.size === 0) return
     for (const [setId, suspect] of this.#suspects) {
@@ -75,6 +92,7 @@ export class SetOutages {
         this.probes.delete(payload)
         suspect.isDown = result instanceof RingsetError && silences.includes(result.code)
         if (this.isDown(setId)) this.#ports.onDown(setId)
+        else if (suspect.reason !== undefined) this.#suspects.delete(setId)
       }
     })
   }

@@ -72,6 +72,8 @@ export interface RouterLimits {
   readonly channelItems: number
   readonly channelBytes: number
   readonly channelWindow: number
+  /** The first leader after a start waits at most this long for its witnesses: see `Fence`. */
+  readonly witnessWaitMs: number
 }
 
 export const defaultRouterLimits: RouterLimits = {
@@ -108,5 +110,6 @@ export const defaultRouterLimits: RouterLimits = {
   cachedListeners: 200_000,
   channelItems: 512,
   channelBytes: 512 * 1024,
-  channelWindow: 4
+  channelWindow: 4,
+  witnessWaitMs: 3_000
 }

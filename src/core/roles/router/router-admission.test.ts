@@ -100,7 +100,7 @@ describe('the status matrix', () => {
     const entry = world.groups.get('s1')!.log.at(-1)!.data
     const before = new Map(other.leader('s1').disk.rows)
     // The first entries of a leader note its branch and its time.
-    expect(other.groups.get('s1')!.log).toHaveLength(2)
+    expect(other.groups.get('s1')!.proposals()).toHaveLength(2)
     other.leader('s1').replica.propose(entry, outcome => {
       expect(outcome).toEqual({ results: [{ error: 'SLOT_SEALED' }] })
     })

@@ -255,9 +255,9 @@ describe('channels between sets', () => {
     const world = new RouterWorld(table, ['s2'])
     const ask = (first: number, header = {}) =>
       world.ask('router/s2/1', 'CHANNEL', batch(first), header, 'router/s1/1')
-    expect(ask(2).payload).toEqual({ position: 0 })
-    expect(ask(1).payload).toEqual({ position: 1 })
-    expect(ask(1).payload).toEqual({ position: 1 })
+    expect(ask(2).payload).toMatchObject({ position: 0 })
+    expect(ask(1).payload).toMatchObject({ position: 1 })
+    expect(ask(1).payload).toMatchObject({ position: 1 })
     expect(codeOf(ask(2, { epoch: 9 }))).toBe('ROUTER_BEHIND')
     expect(codeOf(world.ask('router/s2/2', 'CHANNEL', batch(2), {}, 'router/s1/1'))).toBe(
       'NOT_LEADER'
@@ -301,7 +301,7 @@ describe('channels between sets', () => {
     world.settle()
     group.stuck = false
     world.settle()
-    expect(both.map(one => answerFor(world, one).payload)).toEqual([
+    expect(both.map(one => answerFor(world, one).payload)).toMatchObject([
       { position: 1 },
       { position: 1 }
     ])
@@ -315,7 +315,7 @@ describe('channels between sets', () => {
     ])
   })
 
-  it('ignores an acknowledgement from another process or beyond the end', () => {
+  it('ignores an acknowledgement from another process', () => {
     const world = new RouterWorld(table, ['s1', 's2'])
     for (const { endpoint } of nodesOf(world, 's2')) world.cut.add(endpoint)
     world.append(leader, ann, bob, 1)
@@ -328,14 +328,13 @@ describe('channels between sets', () => {
       world.settle()
     }
     forge('router/s3/1', 1)
-    forge('router/s2/1', 1_000_000)
     world.cut.clear()
     world.pass(5_000)
     expect(copyOf(world, bob, p2pSession(ann, bob))).toEqual([1])
   })
 
   it.each([
-    ['logs an error if a majority confirms this leader', true],
+    ['fences the set if a majority confirms this leader', true],
     ['is normal for a deposed leader', false]
   ])('an acknowledgement beyond the end %s', (_, leads) => {
     const world = new RouterWorld(table, ['s1', 's2'])
@@ -343,11 +342,12 @@ describe('channels between sets', () => {
     world.append(leader, ann, bob, 1)
     const { env, router, replica } = world.leader('s1')
     vi.spyOn(replica, 'read').mockImplementation(done => void done(leads))
-    const error = vi.spyOn(env.log, 'error')
     const ack = { kind: 'CHANNEL_OK' as const, payload: { position: 2 } }
-    router.onPacket('router/s2/1', { ...plain, bootId: env.bootId, sequence: 1, ...ack })
-    expect(error).toHaveBeenCalledTimes(leads ? 1 : 0)
-    error.mockRestore()
+    for (let sequence = 1; sequence < 20; sequence++) {
+      router.onPacket('router/s2/1', { ...plain, bootId: env.bootId, sequence, ...ack })
+    }
+    world.settle()
+    expect(router.status().fence?.witness).toBe(leads ? 's2' : undefined)
   })
 })
 

@@ -6,6 +6,7 @@ import type { NotificationOptions } from './leader/admission.ts'
 import type { BalanceOptions } from './leader/leader-balancer.ts'
 import type { Archive } from './leader/retention/archive.ts'
 import type { RouterLimits } from './limits.ts'
+import type { FenceFacts } from './state/fence/set-history.ts'
 
 /** What the process reports to the arbiters about this router. */
 export interface RouterIdentity {
@@ -82,5 +83,7 @@ export interface RouterStatus {
   readonly connections: number
   readonly pendingCommands: number
   readonly lastEntryCommands: number
+  /** Defined if the set has gone back in time, and refuses all requests. */
+  readonly fence: FenceFacts | undefined
   readonly outboxes: readonly { readonly targetSet: string; readonly items: number }[]
 }

@@ -205,7 +205,7 @@ describe('batching', () => {
     replica.diskBusy = false
     world.settle()
     // The new leader has begun its branch.
-    expect(group.log.slice(before)).toHaveLength(1)
+    expect(group.proposals(before)).toHaveLength(1)
     expect(world.append(leader, 'ann', 'bob', 2).payload).toMatchObject({ msgid: 1 })
   })
 
@@ -345,14 +345,14 @@ it('takes the slots of the first table once, and only its own', () => {
     ['s1', 's2']
   )
   const world = new RouterWorld(table, ['s1'])
-  const { log } = world.groups.get('s1')!
+  const group = world.groups.get('s1')!
   // The slots with the branch, and the time of the leader.
-  expect(log).toHaveLength(2)
+  expect(group.proposals()).toHaveLength(2)
   world.lead('s1', 2)
   world.adopt(table)
   world.pass(100)
   // Only the branch of the new leader.
-  expect(log).toHaveLength(3)
+  expect(group.proposals()).toHaveLength(3)
   const [mine] = uidsOf(table, 's1', 1) as [string]
   const asked = world.ask('router/s1/2', 'LOOKUP', { uids: [mine] }, world.routedBy(mine))
   expect(asked.kind).toBe('LOOKUP_OK')

@@ -9,6 +9,7 @@ import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '#raft/codec.t
 import type { ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { RaftMessage } from '#raft/types.ts'
 import { Admission, type RouterParts } from './leader/admission.ts'
+import { WarmUp } from './leader/fence/warm-up.ts'
 import type { SinkStatus } from './leader/journal/event-source.ts'
 import { LeaderHints } from './leader/leader-hints.ts'
 import {
@@ -60,6 +61,7 @@ export class Router implements Role {
   readonly #leaderParts: readonly LeaderPart[]
   readonly #steps: TurnSteps
   readonly #announcer: Announcer
+  readonly #warmUp: WarmUp
   #ledTerm = 0
   #isQuiet = false
   #messages = 0
@@ -118,7 +120,9 @@ export class Router implements Role {
     this.#listing = new Listing(parts)
     this.#elections = new ElectionQueue(env, admission)
     this.#replies = new Replies(env, () => replica.term(), work)
+    this.#warmUp = new WarmUp(limits.witnessWaitMs)
     this.#leader = createLeaderParts({
+      warmUp: this.#warmUp,
       parts,
       admission,
       arbiters,
@@ -196,8 +200,15 @@ export class Router implements Role {
 
   tick(): void {
     this.tickRaft()
-    if (this.#ledTerm !== 0) this.#steps.ticks.tick(this.#env.nowMs())
+    if (this.#ledTerm !== 0) this.#tickLeader(this.#env.nowMs())
     if (!this.#isQuiet) this.#announcer.tick()
+  }
+
+  /** A leader whose log may be outdated only asks its witnesses. */
+  #tickLeader(nowMs: number): void {
+    const { fence, branchStart, calls } = this.#leader
+    if (fence.state === 'open') this.#steps.ticks.tick(nowMs)
+    else for (const part of [branchStart, calls, fence]) part.tick(nowMs)
   }
 
   tickRaft(): void {
@@ -209,6 +220,9 @@ export class Router implements Role {
     else this.#replica.tick()
     this.#followLeadership()
     this.#elections.tick(this.#env.nowMs())
+    if (this.#warmUp.isWarm) return
+    const follows = this.#replica.leader() !== 0 && !this.#isLeader()
+    this.#warmUp.follows(follows ? this.#replica.term() : 0, this.#env.nowMs())
   }
 
   ticksToNext(): number {
@@ -237,8 +251,10 @@ export class Router implements Role {
     const own = `router/${this.#options.setId}/`
     if (peer.startsWith(own)) {
       this.#replica.peer(Number(peer.slice(own.length)), up, refused && this.listed())
+      this.#warmUp.onPeer(peer, up)
     } else if (isFrom(peer, 'router')) {
       this.#leader.calls.onPeer(peer, up)
+      if (up) this.#leader.fence.onContact(peer.split('/')[1]!)
     }
   }
 
@@ -263,8 +279,9 @@ export class Router implements Role {
     const { resume, flush } = this.#steps
     this.#submit()
     let hasCommands = this.#elections.hasWork && this.#handleWaiting()
+    const isServing = this.#ledTerm !== 0 && this.#leader.fence.state === 'open'
     for (const part of resume) {
-      if (this.#ledTerm !== 0 && part.hasWork && part.resume()) hasCommands = true
+      if (isServing && part.hasWork && part.resume()) hasCommands = true
     }
     if (hasCommands) this.#submit()
     for (const part of flush) if (part.hasWork) part.flush(this.#ledTerm !== 0)
@@ -296,6 +313,7 @@ export class Router implements Role {
     if (this.#stoppingSinceMs === undefined) {
       this.#stoppingSinceMs = nowMs
       this.#announcer.announceNow()
+      this.#leader.fence.leave()
     }
     if (!this.#isLeader() || nowMs - this.#stoppingSinceMs > handOverMs) return true
     const refusal = this.#replica.handOverLeadership()
@@ -359,6 +377,7 @@ export class Router implements Role {
       connections: this.#leader.leases.connections,
       pendingCommands: this.#leader.requests.waiting + this.#leader.proposals.pending,
       lastEntryCommands: this.#leader.proposals.lastBatch,
+      fence: this.#machine.history.fence(rows),
       outboxes: this.#leader.sender.depths()
     }
   }
@@ -367,7 +386,9 @@ export class Router implements Role {
     if (actorOf(from) === undefined) throw new RingsetError('FORBIDDEN', 'an unknown sender')
     if (received.hop > hopsMax) throw new RingsetError('BAD_PACKET', 'too many hops')
     if (isFrom(from, 'client')) this.#admission.noteLogicClient(received)
-    const { requests, reads } = this.#leader
+    const { requests, reads, fence } = this.#leader
+    if (fence.state !== 'open' && needsOpenSet(received))
+      throw closedError(this.#options, fence.state)
     switch (received.kind) {
       case 'RAFT':
         this.#onRaft(from, received)
@@ -377,6 +398,9 @@ export class Router implements Role {
         break
       case 'CHANNEL':
         this.#leader.receiver.onChannel(from, received)
+        break
+      case 'WITNESS':
+        this.#leader.witness.onQuestion(from, received)
         break
       case 'SIGNAL':
         if (requests.waiting < busyRequests) this.#leader.notices.signal(from, received.payload)
@@ -435,6 +459,7 @@ export class Router implements Role {
     if (answer.bootId !== this.#env.bootId || this.#announcer.onPacket(answer)) return
     if (answer.kind === 'WEB_PUSH_OK') this.#leader.notifier.output.onAnswer(from, answer)
     else if (this.#leader.calls.onAnswer(from, answer)) return
+    if (answer.kind === 'WITNESS_OK') this.#leader.fence.onArbiterAnswer(from, answer)
     if (answer.kind === 'ERROR' || answer.kind === 'MOVE_REPORT_OK') {
       this.#leader.mover.onAnswer(answer)
     }
@@ -471,6 +496,20 @@ export class Router implements Role {
   #isLeader(): boolean {
     return this.#replica.leader() === this.#options.replicaId
   }
+}
+
+/**
+ * An outdated set still tells what it knows of other sets, because that is true, if incomplete.
+ * Gateways renew their leases, so that these do not expire while the leader waits.
+ */
+function needsOpenSet(received: Packet): boolean {
+  if (received.kind === 'SLOT_READ') return received.payload.ofCopies !== true
+  return received.kind !== 'WITNESS' && received.kind !== 'RENEW' && !isAnswer(received)
+}
+
+function closedError({ setId }: RouterOptions, state: 'waiting' | 'fenced'): RingsetError {
+  if (state === 'waiting') return new RingsetError('ROUTER_BEHIND', `set ${setId} is starting`)
+  return new RingsetError('SET_UNAVAILABLE', `set ${setId} is fenced, because its data is outdated`)
 }
 
 /** The announcement of a router to the arbiters. */

@@ -81,7 +81,8 @@ export class NodeReport {
   #routers(): NodeStatus['routers'] {
     const { paused, lagWarningMs } = this.#parts.config.events
     return this.#roles.routers.map(({ setId, replica, role, counts }) => {
-      const { slots, leaving, routeEpoch, users, sessions, messages, outboxes } = role.status()
+      const status = role.status()
+      const { slots, leaving, routeEpoch, users, sessions, messages, outboxes, fence } = status
       return {
         set: setId,
         home: homeZoneOf(this.#parts.config, setId) ?? '',
@@ -93,6 +94,7 @@ export class NodeReport {
         reads: counts.value('router_reads_total'),
         leaving,
         routeEpoch,
+        fence,
         ...role.deletions(),
         leases: role.gatewayLeases(),
         sinks: role.sinks().map(status => ({

@@ -91,8 +91,9 @@ function addRoles(out: Exposition, roles: NodeRoles, table: RoutingTable | undef
   for (const { setId: set, replica, role } of roles.routers) {
     if (!role.listed()) continue
     const labels = { group: routerGroup(set), set }
-    const { users, sessions, messages, outboxes, leading } = role.status()
+    const { users, sessions, messages, outboxes, leading, fence } = role.status()
     addReplica(out, replica, labels)
+    out.gauge('set_fenced', fence !== undefined, labels)
     out.gauge('set_users', users, labels)
     out.gauge('set_sessions', sessions, labels)
     out.counter('set_messages_total', messages, labels)

@@ -89,13 +89,17 @@ export interface OutboxView {
   readonly waiting: number
 }
 
+export type SetFence = NonNullable<RouterStatus['fence']>
+
 export interface SetView {
   readonly id: string
   /**
-   * `active`, `draining`, `lost`, `unavailable` while its router group has no leader, or `unlisted`
-   * if nodes have its roles although it was removed or is not added yet.
+   * `active`, `draining`, `lost`, `fenced`, `unavailable` while its router group has no leader, or
+   * `unlisted` if nodes have its roles although it was removed or is not added yet.
    */
   readonly state: string
+  /** Present if the set has gone back in time, and refuses all requests. */
+  readonly fence?: SetFence
   /** The site in which it keeps its leader, if it has one. */
   readonly home?: string
   /** Present if the leader is in another site. */
@@ -356,11 +360,14 @@ function setView(
   const leading = leaderOf(replicas)
   const runs = table?.runs.filter(run => run.setId === id) ?? []
   const home = (leading ?? replicas[0])?.own.home
+  const fence = leading ? leading.own.fence : replicas.find(({ own }) => own.fence)?.own.fence
+  const state = stateOf(entry, router, fence)
   const isAway = router.leader !== null && zones.get(router.leader) !== home
   return {
     id,
     ...(home && { home, ...(isAway && { isAway }) }),
-    state: table !== undefined && entry === undefined ? 'unlisted' : stateOf(entry, router),
+    state: table !== undefined && entry === undefined ? 'unlisted' : state,
+    ...(fence && { fence }),
     slots: runs.reduce((sum, run) => sum + run.count, 0),
     users: leading?.own.users ?? 0,
     sessions: leading?.own.sessions ?? 0,
@@ -381,8 +388,9 @@ function setView(
   }
 }
 
-function stateOf(entry: SetEntry | undefined, { leader }: GroupView): string {
+function stateOf(entry: SetEntry | undefined, { leader }: GroupView, fence?: SetFence): string {
   if (entry?.state === 'lost') return entry.state
+  if (fence !== undefined) return 'fenced'
   return leader === null ? 'unavailable' : (entry?.state ?? 'active')
 }
 

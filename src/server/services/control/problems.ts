@@ -16,6 +16,7 @@ export function problemsOf({ arbiter, sets, nodes }: ClusterStatus): string[] {
   ]
   return [
     ...sets.flatMap(({ id, state }) => (state === 'lost' ? `set ${id} is lost` : [])),
+    ...fencedSets({ sets }).map(({ text, remedy }) => `${text}; ${remedy}`),
     ...groups.flatMap(({ name, view }) => (view.leader === null ? `${name}: no leader` : [])),
     ...(nodes.every(({ epoch }) => epoch === 0) ? ['no node has a routing table yet'] : []),
     ...living.flatMap(missingRoles),
@@ -24,6 +25,17 @@ export function problemsOf({ arbiter, sets, nodes }: ClusterStatus): string[] {
     ...nodes.flatMap(({ id, scrub }) => (scrub?.repairPending ? `node ${id} is damaged` : [])),
     ...groups.flatMap(({ name, view }) => replicaProblems(view, nodes).map(it => `${name}: ${it}`))
   ]
+}
+
+/** The sets that have gone back in time, each with a description and its remedy (ADR 320). */
+export function fencedSets({ sets }: Pick<ClusterStatus, 'sets'>) {
+  return sets.flatMap(({ id, state, fence }) => {
+    if (state !== 'fenced' || fence === undefined) return []
+    const witness = fence.witness === '' ? 'the arbiters know' : `set ${fence.witness} knows`
+    const text = `set ${id} is fenced: it runs on older copies of its folders, and ${witness} a later state`
+    const remedy = `put its newest folders back, or run: ringset set recover ${id}`
+    return { id, text, remedy }
+  })
 }
 
 function missingRoles({ id, transfers, logics }: SetView): string[] {

@@ -14,7 +14,13 @@ import {
 import { plannedNames } from './cluster-plan.ts'
 
 /** These faults leave traces, rewrite the configuration, or need disks made for the drill. */
-const throwAwayOnly: readonly FaultAction[] = ['nearlyFullDisk', 'addSet', 'removeSet', 'powerLoss']
+const throwAwayOnly: readonly FaultAction[] = [
+  'nearlyFullDisk',
+  'rollBack',
+  'addSet',
+  'removeSet',
+  'powerLoss'
+]
 const damagingActions: readonly FaultAction[] = ['wipe', 'bitRot', 'oldDirectory']
 
 /** The faults of the scenario that are only possible on a throw-away cluster. */

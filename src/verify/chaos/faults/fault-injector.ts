@@ -1,11 +1,20 @@
-import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync
+} from 'node:fs'
 import { basename, join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Prng } from '@ringset/core/base/prng.ts'
-import { waitUntil } from '@ringset/core/base/wait.ts'
+import { pause, waitUntil } from '@ringset/core/base/wait.ts'
 import type { OpenChanges } from '@ringset/operations/launch/open-changes.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Arena } from '../cluster/arena.ts'
 import type { NodeDisks } from '../cluster/node-disks.ts'
 import type { ProcessAction, ScenarioFault } from '../scenario.ts'
@@ -19,6 +28,10 @@ const reserveBytes = 2 ** 40
  */
 const failStopMs = 5_000
 const pollMs = 20
+/** A set serves for this time between the copy of its folders and its rollback. */
+const rolledBackMs = 3_000
+/** Timeout for an outdated set to be fenced. */
+const fenceMs = 30_000
 
 /** Whether a process with a failed disk has stopped. */
 export interface FailStop {
@@ -71,7 +84,7 @@ export class FaultInjector {
    * restores it from its peers.
    */
   free(action: ProcessAction, node: string): boolean {
-    const destroys = action === 'wipe' || action === 'bitRot' || action === 'oldDirectory'
+    const destroys = ['wipe', 'bitRot', 'oldDirectory', 'rollBack'].includes(action)
     if (destroys && this.#down.size > 0) return false
     return !this.#paused.has(node) && !this.#down.has(node)
   }
@@ -101,6 +114,7 @@ export class FaultInjector {
       action === 'terminate' ? this.#cluster.stopNode(id) : this.#cluster.killNode(id)
     )
     for (const id of nodes) await this.#damage(action, id)
+    if (action === 'rollBack') await this.#rollBack(nodes)
     const late = ended.filter(({ how }) => how !== (action === 'terminate' ? 'stopped' : 'killed'))
     if (late.length === 0) return
     const texts = late.map(({ id, how, ms }) => `${id} was ${how} after ${ms} ms`)
@@ -139,6 +153,39 @@ export class FaultInjector {
     }
   }
 
+  /**
+   * Lets stopped nodes run for a while, and starts them from their present folders again. The copy
+   * that `undo` restores then has the newest data. Throws NODE_FAILED unless their set is fenced.
+   */
+  async #rollBack(nodes: readonly string[]): Promise<void> {
+    for (const id of nodes) this.#copy(id)
+    await all(nodes, id => this.#start(id))
+    await this.#cluster.waitReady({})
+    await pause(rolledBackMs)
+    await all(nodes, id => this.#cluster.killNode(id))
+    for (const id of nodes) {
+      const older = `${this.#copyOf(id)}.older`
+      renameSync(this.#copyOf(id), older)
+      this.#copy(id)
+      this.#restore(id, older)
+    }
+    await all(nodes, id => this.#start(id))
+    const isFenced = async (): Promise<boolean> =>
+      clusterStatus(await this.#cluster.control.sample()).sets.some(({ fence }) => fence)
+    if (await waitUntil(isFenced, { timeoutMs: fenceMs, intervalMs: 10 * pollMs })) return
+    throw new RingsetError('NODE_FAILED', `the outdated set on ${nodes.join(', ')} is not fenced`)
+  }
+
+  /** Replaces the data of a stopped node with a copy, and deletes the copy. */
+  #restore(id: string, copy: string): void {
+    for (const name of readdirSync(this.#folder(id))) {
+      const path = join(this.#folder(id), name)
+      if (isData(path)) rmSync(path, { recursive: true, force: true })
+    }
+    cpSync(copy, this.#folder(id), { recursive: true })
+    rmSync(copy, { recursive: true, force: true })
+  }
+
   /** Atomic, because the node will have only this copy. */
   #copy(id: string): void {
     const copy = this.#copyOf(id)
@@ -160,6 +207,9 @@ export class FaultInjector {
       this.#changes.end([{ kind: 'node', id }])
     }
     const down = nodes.filter(id => this.#down.has(id))
+    // A replica with its newest folder must not meet one that still runs on an older copy.
+    const onCopies = down.filter(id => this.#copied.has(id) && this.#cluster.isRunning(id))
+    await Promise.allSettled(onCopies.map(id => this.#cluster.killNode(id)))
     const repaired = await Promise.allSettled(
       down.map(async id => {
         await this.#repair(id)
@@ -178,12 +228,7 @@ export class FaultInjector {
     const ends = this.#failing.delete(id) || this.#nearlyFull.delete(id) || this.#copied.has(id)
     if (ends && this.#cluster.isRunning(id)) await this.#cluster.killNode(id)
     if (!this.#copied.delete(id)) return
-    for (const name of readdirSync(this.#folder(id))) {
-      const path = join(this.#folder(id), name)
-      if (isData(path)) rmSync(path, { recursive: true, force: true })
-    }
-    cpSync(this.#copyOf(id), this.#folder(id), { recursive: true })
-    rmSync(this.#copyOf(id), { recursive: true, force: true })
+    this.#restore(id, this.#copyOf(id))
     if (this.#copied.size > 0) return
     rmSync(copiesFolder(this.#cluster), { recursive: true, force: true })
   }

@@ -2,6 +2,15 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { JudgeName } from '../../check/check.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import type { RunFacts } from '../report/report-checks.ts'
+import type { Scenario } from '../scenario.ts'
+
+/** The checks that do not apply to a drill. A set that goes back in time uses its terms again. */
+export function unjudgedIn({ faults }: Scenario, hasMoves: boolean): JudgeName[] {
+  const ofRaft = faults.some(fault => fault.do === 'rollBack')
+    ? (['terms', 'leaders'] as const)
+    : []
+  return ['presence', ...(hasMoves ? [] : (['ownership'] as const)), ...ofRaft]
+}
 
 /**
  * Checks the history of a drill. If the cluster has returned a value that no check can read, such

@@ -222,6 +222,19 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.#tableFile = undefined
   }
 
+  /**
+   * Copies the disk and the table file.
+   * @returns a function that restores them. The process must be down then.
+   */
+  snapshot(): () => void {
+    const disk = this.disk.copy()
+    const tableFile = this.#tableFile
+    return () => {
+      this.drive.restore(disk)
+      this.#tableFile = tableFile
+    }
+  }
+
   pause(): void {
     if (!this.alive || this.paused) return
     this.world.note('pause', this, 0)

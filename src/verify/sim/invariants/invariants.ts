@@ -95,6 +95,15 @@ export class Invariants {
     this.judged++
   }
 
+  /** All replicas of a group have gone back in time, so it uses its terms and indexes again. */
+  forget(group: string): void {
+    for (const key of this.#leaders.keys())
+      if (key.startsWith(`${group} `)) this.#leaders.delete(key)
+    for (const key of this.#votes.keys()) if (key.startsWith(`${group}/`)) this.#votes.delete(key)
+    this.#applied.delete(group)
+    this.#order.delete(group)
+  }
+
   get elections(): number {
     return this.#leaders.size
   }

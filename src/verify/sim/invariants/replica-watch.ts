@@ -76,6 +76,7 @@ export class ReplicaWatch {
     const { marks } = this.#world
     if (event === 'replica_healed') marks.hit('quarantined replica healed')
     else if (event === 'replica_behind_itself') marks.hit('older copy of a replica noticed')
+    else if (event === 'set_fenced') this.#judgeFence(facts)
     else if (event === 'transfer_cut_off') marks.hit('gateway left as it was cut off')
     else if (event === 'transfer_instance_expired') marks.hit('transfer expired while it ran')
     else if (event === 'snapshot_receive_started') {
@@ -88,6 +89,12 @@ export class ReplicaWatch {
       this.#installing.delete(process)
       marks.hit('snapshot installed')
     }
+  }
+
+  #judgeFence(facts: { setId?: string }): void {
+    const { rollback } = this.#world
+    if (rollback?.hasHappened && rollback.setId === facts.setId) return
+    throw new SimFailure('fence', `a healthy set is fenced: ${JSON.stringify(facts)}`)
   }
 
   /** Calls `begun` once, with the next process that begins to receive a snapshot. */

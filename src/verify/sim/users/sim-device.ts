@@ -230,6 +230,7 @@ export class SimDevice implements ClientEnd {
   #judge(received: Packet): void {
     const { accessWatch } = this.#world
     if (received.kind === 'CONNECTED' && received.payload.isRolledBack) {
+      if (this.#world.rollback?.hasHappened) return
       throw new SimFailure('rollback', `${this.name} got the report of a rollback without one`)
     }
     if (received.kind === 'PUSH') this.#judgePush(received)

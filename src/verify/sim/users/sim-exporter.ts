@@ -4,6 +4,7 @@ import type { JournalEvent, SinkProgress } from '@ringset/core/protocol/packets/
 import type { RoleEnv } from '@ringset/core/protocol/role.ts'
 import { RouteRole } from '@ringset/core/roles/route/route-role.ts'
 import type { EventOptions } from '@ringset/core/roles/router/router-options.ts'
+import { eventId } from '@ringset/server/services/foundation/events/event-format.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import type { Swarm } from '../swarm.ts'
 
@@ -49,7 +50,11 @@ export class SimExporter extends RouteRole {
   readonly #archived = new Set<string>()
   /** Slots of a lost set, whose last events may be lost too. */
   readonly #recovered = new Set<number>()
+  /** Event id → its event, as text. No loss may give an id a second content. */
+  readonly #ids = new Map<string, string>()
   working = true
+  /** An outdated set has served, so positions repeat. */
+  hasForked = false
 
   constructor(env: RoleEnv, swarm: Swarm) {
     super(env)
@@ -110,12 +115,16 @@ export class SimExporter extends RouteRole {
 
   #receive(sink: string, { slot, position, item, message }: JournalEvent): void {
     const { fact, era } = item
-    if (era > 0) this.#recovered.add(slot)
-    if (this.#recovered.has(slot)) return
     const text = JSON.stringify(fact)
     const fail = (problem: string): never => {
       throw new SimFailure('journal', `event ${position} of slot ${slot}, ${text}, ${problem}`)
     }
+    const id = eventId({ slot, position, item })
+    const known = this.#ids.get(id) ?? text
+    if (position > 0 && fact.type !== 'gap') this.#ids.set(id, text)
+    if (known !== text && fact.type !== 'gap') fail(`has the id of ${known}`)
+    if (era > 0 || this.hasForked) this.#recovered.add(slot)
+    if (this.#recovered.has(slot)) return
     if (fact.type === 'gap') fail('stands for lost events')
     if (fact.type === 'message') {
       if (!message && !this.#hasExpiry) fail('lacks its message')

@@ -1,8 +1,9 @@
 import { TickList } from '#base/collections/tick-list.ts'
 import type { EndpointId } from '#protocol/endpoint.ts'
 import type { RouterLimits } from '../limits.ts'
+import { Relisting } from '../moves/recovery/relisting.ts'
 import { SlotDivider } from '../moves/slot-divider.ts'
-import { SlotMover } from '../moves/slot-mover.ts'
+import { type MoverPorts, SlotMover } from '../moves/slot-mover.ts'
 import type { EventOptions } from '../router-options.ts'
 import type { Admission, RouterParts } from './admission.ts'
 import { ChannelReceiver } from './channels/channel-receiver.ts'
@@ -17,6 +18,9 @@ import { Notices } from './delivery/notices.ts'
 import { Receipts } from './delivery/receipts.ts'
 import { Eraser } from './erasure/eraser.ts'
 import { ErasureRequests } from './erasure/erasure-requests.ts'
+import { Fence } from './fence/fence.ts'
+import type { WarmUp } from './fence/warm-up.ts'
+import { Witness } from './fence/witness.ts'
 import { GroupRequests } from './groups/group-requests.ts'
 import { LeftGroups } from './groups/left-groups.ts'
 import { OnlineUsers } from './groups/online-users.ts'
@@ -84,6 +88,7 @@ export interface LeaderPorts {
   readonly limits: RouterLimits
   readonly admission: Admission
   readonly replies: Replies
+  readonly warmUp: WarmUp
   readonly transferLeaseMs: number
   readonly events: EventOptions
   readonly balance: BalanceOptions | undefined
@@ -129,14 +134,14 @@ export function createLeaderParts(ports: LeaderPorts) {
   const eraser = new Eraser(parts, proposals)
   const indexes = createIndexes(shared)
   const online = new OnlineUsers(parts)
-  const moving = { ...shared, survives, arbiterReachable }
+  const fencing = createFencing(shared, ports)
   return {
     plans,
     // Fills the entry that `proposals` submits.
     requests,
     // Fails the unlogged commands of a term before later parts propose those of the next one.
     proposals,
-    branchStart: new BranchStart(parts, proposals),
+    ...fencing,
     groups,
     online,
     rosters: new RosterUpkeep(shared, groups),
@@ -162,17 +167,36 @@ export function createLeaderParts(ports: LeaderPorts) {
     journalUpkeep: new JournalUpkeep(shared, journalLimits),
     // Ends calls that have timed out before the following parts repeat them.
     calls: parts.calls,
-    sender: new ChannelSender(shared),
-    receiver: new ChannelReceiver(shared, plans),
+    ...createChannels(shared, plans, fencing),
     puller,
     restrictions: new RestrictionSender(parts, proposals),
     eraser,
     erasureRequests: new ErasureRequests({ ...shared, groups, eraser }),
     initialOwnership: new InitialOwnership(parts, proposals),
     balancer: new LeaderBalancer(parts, ports.balance),
-    divider: new SlotDivider(shared),
-    mover: new SlotMover(moving, puller, ports.arbiters)
+    ...createMoves({ ...shared, survives, arbiterReachable }, puller, ports.arbiters)
   } satisfies Record<string, LeaderPart>
+}
+
+/** The parts that detect a set which has gone back in time: this one, or another one. */
+function createFencing(shared: SharedPorts, { warmUp, arbiters }: LeaderPorts) {
+  const branchStart = new BranchStart(shared.parts, shared.proposals, warmUp)
+  const fence = new Fence(shared, { branchStart, warmUp }, arbiters)
+  return { branchStart, fence, witness: new Witness(shared) }
+}
+
+function createChannels(
+  shared: SharedPorts,
+  plans: MessagePlans,
+  fencing: ReturnType<typeof createFencing>
+) {
+  const sender = new ChannelSender(shared, fencing)
+  return { sender, receiver: new ChannelReceiver(shared, plans, fencing) }
+}
+
+function createMoves(ports: MoverPorts, puller: GapPuller, arbiters: LeaderPorts['arbiters']) {
+  const mover = new SlotMover(ports, puller, arbiters)
+  return { divider: new SlotDivider(ports), relisting: new Relisting(ports), mover }
 }
 
 /** For each step of a turn or tick, the parts that have it. */

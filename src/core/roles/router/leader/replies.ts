@@ -12,6 +12,7 @@ const retryAfterMs: Partial<Record<ErrorCode, number>> = {
   DISK_NEARLY_FULL: 200,
   NO_LEADER: 30,
   NO_TABLE: 100,
+  SET_UNAVAILABLE: 250,
   SLOT_SEALED: 50,
   ROUTER_BEHIND: 20,
   PROPOSAL_DROPPED: 10

@@ -18,6 +18,7 @@ export type CallKind =
   | 'LOOKUP'
   | 'RECORDS_READ'
   | 'RECORDS_WRITE'
+  | 'WITNESS'
 
 /** A request without an answer yet. */
 export interface SetCall {

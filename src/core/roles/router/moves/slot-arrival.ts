@@ -1,8 +1,10 @@
 import type { ByteWriter } from '#base/bytes.ts'
 import { encodeMessage } from '#protocol/content/stored-message.ts'
+import { eraMessages } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { SessionRange } from '#protocol/packets/layouts.ts'
 import { isGroup } from '#protocol/session.ts'
+import { fencingLevel, hasLevel } from '#protocol/table/feature-level.ts'
 import { slotFamily } from '#protocol/table/slot-of.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import { cursorOf } from '../leader/channels/base-pieces.ts'
@@ -10,12 +12,16 @@ import type { Proposals } from '../leader/proposals.ts'
 import type { SessionRoutes } from '../leader/session-routes.ts'
 import type { SetCall } from '../leader/set-calls.ts'
 import { isCommandError } from '../state/commands/command.ts'
+import { canBeStoredAgain } from '../state/commands/recovery-commands.ts'
 import type { ArrivingSlot, MovedSession } from '../state/commands/slot-commands.ts'
 import { writeCommand } from '../state/commands.ts'
 import { decodeEra, encodeEra, eraKey } from '../state/eras.ts'
 import { firstAfter, isPiece } from '../state/retention/bases.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
+import { copyOf } from '../state/sessions/session-state.ts'
+import { messagesOf } from '../state/sessions/timelines.ts'
 import type { BackgroundWork } from './background-work.ts'
+import { ForkSearch } from './recovery/fork-search.ts'
 import { logSlotStep } from './step-proposal.ts'
 
 type Answer = PayloadOf<'SLOT_READ_OK'>
@@ -26,6 +32,13 @@ interface Task {
   read: SetCall | undefined
   /** The next step of the task. It is repeated until it succeeds. */
   step: () => void
+}
+
+/** The messages of a survivor whose msgids the other copies have used for other messages. */
+interface Fork {
+  readonly session: string
+  readonly first: number
+  readonly last: number
 }
 
 /** Writes a change of rows. */
@@ -64,6 +77,9 @@ const changeBytes = 16 * 1024
  * serves the slot, requests the seal, and copies the rest. All data is logged in the order in which
  * it was read; after the seal without waiting for the disk in between. The progress is only in
  * memory. This leader or a new one may start again at any time, because each step can be repeated.
+ *
+ * The slot of a lost set has several sources: first the copies of all other sets, then the survivor
+ * (ADR 321).
  */
 export class SlotArrival {
   readonly head: ArrivingSlot
@@ -92,6 +108,9 @@ export class SlotArrival {
   #era = 1
   /** The key of the last block of the journal that is stored or being logged. */
   #journalAfter = ''
+  /** The other sets whose copies are still to be read. Requests go to the first one. */
+  #copySets: string[] = []
+  #forks: Fork[] = []
   #reading = false
   #pausedUntilMs = 0
 
@@ -131,6 +150,8 @@ export class SlotArrival {
     this.#sealed = this.lost
     this.#era = 1
     this.#journalAfter = ''
+    this.#copySets = []
+    this.#forks = []
     const first = (): void => (this.lost ? this.#discardRows(task) : this.#sessions(task, ''))
     const task: Task = { read: undefined, step: first }
     this.#tasks = [task]
@@ -142,7 +163,97 @@ export class SlotArrival {
         const { slot } = this.#ports.routes.route(session)
         return { slot, session, latest: msgid, state, senders }
       })
-      this.#runStep(task, () => this.#messages(task, sessions, answer.next))
+      const messages = (of: readonly MovedSession[]): void =>
+        this.#runStep(task, () => this.#messages(task, of, answer.next))
+      if (this.#copySets.length > 0 || !this.#readsCopies()) messages(sessions)
+      else this.#runStep(task, () => this.#findForks(task, sessions, messages))
+    })
+  }
+
+  #readsCopies(): boolean {
+    return this.lost && hasLevel(this.#ports.parts.env.table().table, fencingLevel)
+  }
+
+  /** Begins to read the sessions of a lost slot. It waits for each set that is in the table. */
+  #beginCopies(task: Task): void {
+    const { env, setId } = this.#ports.parts
+    const sets = this.#readsCopies() ? env.table().table!.sets.map(({ id }) => id) : []
+    this.#copySets = sets.filter(id => id !== setId && id !== this.#source)
+    this.#runStep(task, () => this.#sessions(task, ''))
+  }
+
+  /**
+   * Compares a page of the survivor's sessions with the copies, once these are applied.
+   * @param done gets the sessions; those with a fork have the messages and the state of the copy.
+   */
+  #findForks(
+    task: Task,
+    sessions: readonly MovedSession[],
+    done: (sessions: readonly MovedSession[]) => void
+  ): void {
+    if (this.#imports > 0) return
+    const { machine, rows } = this.#ports.parts
+    const own = sessions.filter(({ slot }) => slot === this.head.slot)
+    const search = new ForkSearch(
+      rows,
+      own.map(moved => ({ ...moved, held: this.#heldOf(moved) }))
+    )
+    const withoutFork = (moved: MovedSession): MovedSession => {
+      const { slot, session } = moved
+      const first = search.forks.get(session)
+      if (first === undefined) return moved
+      this.#forks.push({ session, first, last: moved.latest })
+      const { latest, state } = machine.sessions.get(rows, slot, session)
+      return { ...moved, latest, state: copyOf(state) }
+    }
+    const compare = (): void => {
+      const ranges = search.wanted(rangesMax)
+      if (ranges.length === 0) done(sessions.map(withoutFork))
+      else {
+        this.#ask(task, 'messages', '', ranges, ({ messages }) => {
+          search.take(messages)
+          this.#runStep(task, compare)
+        })
+      }
+    }
+    this.#runStep(task, compare)
+  }
+
+  /** Stores the messages of the next fork again, after the break of its session. */
+  #nextFork(task: Task): void {
+    if (this.#imports > 0) return
+    const fork = this.#forks.shift()
+    if (fork === undefined) {
+      this.#endTask(task)
+      return
+    }
+    const { env, machine, rows } = this.#ports.parts
+    const row = machine.sessions.get(rows, this.head.slot, fork.session)
+    // A large group accepts no message until its roster is restated, after the move.
+    const isDropped = machine.groups.restatements.next(rows, row) !== undefined
+    env.log.warn(isDropped ? 'diverged_messages_dropped' : 'diverged_messages_kept', { ...fork })
+    // A previous leader may have stored some of them.
+    const stored = [...messagesOf(rows, row, this.#era * eraMessages, row.latest)]
+    const count = stored.filter(canBeStoredAgain).length
+    const from = isDropped ? fork.last + 1 : fork.first
+    this.#runStep(task, () => this.#storeFork(task, fork, from, count))
+  }
+
+  /** @param skipped this many of the next messages are stored already. */
+  #storeFork(task: Task, fork: Fork, from: number, skipped: number): void {
+    const { session, first: forkMsgid, last: to } = fork
+    if (from > to) this.#runStep(task, () => this.#nextFork(task))
+    if (from > to || this.#imports > 0) return
+    this.#ask(task, 'messages', '', [{ session, from, to, staged: undefined }], answer => {
+      const found = answer.messages.map(({ message }) => message)
+      const kept = found.filter(canBeStoredAgain)
+      const messages = kept.slice(skipped).map(encodeMessage)
+      const targetSets = this.#targetSets(session)
+      const command = { ...this.head, session, forkMsgid, targetSets, messages }
+      const next = (found.at(-1)?.msgid ?? to) + 1
+      const rest = (): void => this.#storeFork(task, fork, next, Math.max(0, skipped - kept.length))
+      const write = (writer: ByteWriter): void => writeCommand(writer, 'appendDiverged', command)
+      this.#import(task, write, () => this.#runStep(task, rest))
     })
   }
 
@@ -167,12 +278,17 @@ export class SlotArrival {
         const { slot } = this.#ports.routes.route(session)
         return { slot, session, msgid: message.msgid, message: encodeMessage(message) }
       })
+      const isCopy = this.#copySets.length > 0
+      const name = isCopy ? 'importCopies' : 'importMessages'
       const write = (writer: ByteWriter): void =>
-        writeCommand(writer, 'importMessages', { ...this.head, messages: moved })
+        writeCommand(writer, name, { ...this.head, messages: moved })
+      // The other set has deleted its copy in the meantime.
+      const gone = isCopy && moved.length + bases.length === 0 ? ranges[0]!.session : undefined
+      const rest = gone ? sessions.filter(({ session }) => session !== gone) : sessions
       const nextStep = (): void => {
         for (const { session, msgid } of moved) this.#held.set(session, msgid)
         this.#copied += moved.length
-        this.#runStep(task, () => this.#messages(task, sessions, next))
+        this.#runStep(task, () => this.#messages(task, rest, next))
       }
       const { env } = this.#ports.parts
       this.#importBases(task, bases, () =>
@@ -230,6 +346,10 @@ export class SlotArrival {
    * sessions stay invisible.
    */
   #importSessions(task: Task, sessions: readonly MovedSession[], next: string): void {
+    if (this.#copySets.length > 0) {
+      this.#endCopies(task, next)
+      return
+    }
     const nextStep = (): void =>
       this.#runStep(task, () => {
         if (next !== '') this.#sessions(task, next)
@@ -242,6 +362,15 @@ export class SlotArrival {
       const command = { ...this.head, sessions }
       this.#import(task, writer => writeCommand(writer, 'importSessions', command), nextStep)
     }
+  }
+
+  /** Ends a page of copies. Only their messages are used, so their sessions are not imported. */
+  #endCopies(task: Task, next: string): void {
+    if (this.#imports > 0) return
+    // A copy may have begun with a message that does not follow those in this set.
+    this.#held.clear()
+    if (next === '') this.#copySets.shift()
+    this.#runStep(task, () => this.#sessions(task, next))
   }
 
   /**
@@ -266,20 +395,25 @@ export class SlotArrival {
    * copy was here. It is unknown which further messages the lost replicas had acknowledged.
    */
   #break(task: Task): void {
-    const { parts, routes } = this.#ports
     const write: Change = (writer, keys) => {
       const sessions = keys.map(key => {
         const session = slotRowName(key).id
-        if (!isGroup(session)) return { session, targetSets: routes.route(session).targetSets }
-        const { slots } = parts.machine.groups.info(parts.rows, { ...this.head, session })
-        const view = parts.env.table()
-        const all = slots.flatMap(slot => slotFamily(slot, view.table!))
-        const sets = new Set(all.map(slot => view.owner(slot)!.setId))
-        return { session, targetSets: [...sets].filter(setId => setId !== parts.setId) }
+        return { session, targetSets: this.#targetSets(session) }
       })
       writeCommand(writer, 'breakSessions', { ...this.head, era: this.#era, sessions })
     }
-    this.#change(task, 'session', write, () => this.#endTask(task))
+    this.#change(task, 'session', write, () => this.#nextFork(task))
+  }
+
+  /** The other sets of the members of a session of the slot. */
+  #targetSets(session: string): readonly string[] {
+    const { parts, routes } = this.#ports
+    if (!isGroup(session)) return routes.route(session).targetSets
+    const { slots } = parts.machine.groups.info(parts.rows, { ...this.head, session })
+    const view = parts.env.table()
+    const all = slots.flatMap(slot => slotFamily(slot, view.table!))
+    const sets = new Set(all.map(slot => view.owner(slot)!.setId))
+    return [...sets].filter(setId => setId !== parts.setId)
   }
 
   /** Changes the slot's existing rows of one kind, a page at a time. */
@@ -337,7 +471,7 @@ export class SlotArrival {
       const nextStep = (): void =>
         this.#runStep(task, () => {
           if (next !== '') this.#rows(task, next)
-          else if (this.lost) this.#journal(task, () => this.#sessions(task, ''))
+          else if (this.lost) this.#journal(task, () => this.#beginCopies(task))
           else this.#journal(task, () => this.#endTask(task))
         })
       if (rows.length === 0) nextStep()
@@ -379,6 +513,7 @@ export class SlotArrival {
     if (former !== undefined) this.#era = decodeEra(former.value) + 1
     const others = rows.filter(row => row !== former)
     if (next !== '') return others
+    this.#era = Math.max(this.#era, this.#ports.parts.env.table().table?.recovery?.era ?? 0)
     return [...others, { key, value: encodeEra(this.#era) }]
   }
 
@@ -415,10 +550,18 @@ export class SlotArrival {
     ranges: readonly SessionRange[],
     onAnswer: (answer: Answer) => void
   ): void {
-    const { calls } = this.#ports.parts
+    const { env, calls } = this.#ports.parts
     const { slot, move } = this.head
-    const request = { slot, epoch: move, part, after, ranges: [...ranges] }
-    task.read = calls.send(this.#source, 'SLOT_READ', request, { slot }, (result, call) => {
+    const [copySet] = this.#copySets
+    if (copySet !== undefined && env.table().set(copySet) === undefined) {
+      // That set has been removed, and its copies have moved to sets that may have been read.
+      this.#begin()
+      return
+    }
+    const ofCopies = copySet !== undefined || undefined
+    const request = { slot, epoch: move, part, after, ranges: [...ranges], ofCopies }
+    const source = copySet ?? this.#source
+    task.read = calls.send(source, 'SLOT_READ', request, { slot }, (result, call) => {
       task.read = undefined
       // The arrival has started again since.
       if (!this.#tasks.includes(task)) return

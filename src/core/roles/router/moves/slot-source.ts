@@ -8,6 +8,7 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { hardLimits, type Message } from '#protocol/packets/layouts.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
+import { lacksMajority } from '#protocol/table/table.ts'
 import type { RowPage } from '#raft/replica/store.ts'
 import { holdExpiry, readBase } from '../leader/channels/base-pieces.ts'
 import { headerOf } from '../leader/replies.ts'
@@ -68,7 +69,7 @@ export class SlotSource {
       return
     }
     const { slot, part } = request.payload
-    const seal = this.#seals.get(slot)
+    const seal = request.payload.ofCopies ? undefined : this.#seals.get(slot)
     if (seal !== undefined) seal.askedAtMs = this.#ports.parts.env.nowMs()
     if (seal !== undefined && part !== 'seal') seal.readAtMs = seal.askedAtMs
     if (part === 'messages') this.#answer(from, request, this.#messages(from, request))
@@ -97,9 +98,12 @@ export class SlotSource {
   #refusal(from: EndpointId, { payload, epoch }: SlotRead): ErrorCode | undefined {
     const { env, machine, rows } = this.#ports.parts
     const survives = this.#ports.survives()
-    const leadership = survives ? undefined : this.#ports.admission.leadership()
-    if (leadership !== undefined) return leadership
     const view = env.table()
+    const own = view.set(this.#ports.parts.setId)
+    // The failure that has destroyed a set may have left this one without a leader too.
+    const isLeft = survives || (payload.ofCopies && own !== undefined && lacksMajority(own))
+    const leadership = isLeft ? undefined : this.#ports.admission.leadership()
+    if (leadership !== undefined) return leadership
     const { slot, part } = payload
     const move = view.move(slot)
     if (move === undefined || move.epoch < payload.epoch) {
@@ -107,6 +111,10 @@ export class SlotSource {
     }
     if (move.epoch > payload.epoch) return 'MOVED'
     if (!from.startsWith(`router/${move.to}/`)) return 'FORBIDDEN'
+    if (payload.ofCopies) {
+      if (view.set(view.owner(slot)!.setId)?.state !== 'lost') return 'MOVED'
+      return part === 'sessions' || part === 'messages' ? undefined : 'BAD_PACKET'
+    }
     // The state of the slot in the log does not matter: this is the only replica with data.
     if (survives) return undefined
     const state = machine.ownership.state(rows, slot)
@@ -132,7 +140,7 @@ export class SlotSource {
   #answer(from: EndpointId, request: SlotRead, answer: Partial<Answer>): void {
     const { machine, rows } = this.#ports.parts
     const state = machine.ownership.state(rows, request.payload.slot)
-    const sealed = this.#ports.survives() || state === 'sealed'
+    const sealed = this.#ports.survives() || state === 'sealed' || request.payload.ofCopies === true
     this.#ports.replies.ok(from, request, 'SLOT_READ_OK', { ...empty, ...answer, sealed })
   }
 
@@ -140,7 +148,8 @@ export class SlotSource {
     const pageBytes = this.#pageBytes(caller)
     const pieceBytes = this.#pageBytes(caller, this.#ports.limits.pageBytes)
     const { env, machine, rows } = this.#ports.parts
-    const survives = this.#ports.survives()
+    // Only the last source of a session replaces its damaged messages.
+    const survives = this.#ports.survives() && !payload.ofCopies
     const messages: { session: string; message: Message }[] = []
     const bases: { session: string; base: Buffer }[] = []
     let bytes = 0
@@ -201,7 +210,7 @@ export class SlotSource {
     const listings = `${prefix}/${listingRows}/`
     const pages = `${prefix}/user-page/`
     const ranges = this.#mayBeUndivided() ? [listings, own, pages] : [own, groups, pages]
-    this.#gather(from, request, ranges, {
+    this.#gather(from, request, request.payload.ofCopies ? [own] : ranges, {
       take: (range, [key, value]) => {
         const { id } = slotRowName(key)
         if (range === own) sessions.push(this.#ownState(slot, id))

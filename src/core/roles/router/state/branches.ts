@@ -64,6 +64,19 @@ export class Branches extends GroupTable<BranchesRow> {
     // The commands before `beginBranch` in its entry still belong to the earlier branch.
     return index <= (branches[at + 1]?.firstIndex ?? appliedIndex)
   }
+
+  /**
+   * Whether this log lacks the entry of a witness's mark. The check is stricter than `contains`:
+   * such a mark is from the term of its branch, and a later term begins with an empty entry, which
+   * precedes its branch.
+   */
+  lacks(rows: RowReader, mark: LogMark, appliedIndex: number): boolean {
+    const { branches } = this.ofGroup(rows)
+    const at = branches.findLastIndex(({ id }) => id === mark.branch)
+    const next = at < 0 ? undefined : branches[at + 1]
+    if (next === undefined) return !this.contains(rows, mark, appliedIndex)
+    return mark.index >= next.firstIndex - 1
+  }
 }
 
 const formerLog = struct({ slotEpoch: uint(), sealIndex: uint(), branches: branchList })

@@ -7,11 +7,13 @@ import type { Command, Handler } from './commands/command.ts'
 import { cursorCommands } from './commands/cursor-commands.ts'
 import { groupCommands } from './commands/group-commands.ts'
 import { importCommands } from './commands/import-commands.ts'
+import { recoveryCommands } from './commands/recovery-commands.ts'
 import { retentionCommands } from './commands/retention-commands.ts'
 import { settingsCommands } from './commands/settings-commands.ts'
 import { slotCommands } from './commands/slot-commands.ts'
 import { userCommands } from './commands/user-commands.ts'
 import { erasureCommands } from './erasure/erasure-commands.ts'
+import { fenceCommands } from './fence/fence-commands.ts'
 import { journalCommands } from './journal/journal-commands.ts'
 import { setAsideCommands } from './journal/set-aside-commands.ts'
 import { splitList, tenantSlots } from './ownership.ts'
@@ -38,7 +40,9 @@ export const commands = {
   ...journalCommands,
   ...setAsideCommands,
   ...slotCommands,
-  ...divisionCommands
+  ...divisionCommands,
+  ...fenceCommands,
+  ...recoveryCommands
 } satisfies Record<string, Handler>
 
 /** Only versions before 1.1.0 have written these numbers. */

@@ -1,10 +1,11 @@
 import { route } from '@ringset/test/support/router-entries.ts'
 import { routerTable, uidsOf } from '@ringset/test/support/router-table.ts'
-import { RouterWorld } from '@ringset/test/support/router-world.ts'
+import { appendPayload, RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
 import { breakType, eraMessages, isNext } from '#protocol/eras.ts'
+import { blankChange } from '#protocol/packets/group-layouts.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
-import { p2pSession, parseSession } from '#protocol/session.ts'
+import { groupSession, p2pSession, parseSession } from '#protocol/session.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
 import { assignRuns, ownersOf } from '#protocol/table/runs.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
@@ -32,6 +33,8 @@ function homeIn(setId: string, one: string, others: readonly string[]): [string,
 
 class Recovery {
   readonly world = new RouterWorld(before, ['s1', 's2', 's3'], { transferLeaseMs: 600_000 })
+  /** Called after each 100 ms of a recovery. */
+  duringRecovery = (_step: number): void => {}
   #ids = 0
 
   send(from: string, to: string, text = 'hi'): number {
@@ -72,6 +75,15 @@ class Recovery {
     )
   }
 
+  /** The replicas of a set are unreachable until a recovery has waited for them for a second. */
+  cutUntilRecovery(setId: string): void {
+    const endpoints = [1, 2, 3].map(replicaId => this.world.node(setId, replicaId).endpoint)
+    for (const endpoint of endpoints) this.world.cut.add(endpoint)
+    this.duringRecovery = step => {
+      if (step === 10) for (const endpoint of endpoints) this.world.cut.delete(endpoint)
+    }
+  }
+
   /** The third replica of s1 gets no more messages. */
   goDeaf(): void {
     this.world.pass(1_000)
@@ -90,7 +102,7 @@ class Recovery {
   }
 
   /** Only the third replica remains; its set is lost, and its slots move to the others. */
-  lose(lost = 's1', to = (slot: number) => (slot % 2 === 0 ? 's2' : 's3')): void {
+  lose(lost = 's1', to = (slot: number): string => (slot % 2 === 0 ? 's2' : 's3')): void {
     const { world } = this
     world.pass(2_000)
     for (const replicaId of [1, 2]) world.cut.add(`router/${lost}/${replicaId}`)
@@ -102,23 +114,29 @@ class Recovery {
         ? { ...set, state: 'lost' as const, routers: set.routers.filter(it => it.replicaId === 3) }
         : set
     )
-    this.move(mine, to, sets)
+    this.move(mine, to, sets, lost)
+    const moved = world.view.table!
+    const left = moved.sets.filter(({ id }) => id !== lost)
+    world.adopt(compileTable({ ...moved, epoch: moved.epoch + 1, sets: left }))
     world.pass(3_000)
   }
 
   move(
     slots: readonly number[],
     to: (slot: number) => string,
-    sets = this.world.view.table!.sets
+    sets = this.world.view.table!.sets,
+    lost?: string
   ): void {
     const { world } = this
     const table = world.view.table!
     const epoch = table.epoch + 1
     const moves = slots.map(slot => ({ slot, to: to(slot), epoch }))
-    world.adopt(compileTable({ ...table, epoch, moves, sets }))
+    const recovery = lost ? { era: (table.recovery?.era ?? 0) + 1, epoch } : table.recovery
+    world.adopt(compileTable({ ...table, epoch, moves, sets, recovery }))
     for (let i = 0; world.view.table!.moves.length > 0; i++) {
       if (i === 200) throw new Error('slots do not come')
       world.pass(100)
+      if (lost) this.duringRecovery(i)
       this.#arbiter()
     }
   }
@@ -328,15 +346,13 @@ describe('a set that has lost its majority', () => {
     const [one, other] = homeIn('s2', cleo, [dora, emil, ...uidsOf(before, 's3', 12)])
     recovery.send(one, other, 'one')
     world.pass(1_000)
-    const down = [1, 2, 3].map(replicaId => world.node('s3', replicaId).endpoint)
-    for (const endpoint of down) world.cut.add(endpoint)
+    recovery.cutUntilRecovery('s3')
     recovery.send(one, other, 'two')
     recovery.move([before.slotOf(one)], () => 's1')
     world.pass(100)
     recovery.send(one, other, 'three')
     recovery.lose('s1', () => 's2')
     expect(recovery.texts(one, other)).toEqual(['one', 'two', 'three', 'break after 3'])
-    for (const endpoint of down) world.cut.delete(endpoint)
     world.pass(5_000)
     expect(recovery.texts(other, one)).toEqual(recovery.texts(one, other))
   })
@@ -350,10 +366,90 @@ describe('a set that has lost its majority', () => {
     }
     world.register(world.leader('s2').endpoint, one, route())
     expect(online()).toMatchObject({ users: [{ routes: [route()] }] })
-    for (const replicaId of [1, 2, 3]) world.cut.add(`router/s3/${replicaId}`)
+    recovery.cutUntilRecovery('s3')
     recovery.send(one, other, 'waits, and so does what is left of the slot')
     recovery.move([before.slotOf(one)], () => 's1')
     recovery.lose('s1', () => 's2')
     expect(online()).toMatchObject({ users: [{ routes: [] }] })
+  })
+})
+
+describe('the recovery of a set that has gone back in time', () => {
+  const [one, other] = homeIn('s1', ann, [cleo, ...uidsOf(before, 's2', 12)])
+
+  /** The conversations in the index of a user. */
+  function listed({ world }: Recovery, uid: string): string[] {
+    const { endpoint } = world.leader(world.view.owner(world.view.slotOf(uid))!.setId)
+    const sync = { uid, share: 1, cursors: [], fromNewest: false, position: undefined, skip: 0 }
+    const sequence = world.post(endpoint, 'SYNC', sync, world.routedBy(uid))
+    world.pass(100)
+    const answer = world.answer(sequence)
+    return answer.kind === 'SYNC_OK'
+      ? answer.payload.pages.map(({ session }) => session).sort()
+      : []
+  }
+
+  it('takes the messages of a copy in a set that does not get the slot', () => {
+    const recovery = new Recovery()
+    recovery.send(one, other, 'one')
+    const restore = recovery.world.snapshot('s1')
+    recovery.send(other, one, 'two')
+    restore()
+    recovery.lose('s1', () => 's3')
+    expect(recovery.texts(one, other)).toEqual(['one', 'two', 'break after 2'])
+    expect(recovery.texts(other, one)).toEqual(recovery.texts(one, other))
+  })
+
+  it.each(['s2', 's3'])('keeps both messages of a msgid that was used twice, in %s', to => {
+    const recovery = new Recovery()
+    const { world } = recovery
+    recovery.send(one, other, 'one')
+    const restore = world.snapshot('s1')
+    for (const text of ['two', 'three']) recovery.send(other, one, text)
+    world.pass(1_000)
+    for (const endpoint of ['arbiter/1', 'router/s2/1']) world.cut.add(endpoint)
+    restore()
+    for (const text of ['a', 'b', 'c']) recovery.send(one, other, text)
+    world.cut.clear()
+    recovery.lose('s1', () => to)
+    const all = ['one', 'two', 'three', 'break after 3', 'a', 'b', 'c']
+    expect(recovery.texts(one, other)).toEqual(all)
+    expect(recovery.texts(other, one)).toEqual(all)
+    expect(recovery.send(one, other)).toBe(eraMessages + 4)
+  })
+
+  it('lists the conversations and groups again that began after the snapshot', () => {
+    const recovery = new Recovery()
+    const { world } = recovery
+    const [, host] = homeIn('s2', ann, uidsOf(before, 's2', 12))
+    const restore = world.snapshot('s1')
+    for (const peer of [other, host]) recovery.send(peer, ann)
+    const groups = [bob, cleo].map((name, id) => {
+      const session = groupSession(name)
+      const { endpoint } = world.leader(name === bob ? 's1' : 's2')
+      const change = { ...blankChange, action: 'create' as const, uids: [ann] }
+      const header = world.routedBy(name)
+      world.ask(endpoint, 'GROUP_CHANGE', { uid: cleo, session, id, change }, header)
+      world.pass(100)
+      world.ask(endpoint, 'APPEND', { ...appendPayload(cleo, ann, 1), session }, header)
+      return session
+    })
+    world.pass(1_000)
+    const all = [p2pSession(ann, other), p2pSession(ann, host), ...groups].sort()
+    expect(listed(recovery, ann)).toEqual(all)
+    restore()
+    recovery.lose('s1', () => 's3')
+    expect(listed(recovery, ann)).toEqual(all)
+  })
+
+  it('uses no msgid twice if the new set goes back to before the first recovery', () => {
+    const recovery = new Recovery()
+    recovery.send(ann, bob)
+    const restore = recovery.world.snapshot('s2')
+    recovery.lose('s1', () => 's2')
+    const first = recovery.send(ann, bob)
+    restore()
+    recovery.lose('s2', () => 's3')
+    expect(recovery.send(ann, bob)).toBeGreaterThan(first)
   })
 })

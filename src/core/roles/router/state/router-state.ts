@@ -10,6 +10,7 @@ import { UserSettings } from './conversations/user-settings.ts'
 import { CountersTable } from './counters.ts'
 import { Eras } from './eras.ts'
 import { Erasures } from './erasure/erasures.ts'
+import { SetHistory } from './fence/set-history.ts'
 import { GroupCopies } from './groups/group-copies.ts'
 import { Groups } from './groups/groups.ts'
 import { isPresent, type Member } from './groups/member.ts'
@@ -87,6 +88,7 @@ export class RouterState {
   readonly changes: ChangeLog
   readonly branches: Branches
   readonly formerLogs: FormerLogs
+  readonly history: SetHistory
   readonly transfers: Transfers
   readonly presence: Presence
   readonly access: Access
@@ -126,6 +128,7 @@ export class RouterState {
     this.changes = new ChangeLog(catalog)
     this.branches = new Branches(catalog)
     this.formerLogs = new FormerLogs(catalog)
+    this.history = new SetHistory(catalog)
     this.transfers = new Transfers(catalog)
     this.presence = new Presence(catalog, this.transfers, (slot, uid) =>
       listener.connectionsChanged?.(slot, uid)
@@ -134,7 +137,7 @@ export class RouterState {
     this.users = new UserIndex(catalog, (slot, uid) => listener.indexed?.(slot, uid))
     this.sequences = new Sequences(catalog)
     this.rooms = new Rooms(catalog, this.divisions)
-    this.journal = new Journal(catalog, this.eras, this.divisions)
+    this.journal = new Journal(catalog, this.eras, this.divisions, this.history)
     this.members = new Members(this)
     this.groups = new Groups(catalog)
     this.copies = new GroupCopies(catalog, this)

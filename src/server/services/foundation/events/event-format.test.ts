@@ -13,6 +13,13 @@ it('an id names its position, and is not used again after the loss of a set', ()
   expect(ids.map(parseEventId)).toEqual(ids.map(() => ({ slot: 7, position: 41 })))
 })
 
+it('an id names the branch of its event, if it has one', () => {
+  const item = { atMs: 0, era: 0, fact: read, branch: 0xabc }
+  const { id } = publicEvent({ slot: 7, position: 41, item })!
+  expect(id).toBe('7-41-000000000abc')
+  expect(parseEventId(id)).toEqual({ slot: 7, position: 41 })
+})
+
 it('filters select by type and by user, and never hide a gap', () => {
   const accepts = (types: string[], prefixes: string[], fact: EventFact = read) =>
     passes({ types, prefixes }, eventOf(fact))

@@ -27,7 +27,7 @@ import { payloadOf } from './push-payload.ts'
 
 /** An event as receivers get it: see docs/build/events.md. */
 export interface PublicEvent {
-  /** The same in each delivery: the slot and a number that rises within it. */
+  /** The same in each delivery: the slot, a number that rises within it, and the branch. */
   readonly id: string
   readonly type: EventType
   readonly timestamp: string
@@ -54,14 +54,19 @@ const contentTypes: Readonly<Record<number, string>> = Object.fromEntries(
 
 /** Undefined unless the text has the form of an id. */
 export function parseEventId(id: string): { slot: number; position: number } | undefined {
-  const [, slot, number] = /^(\d{1,5})-([1-9]\d{0,14})$/.exec(id) ?? []
+  const [, slot, number] = /^(\d{1,5})-([1-9]\d{0,14})(?:-[0-9a-f]{12})?$/.exec(id) ?? []
   return slot === undefined ? undefined : { slot: +slot, position: Number(number) % eraEvents }
 }
 
 type Placed = Pick<JournalEvent, 'slot' | 'position' | 'item'>
 
 const versionOf = ({ item, position }: Placed): number => item.era * eraEvents + position
-export const eventId = (event: Placed): string => `${event.slot}-${versionOf(event)}`
+
+/** A set or cluster that has gone back in time uses its positions again, but in a new branch. */
+export function eventId(event: Placed): string {
+  const branch = event.item.branch?.toString(16).padStart(12, '0')
+  return `${event.slot}-${versionOf(event)}${branch === undefined ? '' : `-${branch}`}`
+}
 
 /** Undefined for a message that only routers use, and for an amendment without an effect. */
 export function publicEvent({

@@ -8,6 +8,8 @@ import { type ImportItem, plannedItem, writeImport } from '../../state/commands/
 import { isCommandError } from '../../state/commands/command.ts'
 import { isState } from '../../state/sessions/session-state.ts'
 import { isBehind } from '../admission.ts'
+import type { Fence } from '../fence/fence.ts'
+import type { Witness } from '../fence/witness.ts'
 import { headerOf } from '../replies.ts'
 import type { MessagePlans } from '../requests/message-plans.ts'
 import type { SharedPorts } from '../shared-ports.ts'
@@ -37,9 +39,17 @@ const waitingMax = 16
 export class ChannelReceiver {
   readonly #ports: SharedPorts
   readonly #plans: MessagePlans
+  readonly #fence: Fence
+  readonly #witness: Witness
   readonly #channels = new Map<string, IncomingChannel>()
 
-  constructor(ports: SharedPorts, plans: MessagePlans) {
+  constructor(
+    ports: SharedPorts,
+    plans: MessagePlans,
+    fencing: { fence: Fence; witness: Witness }
+  ) {
+    this.#fence = fencing.fence
+    this.#witness = fencing.witness
     this.#ports = ports
     this.#plans = plans
   }
@@ -84,7 +94,7 @@ export class ChannelReceiver {
     channel.proposed = Math.max(channel.proposed, applied)
     const last = firstPosition + items.length - 1
     if (last <= applied || firstPosition > channel.proposed + 1) {
-      this.#ports.replies.ok(from, request, 'CHANNEL_OK', { position: applied })
+      this.#acknowledge(from, request, applied)
       return
     }
     if (last <= channel.proposed) {
@@ -118,7 +128,8 @@ export class ChannelReceiver {
       if (planned) parts.replica.readBeforeApply(this.#plans.ofMessage(planned, route))
       fresh.push(item)
     }
-    const writer = this.#ports.proposals.open()
+    this.#witness.note(sourceSet, request.payload.mark)
+    const writer = this.#witness.store(sourceSet) ? this.#ports.proposals.open() : undefined
     if (writer === undefined) {
       this.#ports.replies.error(from, request, 'OVERLOADED')
       return
@@ -135,7 +146,7 @@ export class ChannelReceiver {
       }
       const { applied } = result as ImportResult
       if (applied < last) channel.proposed = applied
-      this.#ports.replies.ok(from, request, 'CHANNEL_OK', { position: applied })
+      this.#acknowledge(from, request, applied)
       this.#answerWaiting(channel, applied)
     })
   }
@@ -153,9 +164,11 @@ export class ChannelReceiver {
     const { waiting } = channel
     if (waiting.length === 0) return
     channel.waiting = []
-    for (const { from, header } of waiting) {
-      this.#ports.replies.ok(from, header, 'CHANNEL_OK', { position })
-    }
+    for (const { from, header } of waiting) this.#acknowledge(from, header, position)
+  }
+
+  #acknowledge(to: EndpointId, request: PacketHeader, position: number): void {
+    this.#ports.replies.ok(to, request, 'CHANNEL_OK', { position, mark: this.#fence.mark() })
   }
 
   #refuseWaiting(channel: IncomingChannel, code: ErrorCode): void {

@@ -7,6 +7,8 @@ import { commandError, isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
 import { isState } from '../../state/sessions/session-state.ts'
 import { isBehind } from '../admission.ts'
+import type { Fence } from '../fence/fence.ts'
+import type { Witness } from '../fence/witness.ts'
 import type { CallResult, SetCall } from '../set-calls.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { OutgoingChannel } from './outgoing-channel.ts'
@@ -31,9 +33,13 @@ interface TargetSet {
 export class ChannelSender {
   hasWork = false
   readonly #ports: SharedPorts
+  readonly #fence: Fence
+  readonly #witness: Witness
   readonly #targets = new Map<string, TargetSet>()
 
-  constructor(ports: SharedPorts) {
+  constructor(ports: SharedPorts, { fence, witness }: { fence: Fence; witness: Witness }) {
+    this.#fence = fence
+    this.#witness = witness
     this.#ports = ports
   }
 
@@ -51,7 +57,9 @@ export class ChannelSender {
 
   flush(leading: boolean): void {
     if (!leading || isBehind(this.#ports.parts)) return
-    for (const { channel } of this.#targets.values()) this.#pump(channel)
+    for (const { channel } of this.#targets.values()) {
+      if (this.#fence.maySendTo(channel.targetSet)) this.#pump(channel)
+    }
   }
 
   tick(nowMs: number): number {
@@ -91,7 +99,7 @@ export class ChannelSender {
         this.#settle(channel, batch, nowMs)
         continue
       }
-      const payload = { sourceSet, targetSet, routeEpoch, ...batch }
+      const payload = { sourceSet, targetSet, routeEpoch, ...batch, mark: this.#fence.mark() }
       const priority = channel.needsAnswer ? priorities.normal : priorities.unhurried
       const call = calls.send(targetSet, 'CHANNEL', payload, { priority }, (result, call) =>
         this.#answered(channel, call, result)
@@ -172,6 +180,7 @@ export class ChannelSender {
     if (result === 'redirected') channel.rewind(nowMs)
     else if (result === 'failed') channel.failed(nowMs)
     else if (this.#isInOutbox(channel, result.position)) {
+      this.#witness.note(channel.targetSet, result.mark)
       this.#checkTarget(channel, result.position, nowMs)
       channel.answered(call, result.position, nowMs)
     } else {
@@ -195,6 +204,7 @@ export class ChannelSender {
     replica.read(confirmed => {
       if (!confirmed || this.#isInOutbox(channel, position)) return
       this.#reportRollback(setId, channel, position)
+      this.#fence.onLostItems(channel.targetSet)
     })
   }
 
@@ -227,7 +237,7 @@ export class ChannelSender {
     // The outboxes are trimmed at whole seconds, so that all channels and the receipts share one
     // entry.
     const isDue = Math.floor(nowMs / trimMs) > Math.floor(target.trimmedAtMs / trimMs)
-    if (items < trimItems && !isDue) return
+    if ((items < trimItems && !isDue) || !this.#witness.store(channel.targetSet)) return
     const writer = this.#ports.proposals.open()
     if (writer === undefined) return
     target.trimming = true

@@ -1,27 +1,37 @@
 import { restMs } from '#base/collections/tick-list.ts'
 import type { Position } from '#protocol/packets/layouts.ts'
-import { hasLevel } from '#protocol/table/feature-level.ts'
+import { fencingLevel, hasLevel } from '#protocol/table/feature-level.ts'
 import { branchesLevel } from '../../state/branches.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
+import type { WarmUp } from '../fence/warm-up.ts'
 import type { Proposals } from '../proposals.ts'
 
-/** Begins a branch of the log in each term of leadership, before the requests of that term. */
+/**
+ * Begins a branch of the log in each term of leadership, before the requests of that term. A second
+ * one begins if the cluster reaches `fencingLevel` during the term.
+ */
 export class BranchStart {
+  /** The branch of this term is applied, and witnesses may get marks in it. */
+  isWitnessed = false
+  /** Called when `isWitnessed` has become true. */
+  onBegun = (): void => {}
   readonly #parts: RouterParts
   readonly #proposals: Proposals
-  #isLeading = false
-  #isDue = false
+  readonly #warmUp: WarmUp
+  /** The feature level of the branch that is proposed in this term; undefined on a follower. */
+  #term: { level: number } | undefined
 
-  constructor(parts: RouterParts, proposals: Proposals) {
+  constructor(parts: RouterParts, proposals: Proposals, warmUp: WarmUp) {
     this.#parts = parts
     this.#proposals = proposals
+    this.#warmUp = warmUp
   }
 
   onLeadership(leading: boolean): void {
-    this.#isLeading = leading
-    this.#isDue = leading
+    this.#term = leading ? { level: 0 } : undefined
+    this.isWitnessed = false
     this.tick()
   }
 
@@ -31,13 +41,22 @@ export class BranchStart {
 
   tick(): number {
     const { env } = this.#parts
-    if (!this.#isDue || !hasLevel(env.table().table, branchesLevel)) return restMs
+    const term = this.#term
+    const { table } = env.table()
+    const level = hasLevel(table, fencingLevel) ? fencingLevel : branchesLevel
+    if (term === undefined || term.level >= level || !hasLevel(table, level)) return restMs
     const writer = this.#proposals.open()
     if (writer === undefined) return 0
-    this.#isDue = false
-    writeCommand(writer, 'beginBranch', { id: env.random.id48() })
+    term.level = level
+    const id = env.random.id48()
+    if (level === branchesLevel) writeCommand(writer, 'beginBranch', { id })
+    else writeCommand(writer, 'beginWitnessedBranch', { id, isStart: !this.#warmUp.isWarm })
     this.#proposals.own(result => {
-      if (isCommandError(result)) this.#isDue = this.#isLeading
+      if (isCommandError(result)) term.level = 0
+      else if (term === this.#term && level === fencingLevel) {
+        this.isWitnessed = true
+        this.onBegun()
+      }
     })
     return restMs
   }

@@ -285,6 +285,7 @@ function executeAppend(
   const stored = verdict === undefined ? laid : judgedRow(laid, verdict)
   applyMessage(state, entry, row, localMembers, msgid, stored)
   attach?.(msgid)
+  if (kind === messageKinds.content) state.history.count(rows, targetSets.length > 0)
   state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
   if (order) advanceStream(streams, order, wallMs)
   state.dedup.save(seen)

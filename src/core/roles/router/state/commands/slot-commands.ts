@@ -28,7 +28,7 @@ export interface ArrivingSlot {
   readonly move: number
 }
 
-const arriving = { slot: u16(), move: uint() }
+export const arriving = { slot: u16(), move: uint() }
 const rowKey = text(hardLimits.rowKeyBytes)
 /** The fields of a session in a slot move. `slot` is the home of the session. */
 const movedSession = struct({
@@ -191,7 +191,7 @@ export const slotCommands = {
 }
 
 /** Declares a command that has an effect only while its slot arrives with its move. */
-function arrivalCommand<T extends ArrivingSlot>(
+export function arrivalCommand<T extends ArrivingSlot>(
   declared: Omit<Command<T>, 'execute'> & {
     apply(state: RouterState, command: T, entry: AppliedEntry): void
   }
@@ -212,7 +212,7 @@ function arrivalCommand<T extends ArrivingSlot>(
  * Applies a message of a group at once. The copy derives its roster from each message, which would
  * be too slow after the seal.
  */
-function importGroupMessage(
+export function importGroupMessage(
   state: RouterState,
   entry: AppliedEntry,
   slot: number,

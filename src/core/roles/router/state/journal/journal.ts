@@ -8,6 +8,7 @@ import type { Route } from '#protocol/packets/layouts.ts'
 import { rowContent, storedRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { Eras } from '../eras.ts'
+import type { SetHistory } from '../fence/set-history.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { Divisions } from '../splits/divisions.ts'
@@ -55,8 +56,10 @@ export class Journal {
   readonly #setAside: SlotTable<SetAsideRow>
   readonly #eras: Eras
   readonly #divisions: Divisions
+  readonly #history: SetHistory
 
-  constructor(catalog: RowCatalog, eras: Eras, divisions: Divisions) {
+  constructor(catalog: RowCatalog, eras: Eras, divisions: Divisions, history: SetHistory) {
+    this.#history = history
     this.#divisions = divisions
     this.heads = new SlotTable(catalog, headRows)
     this.settings = new GroupTable(catalog, settingsRows)
@@ -80,7 +83,9 @@ export class Journal {
       head.skewMs = Math.max(head.skewMs, head.newestMs - wallMs)
       head.skewPosition = head.latest
     }
-    journalItem.write(head.tail, { atMs: head.newestMs, era: this.#eras.get(rows, slot), fact })
+    const era = this.#eras.get(rows, slot)
+    const branch = this.#history.branch(rows)
+    journalItem.write(head.tail, { atMs: head.newestMs, era, fact, branch })
     if (head.latest % blockItems === 0) {
       rows.put(blockKey(slot, blockOf(head.latest)), storedRow(blockRows, head.tail.copy()))
       head.tail.reset()

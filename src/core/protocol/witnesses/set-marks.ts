@@ -1,0 +1,61 @@
+import { added, id48, list, optional, struct, text, uint, type ValueOf } from '#base/fields.ts'
+import { kind } from '../packets/kind.ts'
+
+/** A witness keeps the marks of this many branches of a set. It is part of the storage format. */
+const marksKept = 8
+
+/**
+ * Proves that a set has committed an entry of its log (ADR 320).
+ * - `branch`, `index`: the entry; see `Branches`.
+ * - `messages`: the content messages that the set had accepted until then.
+ * - `uncopied`: those of them that no other set gets.
+ */
+export const setMark = struct(
+  { branch: id48(), index: uint(), messages: uint(), uncopied: uint() },
+  'setMark'
+)
+export type SetMark = ValueOf<typeof setMark>
+
+/** The mark of the sender, at the end of a packet between sets. */
+export const senderMark = added(optional(setMark), undefined)
+
+/**
+ * What a witness stores about one set: its newest mark in each of the last branches. A restored
+ * backup has another `clusterId`, and its sets need not have the entries of the original.
+ */
+export const witnessedMarks = struct({ clusterId: text(12), marks: list(setMark, marksKept) })
+export type WitnessedMarks = ValueOf<typeof witnessedMarks>
+
+export const witnessKinds = {
+  /**
+   * The leader of a set asks the leader of the arbiters, or of another set, for its marks of the
+   * asking set. The arbiters also store `mark`.
+   */
+  WITNESS: kind(104, struct({ mark: optional(setMark) })),
+  WITNESS_OK: kind(105, struct({ marks: list(setMark, marksKept + 1) }))
+} as const
+
+/** The stored marks, unless they are from another cluster. */
+export function marksIn(stored: WitnessedMarks | undefined, clusterId: string): readonly SetMark[] {
+  return stored?.clusterId === clusterId ? stored.marks : []
+}
+
+/** Whether one of the marks proves all that `mark` does. */
+export function covers(marks: readonly SetMark[], { branch, index }: SetMark): boolean {
+  return marks.some(known => known.branch === branch && known.index >= index)
+}
+
+/**
+ * The stored marks with a further one. A mark never replaces that of another branch, because the
+ * set may have lost that branch without knowing it yet.
+ */
+export function withMark(
+  stored: WitnessedMarks | undefined,
+  clusterId: string,
+  mark: SetMark
+): WitnessedMarks {
+  const marks = marksIn(stored, clusterId)
+  if (covers(marks, mark)) return { clusterId, marks: [...marks] }
+  const others = marks.filter(({ branch }) => branch !== mark.branch)
+  return { clusterId, marks: [...others, mark].slice(-marksKept) }
+}

@@ -1,0 +1,67 @@
+import { RingsetError } from '#base/errors.ts'
+import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
+import { covers, type SetMark } from '#protocol/witnesses/set-marks.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { SharedPorts } from '../shared-ports.ts'
+
+/**
+ * Makes this set a witness of the sets with which it has channels (ADR 320). Their marks are logged
+ * before the commands that depend on them: the import of a batch, and the trim of an outbox.
+ */
+export class Witness {
+  readonly #ports: SharedPorts
+  /** The newest mark of each set in this term. It may not be logged yet. */
+  readonly #newest = new Map<string, SetMark>()
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#newest.clear()
+  }
+
+  /** Takes the mark in a packet of another set. */
+  note(setId: string, mark: SetMark | undefined): void {
+    if (mark === undefined) return
+    const known = this.#newest.get(setId)
+    if (known?.branch !== mark.branch || known.index < mark.index) this.#newest.set(setId, mark)
+  }
+
+  /** Proposes the newest mark of a set, unless it is stored. @returns false without room. */
+  store(setId: string): boolean {
+    const { parts, proposals } = this.#ports
+    const mark = this.#newest.get(setId)
+    const clusterId = parts.env.table().table?.clusterId
+    if (mark === undefined || clusterId === undefined) return true
+    if (covers(this.#stored(setId), mark)) return true
+    const writer = proposals.open()
+    if (writer === undefined) return false
+    writeCommand(writer, 'witness', { setId, clusterId, mark })
+    proposals.own(ignore)
+    return true
+  }
+
+  /** Answers WITNESS, also while this set is fenced. Throws FORBIDDEN. */
+  onQuestion(from: EndpointId, request: Packet<'WITNESS'>): void {
+    if (!isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
+    const { parts, admission, replies } = this.#ports
+    const code = admission.leadership() ?? (parts.env.table().table ? undefined : 'NO_TABLE')
+    if (code !== undefined) {
+      replies.error(from, request, code, admission.hint(code, request.slot))
+      return
+    }
+    const setId = from.split('/')[1]!
+    const newest = this.#newest.get(setId)
+    const marks = [...this.#stored(setId), ...(newest === undefined ? [] : [newest])]
+    replies.ok(from, request, 'WITNESS_OK', { marks })
+  }
+
+  #stored(setId: string): readonly SetMark[] {
+    const { env, machine, rows } = this.#ports.parts
+    return machine.history.marksOf(rows, setId, env.table().table?.clusterId ?? '')
+  }
+}
+
+function ignore(): void {}

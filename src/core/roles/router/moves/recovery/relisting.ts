@@ -1,0 +1,158 @@
+import { restMs } from '#base/collections/tick-list.ts'
+import { isGroup } from '#protocol/session.ts'
+import type { LastRecovery } from '#protocol/table/table.ts'
+import type { SharedPorts } from '../../leader/shared-ports.ts'
+import { isCommandError } from '../../state/commands/command.ts'
+import { type CommandOf, writeCommand } from '../../state/commands.ts'
+import { introductionId } from '../../state/groups/group-copies.ts'
+import { isPresent } from '../../state/groups/member.ts'
+import { slotPrefix, slotRowName } from '../../state/rows/row-keys.ts'
+
+const pageBytes = 16 * 1024
+/** The limit of the commands in flight, and of the members that are examined in one tick. */
+const commandsMax = 256
+const stepsMax = 2_000
+
+type Redirection = CommandOf<'redirect'>
+
+/** The progress of one visit of all sessions. It starts again with each leader. */
+interface Visit {
+  readonly recovery: LastRecovery
+  /** The slots that are not read completely, and the last key of the first one. */
+  readonly slots: number[]
+  after: string | undefined
+  /** The commands for the last page; undefined stands for a step without one. */
+  page: Iterator<Redirection | undefined, void>
+  readonly retries: Redirection[]
+  /** Reads and commands in flight. */
+  open: number
+}
+
+/**
+ * After the recovery of a lost set, lists the sessions whose home is here for the users of that set
+ * again (ADR 321). Its survivor lacks the conversations that began in its lost entries, and the new
+ * set of a user requests only those that the user's index has. Each set visits its sessions once
+ * for each recovery.
+ */
+export class Relisting {
+  readonly #ports: SharedPorts
+  #visit: Visit | undefined
+
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
+  }
+
+  onLeadership(): void {
+    this.#visit = undefined
+  }
+
+  onSplit(): void {
+    this.#visit = undefined
+  }
+
+  tick(): number {
+    const recovery = this.#dueRecovery()
+    if (recovery === undefined) {
+      this.#visit = undefined
+      return restMs
+    }
+    if (this.#visit?.recovery.era !== recovery.era) {
+      const { machine, rows } = this.#ports.parts
+      const slots = machine.ownership.slotsIn(rows, 'owned')
+      this.#visit = { recovery, slots, after: undefined, page: [].values(), retries: [], open: 0 }
+    }
+    this.#advance(this.#visit)
+    return 0
+  }
+
+  /** The visit begins when all slots of the lost set have arrived. */
+  #dueRecovery(): LastRecovery | undefined {
+    const { env, machine, rows } = this.#ports.parts
+    const { recovery, sets = [] } = env.table().table ?? {}
+    if (recovery === undefined || recovery.era <= machine.history.relistedEra(rows))
+      return undefined
+    const isArriving = machine.ownership.count(rows, 'imported') > 0 && this.#visit === undefined
+    return isArriving || sets.some(({ state }) => state === 'lost') ? undefined : recovery
+  }
+
+  #advance(visit: Visit): void {
+    for (const retry of visit.retries.splice(0)) this.#propose(visit, retry)
+    for (let steps = 0; steps < stepsMax; steps++) {
+      if (visit.open + visit.retries.length >= commandsMax) return
+      const { done, value } = visit.page.next()
+      if (value !== undefined) this.#propose(visit, value)
+      if (!done) continue
+      if (visit.open + visit.retries.length > 0) return
+      if (visit.slots.length > 0) this.#read(visit)
+      else this.#finish(visit)
+      return
+    }
+  }
+
+  #read(visit: Visit): void {
+    const prefix = `${slotPrefix(visit.slots[0]!)}/session`
+    const range = { after: visit.after ?? `${prefix}/`, before: `${prefix}0`, maxBytes: pageBytes }
+    visit.open++
+    this.#ports.parts.readRows(range, ({ rows, more }) => {
+      visit.open--
+      const sessions = rows.map(([key]) => slotRowName(key).id)
+      visit.page = this.#redirections(sessions, visit.recovery)
+      visit.after = more ? (rows.at(-1)?.[0] ?? visit.after) : undefined
+      if (!more) visit.slots.shift()
+      if (visit === this.#visit && sessions.length === 0) this.#advance(visit)
+    })
+  }
+
+  *#redirections(sessions: readonly string[], { epoch }: LastRecovery) {
+    const { parts, routes } = this.#ports
+    const { env, machine, rows } = parts
+    const hasMoved = (uid: string): boolean =>
+      env.table().owner(env.table().slotOf(uid))!.slotEpoch > epoch
+    const to = (session: string, msgid: number): Redirection => {
+      const { slot, localMembers, targetSets } = routes.ofItem(session)
+      return { slot, session, msgid, localMembers, targetSets }
+    }
+    for (const session of sessions) {
+      const { slot, members } = routes.route(session)
+      const row = machine.sessions.get(rows, slot, session)
+      if (!isGroup(session)) {
+        yield row.latest > 0 && members.some(hasMoved) ? to(session, row.latest) : undefined
+        continue
+      }
+      for (const member of [...machine.groups.members(rows, row)]) {
+        const isDue = isPresent(member) && hasMoved(member.uid)
+        yield isDue ? to(introductionId({ uid: member.uid, session }), 0) : undefined
+      }
+    }
+  }
+
+  #propose(visit: Visit, redirection: Redirection): void {
+    const { parts, proposals } = this.#ports
+    // If the slot has left during the visit, the next message of the session lists it.
+    if (parts.machine.ownership.state(parts.rows, redirection.slot) !== 'owned') return
+    const writer = proposals.open()
+    if (writer === undefined) {
+      visit.retries.push(redirection)
+      return
+    }
+    writeCommand(writer, 'redirect', redirection)
+    visit.open++
+    proposals.own(result => {
+      visit.open--
+      if (!isCommandError(result) && (result as { done: boolean }).done) return
+      const { slot, localMembers, targetSets } = this.#ports.routes.ofItem(redirection.session)
+      visit.retries.push({ ...redirection, slot, localMembers, targetSets })
+    })
+  }
+
+  #finish(visit: Visit): void {
+    const { proposals } = this.#ports
+    const writer = proposals.open()
+    if (writer === undefined) return
+    writeCommand(writer, 'relisted', { era: visit.recovery.era })
+    visit.open++
+    proposals.own(() => {
+      visit.open--
+    })
+  }
+}

@@ -1,0 +1,45 @@
+import { bool, id48, optional, struct, text } from '#base/fields.ts'
+import { name } from '#protocol/packets/layouts.ts'
+import { fencingLevel } from '#protocol/table/feature-level.ts'
+import { setMark } from '#protocol/witnesses/set-marks.ts'
+import { command } from '../commands/command.ts'
+
+/** The commands that detect a set which has gone back in time: see ADR 320. */
+export const fenceCommands = {
+  /** Like `beginBranch`. Marks and events name the branch. `isStart`: see `SetHistory.begin`. */
+  beginWitnessedBranch: command({
+    number: 221,
+    level: fencingLevel,
+    layout: struct({ id: id48(), isStart: bool() }),
+    apply({ branches, history, index }, { id, isStart }, { rows }) {
+      branches.begin(rows, id, index)
+      history.begin(rows, id, isStart)
+      return {}
+    }
+  }),
+
+  /** Stores the mark of another set. */
+  witness: command({
+    number: 222,
+    level: fencingLevel,
+    layout: struct({ setId: name, clusterId: text(12), mark: setMark }),
+    apply({ history }, { setId, clusterId, mark }, { rows }) {
+      history.witness(rows, setId, clusterId, mark)
+      return {}
+    }
+  }),
+
+  /**
+   * Fences the set. A deposed leader also lacks entries that witnesses know, but it cannot commit
+   * this command: those entries contradict its log.
+   */
+  fence: command({
+    number: 223,
+    level: fencingLevel,
+    layout: struct({ witness: name, lost: optional(setMark) }),
+    apply({ history }, { witness, lost }, { rows }) {
+      history.addProof(rows, witness, lost)
+      return {}
+    }
+  })
+}

@@ -1,0 +1,207 @@
+import { Prng } from '@ringset/core/base/prng.ts'
+import { eraMessages } from '@ringset/core/protocol/eras.ts'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
+import { messagesOf } from '@ringset/core/roles/router/state/sessions/timelines.ts'
+import type { SimProcess } from '../cluster/sim-process.ts'
+import { SimFailure } from '../invariants/invariants.ts'
+import { freshState, rowsOf } from '../invariants/router-rows.ts'
+import { bodyOf } from '../message-body.ts'
+import { pick } from '../swarm.ts'
+import type { World } from '../world.ts'
+import { recoverSet } from './set-recovery.ts'
+
+const pollMs = 100
+/** The timeout of each step. */
+const stepMs = 120_000
+/** The set runs for this time before its rollback, so the arbiters know its position. */
+const lostMs = 2_000
+/** The replicas are down for this time, in which their last packets arrive. */
+const downMs = 1_000
+/** Users write to the outdated set for this time. It is longer than the wait for witnesses. */
+const outdatedMs = 6_000
+
+/**
+ * An operator restores snapshots of the disks of all replicas of one set, and later recovers that
+ * set. The snapshots are taken during the faults, and restored after them, while users write.
+ *
+ * The checks: the set acknowledges no message if it can reach the other groups (`fence`), and the
+ * recovery keeps each message that the snapshots or another set have (`copies`, `recovery`).
+ */
+export class SetRollback {
+  readonly setId: string
+  readonly #world: World
+  readonly #random: Prng
+  readonly #nodes: readonly SimProcess[]
+  /** Restores the snapshots; empty until they are taken. */
+  #restores: (() => void)[] = []
+  /** Session → the newest msgid in the snapshots, and after the rollback in any copy. */
+  readonly #kept = new Map<string, number>()
+  /** The sessions whose home was the set at its rollback. */
+  readonly #homed = new Set<string>()
+  /** Session and number of the messages that the isolated set has acknowledged. */
+  readonly #diverged: { session: string; message: number }[] = []
+  #restoredAtMs = Number.POSITIVE_INFINITY
+
+  /** Schedules the snapshots. @param faultMs the duration of the faults. */
+  constructor(world: World, faultMs: number) {
+    this.#world = world
+    this.#random = new Prng(world.seed, 'rollback')
+    this.setId = pick(this.#random, world.topology.setIds)
+    this.#nodes = world.topology.replicasOf(this.setId).map(({ nodeId }) => world.node(nodeId))
+    world.kernel.schedule(faultMs * this.#random.float(), () => this.#takeSnapshots())
+  }
+
+  /** Whether the set has gone back in time. */
+  get hasHappened(): boolean {
+    return this.#restoredAtMs < Number.POSITIVE_INFINITY
+  }
+
+  /** Whether only the newer disks of the set had this message. */
+  isLost(session: string, msgid: number): boolean {
+    return this.#homed.has(session) && msgid > (this.#kept.get(session) ?? 0) && msgid < eraMessages
+  }
+
+  /**
+   * Checks an acknowledgement.
+   * @returns false if it is one of the isolated set, which may use a msgid for the second time.
+   */
+  acknowledged(session: string, msgid: number, message: number): boolean {
+    const { kernel, sentMs, swarm } = this.#world
+    const isOutdated = kernel.nowMs() > this.#restoredAtMs && this.#homed.has(session)
+    if (!isOutdated || msgid >= eraMessages) return true
+    if (swarm.rollback === 'isolated') {
+      this.#diverged.push({ session, message })
+      this.#world.marks.hit('outdated set acknowledged in isolation')
+      return false
+    }
+    if (sentMs[message]! <= this.#restoredAtMs) return true
+    const text = `the outdated set ${this.setId} has acknowledged message ${msgid} of ${session}`
+    throw new SimFailure('fence', text)
+  }
+
+  /** Rolls the set back and recovers it. Call it after the end of the faults. */
+  run(): void {
+    const world = this.#world
+    const { kernel, topology } = world
+    for (const { drive } of world.nodes) drive.mayStall = false
+    const isServing = (): boolean =>
+      topology.groups.every(group => world.leadersOf(group).length === 1) &&
+      world.devices.every(({ state }) => state === 'connected') &&
+      this.#view().table?.moves.length === 0
+    this.#until('the cluster does not serve', () => this.#restores.length > 0 && isServing())
+    this.#write(lostMs)
+    this.#until('the cluster does not serve', isServing)
+    this.#restore()
+    this.#write(outdatedMs)
+    this.#isolate(false)
+    this.#until(`${this.setId} is not fenced`, () => world.counts.has('set_fenced'), 'fence')
+    world.marks.hit('outdated set fenced')
+    this.#until(`${this.setId} has no leader`, () => this.#leader() !== undefined)
+    const { nodeId } = this.#leader()!
+    this.#until(`${this.setId} is not recovered`, () => {
+      recoverSet(world, this.setId, nodeId)
+      return this.#view().set(this.setId) === undefined
+    })
+    // A session of which no copy was left has no messages that a device could wait for.
+    for (const session of this.#homed) world.rewind(session, this.#kept.get(session) ?? 0)
+    kernel.runUntil(kernel.nowMs() + lostMs)
+  }
+
+  /** Each message that the isolated set has acknowledged must be in the history of its session. */
+  check(): void {
+    const view = this.#view()
+    for (const { session, message } of this.#diverged) {
+      const slot = view.slotOf(parseSession(session).routingKey)
+      const rows = rowsOf(this.#world.leadersOf(view.owner(slot)!.setId)[0]!.api)
+      const { latest } = freshState().sessions.get(rows, slot, session)
+      const all = [...messagesOf(rows, { slot, session }, 1, latest)]
+      const found = all.filter(({ body }) => body.equals(bodyOf(message).body))
+      if (found.some(({ msgid }) => msgid >= eraMessages)) {
+        this.#world.marks.hit('diverged message stored again')
+      }
+      if (found.length > 0) continue
+      throw new SimFailure('recovery', `${session} lacks the acknowledged message ${message}`)
+    }
+  }
+
+  #takeSnapshots(): void {
+    const { kernel } = this.#world
+    if (this.#leader() === undefined || this.#view().table === undefined) {
+      kernel.schedule(pollMs, () => this.#takeSnapshots())
+      return
+    }
+    this.#noteCopies(this.setId)
+    this.#restores = this.#nodes.map(node => node.snapshot())
+  }
+
+  #restore(): void {
+    const world = this.#world
+    const { kernel } = world
+    const view = this.#view()
+    for (const node of this.#nodes) node.crash('killed', 0)
+    kernel.runUntil(kernel.nowMs() + downMs)
+    for (const setId of world.topology.setIds) if (setId !== this.setId) this.#noteCopies(setId)
+    for (const session of world.sessions) {
+      const slot = view.slotOf(parseSession(session).routingKey)
+      if (view.owner(slot)!.setId === this.setId) this.#homed.add(session)
+    }
+    this.#restoredAtMs = kernel.nowMs()
+    world.invariants.forget(this.setId)
+    world.slotWatch.abandoned(this.setId)
+    for (const restore of this.#restores) restore()
+    const isIsolated = world.swarm.rollback === 'isolated'
+    world.sendingOrder.hasForked = isIsolated
+    if (world.exporter !== undefined) world.exporter.hasForked = isIsolated
+    this.#isolate(isIsolated)
+    for (const node of this.#nodes) node.start()
+    world.marks.hit('set rolled back')
+  }
+
+  #isolate(isCut: boolean): void {
+    const { nodes, network } = this.#world
+    for (const own of this.#nodes) {
+      for (const other of nodes.filter(node => !this.#nodes.includes(node))) {
+        network.setCut(own, other, isCut)
+        network.setCut(other, own, isCut)
+      }
+    }
+  }
+
+  #noteCopies(setId: string): void {
+    const [leader] = this.#world.leadersOf(setId)
+    if (leader === undefined) return
+    const { sessions } = freshState()
+    for (const session of this.#world.sessions) {
+      const slot = this.#view().slotOf(parseSession(session).routingKey)
+      const { latest } = sessions.get(rowsOf(leader.api), slot, session)
+      this.#kept.set(session, Math.max(latest, this.#kept.get(session) ?? 0))
+    }
+  }
+
+  /** Lets all devices send, and then lets the time pass. */
+  #write(forMs: number): void {
+    const { devices, kernel } = this.#world
+    for (const device of devices) device.burst(3, this.#random)
+    kernel.runUntil(kernel.nowMs() + forMs)
+  }
+
+  #leader(): SimProcess | undefined {
+    return this.#nodes.find(({ replicas }) => replicas.some(({ api }) => api.leading()))
+  }
+
+  /** The newest table of any node. */
+  #view(): TableView {
+    const views = this.#world.nodes.map(({ keeper }) => keeper.view())
+    return views.reduce((newest, view) => (view.epoch > newest.epoch ? view : newest))
+  }
+
+  #until(problem: string, isDone: () => boolean, check = 'liveness'): void {
+    const { kernel } = this.#world
+    const byMs = kernel.nowMs() + stepMs
+    while (!isDone()) {
+      if (kernel.nowMs() >= byMs) throw new SimFailure(check, problem)
+      kernel.runUntil(kernel.nowMs() + pollMs)
+    }
+  }
+}

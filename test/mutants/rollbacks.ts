@@ -1,0 +1,67 @@
+import { RouterMachine } from '@ringset/core/roles/router/state/router-machine.ts'
+import { slotPrefix } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import { withRollback } from '@ringset/verify/sim/swarm.ts'
+import type { Mutant } from './mutant.ts'
+
+const rollback = {
+  ...withRollback,
+  sets: 3,
+  users: 6,
+  sendEveryMs: 400,
+  tiny: false,
+  rollback: 'connected',
+  faults: []
+} as const
+
+export const rollbackMutants: readonly Mutant[] = [
+  {
+    name: 'witness-forgets',
+    breaks: 'Witnesses answer without their marks, so an outdated set is not fenced in time.',
+    noticedBy: ['fence', 'sending-order', 'reassigned', 'journal'],
+    world: rollback,
+    tamper: () => ({
+      packet: sent => (sent.kind === 'WITNESS_OK' ? { ...sent, payload: { marks: [] } } : sent)
+    })
+  },
+  {
+    name: 'healthy-fenced',
+    breaks: 'A new leader takes the last entries of the previous term for lost ones.',
+    noticedBy: ['fence'],
+    world: { ...rollback, rollback: 'none', faults: [{ kind: 'handOver', everyMs: 600 }] },
+    tamper: () => ({
+      machine: machine => {
+        if (!(machine instanceof RouterMachine)) return machine
+        const { branches } = machine
+        const lacks = branches.lacks.bind(branches)
+        branches.lacks = (rows, mark, applied) =>
+          lacks(rows, { ...mark, index: mark.index + 1 }, applied + 1)
+        return machine
+      }
+    })
+  },
+  {
+    name: 'copies-unread',
+    breaks: 'A recovery ignores the copies that the other sets have.',
+    noticedBy: ['copies'],
+    world: rollback,
+    tamper: () => ({
+      packet: sent => {
+        if (sent.kind !== 'SLOT_READ' || !sent.payload.ofCopies) return sent
+        const after = `${slotPrefix(sent.payload.slot)}/session/~`
+        return { ...sent, payload: { ...sent.payload, after } }
+      }
+    })
+  },
+  {
+    name: 'event-ids-repeat',
+    breaks: 'Events do not name their branch, so an outdated set uses their ids again.',
+    noticedBy: ['journal'],
+    world: { ...rollback, rollback: 'isolated', journal: true },
+    tamper: () => ({
+      machine: machine => {
+        if (machine instanceof RouterMachine) machine.history.branch = () => undefined
+        return machine
+      }
+    })
+  }
+]

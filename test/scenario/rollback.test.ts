@@ -1,0 +1,74 @@
+import type { SimVerdict } from '@ringset/verify/sim/simulate.ts'
+import type { Swarm } from '@ringset/verify/sim/swarm.ts'
+import { describe, expect, it } from 'vitest'
+import { arbiterGroup } from '../../src/verify/sim/topology.ts'
+import type { World } from '../../src/verify/sim/world.ts'
+import { mutantNamed } from '../mutants/registry.ts'
+import { sample } from '../support/sample.ts'
+import { leaderOf, play, repeatedly } from '../support/scripted-world.ts'
+
+const mustPass = ({ ok, check, text }: SimVerdict): void =>
+  expect(ok, `${check}: ${text}`).toBe(true)
+
+const rolledBack = (
+  seed: number,
+  rollback: Swarm['rollback'],
+  script: (world: World) => void = () => {}
+) => play({ seed, seconds: 3, world: { sets: 3, journal: true, rollback } }, script)
+
+const nodesOf = (world: World, group: string) =>
+  world.topology.replicasOf(group).map(({ nodeId }) => world.node(nodeId))
+
+describe('a set whose replicas all start from older disks', () => {
+  it.each(sample([1, 2, 3], 1))('is fenced before its first write, seed %s', seed => {
+    const verdict = rolledBack(seed, 'connected')
+    mustPass(verdict)
+    expect(verdict.marks['outdated set fenced']).toBe(1)
+  })
+
+  it.each(sample([2, 3, 4], 1))('keeps what it has accepted in isolation, seed %s', seed => {
+    const verdict = rolledBack(seed, 'isolated')
+    mustPass(verdict)
+    expect(verdict.marks['diverged message stored again']).toBeGreaterThan(0)
+  })
+
+  it.each(sample([2, 3, 4], 0))('is recovered while other leaders crash, seed %s', seed => {
+    let crashes = 0
+    const verdict = rolledBack(seed, 'isolated', world =>
+      repeatedly(world, { fromMs: 3_000, untilMs: 60_000, everyMs: 70 }, () => {
+        const { sets = [], moves = [] } = leaderOf(world, arbiterGroup)?.keeper.view().table ?? {}
+        const isRecovering = sets.some(({ state }) => state === 'lost')
+        const leader = isRecovering && moves[0] ? leaderOf(world, moves[0].to) : undefined
+        if (leader === undefined || crashes === 8) return
+        crashes++
+        leader.crash('killed', 0)
+        world.kernel.schedule(50, () => leader.start())
+      })
+    )
+    mustPass(verdict)
+    expect(crashes).toBeGreaterThan(0)
+  })
+
+  it('is not protected if its witnesses forget it', () => {
+    const world = { sets: 3, rollback: 'connected' } as const
+    const { check } = play({ seed: 1, seconds: 3, world, mutant: 'witness-forgets' }, () => {})
+    expect(mutantNamed('witness-forgets').noticedBy).toContain(check)
+  })
+})
+
+it('a healthy set starts and serves while all its witnesses are down (I-5)', () => {
+  const acks: number[] = []
+  const verdict = play({ seed: 1, seconds: 14 }, world => {
+    const { kernel } = world
+    kernel.schedule(3_000, () => {
+      for (const node of world.nodes) node.crash('powerLoss', 0)
+    })
+    kernel.schedule(3_500, () => {
+      for (const node of nodesOf(world, 's1')) node.start()
+    })
+    for (const atMs of [4_000, 13_900]) kernel.schedule(atMs, () => acks.push(world.acks.size))
+  })
+  mustPass(verdict)
+  expect(verdict.counts.set_serves_unchecked).toBeGreaterThan(0)
+  expect(acks[1]).toBeGreaterThan(acks[0]!)
+})
