@@ -30,6 +30,24 @@ export const moveMutants: readonly Mutant[] = [
       })
   },
   {
+    name: 'tenant-leaves-undivided',
+    breaks: 'The slot of a new tenant moves before it knows its groups, and its sinks its events.',
+    noticedBy: ['journal', 'groups', 'liveness', 'rows'],
+    world: {
+      ...moves,
+      groups: true,
+      journal: true,
+      faults: [{ kind: 'changeTenants', everyMs: 100 }]
+    },
+    tamper: () => ({
+      machine: machine => {
+        if (!(machine instanceof RouterMachine)) return machine
+        machine.divisions.holds = () => false
+        return machine
+      }
+    })
+  },
+  {
     name: 'any-epoch-rejects',
     breaks: 'After a change of one slot, routers refuse requests for other slots (E-4).',
     noticedBy: ['refusals', 'liveness'],
