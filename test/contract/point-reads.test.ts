@@ -29,6 +29,7 @@ class Rig {
   level!: Level
   reads!: PointReads
   batch = 0
+  readsDamagedBlocks = false
 
   async open(indexCacheBytes = 1 << 20): Promise<this> {
     const { directory, counts } = this
@@ -42,6 +43,7 @@ class Rig {
       writeBufferBytes,
       indexCacheBytes,
       metrics: { ...noMetrics, count },
+      readsDamagedBlocks: this.readsDamagedBlocks,
       onDamage: damage => this.damages.push(damage)
     })
     await this.reads.start()
@@ -172,8 +174,8 @@ describe('reads of single keys', () => {
     await rig.close()
   })
 
-  it('report a damaged block, and let LevelDB answer', async () => {
-    const rig = await new Rig().open()
+  it.for([false, true])('report a damaged block; LevelDB answers: %s', async readsDamagedBlocks => {
+    const rig = await Object.assign(new Rig(), { readsDamagedBlocks }).open()
     await rig.write(rowsOf(1_000, 'row'))
     await rig.flush()
     await rig.reads.update()
@@ -183,7 +185,11 @@ describe('reads of single keys', () => {
     writeFileSync(path, file, { flag: 'r+' })
     await rig.expectModel([numbered(1)])
     expect(rig.damages).toEqual([])
-    await rig.expectModel([numbered(501)])
+    if (readsDamagedBlocks) await rig.expectModel([numbered(501)])
+    else {
+      expect(() => rig.reads.get(numbered(501))).toThrow(/fails its checksum/)
+      await expect(rig.reads.getMany([numbered(501)])).rejects.toThrow(/fails its checksum/)
+    }
     expect(rig.damages[0]).toMatchObject({ code: 'DATA_DAMAGED', facts: { file: path } })
     await rig.close()
   })

@@ -175,6 +175,7 @@ class LevelDatabase implements Database {
       writeBufferBytes: writeBufferOf(options),
       indexCacheBytes,
       metrics,
+      readsDamagedBlocks: (options.soleGroups?.size ?? 0) > 0,
       onDamage: damage => this.#scrub?.report(damage)
     })
   }

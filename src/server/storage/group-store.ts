@@ -436,7 +436,9 @@ export class LevelGroupStore implements GroupStore, BatchSource {
   #unreadable(error: Error & { code?: string }): Error {
     if (error.code === 'LEVEL_DATABASE_NOT_OPEN') return error
     const { name } = this.#state
-    const damaged = isDamage(error)
+    // A compaction would parse a damaged block of a table, so the whole database is replaced.
+    const isOfTable = error instanceof RingsetError && error.facts.file !== undefined
+    const damaged = isDamage(error) && !isOfTable
     const failure = damaged
       ? new RingsetError('DATA_DAMAGED', 'rows cannot be read back', { group: name }, error)
       : storageError(error)

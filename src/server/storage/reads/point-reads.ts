@@ -22,8 +22,13 @@ export interface PointReadsOptions {
   /** Memory for the indexes and filters of tables. */
   readonly indexCacheBytes: number
   readonly metrics: Metrics
-  /** A block of a table fails its checksum. LevelDB then answers the read, as well as it can. */
+  /** A block of a table fails its checksum. */
   onDamage(damage: RingsetError): void
+  /**
+   * Whether LevelDB then answers the read, because no other replica could. It does not verify
+   * blocks: it may return an older version, or abort the process. Otherwise the read throws.
+   */
+  readonly readsDamagedBlocks: boolean
 }
 
 /** For reads on the event loop. Most blocks have a little more than 4 KiB. */
@@ -36,7 +41,7 @@ const scratch = Buffer.allocUnsafeSlow(16 * 1024)
  *
  * Invariant: each key that was written after the moment of `#levels` is in `#recent`. For any other
  * key, the version with the highest sequence number in `#levels` is the current one, however old
- * that list of tables is. LevelDB answers for recent keys, and whenever a table cannot be read.
+ * that list of tables is. LevelDB answers for recent keys, and whenever a table is missing.
  *
  * The deletions of the sweeper are not in `#recent`: their keys are never read again.
  */
@@ -119,7 +124,7 @@ export class PointReads {
     return true
   }
 
-  /** Throws errors of the database. */
+  /** Throws errors of the database, and DATA_DAMAGED. */
   get(key: Buffer): Buffer | undefined {
     const hash = hashOf(key)
     const isRecent = !this.#tablesDecide(hash)
@@ -263,8 +268,9 @@ export class PointReads {
   #failed(error: unknown): void {
     this.#options.metrics.count('storage_repeated_reads_total')
     const isDamage = error instanceof RingsetError && error.code === 'DATA_DAMAGED'
-    if (isDamage) this.#options.onDamage(error)
-    else void this.update()
+    if (!isDamage) return void this.update()
+    this.#options.onDamage(error)
+    if (!this.#options.readsDamagedBlocks) throw error
   }
 }
 
