@@ -85,6 +85,9 @@ describe('the sinks of a cluster', () => {
   it('get no recalled body and no withheld one, and the archive erases what it had', async () => {
     const [cid, dan] = await Promise.all([connected('cid'), connected('dan')])
     await ringset.json('events', 'pause', 'hook')
+    // A split would block all slot moves until the sink has caught up.
+    const tenant = await ringset.run('tenant', 'add', 'acme', '--prefix', 'acme-')
+    expect(tenant.stderr).toMatch(/SINK_BEHIND.*hook is paused/)
     const { msgid } = await cid.send({ to: 'dan' }, 'secret')
     await cid.edit({ to: 'dan' }, msgid, 'secret, edited')
     await sinksAreUpToDate('hook')

@@ -36,7 +36,7 @@ export function configureTenant(command: Command): void {
     .argument('<tenant>', 'name of the tenant')
     .description('make the users, groups and rooms with a prefix a tenant, also existing ones')
     .requiredOption('--prefix <prefix>', 'the beginning of their names')
-    .option('--yes', deletionHelp)
+    .option('--yes', `${deletionHelp}, and that the users of a removed tenant join`)
   withCluster(withPlan(withPlace(add)), 'ringset tenant add acme --prefix acme- --set s3 --own')
   add.action((id: string, options: TenantOptions & { prefix: string }) =>
     carry(options, operator => operator.planAdd(id, options.prefix, placeOf(options)))
@@ -100,7 +100,7 @@ async function carry(
       operator.carry(plan, {
         atOnce,
         perSecond,
-        mayDelete: yes,
+        isConfirmed: yes,
         signal,
         onUsers: count => line.show(`the handles of ${counted(count, 'user')} are done`),
         onProgress: progress => line.show(progressText(progress))
@@ -139,7 +139,7 @@ const oldClients =
 
 /** What changes for the users who join or leave the tenant. */
 function effectLines(plan: TenantPlan): string[] {
-  const { tenant, prefix, orders, names, isIsolated, hasRetention, deletion } = plan
+  const { tenant, prefix, orders, names, isIsolated, hasRetention, deletion, formerTenant } = plan
   if (names === undefined) return []
   const joins = orders[0]!.type === 'addTenant'
   const who = `${counted(names.users, 'user')} and ${counted(names.groups, 'group')}`
@@ -163,7 +163,19 @@ function effectLines(plan: TenantPlan): string[] {
       'the owners of these groups could no longer write in them or manage them; transfer them first',
       names.dividedGroups
     ),
-    ...(joins ? [] : ['the team links of the tenant end']),
+    ...(names.invited > 0
+      ? [`${counted(names.invited, 'unused invitation')} with the prefix can still be accepted`]
+      : []),
+    ...(formerTenant === undefined
+      ? []
+      : [
+          `they were of the removed tenant ${formerTenant}, and keep their sign-ins and messages; it needs --yes`
+        ]),
+    ...(joins && isIsolated
+      ? ['an incoming webhook stops if its creator or its group joins; create it again']
+      : []),
+    ...listed('these existing settings apply to the tenant', plan.inheritedSettings),
+    ...(joins ? [] : ['the team links of the tenant are deleted']),
     ...(hasRetention
       ? [`their retention policy becomes that of the ${joins ? 'tenant' : 'cluster'}`]
       : []),

@@ -1,3 +1,4 @@
+import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { exactDuration } from '@ringset/core/base/units/units.ts'
 import { type Policies, policyFor, stricterPolicy } from '@ringset/core/protocol/stricter-limits.ts'
@@ -19,6 +20,7 @@ import {
   operatorTimeoutMs,
   type TableCluster
 } from '@ringset/server/services/control/arbiter-calls.ts'
+import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import {
   type CarryOptions,
@@ -50,6 +52,10 @@ export interface TenantPlan {
   readonly orders: readonly TenantOrder[]
   /** The existing names that join or leave the tenant. Missing if that has happened already. */
   readonly names?: ChangedNames
+  /** The removed tenant with this prefix whose users, groups or invitations join the new one. */
+  readonly formerTenant?: string
+  /** The existing settings that name the new tenant or its prefix, and so apply to it. */
+  readonly inheritedSettings: readonly string[]
   /** Whether `cluster.isolateTenants` is on. */
   readonly isIsolated: boolean
   /** Whether the tenant has a retention policy of its own. */
@@ -66,6 +72,8 @@ export interface TenantPlan {
 export interface ChangedNames {
   readonly users: number
   readonly groups: number
+  /** The accounts whose invitation is still unused. */
+  readonly invited: number
   /** A few of them, by which a mistaken prefix shows. */
   readonly examples: readonly string[]
   /** The groups whose owners isolation would separate from them. */
@@ -102,8 +110,8 @@ export interface TenantView {
 export interface TenantOptions extends CarryOptions {
   /** Gets the number of users whose handles are done. */
   readonly onUsers?: (count: number) => void
-  /** Confirms the `deletion` of the plan. */
-  readonly mayDelete?: boolean | undefined
+  /** Confirms the `deletion` and the `formerTenant` of the plan. */
+  readonly isConfirmed?: boolean | undefined
 }
 
 type Retention = Policies & { readonly graceMs: number }
@@ -119,20 +127,35 @@ const examplesMax = 5
 export class TenantOperator {
   readonly #arbiters: ArbiterCalls<TenantNode>
   readonly #slots: SlotOperator
+  readonly #cluster: TableCluster<TenantNode>
 
   constructor(cluster: TableCluster<TenantNode>, timeoutMs = operatorTimeoutMs) {
     this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
+    this.#cluster = cluster
     this.#slots = new SlotOperator(cluster, timeoutMs)
   }
 
   /**
    * The plan that adds a tenant, and moves it if a place is given. Throws TENANT_OVERLAPS,
-   * TOO_MANY_TENANTS, SLOT_MOVING, FEATURE_DISABLED, USAGE, and the errors of `planMove`.
+   * TOO_MANY_TENANTS, SLOT_MOVING, SINK_BEHIND, FEATURE_DISABLED, USAGE, and the errors of
+   * `planMove`.
    */
   async planAdd(id: string, prefix: string, place: TenantPlace = {}): Promise<TenantPlan> {
     const table = await this.#arbiters.table()
+    if (splitOf(table, prefix) === undefined) await this.#requireWorkingSinks()
     const placing = (place.sets ?? place.site) ? [placeOrder(table, id, place)] : []
     return await this.#plan(table, id, [{ type: 'addTenant', id, prefix }, ...placing])
+  }
+
+  /** After a split, no slot can move until all sinks have the earlier events. */
+  async #requireWorkingSinks(): Promise<void> {
+    const stuck = clusterStatus(await this.#cluster.sample()).sinks.flatMap(sink => {
+      if (sink.setAside > 0) return `${sink.id} has refused ${counted(sink.setAside, 'event')}`
+      return ['failing', 'paused', 'behind'].includes(sink.state)
+        ? `${sink.id} is ${sink.state}`
+        : []
+    })
+    if (stuck.length > 0) throw new RingsetError('SINK_BEHIND', `sink ${stuck.join('; sink ')}`)
   }
 
   /** Throws TENANT_UNKNOWN, SET_UNKNOWN, SLOT_PINNED, SLOT_MOVING, LAST_SET. */
@@ -149,11 +172,17 @@ export class TenantOperator {
 
   /**
    * Executes a plan. Its moves are planned again, because the table may have changed. Throws
-   * DELETION_UNCONFIRMED.
+   * DELETION_UNCONFIRMED and PREFIX_REUSED.
    */
   async carry(plan: TenantPlan, options: TenantOptions = {}): Promise<TenantReport> {
-    const { tenant: id, orders, deletion } = plan
-    if (deletion !== undefined && !options.mayDelete) {
+    const { tenant: id, orders, deletion, formerTenant } = plan
+    if (formerTenant !== undefined && !options.isConfirmed) {
+      throw new RingsetError(
+        'PREFIX_REUSED',
+        `the users and groups of ${formerTenant} would join ${id}`
+      )
+    }
+    if (deletion !== undefined && !options.isConfirmed) {
       throw new RingsetError('DELETION_UNCONFIRMED', `this deletes ${deletion}`)
     }
     let epoch = 1
@@ -204,14 +233,23 @@ export class TenantOperator {
       isIsolated && next.tenants.length === 0 && 'cluster.isolateTenants'
     ].filter(name => name !== false)
     const finds = { findsDividedGroups: joins && isIsolated, findsTakenHandles: leaves }
+    const names = joins || leaves ? await this.#survey(prefix, finds) : undefined
+    const hasNames = names !== undefined && names.users + names.groups + names.invited > 0
+    // A longer prefix also takes names from a removed tenant.
+    const former = table.splits?.findLast(split => prefix.startsWith(split.prefix))
+    const webhooks: { id: string; prefixes: string[] }[] = setting('events.webhooks')
+    const overlaps = (other: string) => other.startsWith(prefix) || prefix.startsWith(other)
+    const inheritedSettings = [
+      ...(rules.some(({ tenant }) => tenant === id) ? ['entry.rules'] : []),
+      ...webhooks.flatMap(hook => (hook.prefixes.some(overlaps) ? `webhook ${hook.id}` : []))
+    ]
     return {
       tenant: id,
       prefix,
       orders,
-      ...((joins || leaves) && {
-        names: await this.#survey(prefix, finds),
-        ...deletionOf(retention, id, joins)
-      }),
+      ...(names && { names, ...deletionOf(retention, id, joins) }),
+      ...(joins && hasNames && former && former.tenant !== id && { formerTenant: former.tenant }),
+      inheritedSettings: joins ? inheritedSettings : [],
       isIsolated,
       hasRetention,
       idleSettings: exists(next) ? [] : idleSettings,
@@ -221,12 +259,13 @@ export class TenantOperator {
   }
 
   async #survey(prefix: string, finds: Finds): Promise<ChangedNames> {
-    const names = { users: 0, groups: 0, examples: [] as string[] }
+    const names = { users: 0, groups: 0, invited: 0, examples: [] as string[] }
     const dividedGroups: string[] = []
     const takenHandles: Record<string, string> = {}
     for await (const page of this.#visit(prefix, 0, finds)) {
       names.users += page.users.length
       names.groups += page.groups.length
+      names.invited += page.invited.length
       names.examples = [...names.examples, ...page.users, ...page.groups].slice(0, examplesMax)
       dividedGroups.push(...page.dividedGroups)
       Object.assign(takenHandles, page.takenHandles)

@@ -258,3 +258,24 @@ describe('a deactivation', () => {
     for (const uid of ['bot', 'new']) expect((await api.reactivateUser({ uid })).banned).toBe(true)
   })
 })
+
+describe('a tenant that is removed', () => {
+  const tenant = (...words: string[]) => cli.run('tenant', ...words)
+
+  it('leaves no link and no user to the next tenant with its prefix', async () => {
+    await cli.json('tenant', 'add', 'first', '--prefix', 'co-')
+    const link = await api.createTeamLink({ limit: 5, prefix: 'co-' })
+    await api.inviteAccount({ uid: 'co-ivy' })
+    await cli.json('tenant', 'remove', 'first')
+    const { links } = await api.listTeamLinks({})
+    expect(links.map(({ id }) => id)).not.toContain(link.id)
+
+    const refused = await tenant('add', 'second', '--prefix', 'co-')
+    expect(refused.stdout).toContain('1 unused invitation')
+    expect(refused.stderr).toContain('PREFIX_REUSED')
+    await cli.json('tenant', 'add', 'second', '--prefix', 'co-', '--yes')
+    expect(await joinAs(link.code, 'eve')).toMatchObject({ code: 'INVITATION_INVALID' })
+    const next = await api.createTeamLink({ limit: 5, prefix: 'co-' })
+    expect(await joinAs(next.code, 'ada')).toMatchObject({ uid: 'co-ada' })
+  })
+})

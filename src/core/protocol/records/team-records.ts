@@ -7,6 +7,8 @@ const teamLink = z.looseObject({
   hash: z.string(),
   /** Of the tenant of the new users. */
   prefix: z.string(),
+  /** Of the routing table at its creation. A later change of its tenant ends the link. */
+  epoch: z.number().optional(),
   limit: z.number(),
   used: z.number(),
   createdBy: z.string(),

@@ -99,6 +99,16 @@ export const operationErrors = {
     'The tenant has API keys, or was declared before the first start.',
     'Revoke its keys with `ringset key revoke`. A declared tenant cannot be removed.'
   ),
+  PREFIX_REUSED: refusal(
+    925,
+    'Users, groups or invitations of a removed tenant have this prefix, and would join the new tenant.',
+    'Nothing was changed. Choose another prefix, or repeat the command with `--yes`.'
+  ),
+  SINK_BEHIND: refusal(
+    926,
+    'A sink lacks events. After a new tenant, no slot could move until the sink has them.',
+    'Nothing was changed. Repair or remove the sink, and resolve its refused events: see `ringset events sinks`.'
+  ),
   EPOCH_NOT_KEPT: refusal(
     875,
     'The routing table of this epoch is no longer kept, or does not exist yet.',

@@ -46,7 +46,7 @@ export class TeamLinks {
     const expiresAtMs = Math.ceil(this.#context.records.wallMs() + lifetimeMs)
     for (const id of this.#newIds(facts.prefix, facts.creatorUid)) {
       const code = `${id}.${randomBytes(24).toString('base64url')}`
-      const link = { ...facts, hash: hashOf(code), used: 0 }
+      const link = { ...facts, hash: hashOf(code), used: 0, epoch: this.#context.table().epoch }
       const isStored = await this.#links
         .put(this.#ownerOf(id), id, link, { dueAtMs: expiresAtMs })
         .catch(ignoring('SET_UNAVAILABLE'))
@@ -72,10 +72,34 @@ export class TeamLinks {
       yield placedId(view.table!.slotCount, id => setOf(view.slotOf(nameOf(id))) === setId) + suffix
   }
 
+  /** A removed tenant keeps its slots, so its links can be found until they are deleted. */
   #ownerOf(id: string): string {
     const firstSlot = Number.parseInt(id.slice(12), 16)
-    const tenant = this.#context.table().table?.tenants.find(({ first }) => first === firstSlot)
-    return `${tenant?.prefix ?? ''}#team-link/${id}`
+    const { tenants = [], splits = [], slotCount = 1 } = this.#context.table().table ?? {}
+    const range =
+      tenants.find(({ first }) => first === firstSlot) ?? splits[firstSlot / slotCount - 1]
+    return `${range?.prefix ?? ''}#team-link/${id}`
+  }
+
+  /**
+   * Deletes a page of the links with this prefix that are older than a change of its tenant.
+   * Rejects with SET_UNAVAILABLE if a set does not answer.
+   * @returns `after` of the next page; undefined at the end.
+   */
+  async deleteOlder(prefix: string, epoch: number, after?: string): Promise<string | undefined> {
+    const { items, next, isPartial } = await this.#links.find({ after })
+    if (isPartial) throw new RingsetError('SET_UNAVAILABLE', 'a set with team links is down')
+    for (const { owner, key, value } of items) {
+      if (value.prefix === prefix && (value.epoch ?? 0) < epoch)
+        await this.#links.delete(owner, key)
+    }
+    return next
+  }
+
+  /** The command that changes a tenant deletes its links, and may have been interrupted. */
+  #hasLostTenant({ prefix, epoch = 0 }: StoredTeamLink): boolean {
+    const split = this.#context.table().table?.splits?.find(one => one.prefix === prefix)
+    return this.#context.directory.prefixOf(prefix) !== prefix || epoch < (split?.changedEpoch ?? 0)
   }
 
   async list(after: string | undefined) {
@@ -105,6 +129,7 @@ export class TeamLinks {
     if (link?.hash !== hashOf(code)) throw new RingsetError('INVITATION_INVALID')
     const { apiKeys = [] } = this.#context.table().table ?? {}
     const isRevoked =
+      this.#hasLostTenant(link) ||
       (link.keyHash !== undefined &&
         !apiKeys.some(key => key.hash === link.keyHash && key.scopes.includes('accounts:write'))) ||
       (link.creatorUid !== undefined && !(await this.#isAdministrator(link.creatorUid)))

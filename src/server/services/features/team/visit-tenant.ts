@@ -4,6 +4,7 @@ import { parseSession } from '@ringset/core/protocol/session.ts'
 import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
+import { TeamLinks } from './team-links.ts'
 
 /** A page ends after this many slots, or after this time. */
 const pageSlots = 64
@@ -26,6 +27,7 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
   const { prefix, position, reindexEpoch, findsDividedGroups, findsTakenHandles } = visit
   const { table } = context.table()
   if (table === undefined || table.epoch < reindexEpoch) throw new RingsetError('NO_TABLE')
+  if (position.startsWith('links ')) return await visitLinks(context, visit)
   const { first, end } = slotsOfPrefix(table, prefix)
   const [, number = first, kind = 'users', last = ''] = /^(\d+) (\w+) (.*)$/s.exec(position) ?? []
   let [slot, groups, after] = [Number(number), kind === 'groups', last]
@@ -61,14 +63,36 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
     if (after === '' && groups) slot++
     if (after === '') groups = !groups
   }
-  const next = slot < end ? `${slot} ${groups ? 'groups' : 'users'} ${after}` : ''
+  const next = slot < end ? `${slot} ${groups ? 'groups' : 'users'} ${after}` : 'links '
   return {
     ...page,
     newHandles: Object.fromEntries(newHandles),
     takenHandles: Object.fromEntries(takenHandles),
     dividedGroups,
+    invited: [],
     next
   }
+}
+
+/**
+ * The last pages of a visit are about the links that admit people. A change of the tenant deletes
+ * its team links, and its plan counts the unused personal links.
+ */
+async function visitLinks(context: ServiceContext, { prefix, position, reindexEpoch }: Visit) {
+  const after = position.slice('links '.length) || undefined
+  const pageOf = (invited: string[], next: string | undefined) => {
+    const names = { users: [], groups: [], dividedGroups: [], newHandles: {}, takenHandles: {} }
+    return { ...names, invited, next: next === undefined ? '' : `links ${next}` }
+  }
+  if (reindexEpoch > 0) {
+    return pageOf([], await new TeamLinks(context).deleteOlder(prefix, reindexEpoch, after))
+  }
+  const { accounts, next, isPartial } = await context.accounts.list(after, prefix)
+  if (isPartial) throw new RingsetError('SET_UNAVAILABLE', 'a set with accounts is down')
+  return pageOf(
+    accounts.flatMap(({ uid, state }) => (state === 'invited' ? uid : [])),
+    next
+  )
 }
 
 async function groupsOwnedBy(context: ServiceContext, uid: string): Promise<string[]> {
