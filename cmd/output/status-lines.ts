@@ -224,9 +224,9 @@ export function upgradeLines(status: Pick<ClusterStatus, 'level' | 'nodes'>): st
   const { level, waitsFor } = pending
   const text =
     waitsFor.length > 0
-      ? `feature level ${level} waits for the upgrade of ${waitsFor.join(', ')}`
-      : `all nodes know feature level ${level}; the arbiters raise the cluster to it`
-  return [paint(`${text}; after that, no downgrade is possible`, 'yellow')]
+      ? `feature level ${level} waits for the upgrade of ${waitsFor.join(', ')}; a downgrade is still possible`
+      : `the upgrade is not final: \`ringset roll --finalize\` enables feature level ${level}; after that, no downgrade is possible`
+  return [paint(text, 'yellow')]
 }
 
 /** The public address of the cluster, or else those of its entry points. */

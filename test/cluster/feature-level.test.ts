@@ -3,12 +3,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
+import { finalizeUpgrade } from '@ringset/operations/roll/upgrade.ts'
 import { parseConfig } from '@ringset/server/config/config.ts'
 import { readSecrets } from '@ringset/server/config/secrets.ts'
 import { runNode } from '@ringset/server/node/run-node.ts'
 import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus, pendingLevel } from '@ringset/server/services/control/cluster-status.ts'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import type { RunningNode } from '../../src/server/node/node.ts'
 import { eventually } from '../support/eventually.ts'
 
@@ -48,7 +49,27 @@ it('the level rises with the last upgraded node, which then cannot be downgraded
   expect(pendingLevel(await status())).toEqual({ level: later, waitsFor: ['n2'] })
 
   await older.stop(false)
+  const backUp = vi.fn(async () => {})
+  await expect(finalizeUpgrade(control, backUp)).rejects.toMatchObject({ code: 'FEATURE_DISABLED' })
+
+  // While the level is held, a node can be upgraded and rolled back.
+  const hasAnnounced = async () => (await status()).sets[0]!.logics[0]?.state === 'up'
+  const tried = await run('n2', later)
+  await eventually('the upgraded node serves', 20_000, hasAnnounced)
+  const failed = finalizeUpgrade(control, () => Promise.reject(new Error('no backup')))
+  await expect(failed).rejects.toThrow('no backup')
+  await tried.stop(false)
+  const rolledBack = await run('n2', highestLevel)
+  await eventually('the older node serves', 20_000, hasAnnounced)
+  await rolledBack.stop(false)
+  expect([(await status()).level, backUp.mock.calls]).toEqual([highestLevel, []])
+
   const upgraded = await run('n2', later)
+  await eventually('both nodes respond', 20_000, async () => {
+    return pendingLevel(await status())?.waitsFor.length === 0
+  })
+  expect(await finalizeUpgrade(control, backUp)).toBe(later)
+  expect(backUp).toHaveBeenCalledOnce()
   await eventually('both nodes have the new level', 20_000, async () => {
     const { level, epoch, nodes } = await status()
     return level === later && nodes.every(node => node.epoch === epoch)

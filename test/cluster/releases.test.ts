@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { decodeFrame } from '@ringset/core/protocol/packets/frame.ts'
 import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { decodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { finalizeUpgrade } from '@ringset/operations/roll/upgrade.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import {
   fileOf,
@@ -51,8 +52,6 @@ describe.each(releases)('version %s', version => {
     bob!.on('message', ({ text }) => texts.push(text))
     await ann!.send({ group: 'team' }, 'after the upgrade')
     await eventually('bob has the new message', 10_000, () => texts.includes('after the upgrade'))
-    await eventually('the cluster has the level of this build', 20_000, async () => {
-      return (await cluster.status()).level === highestLevel
-    })
+    expect(await finalizeUpgrade(cluster.cluster.control, async () => {})).toBe(highestLevel)
   })
 })

@@ -110,7 +110,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
   const hasExpired = (msgid: number) =>
     webhook.events.some(({ data }) => data.conversation === team && Number(data.first) > msgid)
 
-  it('is not noticed by clients of the previous release', async () => {
+  it('is not noticed by clients of the previous release, and neither is its rollback', async () => {
     const errors: unknown[] = []
     let isOver = false
     const traffic = clients.map(async (_, i) => {
@@ -125,13 +125,16 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
       await expect.poll(() => hasExpired(3 * keptMessages), patiently).toBe(true)
       expect((await status()).level).toBeLessThan(highestLevel)
       const before = sent.length
+      const unharmed = { left: [], lost: 0, duplicated: 0, errors: 0 }
+      const { level } = await status()
+      expect(await cli.json('roll', '--hold', '--rate', '20')).toMatchObject({ ...unharmed, level })
+      expect(await oldCli('roll', '--rate', '20')).toMatchObject({ ...unharmed, level })
       const report = await cli.json('roll', '--rate', '20')
-      expect(report).toMatchObject({ left: [], lost: 0, duplicated: 0, errors: 0 })
+      expect(report).toMatchObject({ ...unharmed, level: highestLevel })
       console.log(
         `  ${sent.length - before} messages in ${report.seconds} s; longest gap ${report.longestGapMs} ms`
       )
       expect(report.nodes).toMatchObject(Array(9).fill({ version }))
-      await expect.poll(async () => (await status()).level, patiently).toBe(highestLevel)
       const { msgid } = sentIn(team).at(-1)!
       await expect.poll(() => hasExpired(msgid), patiently).toBe(true)
     } finally {

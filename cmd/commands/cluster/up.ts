@@ -29,7 +29,7 @@ import { clusterEvents } from '../../output/cluster-events.ts'
 import { LiveView } from '../../output/live-view.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'
 import { StartProgress } from '../../output/start-progress.ts'
-import { statusLines, webAddresses } from '../../output/status-lines.ts'
+import { statusLines, upgradeLines, webAddresses } from '../../output/status-lines.ts'
 import { stopText } from '../../output/stop-text.ts'
 import { durationText, note, paint, print, printJson, printText } from '../../output/terminal.ts'
 import { noteWarnings } from '../../output/warnings.ts'
@@ -180,6 +180,7 @@ function welcome(
     ...consoleLinks(cluster, status)
       .slice(0, 1)
       .map(url => `watch the cluster at ${paint(url, 'bold')}`),
+    ...upgradeLines(status),
     'try next:',
     ...[
       ...(cluster.config.entry.signIn === 'accounts'

@@ -11,7 +11,7 @@ import {
 } from '@ringset/operations/machines/install.ts'
 import { type Site, withNodes } from '@ringset/operations/machines/site.ts'
 import { replicate } from '@ringset/operations/machines/store.ts'
-import { archiveFor, changeLines, survey } from '@ringset/operations/machines/survey.ts'
+import { changeLines } from '@ringset/operations/machines/survey.ts'
 import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'
@@ -92,22 +92,4 @@ async function run(
   print(`The cluster runs at ${deployment.publicUrl}.`)
   if (link) print(`Open this link to choose the password of ${admin}:\n${link}`)
   else print('Nodes that ran before use a changed configuration or program after `ringset roll`.')
-}
-
-/** For `ringset roll`: installs the archive if the machines of the deployment have another one. */
-export function bringArchive(directory: string, options: SiteOptions): Promise<void> {
-  return atSite(directory, options, async site => {
-    if (site.archive === undefined) return
-    const [host] = hostsOf(readDeployment(directory).config)
-    // Containers and other tools use the folder without ssh.
-    const first = await survey(site.shell, host!).catch(error => {
-      if (options.archive !== undefined) throw error
-      site.onWarning(`the machines keep their program: ${error.message}`)
-    })
-    if (!first?.config) return
-    const prepared = await prepareInstall({ ...site, onProgress: () => {} }, [], mustBeSafe)
-    if (!prepared.surveys.some(found => archiveFor(site, found))) return
-    changeLines(site, prepared.surveys).forEach(site.onProgress)
-    await installAll(site, prepared, false)
-  })
 }

@@ -449,7 +449,7 @@ function featureLevel(sample: ClusterSample): Finding {
   const text = `the cluster has level ${status.level}, so the features of level ${level} are disabled`
   const remedy =
     waitsFor.length > 0
-      ? `upgrade and start ${waitsFor.join(', ')}; after that, no downgrade is possible`
-      : 'repeat the check; if the problem persists, `arbiter.level_waits` in the log of the leading arbiter names the nodes that it cannot reach'
+      ? `upgrade and start ${waitsFor.join(', ')}, or roll the others back`
+      : '`ringset roll --finalize` enables them; after that, no downgrade is possible'
   return warn('feature-level', text, remedy)
 }

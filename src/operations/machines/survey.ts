@@ -1,4 +1,6 @@
-import { existsSync } from 'node:fs'
+import { createHash } from 'node:crypto'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { version } from '@ringset/core/base/version.ts'
 import { endpointOf } from '@ringset/core/protocol/endpoint.ts'
@@ -28,6 +30,8 @@ const questions = {
   backups: `find ${installed.data}/repository -name index`,
   version: 'ringset --version',
   command: `readlink ${installed.command}`,
+  serviceFiles:
+    'cd /etc/ringset && find store turn ../systemd/system/ringset-proxy.service -type f -exec sha256sum {} +',
   weed: 'command -v weed',
   platform: 'uname -sm',
   memory: 'grep MemTotal /proc/meminfo',
@@ -161,7 +165,8 @@ export function changeLines(site: Site, surveys: readonly Survey[]): string[] {
     const archive = archiveFor(site, found)
     const lines = [
       ...(archive ? [`the program: ${found.version.trim() || 'none'} → ${archive.id}`] : []),
-      ...(found.config === '' ? ['a new installation'] : differences(before, next))
+      ...(found.config === '' ? ['a new installation'] : differences(before, next)),
+      ...restartLines(site, found)
     ]
     const text = lines.join('\n') || 'none'
     hostsByText.set(text, [...(hostsByText.get(text) ?? []), found.host])
@@ -171,6 +176,34 @@ export function changeLines(site: Site, surveys: readonly Survey[]): string[] {
     ...text.split('\n').map(line => `  ${line}`)
   ])
 }
+
+/** install.sh restarts a service if one of these files changes. */
+const restartedServices = {
+  'store/': 'SeaweedFS restarts; the other machines serve the files meanwhile',
+  'turn/': 'the TURN server restarts, which interrupts the calls that it relays',
+  'ringset-proxy.service': 'nginx restarts, and the clients of this machine reconnect'
+}
+
+/** The folder of the machine must be up to date. */
+function restartLines({ directory }: Site, { host, serviceFiles }: Survey): string[] {
+  const folder = join(pathsOf(directory).machines, host)
+  if (!existsSync(folder)) return []
+  const present = serviceFiles.replace('../systemd/system/', '').split('\n')
+  const next = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter(name => statSync(join(folder, name)).isFile())
+    .map(name => `${hashOf(readFileSync(join(folder, name)))}  ${name}`)
+  return Object.entries(restartedServices).flatMap(([prefix, text]) => {
+    const [before, after] = [present, next].map(lines =>
+      lines
+        .filter(line => line.includes(`  ${prefix}`))
+        .sort()
+        .join()
+    )
+    return before !== '' && after !== '' && before !== after ? text : []
+  })
+}
+
+const hashOf = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex')
 
 /** The TCP ports of a machine. One that is not in the configuration yet is like the first. */
 function portsOn(config: ClusterConfig, setup: Setup, name: string): number[] {

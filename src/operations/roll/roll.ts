@@ -73,6 +73,8 @@ export interface RollProgress {
 export interface RollOptions extends RestartOptions {
   /** Restart only nodes with a role in these sets. Undefined: all nodes. */
   readonly sets?: readonly string[] | undefined
+  /** Restart only nodes on these machines. Undefined: on all. */
+  readonly hosts?: readonly string[] | undefined
   /** Also restarts a cluster without redundancy, whose users then wait. */
   readonly mayPause?: boolean
   /** Aborted: stop after the present node. */
@@ -102,18 +104,23 @@ export class Roll {
   readonly #left: NodeConfig[]
   #pauseMs = 0
 
-  /** Throws SET_UNKNOWN. */
+  /** Throws SET_UNKNOWN, and USAGE for an unknown host. */
   constructor(cluster: RolledCluster, options: RollOptions) {
     this.#cluster = cluster
     this.#operator = new TransferOperator(cluster.control)
     this.#options = options
     this.#restarts = new Restarts(cluster.control, options)
-    this.#left = nodesOf(cluster, options.sets)
+    this.#left = onHosts(cluster, nodesOf(cluster, options.sets), options.hosts)
     this.#total = this.#left.length
   }
 
   get left(): string[] {
     return this.#left.map(({ id }) => id)
+  }
+
+  /** The machines of the nodes in `left`. */
+  get hosts(): string[] {
+    return [...new Set(this.#left.map(({ host }) => host))]
   }
 
   /** After `check`: how long users will wait for each node. 0 if they will not. */
@@ -261,4 +268,16 @@ function nodesOf({ config }: RolledCluster, sets: readonly string[] | undefined)
   return config.nodes.filter(({ roles }) =>
     roles.some(role => sets.includes(setOfRole(role) ?? ''))
   )
+}
+
+function onHosts(
+  { config }: RolledCluster,
+  nodes: NodeConfig[],
+  hosts: readonly string[] | undefined
+): NodeConfig[] {
+  if (hosts === undefined) return nodes
+  const known = [...new Set(config.nodes.map(({ host }) => host))]
+  const unknown = hosts.find(host => !known.includes(host))
+  if (unknown === undefined) return nodes.filter(({ host }) => hosts.includes(host))
+  throw new RingsetError('USAGE', `no node is on ${unknown}; the machines are ${known.join(', ')}`)
 }

@@ -341,6 +341,7 @@ class RoleBuilder implements NodeRoles {
       founders: arbiterFounders(config),
       keeper,
       knownLevel: this.#parts.knownLevel,
+      holdsLevel: !config.arbiter.finalizesUpgrades,
       nodes: config.nodes.map(({ id }) => id),
       announceMs: config.arbiter.announceMs,
       downAfterMs: config.arbiter.downAfterMs,

@@ -6,6 +6,7 @@
 # A machine has its own network, /etc, /run, /tmp and /var/lib. `ssh`, `sudo`, `systemctl` and
 # `journalctl` are the stand-ins in this folder. The operator trusts FOLDER/public-ca.pem.
 # If the file FOLDER/systemd exists, each machine runs the real systemd instead of the last two.
+# If FOLDER/archives exists, each machine also has its own /opt and /usr/local/bin.
 # If FOLDER/debian links to a Debian root, each machine boots its own copy of that.
 set -eu
 repository=$1 node=$2 folder=$3 script=$4 seconds=$5
@@ -37,6 +38,7 @@ for path in "$folder"/programs/*; do
   [[ -e $path ]] && touch "/mnt/bin/${path##*/}" && mount --bind "$path" "/mnt/bin/${path##*/}"
 done
 export PATH=/mnt/bin:/usr/sbin:/usr/bin:/sbin:/bin
+[[ ! -e $folder/archives ]] || PATH=/usr/local/bin:$PATH
 cd /mnt/operator
 
 hosts() {
@@ -64,6 +66,7 @@ for entry in "${machines[@]}"; do
     mount --bind $home/lib /var/lib
     for path in /run /tmp /var/log /var/tmp; do mount -t tmpfs machine \$path; done
     mkdir -p /etc/systemd/system"
+  [[ ! -e $folder/archives ]] || mounts+='; mount -t tmpfs -o mode=755 machine /opt; mount -t tmpfs -o mode=755 machine /usr/local/bin'
   if [[ -e $folder/debian ]]; then
     mounts=
     init="unshare --pid --ipc --uts --cgroup --kill-child sh /mnt/ringset/test/support/machines/boot-debian.sh $home"

@@ -41,7 +41,7 @@ export const requestErrors = {
   FEATURE_DISABLED: refusal(
     19,
     'The request needs a higher feature level than the cluster has.',
-    'Complete the upgrade of all nodes. `ringset doctor` names those that are missing.'
+    'Upgrade all nodes, then run `ringset roll --finalize`. `ringset doctor` names the nodes that are missing.'
   ),
   FRAME_TOO_LARGE: refusal(
     20,

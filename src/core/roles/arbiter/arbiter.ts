@@ -77,6 +77,8 @@ export interface ArbiterOptions {
   readonly keeper: TableKeeper
   /** The highest feature level that the node knows. Default: that of this program. */
   readonly knownLevel?: number | undefined
+  /** Whether the level rises only after `permitLevel`. Default: as soon as all nodes know it. */
+  readonly holdsLevel?: boolean | undefined
   /** Nodes that must know a level before the cluster gets it, besides those of the table. */
   readonly nodes?: readonly string[] | undefined
 }
@@ -125,10 +127,16 @@ export class Arbiter implements Role {
       identity,
       replicaId,
       knownLevel = highestLevel,
+      holdsLevel = false,
       nodes = []
     } = options
     this.#machine = new ArbiterMachine(knownLevel)
-    this.#levelPoll = new LevelPoll(env, { knownLevel, nodes, roundMs: options.announceMs })
+    this.#levelPoll = new LevelPoll(env, {
+      knownLevel,
+      holdsLevel,
+      nodes,
+      roundMs: options.announceMs
+    })
     if (bootstrap !== undefined) {
       const clusterId = env.random.id48().toString(16).padStart(12, '0')
       this.#firstTable = firstTable({ clusterId, ...bootstrap }, founders)
@@ -515,6 +523,11 @@ export class Arbiter implements Role {
       this.#inFlight = false
     })
     this.#inFlight = refusal === undefined
+  }
+
+  /** Lets this leader raise the feature level up to `level`, once all nodes know it. */
+  permitLevel(level: number): void {
+    this.#levelPoll.permit(level)
   }
 
   #raiseLevel(nowMs: number): void {

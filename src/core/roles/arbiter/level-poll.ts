@@ -6,6 +6,8 @@ import { nodesInUse, type RoutingTable } from '#protocol/table/table.ts'
 interface LevelPollOptions {
   /** The highest feature level that this process knows. */
   readonly knownLevel: number
+  /** Whether the level rises only as far as `permit` allows. */
+  readonly holdsLevel: boolean
   /** Nodes of the configuration. */
   readonly nodes: readonly string[]
   readonly roundMs: number
@@ -15,8 +17,8 @@ interface LevelPollOptions {
 const firstSequence = 2 ** 46
 
 /**
- * Finds the feature level that all nodes know. While the leader knows a higher level than the
- * cluster has, it asks every node in each round. Otherwise it sends nothing. Only the answers of
+ * Finds the feature level that all nodes know. While the leader knows and may raise a higher level
+ * than the cluster has, it asks every node in each round. Otherwise it sends nothing. Only the answers of
  * one round count, because a node may have been downgraded since an earlier one.
  */
 export class LevelPoll {
@@ -27,6 +29,7 @@ export class LevelPoll {
   #sequence = firstSequence
   #askedMs = Number.NEGATIVE_INFINITY
   #loggedNodes = ''
+  #permittedLevel = 0
 
   constructor(env: RoleEnv, options: LevelPollOptions) {
     this.#env = env
@@ -39,15 +42,22 @@ export class LevelPoll {
     this.#sequence++
     this.#askedMs = Number.NEGATIVE_INFINITY
     this.#loggedNodes = ''
+    this.#permittedLevel = 0
+  }
+
+  /** An operator finalizes the upgrade. This holds until leadership changes. */
+  permit(level: number): void {
+    this.#permittedLevel = level
   }
 
   /** Starts a round if one is due. Returns the level to which the cluster can be raised, if any. */
   poll(table: RoutingTable, nowMs: number): number | undefined {
-    const { knownLevel, roundMs } = this.#options
-    if (table.level >= knownLevel) return undefined
+    const { knownLevel, holdsLevel, roundMs } = this.#options
+    const wantedLevel = holdsLevel ? Math.min(knownLevel, this.#permittedLevel) : knownLevel
+    if (table.level >= wantedLevel) return undefined
     const nodes = [...new Set([...this.#options.nodes, ...nodesInUse(table).keys()])]
     const levelOf = (node: string): number => this.#levels.get(observerEndpoint(node)) ?? 0
-    const level = Math.min(knownLevel, ...nodes.map(levelOf))
+    const level = Math.min(wantedLevel, ...nodes.map(levelOf))
     if (level > table.level) {
       this.#levels.clear()
       return level

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { bytes, count, kib, mib, milliseconds, word } from './fields.ts'
+import { bytes, count, kib, mib, milliseconds, word, yesOrNo } from './fields.ts'
 
 export const raft = z.strictObject({
   tickMs: milliseconds({
@@ -191,6 +191,12 @@ export const arbiter = z.strictObject({
       'Time without a heartbeat after which the arbiter marks a process as down, unless other nodes still reach it.',
     tradeOff:
       'Shorter reacts sooner, but changes the routing table more often when processes stall.'
+  }),
+  finalizesUpgrades: yesOrNo(false, {
+    about:
+      'Whether the arbiters raise the [feature level](../operate/operations.md#feature-level) as soon as all nodes are upgraded, instead of waiting for `ringset roll`.',
+    tradeOff:
+      'Upgrades by other tools then need no further step, but cannot be rolled back, and no backup precedes the new level.'
   })
 })
 

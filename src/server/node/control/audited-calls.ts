@@ -27,6 +27,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   undrainTransfer: ({ transfer }) => `End the drain of ${transfer}`,
   drainZone: ({ zone }) => `Drain zone ${zone}`,
   undrainZone: ({ zone }) => `End the drain of zone ${zone}`,
+  permitLevel: ({ level }) => `Finalize the upgrade to feature level ${level}`,
   moveSlots: ({ to }) => `Move slots to ${to}`,
   abortMoves: () => 'Abort moves of slots',
   changeSet: ({ set, change }) => `${capital(change)} set ${set}`,

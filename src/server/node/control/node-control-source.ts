@@ -84,6 +84,10 @@ export function nodeControlSource(
       epoch: await changes.changeZone('drain', zone, nodes)
     }),
     undrainZone: async ({ zone }) => ({ epoch: await changes.changeZone('undrain', zone, []) }),
+    permitLevel: async ({ level }) => {
+      changes.permitLevel(level)
+      return {}
+    },
     placeReplica: async place => {
       await changes.place(place)
       return {}

@@ -147,6 +147,10 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
+  permitLevel(level: number): void {
+    this.#leading().permitLevel(level)
+  }
+
   /** Returns the epoch of a table with the key. */
   async addKey(key: ApiKey): Promise<number> {
     const { changes } = this.#leading()

@@ -56,6 +56,11 @@ export const machineErrors = {
     'After this change, the deployment would survive fewer losses.',
     'Nothing was changed. If you want that, repeat the command with `--accept-risk`. See docs/operate/promises.md.'
   ),
+  BACKUP_NEEDED: refusal(
+    767,
+    'An upgrade of a deployment becomes final only after a backup.',
+    'The cluster keeps its feature level. Repair the backup, then run `ringset roll --finalize`. If you have another backup, add `--accept-risk`.'
+  ),
   CHANGE_WITHOUT_EFFECT: refusal(
     766,
     'A change of the configuration file would not take effect.',
