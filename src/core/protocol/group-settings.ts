@@ -3,7 +3,7 @@
  * command line follow from this file: see "A setting of groups" in docs/internals/extending.md.
  */
 
-import { oldestLevel } from './table/feature-level.ts'
+import { featureLevels, oldestLevel } from './table/feature-level.ts'
 
 export interface GroupSettings {
   /** At most 128 bytes. Empty by default: show the name then. */
@@ -52,9 +52,6 @@ export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings
   status: ['active', 'archived']
 }
 
-const slowModeLevel = 4
-const readingLevel = 6
-
 /** The pause of each value of `slowMode`. */
 export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>> = {
   off: 0,
@@ -70,11 +67,11 @@ export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>
 export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: string }> = {
   joining: { help: 'joins without invitation' },
   history: { help: 'what new members may read' },
-  reading: { level: readingLevel, help: 'who may read an open group without joining' },
+  reading: { level: featureLevels.reading, help: 'who may read an open group without joining' },
   posting: { help: 'who may write' },
   adding: { help: 'who may add users' },
   alerting: { help: 'who may mention all' },
-  slowMode: { level: slowModeLevel, help: 'time between two messages of a member' },
+  slowMode: { level: featureLevels.slowMode, help: 'time between two messages of a member' },
   status: { help: 'archived: read-only' }
 }
 

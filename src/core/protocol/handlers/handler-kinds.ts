@@ -3,9 +3,6 @@ import { kind } from '../packets/kind.ts'
 import { deviceId, name, uid } from '../packets/layouts.ts'
 import { admitJson } from '../work/json-shape.ts'
 
-/** Gateways of a lower feature level may not know these packets. */
-export const handlersLevel = 5
-
 export const handlerLimits = {
   nameBytes: 64,
   /** Handlers of one instance. */

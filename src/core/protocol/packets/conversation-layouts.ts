@@ -87,8 +87,6 @@ export const replySummary = record(
 )
 export type ReplySummary = ValueOf<typeof replySummary>
 
-/** The feature level of the user's default level, and of `all` and `nothing` for a conversation. */
-export const notifyFeatureLevel = 4
 export const notifyLevel = oneOf(notifyLevels)
 
 /** The level of the conversations that have none of their own. `version` rises with each change. */

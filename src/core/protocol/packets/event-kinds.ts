@@ -59,7 +59,7 @@ export type EventFact = ValueOf<typeof eventFact>
 /** `atMs` never decreases within a slot. `era`: of the slot when the event was added. */
 const plainItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journalItem')
 
-/** `branch`: of the log entry that added the event; none before `fencingLevel` (ADR 322). */
+/** `branch`: of the log entry that added the event; none before feature level 7 (ADR 322). */
 export type JournalItem = ValueOf<typeof plainItem> & { branch?: number | undefined }
 
 /** Items have no length, so this number is added to `era` to show that a branch follows. */

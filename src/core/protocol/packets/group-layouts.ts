@@ -50,9 +50,6 @@ export const groupLimits = {
   reportedInterests: 1_000
 } as const
 
-/** Below this feature level, no group becomes large. */
-export const largeGroupsLevel = 4
-
 /** The same as in layouts.ts, which imports this file. */
 const uid = text(64)
 const title = text(groupLimits.titleBytes)

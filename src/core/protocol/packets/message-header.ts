@@ -41,9 +41,6 @@ export const messageKinds = {
 /** Limits of the format: the bytes of a header, and the lengths of its lists. */
 export const headerLimits = { headerBytes: 16_384, mentions: 100, edits: 255 } as const
 
-/** The feature level of the fields that only services send: `previewOf` and the later ones. */
-export const serviceFieldsLevel = 4
-
 /** The part of a message that servers read. The body stays opaque. */
 export interface MessageHeader {
   /**

@@ -94,8 +94,6 @@ const registered = struct({ newerConnSeq: uint(), position, isRolledBack })
 /** Set by a logic if a hook has changed the message. */
 export const rewritten = added(optional(rewrittenBody), undefined)
 const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint(), rewritten, hookMs })
-/** Routers of a lower feature level ignore `received`. */
-export const receivedHistoryLevel = 4
 /**
  * `copy`: read the copy in the set of `uid`; otherwise the session's home. `received`: read only
  * the periods of membership, as SYNC does.

@@ -5,17 +5,56 @@ import type { RoutingTable } from './table.ts'
 export const oldestLevel = 3
 
 /**
- * The highest feature level that this program knows: the one after 2.1.1. A level stands for
- * commands, rows, packets and sections of the table that older programs cannot process: see
- * docs/internals/extending.md.
+ * The feature level from which each feature may be used. A level stands for commands, rows, packets
+ * and sections of the routing table that older programs cannot process. A released entry never
+ * changes. docs/internals/extending.md describes how to add one.
  */
-export const highestLevel = 7
+export const featureLevels = {
+  // Version 2.0.0.
+  /** Groups become large. */
+  largeGroups: 4,
+  /** The group setting `slowMode`. */
+  slowMode: 4,
+  /** A user's default for notifications, and `all` and `nothing` for a conversation. */
+  notificationLevels: 4,
+  /** Threads in a conversation of two. */
+  pairThreads: 4,
+  /** The fields of a message that only services send: `previewOf` and the later ones. */
+  serviceFields: 4,
+  /** The flag `received` of a request for history, which older routers ignore. */
+  receivedHistory: 4,
+  /** Gateways accept HTTP clients from other nodes, and not only MQTT clients. */
+  sync: 4,
+  /** The team link of a tenant is stored in the slots of that tenant. */
+  tenantLinks: 4,
 
-/** From this level on, tenants can be added to a running cluster, and placed in several sets. */
-export const splitsLevel = 5
+  // Version 2.1.0.
+  /** The packets of handlers. */
+  handlers: 5,
+  /** Tenants are added to a running cluster, and placed in several sets. */
+  splits: 5,
+  /** The routing table has drained zones. */
+  drains: 5,
+  /** Leaders begin branches. */
+  branches: 5,
+  /** The home of a group answers THREAD, PINS and REACTIONS of users who have not joined. */
+  visitors: 5,
+  /** Leaders apply the quotas of collections. */
+  recordQuotas: 5,
+  /** The setting `directory.presence`. */
+  teamPresence: 5,
 
-/** From this level on, outdated sets are fenced, and a recovery reads the copies of all sets. */
-export const fencingLevel = 7
+  // Version 2.1.1.
+  /** The group setting `reading`. */
+  reading: 6,
+
+  // Unreleased.
+  /** Outdated sets are fenced, and a recovery reads the copies of all sets. */
+  fencing: 7
+} as const
+
+/** The highest feature level that this program knows. */
+export const highestLevel: number = Math.max(...Object.values(featureLevels))
 
 /** Whether all nodes can process what `level` has introduced. */
 export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: number): boolean {

@@ -14,12 +14,11 @@ import {
   uint
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
-import { fencingLevel, highestLevel, oldestLevel, splitsLevel } from './feature-level.ts'
+import { featureLevels, highestLevel, oldestLevel } from './feature-level.ts'
 import { lineageField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
 import { type Additions, joinAdditions, separateAdditions } from './tenants/additions.ts'
-import { drainLevel } from './zones.ts'
 
 /** A set, the runs or the pins of a decoded table. */
 interface TablePart {
@@ -182,7 +181,7 @@ function layoutOf(pool: StringPool, level: number) {
   if (level < oldestLevel) return struct(common)
   const apiKeys = optional(list(apiKeyField, apiKeyLimits.keys))
   const released = { ...common, apiKeys, lineage: optional(lineageField) }
-  if (level < drainLevel) return struct(released as typeof common)
+  if (level < featureLevels.drains) return struct(released as typeof common)
   const drainedZones = optional(list(drainedZoneField, tableLimits.drainedZones))
   return struct({ ...released, drainedZones } as typeof common)
 }
@@ -304,9 +303,10 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   writer.varint(table.level)
   const { original, additions } = separateAdditions(table)
   layoutOf(pool, table.level).write(writer, original as Mutable<Required<RoutingTable>>)
-  assert(additions === undefined || table.level >= splitsLevel, 'splits need their level')
-  if (table.level >= splitsLevel) optional(additionsLayoutOf(pool)).write(writer, additions)
-  if (table.level >= fencingLevel) recoveryField.write(writer, table.recovery)
+  assert(additions === undefined || table.level >= featureLevels.splits, 'splits need their level')
+  if (table.level >= featureLevels.splits)
+    optional(additionsLayoutOf(pool)).write(writer, additions)
+  if (table.level >= featureLevels.fencing) recoveryField.write(writer, table.recovery)
   return writer
 }
 
@@ -322,9 +322,10 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const slotCount = 2 ** exponent
   const level = reader.varint()
   const original = { ...head, slotCount, level, ...layoutOf(pool, level).read(reader) }
-  const additions = level < splitsLevel ? undefined : optional(additionsLayoutOf(pool)).read(reader)
+  const additions =
+    level < featureLevels.splits ? undefined : optional(additionsLayoutOf(pool)).read(reader)
   const table = additions === undefined ? original : joinAdditions(original, additions)
-  const recovery = level < fencingLevel ? undefined : recoveryField.read(reader)
+  const recovery = level < featureLevels.fencing ? undefined : recoveryField.read(reader)
   return recovery === undefined ? table : { ...table, recovery }
 }
 

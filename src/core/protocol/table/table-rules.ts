@@ -1,5 +1,5 @@
 import { apiKeyLimits, validApiKey } from './api-keys.ts'
-import { splitsLevel } from './feature-level.ts'
+import { featureLevels } from './feature-level.ts'
 import { ancestorsMax } from './lineage.ts'
 import { ownersOf } from './runs.ts'
 import { declaredTenants, slotTotal } from './slot-of.ts'
@@ -13,7 +13,6 @@ import type {
   Tenant,
   TransferEntry
 } from './table.ts'
-import { drainLevel } from './zones.ts'
 
 /** Limits of a table (I-7). Strings are limited by their UTF-8 bytes. */
 export const tableLimits = {
@@ -203,7 +202,8 @@ function pinsFault(table: RoutingTable): string | undefined {
 
 function splitsFault(table: RoutingTable): string | undefined {
   const { splits, placements, level, epoch } = table
-  if ((splits ?? placements) && level < splitsLevel) return 'the feature level has no splits'
+  if ((splits ?? placements) && level < featureLevels.splits)
+    return 'the feature level has no splits'
   if (splits === undefined) return undefined
   if (!whole(splits.length, 1, tableLimits.splits) || slotTotal(table) > tableLimits.slotTotal) {
     return 'too few or many splits'
@@ -309,7 +309,7 @@ export function drainedZonesFault({ drainedZones, level }: RoutingTable): string
   if (drainedZones === undefined) return undefined
   const all = drainedZones.flatMap(({ nodes }) => nodes)
   const isValid =
-    level >= drainLevel &&
+    level >= featureLevels.drains &&
     whole(drainedZones.length, 1, tableLimits.drainedZones) &&
     all.length <= tableLimits.drainedNodes &&
     all.every(id => id !== '' && validText(id, tableLimits.nodeIdBytes)) &&

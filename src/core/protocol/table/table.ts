@@ -46,7 +46,7 @@ export interface RoutingTable {
   readonly lineage?: Lineage | undefined
   /** Sorted by name. Missing if no zone is drained. */
   readonly drainedZones?: readonly DrainedZone[] | undefined
-  /** Missing until a set is given up at `fencingLevel`. */
+  /** Missing until a set is given up at `featureLevels.fencing`. */
   readonly recovery?: LastRecovery | undefined
 }
 

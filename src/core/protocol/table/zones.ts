@@ -1,8 +1,5 @@
 import type { DrainedZone, ReplicaEntry, RoutingTable } from './table.ts'
 
-/** The feature level from which the table can have drained zones. */
-export const drainLevel = 5
-
 type Drains = Pick<RoutingTable, 'drainedZones'> | undefined
 
 const drainedNodes = new WeakMap<readonly DrainedZone[], ReadonlySet<string>>()

@@ -14,9 +14,8 @@ import {
   variant
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from '#protocol/table/api-keys.ts'
-import { fencingLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
-import { drainLevel } from '#protocol/table/zones.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
 import { orderField } from './orders.ts'
 import { settingsRevision } from './settings.ts'
@@ -120,8 +119,8 @@ export type ArbiterCommand = ValueOf<typeof commands>[number]
 
 /** The feature levels of the commands that version 1.1.0 does not know. */
 export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
-  zone: drainLevel,
-  mark: fencingLevel
+  zone: featureLevels.drains,
+  mark: featureLevels.fencing
 }
 
 /** First byte of every entry. */

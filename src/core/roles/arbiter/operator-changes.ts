@@ -3,7 +3,7 @@ import type { EndpointId } from '#protocol/endpoint.ts'
 import { isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { ApiKey } from '#protocol/table/api-keys.ts'
-import { hasLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { withReplacement } from '#protocol/table/lineage.ts'
 import { ownersOf } from '#protocol/table/runs.ts'
 import {
@@ -12,7 +12,6 @@ import {
   type Settings,
   type SlotMove
 } from '#protocol/table/table.ts'
-import { drainLevel } from '#protocol/table/zones.ts'
 import { withKey, withoutKey, withScopes } from './api-keys.ts'
 import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
 import { type GetRow, judgePlace } from './arbiter-machine.ts'
@@ -128,7 +127,7 @@ export class OperatorChanges {
   changeZone(change: ZoneChange, done: Done): void {
     const { step, drained } = change
     const table = this.#ports.table()
-    if (table !== undefined && !hasLevel(table, drainLevel)) {
+    if (table !== undefined && !hasLevel(table, featureLevels.drains)) {
       done('FEATURE_DISABLED')
       return
     }

@@ -10,7 +10,7 @@ import { plainHeader } from '#protocol/packets/message-header.ts'
 import { answer, errorPayload, type Packet, packet } from '#protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '#protocol/role.ts'
 import { isGroup, parseSession, positionOf, routingKeyOf } from '#protocol/session.ts'
-import { hasLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { WorkMeter } from '#protocol/work/work.ts'
 import { findReaders } from '../route/group-readers.ts'
 import { HistoryReads } from '../route/history-reads.ts'
@@ -28,9 +28,6 @@ import {
 import { HookedSends } from './hooked-sends.ts'
 import { laterWorkOf } from './later-work.ts'
 import type { LogicOptions } from './logic-options.ts'
-
-/** From this feature level, the home of a group answers THREAD, PINS and REACTIONS of visitors. */
-const visitorsLevel = 5
 
 /** Requests that gateways send. */
 type ForwardedKind = RequestWith<'gateways'>
@@ -259,7 +256,7 @@ export class Logic implements Role {
       onDone: result => {
         const isOutsider = result instanceof RingsetError && result.code === 'NOT_MEMBER'
         const deadlineMs = deadlineAtMs - this.#env.nowMs()
-        if (!isOutsider || deadlineMs <= 0 || !hasLevel(view.table, visitorsLevel))
+        if (!isOutsider || deadlineMs <= 0 || !hasLevel(view.table, featureLevels.visitors))
           return options.onDone(result)
         const key = parseSession(payload.session).routingKey
         this.#route.request({ key }, kind, payload, { ...options, deadlineMs })

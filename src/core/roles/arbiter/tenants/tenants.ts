@@ -1,4 +1,4 @@
-import { hasLevel, splitsLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { pinnedSlots } from '#protocol/table/pins.ts'
 import { appendRuns, runsWithin } from '#protocol/table/runs.ts'
 import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
@@ -31,7 +31,7 @@ export function withTenant(
   const { slotCount, tenants, splits = [] } = table
   if (!validId(id) || id.toLowerCase() === noTenant || !validPrefix(prefix)) return 'malformed'
   if (tenants.some(other => other.id === id && other.prefix === prefix)) return table
-  if (!hasLevel(table, splitsLevel)) return 'oldLevel'
+  if (!hasLevel(table, featureLevels.splits)) return 'oldLevel'
   const overlaps =
     tenants.some(other => other.id === id || prefix.startsWith(other.prefix)) ||
     [...tenants, ...splits].some(
@@ -120,7 +120,7 @@ export function withPlacement(
   if (!table.tenants.some(({ id }) => id === tenant)) return 'unknownTenant'
   const rest = withoutPlacement(table, tenant)
   if (wanted.sets.length === 0) return rest
-  if (!hasLevel(table, splitsLevel)) return 'oldLevel'
+  if (!hasLevel(table, featureLevels.splits)) return 'oldLevel'
   const sets = [...new Set(wanted.sets)].sort()
   const known = table.placements?.find(other => other.tenant === tenant)
   if (known?.isExclusive === isExclusive && known.sets.join() === sets.join()) return table

@@ -1,7 +1,8 @@
 import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { expect, it } from 'vitest'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
-import { drainLevel, isDrained } from '#protocol/table/zones.ts'
+import { isDrained } from '#protocol/table/zones.ts'
 import type { ArbiterCommand } from '../arbiter-commands.ts'
 import { firstTable } from '../first-table.ts'
 import type { ZoneChange } from './zone-drains.ts'
@@ -18,7 +19,7 @@ function logAt(level: number): ArbiterLog {
 }
 
 it('a drain is one fact in the table, and its repetition changes nothing', () => {
-  const log = logAt(drainLevel)
+  const log = logAt(featureLevels.drains)
   log.apply(change('drain', 'west', 'n2', 'n1', 'n2'), change('drain', 'east', 'n3'))
   log.apply(change('drain', 'west', 'n1', 'n2'))
   expect(decodeTable(encodeTable(log.table))).toMatchObject({
@@ -32,7 +33,7 @@ it('a drain is one fact in the table, and its repetition changes nothing', () =>
 })
 
 it('a node joins a drained zone, but its late report does not undo an undrain', () => {
-  const log = logAt(drainLevel)
+  const log = logAt(featureLevels.drains)
   log.apply(change('drain', 'west', 'n2'), change('join', 'west', 'n1'))
   expect(log.table.drainedZones).toEqual([{ zone: 'west', nodes: ['n1', 'n2'] }])
   log.apply(change('undrain', 'west'), change('join', 'west', 'n3'))
@@ -40,12 +41,14 @@ it('a node joins a drained zone, but its late report does not undo an undrain', 
 })
 
 it('refuses what the table cannot hold', () => {
-  const log = logAt(drainLevel)
+  const log = logAt(featureLevels.drains)
   expect(log.apply(change('drain', '', 'n1'), change('drain', 'west', 'a\nb'))).toEqual([
     'malformed',
     'malformed'
   ])
   const many = Array.from({ length: 17 }, (_, i) => change('drain', `z${i}`, `n${i}`))
   expect(log.apply(...many).slice(15)).toEqual(['done', 'malformed'])
-  expect(logAt(drainLevel - 1).apply(change('drain', 'west', 'n1'))).toEqual(['malformed'])
+  expect(logAt(featureLevels.drains - 1).apply(change('drain', 'west', 'n1'))).toEqual([
+    'malformed'
+  ])
 })

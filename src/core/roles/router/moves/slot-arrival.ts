@@ -4,7 +4,7 @@ import { eraMessages } from '#protocol/eras.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { SessionRange } from '#protocol/packets/layouts.ts'
 import { isGroup } from '#protocol/session.ts'
-import { fencingLevel, hasLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { slotFamily } from '#protocol/table/slot-of.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import { cursorOf } from '../leader/channels/base-pieces.ts'
@@ -171,7 +171,7 @@ export class SlotArrival {
   }
 
   #readsCopies(): boolean {
-    return this.lost && hasLevel(this.#ports.parts.env.table().table, fencingLevel)
+    return this.lost && hasLevel(this.#ports.parts.env.table().table, featureLevels.fencing)
   }
 
   /** Begins to read the sessions of a lost slot. It waits for each set that is in the table. */

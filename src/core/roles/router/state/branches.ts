@@ -3,8 +3,6 @@ import type { LogMark, Position } from '#protocol/packets/layouts.ts'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { GroupTable, type RowReader, SlotTable } from './rows/row-table.ts'
 
-/** The feature level from which leaders begin branches. */
-export const branchesLevel = 5
 /** Number of branches that a set remembers. It is part of the storage format. */
 export const branchesKept = 256
 
@@ -47,7 +45,7 @@ export class Branches extends GroupTable<BranchesRow> {
     return this.ofGroup(rows).branches
   }
 
-  /** The id of the newest branch; undefined below `branchesLevel`. */
+  /** The id of the newest branch; undefined below `featureLevels.branches`. */
   current(rows: RowReader): number | undefined {
     return this.ofGroup(rows).branches.at(-1)?.id
   }
@@ -104,7 +102,7 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
   }
 
   /**
-   * Stores the branches of this set in a slot that it has sealed. Below `branchesLevel` there are
+   * Stores the branches of this set in a slot that it has sealed. Below feature level 5 there are
    * none.
    */
   sealed(rows: RowReader, slot: number, log: ValueOf<typeof formerLog>): void {

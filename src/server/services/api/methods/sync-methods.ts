@@ -1,15 +1,13 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { handlerLimits, handlersLevel } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
-import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { createToken } from '@ringset/net/clients/token.ts'
 import { type Attempt, requestHandler } from '@ringset/sdk/client/connection/handler-requests.ts'
 import { httpPrefix } from '../../foundation/devices/stored-session.ts'
 import { isToken } from '../callers.ts'
 import { inRange, type Methods, requireIsolation } from '../method.ts'
 
-/** Gateways of a lower feature level accept only MQTT clients from other nodes. */
-const syncLevel = 4
 const waitSecondsDefault = 50
 const waitSecondsMax = 300
 const requestTimeoutMs = 10_000
@@ -33,7 +31,8 @@ export const syncMethods = {
       requireIsolation(call)
       checkUid(uid)
       checkDevice(device)
-      if (!hasLevel(call.table().table, syncLevel)) throw new RingsetError('FEATURE_DISABLED')
+      if (!hasLevel(call.table().table, featureLevels.sync))
+        throw new RingsetError('FEATURE_DISABLED')
       const { secret, connection, verify } = origin
       const issue = () => createToken(tokenKeys.value[0]!, uid, clock.wallMs() + tokenMs)
       return await call.devices.serve({
@@ -57,7 +56,8 @@ export const syncMethods = {
       checkUid(uid)
       checkDevice(device)
       inRange('timeoutMs', timeoutMs, 1, handlerLimits.timeoutMs)
-      if (!hasLevel(call.table().table, handlersLevel)) throw new RingsetError('FEATURE_DISABLED')
+      if (!hasLevel(call.table().table, featureLevels.handlers))
+        throw new RingsetError('FEATURE_DISABLED')
       // The token of a user has been checked against bans.
       const isChecked = call.caller.actsAs !== undefined && call.caller.bot === undefined
       if (!isChecked && (await call.asBackend().isBanned(uid))) throw new RingsetError('BANNED')

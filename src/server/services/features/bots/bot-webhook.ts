@@ -3,14 +3,13 @@ import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { receivedHistoryLevel } from '@ringset/core/protocol/packets/request-kinds.ts'
 import {
   type BotCommand,
   type BotDelivery,
   botRecords,
   type StoredBot
 } from '@ringset/core/protocol/records/bot-records.ts'
-import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
 import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
@@ -216,7 +215,7 @@ export class BotWebhook {
     const [page] = (await asBackend().request(uid, 'SYNC', sync)).pages
     if (page === undefined) return undefined
     const { first, messages } = page
-    if (first <= cursor + 1 || !hasLevel(table().table, receivedHistoryLevel))
+    if (first <= cursor + 1 || !hasLevel(table().table, featureLevels.receivedHistory))
       return { messages, to: messages.at(-1)?.msgid ?? first - 1 }
     const read: ReadReceived = (from, limit) =>
       asBackend().request(uid, 'HISTORY_READ', {

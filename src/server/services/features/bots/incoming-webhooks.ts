@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
-import { serviceFieldsLevel } from '@ringset/core/protocol/packets/message-header.ts'
 import {
   botRecords,
   type StoredWebhook,
@@ -9,7 +8,7 @@ import {
 } from '@ringset/core/protocol/records/bot-records.ts'
 import { teamRecords } from '@ringset/core/protocol/records/team-records.ts'
 import { botSuffix, groupSession, isBotUid, isUid } from '@ringset/core/protocol/session.ts'
-import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { hashOfApiKey } from '@ringset/net/clients/token.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { checkedName } from '../../foundation/directory/names.ts'
@@ -146,7 +145,7 @@ export class IncomingWebhooks {
       config.limits.bodyBytes,
       contentType
     )
-    const isKnown = hasLevel(table().table, serviceFieldsLevel)
+    const isKnown = hasLevel(table().table, featureLevels.serviceFields)
     if (!isKnown) await asUser(manager).check(session, text)
     const found = await Promise.all(wanted.mentions.map(name => this.#member(group, name, manager)))
     const mentions = found.filter(member => member !== undefined)

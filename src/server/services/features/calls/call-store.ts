@@ -1,12 +1,11 @@
 import { ignoring, isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
 import { callLimits, streamAnnouncement } from '@ringset/core/protocol/calls/call-types.ts'
-import { serviceFieldsLevel } from '@ringset/core/protocol/packets/message-header.ts'
 import {
   callRecords,
   type StoredCall,
   type StoredMember
 } from '@ringset/core/protocol/records/call-records.ts'
-import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { Caller } from '../../foundation/callers/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
@@ -158,7 +157,7 @@ export class CallStore {
     { uncounted: isLast = false, ...notice }: ReturnType<typeof noticesOf>[number]
   ): Promise<void> {
     const { asBackend, table } = this.#context
-    const uncounted = isLast && hasLevel(table().table, serviceFieldsLevel)
+    const uncounted = isLast && hasLevel(table().table, featureLevels.serviceFields)
     try {
       if (kind === 'stream')
         await asBackend().publish({ ...notice, room: owner, body: streamAnnouncement })

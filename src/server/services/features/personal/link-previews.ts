@@ -3,9 +3,9 @@ import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import { decodeBody } from '@ringset/core/protocol/content/content.ts'
 import type { LinkPreview } from '@ringset/core/protocol/content/content-types.ts'
 import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
-import { plainHeader, serviceFieldsLevel } from '@ringset/core/protocol/packets/message-header.ts'
+import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
-import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
 import { PageFetcher, previewLimits } from './page-fetcher.ts'
@@ -34,7 +34,7 @@ export class LinkPreviews {
     link: string
   ): Promise<LinkPreview | undefined> {
     const { config, table } = this.#context
-    if (!config.linkPreviews.enabled || !hasLevel(table().table, serviceFieldsLevel))
+    if (!config.linkPreviews.enabled || !hasLevel(table().table, featureLevels.serviceFields))
       return undefined
     this.#requests.of(uid).take()
     try {

@@ -1,5 +1,5 @@
 import { ignoring } from '@ringset/core/base/errors.ts'
-import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 
 /** Values by the names of their fields. */
@@ -10,14 +10,13 @@ export type ChangeSettings = (uid: string, title: string, values: SettingValues)
 
 const firstGroup = 'general'
 
-/** Older nodes do not know `directory.presence`. */
-const teamPresenceLevel = 5
-
 /** The settings that give the team a name. Its first name also shares presence (ADR 276). */
 export function namingOf({ config, table }: ServiceContext, name: string): SettingValues {
   const { teamName, presence } = config.directory
   const sharesPresence =
-    teamName === undefined && presence === 'auto' && hasLevel(table().table, teamPresenceLevel)
+    teamName === undefined &&
+    presence === 'auto' &&
+    hasLevel(table().table, featureLevels.teamPresence)
   return { 'directory.teamName': name, ...(sharesPresence && { 'directory.presence': 'team' }) }
 }
 

@@ -1,7 +1,7 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import { type StoredTeamLink, teamRecords } from '@ringset/core/protocol/records/team-records.ts'
-import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { accountUid, linkCode } from '../../foundation/accounts/accounts.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
@@ -11,9 +11,6 @@ import { isTaken } from '../../foundation/users/known-users.ts'
 
 /** The page uses the personal link of a new account at once. */
 const personalLinkMs = 600_000
-
-/** From this feature level, the link of a tenant is stored in the slots of that tenant. */
-const tenantLinksLevel = 4
 
 /** The id of such a link ends with the first slot of its tenant, in four more digits. */
 const isId = (text: string): boolean => /^[0-9a-f]{12}([0-9a-f]{4})?$/.test(text)
@@ -59,7 +56,7 @@ export class TeamLinks {
   *#newIds(prefix: string, creatorUid: string | undefined): Generator<string> {
     const view = this.#context.table()
     const setOf = (slot: number) => view.owner(slot)?.setId
-    const tenants = hasLevel(view.table, tenantLinksLevel) ? view.table!.tenants : []
+    const tenants = hasLevel(view.table, featureLevels.tenantLinks) ? view.table!.tenants : []
     const tenant = tenants.find(tenant => tenant.prefix === prefix)
     const suffix = tenant?.first.toString(16).padStart(4, '0') ?? ''
     const preferred = creatorUid && setOf(view.slotOf(creatorUid))

@@ -2,7 +2,7 @@ import { restMs } from '#base/collections/tick-list.ts'
 import { backoffMs } from '#base/retry/backoff.ts'
 import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
-import { fencingLevel, hasLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { SetMark } from '#protocol/witnesses/set-marks.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
@@ -138,7 +138,7 @@ export class Fence {
   }
 
   #isEnabled(): boolean {
-    return hasLevel(this.#ports.parts.env.table().table, fencingLevel)
+    return hasLevel(this.#ports.parts.env.table().table, featureLevels.fencing)
   }
 
   #otherSets(): string[] {

@@ -1,11 +1,11 @@
 import { RingsetError } from '#base/errors.ts'
 import { levelOfSetting } from '#protocol/group-settings.ts'
 import type { GroupChange, SettingsPatch } from '#protocol/packets/group-layouts.ts'
-import { groupLimits, largeGroupsLevel } from '#protocol/packets/group-layouts.ts'
+import { groupLimits } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { checkUid, isGroup } from '#protocol/session.ts'
-import { hasLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { AppendRouting } from '../../state/commands/append.ts'
 import { commandError, isCommandError } from '../../state/commands/command.ts'
@@ -141,7 +141,7 @@ export class GroupRequests {
       return false
     }
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
-    if (hasLevel(env.table().table, largeGroupsLevel)) {
+    if (hasLevel(env.table().table, featureLevels.largeGroups)) {
       const sizes = { membersMax: groupLimits.members, largeAbove: this.#limits.largeGroupAbove }
       writeCommand(writer, 'largeGroupChange', { ...routing, ...payload, ...sizes })
     } else writeCommand(writer, 'groupChange', { ...routing, ...payload })

@@ -7,13 +7,13 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
 import { isContent, isThreadOnly, messageBytes } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
-import { hasLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
 import { isPresent, placeholderFor, wasMemberAt } from '../../state/groups/member.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
 import { FollowedThreads } from '../../state/threads/followed-threads.ts'
-import { pairMember, pairThreadsLevel } from '../../state/threads/pair-threads.ts'
+import { pairMember } from '../../state/threads/pair-threads.ts'
 import { allMembers } from '../../state/threads/threads.ts'
 import type { RouterParts } from '../admission.ts'
 import {
@@ -47,7 +47,8 @@ export function checkGroupFields({ env }: RouterParts, sent: PayloadOf<'APPEND'>
   if (!isGroup(sent.session)) {
     if (mentionsAll || thread?.broadcast)
       throw new RingsetError('BAD_PACKET', 'only groups have broadcasts and @all')
-    if (!hasLevel(env.table().table, pairThreadsLevel)) throw new RingsetError('FEATURE_DISABLED')
+    if (!hasLevel(env.table().table, featureLevels.pairThreads))
+      throw new RingsetError('FEATURE_DISABLED')
   }
   if (mentionsAll && isThreadOnly(sent)) {
     throw new RingsetError('BAD_PACKET', 'only a message of the main timeline can mention all')

@@ -12,11 +12,10 @@ import {
 import { quotaOf } from '#protocol/records/collections.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
-import { hasLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { isDrainedService } from '#protocol/table/zones.ts'
 import type { RowPage } from '#raft/replica/store.ts'
 import { writeCommand } from '../../state/commands.ts'
-import { recordQuotaLevel } from '../../state/records/record-counts.ts'
 import { decodeRecord, duePrefix, recordOwner, recordRows } from '../../state/records/records.ts'
 import {
   groupPrefix,
@@ -113,7 +112,8 @@ export class RecordRequests {
     if (refusal !== undefined) return refusal
     const write = { slot, slotEpoch, ...payload }
     const quotas = changes.map(({ key, content }) => (content ? quotaOf(key) : 0))
-    const isCounted = quotas.some(Boolean) && hasLevel(parts.env.table().table, recordQuotaLevel)
+    const isCounted =
+      quotas.some(Boolean) && hasLevel(parts.env.table().table, featureLevels.recordQuotas)
     proposer.propose<PayloadOf<'RECORDS_WRITE_OK'>>(
       from,
       request,

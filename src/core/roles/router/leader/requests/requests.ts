@@ -15,13 +15,12 @@ import {
   isContent,
   messageBytes,
   messageKinds,
-  plainHeader,
-  serviceFieldsLevel
+  plainHeader
 } from '#protocol/packets/message-header.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
 import { checkUid, isGroup, p2pSession, positionOf } from '#protocol/session.ts'
-import { hasLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { Readiness } from '#raft/replica/read-ahead.ts'
 import { type AppendResult, type AppendRouting, writeAppend } from '../../state/commands/append.ts'
 import { isCommandError } from '../../state/commands/command.ts'
@@ -179,7 +178,7 @@ export class Requests {
     checkGroupFields(this.#with.parts, payload)
     const { header } = payload
     const isOfService = header && (header.previewOf ?? header.onBehalfOf ?? header.uncounted)
-    if (isOfService && !hasLevel(this.#with.parts.env.table().table, serviceFieldsLevel)) {
+    if (isOfService && !hasLevel(this.#with.parts.env.table().table, featureLevels.serviceFields)) {
       throw new RingsetError('FEATURE_DISABLED')
     }
     if (!this.#admitted(from, request, route.slot)) return

@@ -1,7 +1,6 @@
 import { restMs } from '#base/collections/tick-list.ts'
 import type { Position } from '#protocol/packets/layouts.ts'
-import { fencingLevel, hasLevel } from '#protocol/table/feature-level.ts'
-import { branchesLevel } from '../../state/branches.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
@@ -10,7 +9,7 @@ import type { Proposals } from '../proposals.ts'
 
 /**
  * Begins a branch of the log in each term of leadership, before the requests of that term. A second
- * one begins if the cluster reaches `fencingLevel` during the term.
+ * one begins if the cluster reaches `featureLevels.fencing` during the term.
  */
 export class BranchStart {
   /** The branch of this term is applied, and witnesses may get marks in it. */
@@ -43,17 +42,19 @@ export class BranchStart {
     const { env } = this.#parts
     const term = this.#term
     const { table } = env.table()
-    const level = hasLevel(table, fencingLevel) ? fencingLevel : branchesLevel
+    const level = hasLevel(table, featureLevels.fencing)
+      ? featureLevels.fencing
+      : featureLevels.branches
     if (term === undefined || term.level >= level || !hasLevel(table, level)) return restMs
     const writer = this.#proposals.open()
     if (writer === undefined) return 0
     term.level = level
     const id = env.random.id48()
-    if (level === branchesLevel) writeCommand(writer, 'beginBranch', { id })
+    if (level === featureLevels.branches) writeCommand(writer, 'beginBranch', { id })
     else writeCommand(writer, 'beginWitnessedBranch', { id, isStart: !this.#warmUp.isWarm })
     this.#proposals.own(result => {
       if (isCommandError(result)) term.level = 0
-      else if (term === this.#term && level === fencingLevel) {
+      else if (term === this.#term && level === featureLevels.fencing) {
         this.isWitnessed = true
         this.onBegun()
       }

@@ -3,12 +3,12 @@ import {
   type ConversationPatch,
   firstMessage,
   groupAdds,
-  notifyFeatureLevel,
   notifyLevel,
   storedPatchFields
 } from '#protocol/packets/conversation-layouts.ts'
 import { session, uid } from '#protocol/packets/layouts.ts'
 import { p2pSession } from '#protocol/session.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { RouterState } from '../router-state.ts'
 import { restrictionOwner } from '../rows/row-owners.ts'
@@ -76,7 +76,7 @@ export const settingsCommands = {
   /** Like `settings`, but it also sets a level of notifications that `muted` cannot express. */
   settingsWithLevel: ownerCommand({
     number: 210,
-    level: notifyFeatureLevel,
+    level: featureLevels.notificationLevels,
     names: namesIn.uid,
     layout: struct({ ...changeFields, notify: notifyLevel, hasTask: bool() }),
     apply: (state, { notify, hasTask, ...change }, { rows }) =>
@@ -122,7 +122,7 @@ export const settingsCommands = {
    */
   privacyWithLevel: ownerCommand({
     number: 211,
-    level: notifyFeatureLevel,
+    level: featureLevels.notificationLevels,
     names: namesIn.uid,
     layout: struct({ ...privacyFields, homeSlot: u16(), notify: notifyLevel }),
     apply(state, change, { rows, wallMs }) {

@@ -21,7 +21,7 @@ const fenceFacts = struct({ witness: name, index: uint(), messages: uint(), unco
 export type FenceFacts = ValueOf<typeof fenceFacts>
 
 /**
- * - `branch`: the newest branch that has begun at `fencingLevel`; 0 before that level.
+ * - `branch`: the newest branch that has begun at `featureLevels.fencing`; 0 before that level.
  * - `messages`, `uncopied`: see `SetMark`.
  * - `startMessages`, `startUncopied`: their values at the last start of the whole set.
  * - `relistedEra`: of the last recovery for which `Relisting` has ended.
@@ -66,7 +66,7 @@ export class SetHistory {
     this.#own.touch(row)
   }
 
-  /** The branch that marks and events name; undefined before `fencingLevel`. */
+  /** The branch that marks and events name; undefined before `featureLevels.fencing`. */
   branch(rows: RowReader): number | undefined {
     return this.#own.ofGroup(rows).branch || undefined
   }

@@ -56,7 +56,7 @@ export interface ChangeRequest {
   readonly uid: string
   readonly change: GroupChange
   readonly wallMs: number
-  /** The limit of the members. Default: the limit below `largeGroupsLevel`. */
+  /** The limit of the members. Default: the limit below `featureLevels.largeGroups`. */
   readonly membersMax?: number
 }
 

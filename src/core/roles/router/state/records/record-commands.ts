@@ -1,7 +1,7 @@
 import { list, struct, uint } from '#base/fields.ts'
 import { recordLimits, recordWrite } from '#protocol/packets/record-kinds.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { commandError, owned, ownerCommand } from '../commands/command.ts'
-import { recordQuotaLevel } from './record-counts.ts'
 
 export const recordCommands = {
   /** Executes RECORDS_WRITE. */
@@ -15,7 +15,7 @@ export const recordCommands = {
   /** Like `writeRecords`, for a write that stores a record of a collection with a quota. */
   writeCountedRecords: ownerCommand({
     number: 250,
-    level: recordQuotaLevel,
+    level: featureLevels.recordQuotas,
     names: ({ owner }) => [owner],
     layout: struct({ ...owned, ...recordWrite, quotas: list(uint(), recordLimits.changes) }),
     apply({ records }, write, entry) {

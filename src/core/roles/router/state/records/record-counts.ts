@@ -1,9 +1,6 @@
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
-/** From this feature level on, leaders apply the quotas of collections. */
-export const recordQuotaLevel = 5
-
 interface CountRow extends Row {
   count: number
 }
@@ -18,7 +15,7 @@ export const collectionPrefixOf = (key: string): string => key.slice(0, key.inde
 
 /**
  * The number of records of one owner in a collection with a quota (ADR 254). Records from before
- * `recordQuotaLevel` were not counted, so a count may be too low, but it is never too high.
+ * feature level 5 were not counted, so a count may be too low, but it is never too high.
  */
 export class RecordCounts {
   readonly #table: SlotTable<CountRow>

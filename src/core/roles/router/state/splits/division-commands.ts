@@ -1,7 +1,7 @@
 import { bool, list, struct, u16, uint } from '#base/fields.ts'
 import { session } from '#protocol/packets/layouts.ts'
 import { parseSession } from '#protocol/session.ts'
-import { splitsLevel } from '#protocol/table/feature-level.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { slotOfKey } from '#protocol/table/slot-of.ts'
 import { command } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
@@ -16,7 +16,7 @@ export const divisionCommands = {
    */
   divideGroups: command({
     number: 230,
-    level: splitsLevel,
+    level: featureLevels.splits,
     layout: struct({
       original: u16(),
       changedIndex: uint(),
@@ -41,7 +41,7 @@ export const divisionCommands = {
   /** Ends a division for which `mayEndDivision` holds. Its slots can then move. */
   endDivision: command({
     number: 231,
-    level: splitsLevel,
+    level: featureLevels.splits,
     layout: struct({ original: u16() }),
     apply(state, { original }, { rows }) {
       const { divisions, rooms } = state

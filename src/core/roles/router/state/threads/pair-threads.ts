@@ -6,8 +6,6 @@ import type { SessionRow } from '../sessions/sessions.ts'
 
 /* Threads in a conversation of two use the rows of the threads of groups (ADR 235). */
 
-export const pairThreadsLevel = 4
-
 /** The two users of a session; empty for a group. */
 export function pairOf(session: string): readonly string[] {
   const parts = parseSession(session)
