@@ -4,7 +4,6 @@ import type { JournalEvent, SinkProgress } from '@ringset/core/protocol/packets/
 import type { RoleEnv } from '@ringset/core/protocol/role.ts'
 import { RouteRole } from '@ringset/core/roles/route/route-role.ts'
 import type { EventOptions } from '@ringset/core/roles/router/router-options.ts'
-import { eventId } from '@ringset/server/services/foundation/events/event-format.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import type { Swarm } from '../swarm.ts'
 
@@ -119,7 +118,8 @@ export class SimExporter extends RouteRole {
     const fail = (problem: string): never => {
       throw new SimFailure('journal', `event ${position} of slot ${slot}, ${text}, ${problem}`)
     }
-    const id = eventId({ slot, position, item })
+    // These are the parts of the id that sinks get.
+    const id = `${slot} ${era} ${position} ${item.branch}`
     const known = this.#ids.get(id) ?? text
     if (position > 0 && fact.type !== 'gap') this.#ids.set(id, text)
     if (known !== text && fact.type !== 'gap') fail(`has the id of ${known}`)
