@@ -145,21 +145,34 @@ it('the calls with which a bot waits for events leave it its own calls', async (
   expect(new Set(own.map(({ code }) => code))).toEqual(new Set(['ok']))
 })
 
+async function findings(): Promise<unknown[]> {
+  const doctor = [builtProgram, 'doctor', '--json', '--data', node.test.directory]
+  // Another finding may be a failure, which sets the exit code.
+  const { stdout } = await promisify(execFile)(process.execPath, doctor).catch(error => error)
+  return JSON.parse(stdout).findings
+}
+
 it('the doctor names the limit, the caller and the setting', async () => {
   const token = node.test.token('flooder')
   const request = { to: 'reader', text: 'a'.repeat(600_000) }
   // The bodies that wait end with the node.
   for (let i = 0; i < 6; i++) node.post('api', token, 'send-message', request).catch(() => {})
-  const doctor = [builtProgram, 'doctor', '--json', '--data', node.test.directory]
-  const findings = async () => {
-    // Another finding may be a failure, which sets the exit code.
-    const { stdout } = await promisify(execFile)(process.execPath, doctor).catch(error => error)
-    return JSON.parse(stdout).findings
-  }
   await expect.poll(findings).toContainEqual({
     check: 'rate-limits',
     level: 'warn',
     text: expect.stringMatching(/`sentBytes`.*"flooder".*`limits.sendBytesPerSecondPerUser`/),
     remedy: expect.stringContaining('limits.sendBytesPerSecondPerUser')
   })
+})
+
+it('the doctor also names a user who creates too many groups', async () => {
+  const token = node.test.token('founder')
+  let count = 0
+  const create = () => node.post('api', token, 'create-group', { group: `founded-${count++}` })
+  await expect
+    .poll(async () => (await times(10, create)).map(({ code }) => code))
+    .toContain('TOO_MANY_NEW_GROUPS')
+  await expect
+    .poll(async () => JSON.stringify(await findings()))
+    .toMatch(/`newGroups`.*founder.*`limits.newGroupsPerHour`/)
 })

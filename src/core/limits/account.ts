@@ -98,7 +98,8 @@ export class Account {
     const { periodMs, burstMs = periodMs } = this.#owner.rule
     this.#amount = amount
     this.#rate.perSecond = ((amount || Infinity) * 1_000) / periodMs
-    this.#rate.capacity = ((amount || Infinity) * burstMs) / periodMs
+    // A bucket that cannot hold one token would refuse for ever.
+    this.#rate.capacity = Math.max(1, ((amount || Infinity) * burstMs) / periodMs)
     this.#bucket.add(amount === 0 ? Infinity : 0)
   }
 

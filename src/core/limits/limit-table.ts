@@ -25,6 +25,12 @@ const perMinute = (counts: string, setting?: string): LimitRule => ({
   ...(setting && { setting })
 })
 
+const perHour = (counts: string, setting: string): LimitRule => ({
+  counts,
+  periodMs: 3_600_000,
+  setting
+})
+
 const sendSetting = 'limits.sendBytesPerSecondPerUser'
 const workSetting = 'limits.readBytesPerSecondPerUser'
 
@@ -79,11 +85,15 @@ export const limitTable = {
   },
   downloads: perMinute('the downloads of a reader', 'files.downloadsPerMinute'),
   downloadBytes: perMinute('the bytes that a reader downloads', 'files.downloadBytesPerMinute'),
-  groupJoins: {
-    counts: 'how often a user joins one group',
-    setting: 'limits.joinsPerHour',
-    periodMs: 3_600_000
-  },
+  groupJoins: perHour('how often a user joins one group', 'limits.joinsPerHour'),
+  // These two count different conversations, so `Quotas` applies them, and not a `Limiter`.
+  newGroups: perHour('the groups that a user creates', 'limits.newGroupsPerHour'),
+  newConversations: perHour(
+    'the conversations that a user begins',
+    'limits.newConversationsPerHour'
+  ),
+  uploads: perSecond('the uploads of a user that are in progress', 1_000),
+  contentParsing: perSecond('the time for parsing the files and pages of a user', 10_000),
   groupSearches: perMinute('the searches of a user for groups'),
   profileChanges: perMinute('the changes of a profile'),
   commandReads: perMinute('the requests of a user for the commands of bots'),

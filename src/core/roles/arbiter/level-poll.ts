@@ -18,8 +18,8 @@ const firstSequence = 2 ** 46
 
 /**
  * Finds the feature level that all nodes know. While the leader knows and may raise a higher level
- * than the cluster has, it asks every node in each round. Otherwise it sends nothing. Only the answers of
- * one round count, because a node may have been downgraded since an earlier one.
+ * than the cluster has, it asks every node in each round. Otherwise it sends nothing. Only the
+ * answers of one round count, because a node may have been downgraded since an earlier one.
  */
 export class LevelPoll {
   readonly #env: RoleEnv

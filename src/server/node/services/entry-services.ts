@@ -1,3 +1,4 @@
+import { limiterEnv } from '@ringset/core/limits/limiter.ts'
 import { PublicHttpClient } from '@ringset/net/http-client.ts'
 import { botService } from '#services/features/bots/bot-service.ts'
 import { Bots } from '#services/features/bots/bots.ts'
@@ -34,7 +35,7 @@ export function entryServices(
   const examine: ExamineField = given => context.asUser(given.uid).examine(given)
   const http = new PublicHttpClient(config.outbound)
   const welcome = defaultGroups(context)
-  const parser = new ParserThread()
+  const parser = new ParserThread(limiterEnv(context))
   return [
     directoryService({ directory, config, http, log, clock, examine, welcome }),
     () => new SessionStore(records, clock.wallMs).handleExpiry(),

@@ -51,7 +51,7 @@ class FileWorld extends UserWorld {
     this.files = new Files({
       call,
       records: this.#records,
-      clock: { wallMs },
+      clock: { wallMs, nowMs: wallMs },
       metrics: noMetrics,
       config: { files: schema.parse({ reserveBytes: 0, ...settings }), nodes },
       table: () => ({ ...this.view.table!, ...this.identity }),

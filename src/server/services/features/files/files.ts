@@ -2,6 +2,7 @@ import { createHmac } from 'node:crypto'
 import type { Readable } from 'node:stream'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits/limiter.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type { FileRecord } from '@ringset/core/protocol/records/file-records.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
@@ -29,7 +30,7 @@ export interface FilesOptions extends OwnerOptions {
   /** Used unless the configuration has an S3 store. */
   readonly filesFolder: string
   readonly tokenKeys: Current<readonly Buffer[]>
-  readonly clock: Pick<Clock, 'wallMs'>
+  readonly clock: Pick<Clock, 'wallMs' | 'nowMs'>
   readonly metrics: Metrics
   /** Rejects with FILE_STORE_FAILED if the store is known to be unable to write. */
   mustAcceptUploads?(): Promise<void>
@@ -72,7 +73,7 @@ export class Files {
   readonly store: OwnedStore | undefined
   readonly #options: FilesOptions
   /** By uid. */
-  readonly #uploads = new Map<string, number>()
+  readonly #uploads: Limiter
   #uploadCount = 0
 
   constructor(options: FilesOptions) {
@@ -80,6 +81,8 @@ export class Files {
     const settings = config.files
     this.#options = options
     this.settings = settings
+    const seats = uploadLimits.uploadsPerUser
+    this.#uploads = new Limiter('uploads', limiterEnv(options), 0, { seats })
     if (settings.s3.url !== undefined) {
       this.store = new OwnedStore(new S3Store(settings.s3), true, options)
     } else if (missingFileStore(config) === undefined) {
@@ -275,19 +278,13 @@ export class Files {
 
   /** Counts an upload until the returned function is called. */
   #enter(uid: string): () => void {
-    const own = this.#uploads.get(uid) ?? 0
-    const facts = { retryAfterMs: 1_000 }
-    if (own >= uploadLimits.uploadsPerUser) {
-      throw new RingsetError('RATE_LIMITED', 'too many uploads at once', facts)
-    }
-    if (this.#uploadCount >= uploadLimits.uploads)
-      throw new RingsetError('OVERLOADED', undefined, facts)
-    this.#uploads.set(uid, own + 1)
+    const account = this.#uploads.of(uid)
+    if (account.hasSeat && this.#uploadCount >= uploadLimits.uploads)
+      throw new RingsetError('OVERLOADED', undefined, { retryAfterMs: 1_000 })
+    account.enter()
     this.#uploadCount++
     return () => {
-      const left = this.#uploads.get(uid)! - 1
-      if (left === 0) this.#uploads.delete(uid)
-      else this.#uploads.set(uid, left)
+      account.leave()
       this.#uploadCount--
     }
   }

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { noMetrics } from '@ringset/core/base/ports.ts'
 import { isQuiet } from '@ringset/core/protocol/push/quiet-hours.ts'
 import { EntryHarness, get, post } from '@ringset/test/support/entry-harness.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -21,7 +22,7 @@ const site = createServer(({ url }, response) => {
     .writeHead(pages[url!] ? 200 : 302, { 'content-type': 'text/html', location })
     .end(pages[url!])
 })
-const parser = new ParserThread()
+const parser = new ParserThread({ nowMs: () => performance.now(), metrics: noMetrics })
 const fetcherWith = (allowedNetworks: string[]) =>
   new PageFetcher(
     {

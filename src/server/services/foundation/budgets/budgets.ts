@@ -121,7 +121,7 @@ export class Budgets {
     try {
       return await read(meter)
     } finally {
-      // A body that ends early is paid for too.
+      // A body that its sender ends early is paid for too. A refused one is not.
       if (body.dueBytes > 0) await pay(this.#sent.of(uid), body)
     }
   }
@@ -131,7 +131,9 @@ export class Budgets {
     const account = this.#refusals.of(uid)
     const { debtMs } = account
     if (debtMs < refusalPauseMaxMs) account.charge(1)
-    if (debtMs > 0) await pause(Math.min(debtMs, refusalPauseMaxMs), undefined, { ref: false })
+    if (debtMs === 0) return
+    account.report('delayed')
+    await pause(Math.min(debtMs, refusalPauseMaxMs), undefined, { ref: false })
   }
 
   /** Runs the check of a limit, and delays its refusal. */

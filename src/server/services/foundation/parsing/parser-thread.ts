@@ -4,6 +4,7 @@ import { Worker } from 'node:worker_threads'
 import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
+import { Limiter, type LimiterEnv } from '@ringset/core/limits/limiter.ts'
 import type { parsers } from './parsers.ts'
 import type { ParseAnswer, ParserTable } from './serve-parsers.ts'
 
@@ -19,8 +20,6 @@ export const parsingLimits = {
   busyPercent: 10,
   /** The rest of a longer pause is the debt of the job's user, and delays no others. */
   pauseMs: 500,
-  /** Jobs of a user with more debt are refused. The debt decreases with the time. */
-  debtMs: 10_000,
   idleMs: 60_000
 }
 /** What a job costs in the queue besides its input. */
@@ -46,14 +45,15 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
   readonly #file: string
   readonly #queue = new FairQueue<Job>(16 * jobBytes)
   readonly #closing = new AbortController()
-  /** When the debt of a user ends. A new entry takes a whole pause, which bounds their number. */
-  readonly #paidAtMs = new Map<string, number>()
+  /** The milliseconds of long pauses that each user has caused. Time pays for them. */
+  readonly #debts: Limiter
   #worker: Worker | undefined
   #idleTimer: NodeJS.Timeout | undefined
   #isDraining = false
 
   /** @param file a module that calls `serveParsers`. */
-  constructor(limits = parsingLimits, file = defaultFile()) {
+  constructor(env: LimiterEnv, limits = parsingLimits, file = defaultFile()) {
+    this.#debts = new Limiter('contentParsing', env, 1_000)
     this.#limits = limits
     this.#file = file
   }
@@ -73,7 +73,7 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
     const costBytes = input.length + jobBytes
     // A dynamic threshold (Choudhury, Hahne 1998): large inputs leave room for small ones.
     if (queue.costOf(uid) + costBytes > (this.#limits.queueBytes - queue.cost) / 4)
-      throw new RingsetError('RATE_LIMITED', 'too much content is waiting to be parsed')
+      throw this.#debts.of(uid).refuse(this.#limits.timeoutMs)
     const result = await new Promise((resolve, reject) => {
       queue.add(uid, { uid, name, input, args, resolve, reject }, costBytes)
       void this.#drain()
@@ -92,13 +92,9 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
     this.#isDraining = true
     clearTimeout(this.#idleTimer)
     for (let job = this.#queue.take(); job !== undefined; job = this.#queue.take()) {
-      const retryAfterMs = Math.ceil(this.#debtMs(job.uid) - this.#limits.debtMs)
-      if (retryAfterMs > 0) {
-        job.reject(
-          new RingsetError('RATE_LIMITED', 'earlier content took too long to parse', {
-            retryAfterMs
-          })
-        )
+      const account = this.#debts.of(job.uid)
+      if (account.debtMs > 0) {
+        job.reject(account.refuse(account.debtMs))
         continue
       }
       const worker = await this.#start().catch(cause => {
@@ -107,21 +103,11 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
       if (worker === undefined) continue
       const busyMs = await this.#run(worker, job)
       const restMs = busyMs * (100 / this.#limits.busyPercent - 1)
-      if (restMs > this.#limits.pauseMs) this.#charge(job.uid, restMs)
+      if (restMs > this.#limits.pauseMs) this.#debts.of(job.uid).charge(restMs)
       await pause(Math.min(restMs, this.#limits.pauseMs), this.#closing.signal)
     }
     this.#isDraining = false
     this.#idleTimer = setTimeout(() => void this.#stop(), this.#limits.idleMs).unref()
-  }
-
-  #debtMs(uid: string): number {
-    return Math.max(0, (this.#paidAtMs.get(uid) ?? 0) - performance.now())
-  }
-
-  #charge(uid: string, durationMs: number): void {
-    for (const user of this.#paidAtMs.keys())
-      if (this.#debtMs(user) === 0) this.#paidAtMs.delete(user)
-    this.#paidAtMs.set(uid, performance.now() + this.#debtMs(uid) + durationMs)
   }
 
   async #start(): Promise<Worker> {

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
 import { brotliCompressSync, constants, deflateSync, gzipSync } from 'node:zlib'
+import { noMetrics } from '@ringset/core/base/ports.ts'
 import type { faultyParsers } from '@ringset/test/support/faulty-parsers.ts'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { answerSummary, pageSummary } from './page-summary.ts'
@@ -11,6 +12,7 @@ describe('the thread', () => {
   const none = Buffer.alloc(0)
   function threadWith(limits: Partial<typeof parsingLimits>) {
     const thread = new ParserThread<typeof faultyParsers>(
+      { nowMs: () => performance.now(), metrics: noMetrics },
       { ...parsingLimits, timeoutMs: 600_000, busyPercent: 100, ...limits },
       join(import.meta.dirname, '../../../../../test/support/faulty-parsers.ts')
     )

@@ -57,6 +57,7 @@ export class Quotas {
     const count = (this.#counts.get(account) ?? 0) + keys.length
     if (count > limit) {
       this.#env.metrics.count('router_quota_refusals_total')
+      this.#env.metrics.limited(ofGroup ? 'newGroups' : 'newConversations', uid, 'refused')
       return ofGroup ? 'TOO_MANY_NEW_GROUPS' : 'TOO_MANY_NEW_CONVERSATIONS'
     }
     this.#counts.set(account, count)
