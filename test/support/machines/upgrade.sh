@@ -2,6 +2,7 @@
 # `archives` has the unpacked archives `previous` and `next`.
 source /mnt/ringset/test/support/machines/helpers.sh
 export RINGSET_DATA=deploy
+ringset() { archives/next/ringset "$@"; }
 fact() { ringset status --json | node -p "const status = JSON.parse(fs.readFileSync(0)); $1"; }
 upgraded() { fact "status.nodes.filter(node => node.knownLevel > $level).length"; }
 backups() { ringset backup list --json | node -p 'JSON.parse(fs.readFileSync(0)).backups.length'; }

@@ -6,7 +6,8 @@
 # A machine has its own network, /etc, /run, /tmp and /var/lib. `ssh`, `sudo`, `systemctl` and
 # `journalctl` are the stand-ins in this folder. The operator trusts FOLDER/public-ca.pem.
 # If the file FOLDER/systemd exists, each machine runs the real systemd instead of the last two.
-# If FOLDER/archives exists, each machine also has its own /opt and /usr/local/bin.
+# If FOLDER/archives exists, `ringset` is not on the PATH, and each machine has its own /opt and
+# /usr/local/bin.
 # If FOLDER/debian links to a Debian root, each machine boots its own copy of that.
 set -eu
 repository=$1 node=$2 folder=$3 script=$4 seconds=$5
@@ -20,7 +21,7 @@ mount --bind "$repository" /mnt/ringset
 mount --bind "$folder" /mnt/operator
 touch /mnt/bin/node
 mount --bind "$node" /mnt/bin/node
-ln -s /mnt/ringset/dist/bin/ringset.js /mnt/bin/ringset
+[[ -e $folder/archives ]] || ln -s /mnt/ringset/dist/bin/ringset.js /mnt/bin/ringset
 for name in ssh sudo systemctl journalctl; do
   install -m 755 "/mnt/ringset/test/support/machines/$name.sh" "/mnt/bin/$name"
 done
