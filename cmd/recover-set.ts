@@ -15,6 +15,8 @@ export interface RecoverOptions extends JsonOptions {
   readonly acceptLoss?: true
 }
 
+const repeatRemovals =
+  'Repeat these actions after the recovery: the audit log of the console, and `operator_action` in the logs of the nodes, list those of operators.'
 const folders =
   'never start them again, but keep their folders: they may hold data that the other sets lack'
 
@@ -52,6 +54,7 @@ export async function recoverSet(
   const carried = await slowOperator.recover(plan, work)
   const again = `ringset set recover ${id} --from ${survivor.replica} --accept-loss`
   const facts = { survivor, others }
+  if (plan.fence) note(`bans, deactivations and erasures in ${id} may be undone. ${repeatRemovals}`)
   await leaveCluster(scene, id, { startMs, again, carried, facts, folders }, options)
 }
 
@@ -92,7 +95,9 @@ export function recoveryLines(plan: RecoveryPlan, nodes: readonly string[]): str
 function countedLoss({ messages, uncopied }: NonNullable<RecoveryPlan['fence']>): string[] {
   return [
     `The set lacks at least ${counted(messages, 'acknowledged message')}. Lost: ${uncopied}, in conversations without a member in another set. Taken from the copies in other sets: ${messages - uncopied}.`,
-    'Its other changes since the older copy are lost, such as bans, read positions and accounts.'
+    'Its other changes since the older copy are lost, such as read positions and new accounts.',
+    'Files that were sent since then can no longer be downloaded if their conversation is in this set, even if their messages are kept.',
+    `Its users who were banned, deactivated or erased since then can sign in again, and old passwords are valid again. ${repeatRemovals}`
   ]
 }
 

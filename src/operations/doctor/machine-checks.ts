@@ -152,7 +152,9 @@ export function forgottenNodes(folder: DataFolder, config: ClusterConfig): Findi
   const forgotten = existsSync(root) ? readdirSync(root).filter(id => !known.has(id)) : []
   if (forgotten.length === 0) return []
   const text = `${root} has folders of nodes that are not in the configuration: ${forgotten.join(', ')}`
-  return [warn('data-folder', text, 'delete them after their sets or replicas were removed')]
+  const remedy =
+    'delete them after their sets or replicas were removed; move those of a recovered set elsewhere, and keep them'
+  return [warn('data-folder', text, remedy)]
 }
 
 function freeBytesAt(path: string): number {

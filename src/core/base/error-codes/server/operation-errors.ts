@@ -167,7 +167,7 @@ export const operationErrors = {
   LOSS_NOT_ACCEPTED: refusal(
     165,
     'The command may lose acknowledged messages and needs explicit consent.',
-    'Read the output of the command, switch off the machines that it names, and repeat it with `--accept-loss`.'
+    'Read the output of the command, switch off the machines that it names as not responding, and repeat it with `--accept-loss`.'
   ),
   HISTORY_INVALID: refusal(
     120,
