@@ -41,7 +41,7 @@ export interface UpgradePlan {
   readonly versions: readonly { id: string; from: string; to: string }[] | undefined
   /** The present feature level. */
   readonly level: number
-  /** The level that all nodes know now, and after the restarts. The latter is unknown like `versions`. */
+  /** The level that all nodes know now, and after the restarts if `versions` is known. */
   readonly knownLevelBefore: number
   readonly knownLevel: number | undefined
 }
