@@ -77,7 +77,7 @@ export class Limiter {
         this.#scheduleTurn()
       },
       report: ({ caller }, action) =>
-        env.metrics.limited(name, rule.hidesCallers ? '' : caller, action),
+        env.metrics.limited(name, rule.hidesCallers ? '' : caller.split('\n', 1)[0]!, action),
       refusal: retryAfterMs =>
         new RingsetError('RATE_LIMITED', `the limit on ${rule.counts} is reached`, { retryAfterMs })
     }
@@ -86,7 +86,7 @@ export class Limiter {
   /**
    * The account of a caller, up to date. An unused account may be forgotten, so do not keep one
    * beyond the present turn unless it has a seat or a waiter.
-   * @param caller its length must be bounded.
+   * @param caller its length must be bounded. Reports show only its first line.
    * @param amount replaces that of the limiter, for a caller whose work never waits.
    */
   of(caller: string, amount = present(this.#amount)): Account {

@@ -93,7 +93,7 @@ export const limits = z.strictObject({
   joinsPerHour: count({
     range: { initial: 5, min: 0, max: 100_000 },
     about:
-      'How often per hour one user may join the same group, or ask to. Admins and back ends can always add the user. 0 turns the limit off.',
+      'How often per hour one user may join the same group, or ask to, and how often one member may add the same user. Admins and back ends can always add the user. 0 turns the limit off.',
     tradeOff: 'Each join and each departure is an event for all members.',
     isSettable: true
   }),

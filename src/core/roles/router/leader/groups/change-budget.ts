@@ -22,7 +22,7 @@ export class ChangeBudget {
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
   readonly #storage: StorageQuota
-  /** The recent joins, by group and joining user. */
+  /** The recent joins, by group, joining user and adding member. */
   readonly #joins: Limiter
 
   constructor(parts: RouterParts, limits: RouterLimits, storage: StorageQuota) {
@@ -64,7 +64,8 @@ export class ChangeBudget {
     const isLimitedAdd = change.action === 'add' && member(uid)?.role === 'member'
     for (const one of new Set(change.action === 'join' ? [uid] : isLimitedAdd ? change.uids : [])) {
       if (isSettled && isPresent(member(one))) continue
-      const key = `${one} in ${session}`
+      // A member must not use up the joins of the user whom it adds.
+      const key = isLimitedAdd ? `${uid} adding ${one} to ${session}` : `${one} in ${session}`
       if (this.#joins.of(key).tryTake() > 0) {
         giveBack()
         return 'TOO_MANY_JOINS'

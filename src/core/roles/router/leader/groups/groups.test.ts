@@ -427,10 +427,17 @@ describe('the budget for events', () => {
       expect(made.change(bob, 'leave')).toBe('changed')
     }
     expect(made.change(bob, 'join')).toBe('TOO_MANY_JOINS')
-    expect(made.change(cid, 'add', { uids: [bob] })).toBe('TOO_MANY_JOINS')
     expect(made.change(bob, 'join', {}, 1_002)).toBe('changed')
     expect(made.change(stranger, 'join')).toBe('changed')
     expect(made.change(owner, 'add', { uids: [bob] })).toBe('changed')
+  })
+
+  it('limits a member who adds a user repeatedly, but not that user', () => {
+    const made = open({ joinsPerHour: 1 })
+    expect(made.change(cid, 'add', { uids: [bob] })).toBe('changed')
+    expect(made.change(bob, 'leave')).toBe('changed')
+    expect(made.change(cid, 'add', { uids: [bob] })).toBe('TOO_MANY_JOINS')
+    expect(made.change(bob, 'join')).toBe('changed')
   })
 
   it.each([local, bob])('ends at the quota of the user', uid => {
