@@ -83,12 +83,11 @@ export class SocketPacer {
     this.#limiter = new Limiter('parsing', env, parsingLimits.msPerSecond)
   }
 
-  /** Returns the stream that the parser must read. A proxy is not paced. */
+  /** Returns the stream that the parser must read. A proxy takes turns too, but has no rate. */
   pace(socket: Socket, { network, exempt }: ClientOrigin): Socket {
-    if (exempt) return socket
     const create = () =>
       new Turns(
-        () => this.#limiter.of(network),
+        () => this.#limiter.of(network, exempt ? 0 : parsingLimits.msPerSecond),
         () => this.#turns.delete(network)
       )
     const enqueue = (paced: PacedSocket) => getOrInsert(this.#turns, network, create).enqueue(paced)
