@@ -172,7 +172,7 @@ function effectLines(plan: TenantPlan): string[] {
           `they were of the removed tenant ${formerTenant}, and keep their sign-ins and messages; it needs --yes`
         ]),
     ...(joins && isIsolated
-      ? ['an incoming webhook stops if its creator or its group joins; create it again']
+      ? ['an incoming webhook stops if only its creator or only its group joins']
       : []),
     ...listed('these existing settings apply to the tenant', plan.inheritedSettings),
     ...(joins ? [] : ['the team links of the tenant are deleted']),

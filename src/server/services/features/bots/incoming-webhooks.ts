@@ -205,11 +205,8 @@ export class IncomingWebhooks {
     let manager: string | undefined
     if (role && !hasBan) {
       const isActive = ofManager === 'active' || ofManager === 'unknown'
-      const { config, directory, asUser } = this.#context
-      // A new tenant can separate the creator from the group.
-      const isSeparated =
-        config.cluster.isolateTenants && directory.prefixOf(managedBy) !== directory.prefixOf(group)
-      if (isActive && !isSeparated && (await asUser(managedBy).roleIn(group))) manager = managedBy
+      const mayPost = isActive && !this.#isSeparated(managedBy, group)
+      if (mayPost && (await this.#context.asUser(managedBy).roleIn(group))) manager = managedBy
       // The creator knows the address. It must not outlast a ban, or the creator's membership.
       else if (!isActive || managedBy !== createdBy) manager = await this.#activeAdmin(group)
     }
