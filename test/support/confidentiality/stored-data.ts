@@ -12,7 +12,7 @@ const unmarked = {
     ...words(`ownership division counters gaps outbox inbox targets change-count branches transfers
       journal-settings journal-limits journal-aside clock counts-bytes record-due record-count
       record-writes era former-logs expiry slot-retention archive-use restriction-count sequence
-      erasures postponed-erasures`),
+      erasures postponed-erasures history witnessed`),
     ...records(`informed-set index-change file-store file-sweep sms-budget stopped-task bot-cursor
       bot-delivery push-keys local-push-keys`)
   ],
