@@ -57,9 +57,11 @@ describe.each(isLongRun ? withServices : withServices.slice(0, -1))('version %s'
     const step = new SecondFactor(entry, ticket)
     await step.prove({ code: secrets.recoveryCode })
     await using mei = await connect({ entry, ...(await step.finish()) })
-    await expect(mei.send({ to: 'deactivated' }, 'x')).rejects.toMatchObject({
-      code: 'USER_DEACTIVATED'
-    })
+    // If a set answers late, the message is repeated, and its refusal becomes CANCELLED.
+    let code = 'CANCELLED'
+    while (code === 'CANCELLED')
+      code = await mei.send({ to: 'deactivated' }, 'x').then(String, error => error.code)
+    expect(code).toBe('USER_DEACTIVATED')
     await expect(test.client('banned').connect()).rejects.toMatchObject({ code: 'BANNED' })
     for (const key of [secrets.apiKey, secrets.botKey])
       expect(
