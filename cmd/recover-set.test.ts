@@ -81,10 +81,11 @@ afterEach(() => {
 
 describe('ringset set recover', () => {
   it('counts the loss of a fenced set, and names the sets that it waits for', () => {
-    const fence = { witness: 's1', index: 900, messages: 40, uncopied: 10 }
+    const fence = { witness: 's1', index: 900, messages: 40, uncopied: 10, accepted: 7 }
     const text = recoveryLines({ ...plan, fence, awaited: ['s3'] }, []).join('\n')
     expect(text).toContain('Set s2 is fenced')
     expect(text).toMatch(/at least 40 acknowledged messages\. Lost: 10, .* other sets: 30\./)
+    expect(text).toContain('accepted up to 7 messages after it went back')
     expect(text).toContain('Set s3 has no leader')
   })
 

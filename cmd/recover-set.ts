@@ -91,10 +91,13 @@ export function recoveryLines(plan: RecoveryPlan, nodes: readonly string[]): str
   ]
 }
 
-/** The counts are from the last position that a witness knows, so they are lower bounds. */
-function countedLoss({ messages, uncopied }: NonNullable<RecoveryPlan['fence']>): string[] {
+/** The loss is counted up to the last position that a witness knows, so it is a lower bound. */
+function countedLoss(fence: NonNullable<RecoveryPlan['fence']>): string[] {
+  const { messages, uncopied, accepted } = fence
+  const forked = `The set accepted up to ${counted(accepted, 'message')} after it went back, possibly with numbers that it had used before. Devices that were connected to it since the older copy get a reset.`
   return [
     `The set lacks at least ${counted(messages, 'acknowledged message')}. Lost: ${uncopied}, in conversations without a member in another set. Taken from the copies in other sets: ${messages - uncopied}.`,
+    ...(accepted > 0 ? [forked] : []),
     'Its other changes since the older copy are lost, such as read positions and new accounts.',
     'Files that were sent since then can no longer be downloaded if their conversation is in this set, even if their messages are kept.',
     `Its users who were banned, deactivated or erased since then can sign in again, and old passwords are valid again. ${repeatRemovals}`

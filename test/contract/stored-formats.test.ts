@@ -562,6 +562,7 @@ routerScript.push(
     messages: [stored(1, 'fay')]
   }),
   step('relisted', { era: 2 }),
+  step('setUnchecked', { isUnchecked: true }),
   step('fence', { witness: 's2', lost: mark })
 )
 

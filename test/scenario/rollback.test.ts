@@ -32,6 +32,12 @@ describe('a set whose replicas all start from older disks', () => {
     expect(verdict.marks['diverged message stored again']).toBeGreaterThan(0)
   })
 
+  it.each(sample([3, 6, 7], 1))('resets devices whose cursors hide a fork, seed %s', seed => {
+    const verdict = rolledBack(seed, 'isolated')
+    mustPass(verdict)
+    expect(verdict.marks['reset instead of a diverged message']).toBeGreaterThan(0)
+  })
+
   it.each(sample([2, 3, 4], 0))('is recovered while other leaders crash, seed %s', seed => {
     let crashes = 0
     const verdict = rolledBack(seed, 'isolated', world =>

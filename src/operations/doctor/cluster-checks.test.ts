@@ -215,7 +215,7 @@ describe('the checks of a cluster', () => {
   })
 
   it('report a fenced set and its remedy', () => {
-    const fence = { witness: 's2', index: 9, messages: 3, uncopied: 1 }
+    const fence = { witness: 's2', index: 9, messages: 3, uncopied: 1, accepted: 0 }
     const say = (status: NodeStatus): NodeStatus => {
       return { ...status, routers: status.routers.map(own => ({ ...own, fence })) }
     }

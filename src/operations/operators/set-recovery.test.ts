@@ -15,7 +15,7 @@ const ring = (...ids: string[]): string[] =>
     ids.map(id => ({ id, weight: 1 }))
   )
 
-const fence = { witness: 's1', index: 12, messages: 5, uncopied: 2 }
+const fence = { witness: 's1', index: 12, messages: 5, uncopied: 2, accepted: 0 }
 
 /** The report of replica 1, 2 or 3 of s2; null: it does not respond. */
 type Said = Partial<ReplicaStatus> | null

@@ -12,6 +12,10 @@ export interface Rollback {
   readonly setId: string
   readonly hasHappened: boolean
   acknowledged(session: string, msgid: number, message: number): boolean
+  /** A device has received the message with this number. */
+  received(device: string, message: number): void
+  /** A device has got the report of a rollback. */
+  reset(device: string): void
 }
 
 /**

@@ -48,6 +48,7 @@ export const markNames = [
   'outdated set fenced',
   'outdated set acknowledged in isolation',
   'diverged message stored again',
+  'reset instead of a diverged message',
   // Routers
   'proposal dropped by a leader change',
   'late repeat answered as before',

@@ -346,13 +346,14 @@ it('takes the slots of the first table once, and only its own', () => {
   )
   const world = new RouterWorld(table, ['s1'])
   const group = world.groups.get('s1')!
-  // The slots with the branch, and the time of the leader.
-  expect(group.proposals()).toHaveLength(2)
+  // The slots with the branch. This world does not wait for witnesses, so the leader then notes
+  // that it serves unchecked, and that this has ended, together with its time.
+  expect(group.proposals()).toHaveLength(3)
   world.lead('s1', 2)
   world.adopt(table)
   world.pass(100)
-  // Only the branch of the new leader.
-  expect(group.proposals()).toHaveLength(3)
+  // Only the branch of the new leader, and those two notes again.
+  expect(group.proposals()).toHaveLength(6)
   const [mine] = uidsOf(table, 's1', 1) as [string]
   const asked = world.ask('router/s1/2', 'LOOKUP', { uids: [mine] }, world.routedBy(mine))
   expect(asked.kind).toBe('LOOKUP_OK')

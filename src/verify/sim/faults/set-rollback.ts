@@ -20,6 +20,8 @@ const lostMs = 2_000
 const downMs = 1_000
 /** Users write to the outdated set for this time. It is longer than the wait for witnesses. */
 const outdatedMs = 6_000
+/** This share of the devices is offline from the rollback of an isolated set to its recovery. */
+const absentShare = 0.3
 
 /**
  * An operator restores snapshots of the disks of all replicas of one set, and later recovers that
@@ -27,6 +29,7 @@ const outdatedMs = 6_000
  *
  * The checks: the set acknowledges no message if it can reach the other groups (`fence`), and the
  * recovery keeps each message that the snapshots or another set have (`copies`, `recovery`).
+ * A device gets each message that the set has acknowledged in isolation, or a reset (`recovery`).
  */
 export class SetRollback {
   readonly setId: string
@@ -41,6 +44,10 @@ export class SetRollback {
   readonly #homed = new Set<string>()
   /** Session and number of the messages that the isolated set has acknowledged. */
   readonly #diverged: { session: string; message: number }[] = []
+  /** Device and number of the messages that were received. */
+  readonly #received = new Set<string>()
+  /** The devices that have got the report of a rollback. */
+  readonly #reset = new Set<string>()
   #restoredAtMs = Number.POSITIVE_INFINITY
 
   /** Schedules the snapshots. @param faultMs the duration of the faults. */
@@ -80,6 +87,14 @@ export class SetRollback {
     throw new SimFailure('fence', text)
   }
 
+  received(device: string, message: number): void {
+    this.#received.add(`${device} ${message}`)
+  }
+
+  reset(device: string): void {
+    this.#reset.add(device)
+  }
+
   /** Rolls the set back and recovers it. Call it after the end of the faults. */
   run(): void {
     const world = this.#world
@@ -92,6 +107,10 @@ export class SetRollback {
     this.#until('the cluster does not serve', () => this.#restores.length > 0 && isServing())
     this.#write(lostMs)
     this.#until('the cluster does not serve', isServing)
+    // These devices never connect to the outdated set, which would refute their marks.
+    const isIsolated = world.swarm.rollback === 'isolated'
+    const absent = world.devices.filter(() => isIsolated && this.#random.float() < absentShare)
+    for (const device of absent) device.stop()
     this.#restore()
     this.#write(outdatedMs)
     this.#isolate(false)
@@ -103,6 +122,7 @@ export class SetRollback {
       recoverSet(world, this.setId, nodeId)
       return this.#view().set(this.setId) === undefined
     })
+    for (const device of absent) device.start()
     // A session of which no copy was left has no messages that a device could wait for.
     for (const session of this.#homed) world.rewind(session, this.#kept.get(session) ?? 0)
     kernel.runUntil(kernel.nowMs() + lostMs)
@@ -120,8 +140,22 @@ export class SetRollback {
       if (found.some(({ msgid }) => msgid >= eraMessages)) {
         this.#world.marks.hit('diverged message stored again')
       }
-      if (found.length > 0) continue
-      throw new SimFailure('recovery', `${session} lacks the acknowledged message ${message}`)
+      if (found.length === 0) {
+        throw new SimFailure('recovery', `${session} lacks the acknowledged message ${message}`)
+      }
+      this.#checkDevices(session, message)
+    }
+  }
+
+  #checkDevices(session: string, message: number): void {
+    const members = this.#world.members(session)
+    for (const { uid, name } of this.#world.devices) {
+      if (!members.includes(uid) || this.#received.has(`${name} ${message}`)) continue
+      if (!this.#reset.has(name)) {
+        const text = `${name} has got neither message ${message} of ${session} nor a reset`
+        throw new SimFailure('recovery', text)
+      }
+      this.#world.marks.hit('reset instead of a diverged message')
     }
   }
 

@@ -230,6 +230,7 @@ export class SimDevice implements ClientEnd {
   #judge(received: Packet): void {
     const { accessWatch } = this.#world
     if (received.kind === 'CONNECTED' && received.payload.isRolledBack) {
+      this.#world.rollback?.reset(this.name)
       if (this.#world.rollback?.hasHappened) return
       throw new SimFailure('rollback', `${this.name} got the report of a rollback without one`)
     }
@@ -390,6 +391,7 @@ export class SimDevice implements ClientEnd {
       return 'done'
     }
     this.#judgeTime(session, message)
+    this.#world.rollback?.received(name, numberIn(body))
     const identity = { msgid, clientMsgId: numberIn(body), sender, senderDevice }
     this.#world.sendingOrder.stored(`${sender}/${senderDevice}`, session, numberIn(body), msgid)
     const value = { uid, device: deviceId, session, ...identity, ...contentOf(type, body) }

@@ -13,6 +13,7 @@ import type { RowPage } from '#raft/replica/store.ts'
 import { holdExpiry, readBase } from '../leader/channels/base-pieces.ts'
 import { headerOf } from '../leader/replies.ts'
 import type { SharedPorts } from '../leader/shared-ports.ts'
+import { forkedLog } from '../state/branches.ts'
 import { isCommandError } from '../state/commands/command.ts'
 import { listingRows, slotGroupRows } from '../state/groups/group-copies.ts'
 import { isPiece } from '../state/retention/bases.ts'
@@ -257,6 +258,7 @@ export class SlotSource {
     const prefix = slotPrefix(request.payload.slot)
     const { slot, after } = request.payload
     const rows: Answer['rows'] = move === 'copied' && after === '' ? this.#unloggedRows(slot) : []
+    const forked = move === 'copied' ? this.#forkedRow(slot) : undefined
     const ranges = this.#ports.parts.machine.catalog
       .namesOf(move)
       .filter(kind => kind !== slotGroupRows.name || !this.#mayBeUndivided())
@@ -265,18 +267,48 @@ export class SlotSource {
       take: (_, [key, value]) => {
         rows.push({ key, value })
       },
-      answer: next => ({ rows, next })
+      answer: next => {
+        if (forked === undefined) return { rows, next }
+        const others = rows.filter(({ key }) => key !== forked.key)
+        return { rows: next === '' ? [...others, forked] : others, next }
+      }
     })
+  }
+
+  /**
+   * The former logs of a slot whose set has served after it went back in time. They make the new
+   * set report a rollback to each device that has been in either history (ADR 321).
+   */
+  #forkedRow(slot: number): Answer['rows'][number] | undefined {
+    const { env, machine, rows } = this.#ports.parts
+    const forkIndex = this.#ports.survives() ? machine.history.forkIndex(rows) : undefined
+    if (forkIndex === undefined) return undefined
+    const source = this.#loggedSlot(slot)
+    // The slot may have left the set and returned to it in the lost entries.
+    const epochs = [env.table().owner(slot)!.slotEpoch]
+    const state = machine.ownership.state(rows, source)
+    if (state === 'owned' || state === 'sealed') {
+      epochs.unshift(machine.ownership.slotEpoch(rows, source))
+    }
+    const logs = epochs.map(epoch => forkedLog(epoch, machine.branches.all(rows), forkIndex))
+    return machine.formerLogs.extendedRow(rows, { slot, source }, logs)
   }
 
   /** What a slot would have inherited, if the survivor of a lost set lacks its split. */
   #unloggedRows(slot: number): Answer['rows'] {
+    const { machine, rows } = this.#ports.parts
+    const source = this.#loggedSlot(slot)
+    return source === slot ? [] : inheritedRows(machine.catalog, rows, source, slot)
+  }
+
+  /** The slot itself, or the one that contains it if the log lacks its split. */
+  #loggedSlot(slot: number): number {
     const { env, machine, rows } = this.#ports.parts
     const table = env.table().table!
     const logged = Math.max(slotTotal(machine.ownership.space(rows)), table.slotCount)
     let source = slot
     while (source >= logged) source = parentSlot(source, table)
-    return source === slot ? [] : inheritedRows(machine.catalog, rows, source, slot)
+    return source
   }
 
   /**

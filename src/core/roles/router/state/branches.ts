@@ -1,5 +1,7 @@
 import { id48, list, struct, uint, type ValueOf } from '#base/fields.ts'
 import type { LogMark, Position } from '#protocol/packets/layouts.ts'
+import { encodeRow } from '#raft/replica/row-format.ts'
+import { slotRowKey } from './rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { GroupTable, type RowReader, SlotTable } from './rows/row-table.ts'
 
@@ -79,8 +81,36 @@ export class Branches extends GroupTable<BranchesRow> {
 
 const formerLog = struct({ slotEpoch: uint(), sealIndex: uint(), branches: branchList })
 
+type FormerLog = ValueOf<typeof formerLog>
+
+const format = {
+  name: 'former-logs',
+  version: 1,
+  codec: struct({ logs: list(formerLog) })
+} as const
+
 interface FormerLogsRow extends Row {
-  logs: readonly ValueOf<typeof formerLog>[]
+  logs: readonly FormerLog[]
+}
+
+/** An aborted move may have left an entry with the same epoch, which the new one replaces. */
+function withLog(logs: readonly FormerLog[], log: FormerLog): readonly FormerLog[] {
+  const earlier = logs.filter(({ slotEpoch }) => slotEpoch !== log.slotEpoch)
+  const branches = log.branches.slice(-formerKept.branches)
+  return [...earlier, { ...log, branches }].slice(-formerKept.logs)
+}
+
+/**
+ * The former log of a set that has used msgids twice. It ends where the two histories part, and so
+ * refutes the marks of both: a device that stayed connected has replaced its mark in the lost
+ * history by one in the fork.
+ * @param forkIndex see `SetHistory.forkIndex`.
+ */
+export function forkedLog(slotEpoch: number, all: BranchList, forkIndex: number): FormerLog {
+  const common = all.filter(({ firstIndex }) => firstIndex < forkIndex)
+  // No mark names the branch 0. The empty entry of a term precedes the branch of that term.
+  const end = { id: 0, firstIndex: Math.max(0, forkIndex - 2) }
+  return { slotEpoch, sealIndex: Number.MAX_SAFE_INTEGER, branches: [...common, end] }
 }
 
 /**
@@ -90,14 +120,13 @@ interface FormerLogsRow extends Row {
 export class FormerLogs extends SlotTable<FormerLogsRow> {
   constructor(catalog: RowCatalog) {
     super(catalog, {
-      name: 'former-logs',
-      version: 1,
+      ...format,
       move: 'copied',
       of: 'slot',
       inheritedId: String,
       extraBytes: row => 64 * formerKept.branches * row.logs.length,
       blank: key => ({ key, dirty: false, logs: [] }),
-      ...storedAs(struct({ logs: list(formerLog) }))
+      ...storedAs(format.codec)
     })
   }
 
@@ -105,14 +134,24 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
    * Stores the branches of this set in a slot that it has sealed. Below feature level 5 there are
    * none.
    */
-  sealed(rows: RowReader, slot: number, log: ValueOf<typeof formerLog>): void {
+  sealed(rows: RowReader, slot: number, log: FormerLog): void {
     if (log.branches.length === 0) return
     const row = this.ofSlot(rows, slot, `${slot}`)
-    // An aborted move may have left an entry with the same epoch, which the new one replaces.
-    const earlier = row.logs.filter(({ slotEpoch }) => slotEpoch !== log.slotEpoch)
-    const branches = log.branches.slice(-formerKept.branches)
-    row.logs = [...earlier, { ...log, branches }].slice(-formerKept.logs)
+    row.logs = withLog(row.logs, log)
     this.touch(row)
+  }
+
+  /**
+   * The stored row of a slot with further logs, for a survivor, which cannot change its rows.
+   * @param source the slot that has the row here: `slot`, or the one from which it was split.
+   */
+  extendedRow(
+    rows: RowReader,
+    { slot, source }: { readonly slot: number; readonly source: number },
+    added: readonly FormerLog[]
+  ): { key: string; value: Buffer } {
+    const logs = added.reduce(withLog, this.ofSlot(rows, source, `${source}`).logs)
+    return { key: slotRowKey(slot, format.name, `${slot}`), value: encodeRow(format, { logs }) }
   }
 
   /** Whether a former set of the slot has other entries at the place of the mark. */

@@ -1,7 +1,10 @@
 import { codeOf } from '@ringset/test/support/codes.ts'
+import { route } from '@ringset/test/support/router-entries.ts'
 import { twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
+import type { Position } from '#protocol/packets/layouts.ts'
+import type { Packet } from '#protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '#protocol/session.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
 
@@ -32,6 +35,34 @@ class World extends RouterWorld {
 
   get fence() {
     return this.leader('s1').router.status().fence
+  }
+
+  /** Registers a device of Ann in the set that has her slot. */
+  connect(highWaterMark?: Position) {
+    const { endpoint } = this.leader(this.view.owner(this.view.slotOf(ann))!.setId)
+    const request = { uid: ann, route: route({ connSeq: ++this.#ids }), issuedAtMs: 2 ** 48 }
+    const answer = this.ask(endpoint, 'REGISTER', { ...request, highWaterMark }, this.routedBy(ann))
+    return (answer as Packet<'REGISTER_OK'>).payload
+  }
+
+  /** Gives s1 up, and moves the slot of Ann to s2. */
+  recover(): void {
+    const { epoch, sets } = table.table!
+    const lost = sets.map(set =>
+      set.id === 's1' ? { ...set, state: 'lost' as const, routers: set.routers.slice(0, 1) } : set
+    )
+    this.groups.get('s1')!.lead(0)
+    this.adopt(compileTable({ ...table.table!, epoch: epoch + 1, sets: lost }))
+    this.move(ann, 's2')
+  }
+
+  /** Runs `whileCut` while s1 reaches no witness. */
+  isolate(whileCut: () => void): void {
+    this.cutOff('s2')
+    this.cut.add('arbiter/1')
+    whileCut()
+    this.cut.clear()
+    this.pass(3_000)
   }
 
   cutOff(setId: string): void {
@@ -104,6 +135,51 @@ describe('a set that has gone back in time', () => {
     expect(world.fence).toBeDefined()
     restoreNewest()
     expect(world.send(guest)).toBe(2)
+  })
+})
+
+describe('the recovery of a fenced set', () => {
+  /** A set with the marks of a device from before its snapshot, and from after it. */
+  function outdated() {
+    const world = new World()
+    const common = world.connect().position
+    const restore = world.snapshot('s1')
+    world.send(bob)
+    const lost = world.connect().position
+    world.pass(1_200)
+    return { world, common, lost, restore }
+  }
+
+  it.each([1, 2])('refutes the marks of both histories of a fork, after %s starts', starts => {
+    const { world, common, lost, restore } = outdated()
+    const marks = [common, lost]
+    world.isolate(() => {
+      restore()
+      world.pass(waitMs + 200)
+      expect(world.send(bob)).toBe(1)
+      marks.push(world.connect().position)
+      if (starts === 2) world.snapshot('s1')()
+    })
+    expect(world.fence).toMatchObject({ accepted: 1 })
+    world.recover()
+    expect(marks.map(mark => world.connect(mark).isRolledBack)).toEqual([undefined, true, true])
+  })
+
+  it('resets no device without a fork, although an earlier start was unchecked', () => {
+    const world = new World()
+    world.isolate(() => {
+      world.snapshot('s1')()
+      world.pass(waitMs + 200)
+      expect(world.send(bob)).toBe(1)
+    })
+    const restore = world.snapshot('s1')
+    world.send(bob)
+    const lost = world.connect().position
+    world.pass(1_200)
+    restore()
+    expect(world.fence).toMatchObject({ accepted: 0 })
+    world.recover()
+    expect(world.connect(lost).isRolledBack).toBeUndefined()
   })
 })
 

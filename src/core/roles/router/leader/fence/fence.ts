@@ -47,6 +47,9 @@ export class Fence {
   #isLeading = false
   #hasProof = false
   #isReported = false
+  /** The wait of this leader has ended without the answers of all witnesses. */
+  #hasGivenUp = false
+  #isProposingCheck = false
   /** The end of the wait for the witnesses; 0 if the leader does not wait. */
   #waitsUntilMs = 0
 
@@ -68,6 +71,7 @@ export class Fence {
     this.#isLeading = leading
     this.#hasProof = false
     this.#isReported = false
+    this.#hasGivenUp = false
     this.#questions.clear()
     this.#proofs.clear()
     this.#ofArbiters = new ArbiterWitness(parts, this.#arbiters)
@@ -93,6 +97,7 @@ export class Fence {
     this.#update()
     if (!this.#branchStart.isWitnessed) return restMs
     this.#proposeProofs()
+    this.#proposeCheck()
     for (const setId of this.#otherSets()) this.#ask(setId, nowMs)
     this.#ofArbiters.ask(this.mark(), this.state === 'waiting' ? firstPauseMs : markReportMs)
     return this.state === 'waiting' ? 0 : restMs
@@ -201,6 +206,28 @@ export class Fence {
     }
   }
 
+  /** Logs whether the set serves unchecked, so that a further start does not hide this one. */
+  #proposeCheck(): void {
+    if (this.state !== 'open' || this.#isProposingCheck) return
+    const { proposals, parts } = this.#ports
+    const wasUnchecked = parts.machine.history.isUnchecked(parts.rows)
+    const isUnchecked = (wasUnchecked || this.#hasGivenUp) && this.#silent().length > 0
+    if (!isUnchecked) this.#hasGivenUp = false
+    const writer = isUnchecked === wasUnchecked ? undefined : proposals.open()
+    if (writer === undefined) return
+    this.#isProposingCheck = true
+    writeCommand(writer, 'setUnchecked', { isUnchecked })
+    proposals.own(() => {
+      this.#isProposingCheck = false
+    })
+  }
+
+  /** The witnesses that have not answered in this term. */
+  #silent(): string[] {
+    const sets = this.#otherSets().filter(id => !this.#questions.get(id)?.hasAnswer)
+    return this.#ofArbiters.hasAnswered ? sets : [...sets, 'arbiters']
+  }
+
   #update(): void {
     const { env, machine, rows, setId } = this.#ports.parts
     const facts = this.#isLeading ? machine.history.fence(rows) : undefined
@@ -219,11 +246,11 @@ export class Fence {
     if (env.table().table === undefined)
       this.#waitsUntilMs = env.nowMs() + this.#ports.limits.witnessWaitMs
     if (!this.#isEnabled()) return false
-    const silent = this.#otherSets().filter(id => !this.#questions.get(id)?.hasAnswer)
-    if (!this.#ofArbiters.hasAnswered) silent.push('arbiters')
+    const silent = this.#silent()
     if (silent.length > 0 && env.nowMs() < this.#waitsUntilMs) return true
     const hasWaited = this.state === 'waiting' && silent.length > 0
     if (hasWaited) env.log.warn('set_serves_unchecked', { setId, silent: silent.join(' ') })
+    this.#hasGivenUp = silent.length > 0
     this.#waitsUntilMs = 0
     this.#warmUp.isWarm = true
     return false

@@ -329,6 +329,7 @@ export function announce(
   isContent = false
 ): void {
   const { slot, session, latest: msgid } = row
+  state.history.noteMsgid(entry.rows)
   if (targetSets.length > 0)
     state.queue(entry.rows, row, msgid, platformBytes.slice(stored, 1, stored.length), targetSets)
   state.journal.add(entry, slot, { type: 'message', session, msgid })

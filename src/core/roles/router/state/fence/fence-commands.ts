@@ -13,7 +13,18 @@ export const fenceCommands = {
     layout: struct({ id: id48(), isStart: bool() }),
     apply({ branches, history, index }, { id, isStart }, { rows }) {
       branches.begin(rows, id, index)
-      history.begin(rows, id, isStart)
+      history.begin(rows, id, index, isStart)
+      return {}
+    }
+  }),
+
+  /** The set begins to serve without the answers of all witnesses, or has got the last of them. */
+  setUnchecked: command({
+    number: 227,
+    level: featureLevels.fencing,
+    layout: struct({ isUnchecked: bool() }),
+    apply({ history }, { isUnchecked }, { rows }) {
+      history.setUnchecked(rows, isUnchecked)
       return {}
     }
   }),

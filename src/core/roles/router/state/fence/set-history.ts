@@ -1,4 +1,4 @@
-import { id48, optional, struct, uint, type ValueOf } from '#base/fields.ts'
+import { bool, id48, optional, struct, uint, type ValueOf } from '#base/fields.ts'
 import { name } from '#protocol/packets/layouts.ts'
 import {
   marksIn,
@@ -16,14 +16,31 @@ import { GroupTable, type RowReader } from '../rows/row-table.ts'
  * - `index`: the set had committed this entry, and lacks it now. 0 if the entry is unknown.
  * - `messages`: the set had accepted at least this many messages that it lacks now.
  * - `uncopied`: those of them that no other set has got.
+ * - `accepted`: the set has accepted at most this many messages since it went back.
  */
-const fenceFacts = struct({ witness: name, index: uint(), messages: uint(), uncopied: uint() })
+const fenceFacts = struct({
+  witness: name,
+  index: uint(),
+  messages: uint(),
+  uncopied: uint(),
+  accepted: uint()
+})
 export type FenceFacts = ValueOf<typeof fenceFacts>
+
+/**
+ * The earliest start of the whole set at which it may have gone back in time. That is the last
+ * start, unless the set has served since an earlier one without the answers of all witnesses.
+ * - `index`: the first entry of its branch.
+ * - `messages`: the count of the set at that entry.
+ * - `hasAssigned`: the set has assigned a msgid since, to a message of any kind.
+ */
+const suspectStart = struct({ index: uint(), messages: uint(), hasAssigned: bool() })
 
 /**
  * - `branch`: the newest branch that has begun at `featureLevels.fencing`; 0 before that level.
  * - `messages`, `uncopied`: see `SetMark`.
  * - `startMessages`, `startUncopied`: their values at the last start of the whole set.
+ * - `isUnchecked`: the set has served after a start, and not all witnesses have answered since.
  * - `relistedEra`: of the last recovery for which `Relisting` has ended.
  */
 const historyFields = struct({
@@ -32,6 +49,8 @@ const historyFields = struct({
   uncopied: uint(),
   startMessages: uint(),
   startUncopied: uint(),
+  suspectStart,
+  isUnchecked: bool(),
   relistedEra: uint(),
   fence: optional(fenceFacts)
 })
@@ -47,7 +66,16 @@ export class SetHistory {
     this.#own = new GroupTable<HistoryRow>(catalog, {
       name: 'history',
       version: 1,
-      blank: key => ({ key, dirty: false, branch: 0, relistedEra: 0, ...counts, fence: undefined }),
+      blank: key => ({
+        key,
+        dirty: false,
+        branch: 0,
+        ...counts,
+        suspectStart: { index: 0, messages: 0, hasAssigned: false },
+        isUnchecked: false,
+        relistedEra: 0,
+        fence: undefined
+      }),
       ...storedAs(historyFields)
     })
     this.#others = new GroupTable<Row & WitnessedMarks>(catalog, {
@@ -59,11 +87,40 @@ export class SetHistory {
   }
 
   /** @param isStart the replicas have started since the last branch, possibly from older disks. */
-  begin(rows: RowReader, branch: number, isStart: boolean): void {
+  begin(rows: RowReader, branch: number, index: number, isStart: boolean): void {
     const row = this.#own.ofGroup(rows)
     row.branch = branch
     if (isStart) Object.assign(row, { startMessages: row.messages, startUncopied: row.uncopied })
+    if (isStart && !row.isUnchecked && row.fence === undefined) {
+      row.suspectStart = { index, messages: row.messages, hasAssigned: false }
+    }
     this.#own.touch(row)
+  }
+
+  /** Whether the set has served after a start, and not all witnesses have answered since. */
+  isUnchecked(rows: RowReader): boolean {
+    return this.#own.ofGroup(rows).isUnchecked
+  }
+
+  setUnchecked(rows: RowReader, isUnchecked: boolean): void {
+    this.#own.touch(Object.assign(this.#own.ofGroup(rows), { isUnchecked }))
+  }
+
+  /** Notes that the set has assigned a msgid. */
+  noteMsgid(rows: RowReader): void {
+    const row = this.#own.ofGroup(rows)
+    if (row.branch === 0 || row.suspectStart.hasAssigned) return
+    row.suspectStart = { ...row.suspectStart, hasAssigned: true }
+    this.#own.touch(row)
+  }
+
+  /**
+   * The first index of the branch in which a fenced set may have begun to use msgids again.
+   * Undefined if the set is not fenced, or has assigned no msgid since it went back.
+   */
+  forkIndex(rows: RowReader): number | undefined {
+    const { fence, suspectStart } = this.#own.ofGroup(rows)
+    return fence !== undefined && suspectStart.hasAssigned ? suspectStart.index : undefined
   }
 
   /** The branch that marks and events name; undefined before `featureLevels.fencing`. */
@@ -100,7 +157,8 @@ export class SetHistory {
       witness: index > known.index ? witness : known.witness,
       index: Math.max(known.index, index),
       messages: Math.max(known.messages, messages - row.startMessages),
-      uncopied: Math.max(known.uncopied, uncopied - row.startUncopied)
+      uncopied: Math.max(known.uncopied, uncopied - row.startUncopied),
+      accepted: row.messages - row.suspectStart.messages
     }
     this.#own.touch(row)
   }
