@@ -145,6 +145,8 @@ export function slotsOnTheirWay(world: World): string | undefined {
     for (const { group, replicaId, api } of node.replicas) {
       const role = node.roles.get(routerEndpoint(group, replicaId))
       if (!(role instanceof Router) || !api.leading()) continue
+      // A recovered set has left the table, and never ends the moves of its snapshot.
+      if (world.rollback?.hasHappened && world.rollback.setId === group) continue
       const slot = role.unsettledSlots()[0]
       if (slot !== undefined) return `slot ${slot} is not settled at ${node.nodeId}`
       // No outbox may still have messages.
