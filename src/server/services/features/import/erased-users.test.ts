@@ -53,3 +53,12 @@ it.for(['fails', 'ends with its process'])('repeats it after a long write that %
   await pass(taskRetryMs)
   expect([repeated, store.stored.size]).toEqual([['bob'], 0])
 })
+
+it('leaves no timer after a write that throws before its first step', async () => {
+  const { erased } = importing()
+  const write = (): never => {
+    throw new Error('a malformed request')
+  }
+  await expect(erased.around(write)).rejects.toThrow('a malformed request')
+  expect(vi.getTimerCount()).toBe(0)
+})

@@ -53,7 +53,12 @@ export class ErasedUsers {
     const postpone = () => pMap(lists, store, requestsAtOnce)
     await postpone()
     const timer = setInterval(() => postpone().catch(() => {}), taskRetryMs / 3)
-    const result = await write().finally(() => clearInterval(timer))
+    let result: T
+    try {
+      result = await write()
+    } finally {
+      clearInterval(timer)
+    }
     await pMap(await this.check(), uid => asBackend().eraseUser(uid), requestsAtOnce)
     await pMap(lists, uids => tasks.delete(uids[0]!, key), requestsAtOnce)
     return result
