@@ -179,6 +179,10 @@ it('an attempt to join shows no more than the group permits', { timeout }, async
   const reads = operations.filter(onlyReads)
   await Promise.all([...people, world.owner].map(caller => attack(caller, reads)))
   expect(takeLeaks()).toEqual([])
+  await expect
+    .poll(() => [...deviceOf(world.people.stranger).eventTypes])
+    .toEqual(expect.arrayContaining(['conversation', 'update', 'presence', 'profile']))
+  expect(takeLeaks()).toEqual([])
   const labelsOf = (caller: Caller) => [...world.markers.seenBy(caller)].map(({ label }) => label)
   expect(labelsOf(world.people.stranger)).toContain('file content')
   expect(labelsOf(world.owner)).toContain(`text of ${world.people.stranger.name}`)

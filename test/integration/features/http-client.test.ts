@@ -228,7 +228,7 @@ describe('sync', () => {
     const { event, data } = (await stream.next()).value!
     expect([event, JSON.parse(data!)]).toMatchObject([
       'problem',
-      { code: 'SYNC_INTERRUPTED', retry: true }
+      { code: 'SYNC_INTERRUPTED', retry: true, reason: 'replaced' }
     ])
   })
 
@@ -289,6 +289,125 @@ describe('sync', () => {
     await expect.poll(() => bot.post('get-key', {})).toMatchObject({ status: 401 })
     await api.sendMessage({ from: 'ann', to: uid, text: 'secret' })
     expect((await stream.next()).value!.data).toContain('API_KEY_INVALID')
+  })
+})
+
+describe('sync with include', () => {
+  const wishes = { include: ['conversations'] }
+
+  /** Calls until an answer has such an event. Returns that answer and the position before it. */
+  async function until(user: HttpUser, from: string, wanted: object, request = {}, url = near) {
+    for (let since = from; ; ) {
+      const answer = await user.sync({ ...wishes, ...request, since }, url)
+      const matches = (event: SyncEvent) => expect.objectContaining(wanted).asymmetricMatch(event)
+      if (answer.events.some(matches)) return { ...answer, since }
+      since = answer.next
+    }
+  }
+  const stateWith = (fields: object) => ({ conversation: expect.objectContaining(fields) })
+
+  it.for(['near', 'far'])('repeats the changes of a lost answer at the %s server', async id => {
+    const [uid, peer] = [`sue-${id}`, `tom-${id}`]
+    const [sue, tom] = [new HttpUser(uid), new HttpUser(peer)]
+    const first = await sue.sync({ ...wishes, waitSeconds: 0 })
+    expect(first).toMatchObject({ events: [{ type: 'outdated' }], isCurrent: true })
+    await tom.call('send-message', { to: uid, text: 'a' })
+    await sue.call('send-message', { to: peer, text: 'b', clientId: 7 }, { key: '' })
+    let { next } = await until(sue, first.next, { type: 'message', clientId: 7 })
+    for (const [user, method, request, state] of [
+      [sue, 'mark-read', { to: peer, msgid: 2 }, { readTo: 2, unread: 0 }],
+      [tom, 'mark-read', { to: uid, msgid: 2 }, { peerReadTo: 2 }],
+      [
+        sue,
+        'update-conversation',
+        { to: peer, settings: { pinned: true } },
+        { settings: { pinned: true } }
+      ]
+    ] as const) {
+      await user.call(method, request)
+      const lost = await until(sue, next, stateWith(state))
+      const again = await until(sue, lost.since, stateWith(state), {}, id === 'near' ? near : far)
+      expect(again.events.map(({ type }) => type)).toEqual(['conversation'])
+      next = again.next
+    }
+  })
+
+  it('gives a change together with its message and its conversation, and only on request', async () => {
+    const una = new HttpUser('una')
+    const { msgid } = await api.sendMessage({ from: 'shop', to: 'una', text: 'a' })
+    const { next } = await una.sync({ ...wishes, waitSeconds: 0 })
+    const plain = (await una.sync({ device: 'plain', waitSeconds: 0 })).next
+    await una.call('update-conversation', { to: 'shop', settings: { archived: true } })
+    await api.editMessage({ from: 'shop', to: 'una', msgid, text: 'b' })
+    const { events } = await until(una, next, { type: 'edit' })
+    expect(events.slice(0, 2)).toMatchObject([
+      { type: 'edit' },
+      { type: 'update', target: msgid, message: { text: 'b' } }
+    ])
+    const answer = await una.sync({ device: 'plain', since: plain })
+    expect(answer).toEqual({ events: [events[0]], next: expect.any(String) })
+  })
+
+  it('gives a changed profile, also after a lost answer', async () => {
+    const vic = new HttpUser('vic')
+    const request = { include: ['profiles'], watch: ['wes'] }
+    const named = (name: string) => ({ profile: expect.objectContaining({ name }) })
+    await api.updateProfile({ uid: 'wes', name: 'Wes' })
+    const lost = await until(vic, '', named('Wes'), request)
+    const { next } = await until(vic, lost.since, named('Wes'), request)
+    await api.updateProfile({ uid: 'wes', name: 'Wesley' })
+    const { events } = await until(vic, next, named('Wesley'), request, far)
+    expect(events.map(({ from }) => from)).toContain('wes')
+  })
+
+  it.for(['near', 'far'])('tells a poller that one at the %s server has replaced it', async id => {
+    const xia = new HttpUser(`xia-${id}`)
+    const { next: since } = await xia.sync({ poller: 'old', waitSeconds: 0 })
+    const newer = { poller: 'new', since, waitSeconds: 0 }
+    await xia.sync(newer, id === 'near' ? near : far)
+    await expect
+      .poll(() => xia.call('sync', { device: 'd', poller: 'old', since, waitSeconds: 1 }))
+      .toMatchObject({ code: 'DEVICE_REPLACED', status: 409, retry: false })
+    await api.sendMessage({ from: 'shop', to: `xia-${id}`, text: 'a' })
+    expect(textsOf(await xia.sync({ poller: 'new', since }))).toEqual(['a'])
+  })
+
+  it('gives a passive device the counts of a large group, and its messages while it shows it', async () => {
+    const yan = new HttpUser('yan')
+    const members = ['yan', ...Array.from({ length: 5_000 }, (_, i) => `crowd-${i}`)]
+    await api.createGroup({ group: 'crowd', owner: 'zed', members })
+    const passive = { passive: true, deviceClass: 'mobile' }
+    const first = await yan.sync({ ...wishes, ...passive, waitSeconds: 0 })
+    const [{ devices } = { devices: [] }] = (await api.getUsers({ uids: ['yan'] })).users
+    expect(devices).toMatchObject([{ deviceClass: 'mobile' }])
+    const hidden = await api.sendMessage({ from: 'zed', group: 'crowd', text: 'hidden' })
+    const { events, next } = await until(
+      yan,
+      first.next,
+      { type: 'skip', lastMsgid: hidden.msgid },
+      passive
+    )
+    expect(events.map(({ type }) => type)).not.toContain('message')
+    expect(events.at(-1)).toMatchObject({ conversation: { unread: 1, latest: { text: 'hidden' } } })
+    const showing = { ...passive, shown: [hidden.session] }
+    const shown = await yan.sync({ ...wishes, ...showing, since: next, waitSeconds: 0 })
+    await api.sendMessage({ from: 'zed', group: 'crowd', text: 'shown' })
+    await until(yan, shown.next, { message: expect.objectContaining({ text: 'shown' }) }, showing)
+  })
+
+  it('compresses a large answer only for a client that accepts it', async () => {
+    await api.sendMessage({ from: 'shop', to: 'zoe', text: 'long '.repeat(1_000) })
+    const encodingFor = async (accepted: string) => {
+      const headers = {
+        authorization: `Bearer ${cluster.token('zoe')}`,
+        'accept-encoding': accepted
+      }
+      const answer = await fetch(`${near}/v1/list-conversations`, { method: 'POST', headers })
+      expect(await answer.json()).toHaveProperty('conversations.0.latest.text.length', 5_000)
+      return answer.headers.get('content-encoding')
+    }
+    const offers = ['gzip, br', 'identity', 'gzip;q=0']
+    expect(await Promise.all(offers.map(encodingFor))).toEqual(['gzip', null, null])
   })
 })
 

@@ -20,8 +20,8 @@ import { unansweredKinds } from '../access-probes.ts'
 import { RawMqtt } from '../mqtt.ts'
 import { frameOf, RawPeer } from '../raw-peer.ts'
 import type { Operation } from './operations.ts'
-import { ownSession } from './requests.ts'
-import type { Caller, World } from './world.ts'
+import { ownSession, syncIncludes } from './requests.ts'
+import { type Caller, friend, victim, type World } from './world.ts'
 
 /** The ports that serve each family of operations. */
 export const portsOf = {
@@ -44,6 +44,8 @@ const answerTimeoutMs = 30_000
 let lastNumber = Date.now()
 
 export class Device {
+  /** The types of the events that `listen` has got from `Sync`. */
+  readonly eventTypes = new Set<string>()
   readonly #world: World
   readonly #caller: Caller
   readonly #links = new Map<Port, GatewayLink>()
@@ -57,7 +59,7 @@ export class Device {
     this.#caller = caller
   }
 
-  /** Opens an event stream and an MQTT connection with each kind of subscription. */
+  /** Opens an event stream, a loop of `Sync`, and MQTT with each kind of subscription. */
   async listen(): Promise<void> {
     const { uid, secret } = this.#caller
     const { ports, places, room } = this.#world
@@ -66,6 +68,7 @@ export class Device {
     void (async () => {
       for await (const chunk of body!) this.#examine('the event stream', Buffer.from(chunk))
     })().catch(() => {})
+    void this.#poll().catch(() => {})
     const login = { username: uid, password: Buffer.from(secret) }
     this.#mqtt = new RawMqtt((await this.#world.gatewayOf(uid)).mqttPort, login)
     this.#mqtt.socket.on('data', (chunk: Buffer) => this.#examine('MQTT', chunk))
@@ -79,6 +82,29 @@ export class Device {
     ]) {
       for (const filter of [topic, `json/${topic}`])
         await this.#overMqtt(mqtt => mqtt.subscribe(filter))
+    }
+  }
+
+  /** Asks for all events, watches the victim, and claims to show the places. */
+  async #poll(): Promise<void> {
+    const { ports, groups } = this.#world
+    const shown = groups.slice(0, 32).map(({ session }) => session)
+    const wishes = { include: syncIncludes, watch: [victim, friend], passive: true, shown }
+    for (let since: string | undefined; ; ) {
+      const answer = await fetch(`http://127.0.0.1:${ports.api}/v1/sync`, {
+        method: 'POST',
+        headers: this.#headers(),
+        body: JSON.stringify({ device: 'states', since, ...wishes }),
+        signal: this.#aborter.signal
+      })
+      const text = await answer.text()
+      this.#examine('the states of Sync', Buffer.from(text))
+      const { events = [], next = since, retry } = JSON.parse(text)
+      if (!answer.ok && !retry) return
+      for (const { type } of events) this.eventTypes.add(type)
+      since = next
+      // The pause lets one answer carry many events.
+      await pause(retryMs)
     }
   }
 

@@ -73,6 +73,8 @@ export class Filler {
     const { pair, groups } = this.#world
     for (const place of [pair, ...groups.filter(isActive)]) {
       await this.#victim.send(place.session, this.#text('text', place))
+      // A new member gets the reaction, and `Sync` then reads its older target for that member.
+      await this.#victim.react(place.session, place.targets[0]!.msgid, '🔔')
     }
     await this.#writeToRoom()
   }

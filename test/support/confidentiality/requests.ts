@@ -35,6 +35,9 @@ export const ownSession = ({ uid }: Caller): string => p2pSession(uid || victim,
  */
 type Values = (scene: Scene) => readonly unknown[]
 
+/** All further events of `Sync`. */
+export const syncIncludes = ['conversations', 'typing', 'presence', 'profiles']
+
 let lastNumber = Date.now()
 const unique: Values = () => [++lastNumber]
 const always =
@@ -68,6 +71,7 @@ const values: Readonly<Record<string, Values>> = {
   session: ({ session }) => [session],
   place: ({ session }) => [session],
   sessions: ({ session }) => [[session]],
+  'CONVERSATIONS.sessions': optional(({ session }) => [[session]]),
   cursors: ({ session }) => [[{ session, msgid: 0 }]],
   to: always(undefined),
   msgid: msgids,
@@ -84,6 +88,7 @@ const values: Readonly<Record<string, Values>> = {
     { text, replyTo: place.targets[0]!.msgid, thread: place.targets[0]!.msgid }
   ]),
   'SendMessages.messages': ({ uid, session, text }) => [[{ from: uid, session, text }]],
+  'UpdateConversation.settings': always({ pinned: true }),
   settings: ({ text }) => [{ title: text }],
   device: always('laptop'),
   deviceId: always(victimDevice),
@@ -92,6 +97,9 @@ const values: Readonly<Record<string, Values>> = {
   limit: always(50),
   pageSize: always(undefined),
   waitSeconds: always(0),
+  include: optional(always(syncIncludes)),
+  watch: always([victim, friend]),
+  'Sync.shown': ({ session }) => [[session]],
   clientMsgId: unique,
   nonce: unique,
   type: always('text/plain'),
@@ -200,7 +208,7 @@ const plainFields = new Set(
   description open archived former firstPosition lastPosition messageCount skipped schemes
   sdkVersion environment rotates deviceKey deviceName ifNew isSaved hours link url download hasVideo
   number hasEncoder hasFailed pieces received action generation feed sdp showsText type
-  disposition expires reader`.split(/\s+/)
+  disposition expires reader deviceClass poller passive typing clientId knownChecksum`.split(/\s+/)
 )
 
 /** The holder of such a secret is no outsider, so the requests have a wrong one or none. */

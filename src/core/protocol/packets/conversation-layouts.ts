@@ -27,6 +27,8 @@ export const conversationLimits = {
   pins: 20,
   /** Replies of one thread on the routers. */
   replies: 5_000,
+  /** Conversations in one page of the list. */
+  listedAtOnce: 200,
   /** Threads in the list of a user. */
   listedThreads: 1_000,
   /** Users whom one user has blocked. */

@@ -14,6 +14,7 @@ import {
 } from '#base/fields.ts'
 import { appendOrder } from '../message-order.ts'
 import { shareMax } from '../share.ts'
+import { conversationLimits } from './conversation-layouts.ts'
 import { request } from './kind.ts'
 import {
   body,
@@ -140,12 +141,18 @@ export const requestKinds = {
   /**
    * The sessions of a user, the one with the newest message first. `after`, `next`: where the page
    * begins and where the next one does, empty at the beginning and the end. `total`: the number of
-   * all sessions of the user.
+   * all sessions of the user. With `sessions`, the page has those of them that are in the list, in
+   * their order. `next` is then the first one that did not fit, and `total` is 0.
    */
   ...request(
     'CONVERSATIONS',
     48,
-    struct({ uid, limit: uint(), after: place }),
+    struct({
+      uid,
+      limit: uint(),
+      after: place,
+      sessions: added(optional(list(session, conversationLimits.listedAtOnce)), undefined)
+    }),
     struct({ conversations: list(conversation, hardLimits.listItems), next: place, total: uint() }),
     fromUsers
   ),

@@ -27,7 +27,9 @@ const mqttSession = z.object({
   /** Identifies the positions that an HTTP client has confirmed: their number and their hash. */
   revision: z.object({ count: z.number(), digest: z.string() }).optional(),
   /** After a reset, the HTTP client may already have the messages up to this time. */
-  skipToMs: z.number().optional()
+  skipToMs: z.number().optional(),
+  /** The last programs that have polled with the name of an HTTP client, the present one last. */
+  pollers: z.array(z.string()).optional()
 })
 
 export type SessionValue = z.infer<typeof mqttSession>

@@ -50,7 +50,9 @@ export const featureLevels = {
 
   // Unreleased.
   /** Outdated sets are fenced, and a recovery reads the copies of all sets. */
-  fencing: 7
+  fencing: 7,
+  /** CONVERSATIONS reads given sessions, and routers accept the signals of users from services. */
+  syncStates: 7
 } as const
 
 /** The highest feature level that this program knows. */

@@ -47,6 +47,25 @@ const privacyPatch = fields({
 /** A change names the version that it is based on, and is repeated if there is a newer one. */
 const attemptsMax = 8
 
+/**
+ * Retries a change of settings until they have its values. Rejects with FEATURE_DISABLED,
+ * OVERLOADED, and the errors of `attempt`.
+ * @param attempt sends SETTINGS with the newest version that it knows.
+ */
+export async function storeSettings(
+  { clearedTo = 0, notify, ...flags }: ConversationPatch,
+  attempt: () => Promise<ReadState>
+): Promise<void> {
+  for (let count = 0; count < attemptsMax; count++) {
+    const state = await attempt()
+    const isCleared = (state.settings?.clearedTo ?? 0) >= Math.min(clearedTo, state.latest)
+    const hasLevel = flags.muted === undefined || state.settings?.notify === notify
+    if (isCleared && hasLevel && hasValues(state.settings, flags)) return
+  }
+  // A node of 1.1.0 ignores the level.
+  throw new RingsetError(notify ? 'FEATURE_DISABLED' : 'OVERLOADED')
+}
+
 /** Changes the settings of conversations and the privacy settings, and knows the blocked users. */
 export class Preferences {
   /** Complete after `loadBlocked`. Each change creates a new set. */
@@ -61,19 +80,14 @@ export class Preferences {
     this.#options = options
   }
 
-  async changeSettings(session: string, patch: ConversationPatch, options: CallOptions) {
+  changeSettings(session: string, patch: ConversationPatch, options: CallOptions): Promise<void> {
     const { uid, call, versionOf, onState } = this.#options
-    const { clearedTo = 0, notify, ...flags } = patch
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    return storeSettings(patch, async () => {
       const request = { uid: uid(), session, version: versionOf(session), patch }
       const state = await call('SETTINGS', request, options)
       onState(state)
-      const isCleared = (state.settings?.clearedTo ?? 0) >= Math.min(clearedTo, state.latest)
-      const hasLevel = flags.muted === undefined || state.settings?.notify === notify
-      if (isCleared && hasLevel && hasValues(state.settings, flags)) return
-    }
-    // A node of 1.1.0 ignores the level.
-    throw new RingsetError(notify ? 'FEATURE_DISABLED' : 'OVERLOADED')
+      return state
+    })
   }
 
   /** An empty patch only reads. */

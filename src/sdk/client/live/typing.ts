@@ -1,10 +1,11 @@
 import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 
 /** A user counts as typing for this time after each signal. */
-const typingMs = 5_000
+export const typingMs = 5_000
 /** While the user types, one signal is sent per interval. */
 const intervalMs = 3_000
-const signals = { begin: 'typing', end: 'typing-end' } as const
+/** The names of the signals. */
+export const typingSignals = { begin: 'typing', end: 'typing-end' } as const
 
 /** Who is typing in one conversation, and the signals of this user. */
 export class Typing {
@@ -23,7 +24,7 @@ export class Typing {
     const sinceMs = performance.now() - this.#sentAtMs
     if (isTyping ? sinceMs < intervalMs : sinceMs >= typingMs) return
     this.#sentAtMs = isTyping ? performance.now() : Number.NEGATIVE_INFINITY
-    this.#send(isTyping ? signals.begin : signals.end)
+    this.#send(isTyping ? typingSignals.begin : typingSignals.end)
   }
 
   /** This user has sent a message, which ends the typing without a signal. */
@@ -32,8 +33,8 @@ export class Typing {
   }
 
   received(uid: string, name: string): void {
-    if (name === signals.end) this.remove(uid)
-    if (name !== signals.begin) return
+    if (name === typingSignals.end) this.remove(uid)
+    if (name !== typingSignals.begin) return
     const timer = this.#timers.get(uid)
     if (timer === undefined && this.#timers.size >= groupLimits.signalMembers) return
     clearTimeout(timer)

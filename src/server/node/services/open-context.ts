@@ -19,10 +19,14 @@ export function openContext(
 ): ServiceContext {
   const { records, budgets, link } = routes
   const backend = new NodeBackend(link, (name, kind, payload) => routes.call(name, kind, payload))
+  const signal: ServiceContext['signal'] = payload =>
+    uncharged(() => postSignal(link.env, link.route, payload))
   const gateway = new UserGateway({
     env: link.env,
+    metrics,
     config,
     backend,
+    signal,
     callLogic: (...request) => routes.callLogic(...request),
     async examine(uid, { field, place, text }) {
       if (text === '' || !hookWants(config.hook, field ? 'field' : 'message', uid)) return text
@@ -51,6 +55,6 @@ export function openContext(
     asUser: uid => new UserCalls(gateway, uid),
     isDrained: () => isDrained(keeper.view().table, node.id),
     asBackend: () => backend,
-    signal: payload => uncharged(() => postSignal(link.env, link.route, payload))
+    signal
   }
 }

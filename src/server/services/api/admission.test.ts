@@ -8,7 +8,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Budgets } from '../foundation/budgets/budgets.ts'
 import { keyShape, rulesOf, userShape } from './admission.ts'
-import { binaryAnswers, encodeAnswer, jsonAnswers } from './answer-pieces.ts'
+import { binaryAnswers, encodeAnswer, jsonAnswers } from './answers/answer-pieces.ts'
 import { binaryRequests, jsonRequests } from './wire.ts'
 
 const fieldsOf = (message: DescMessage): DescMessage['fields'] =>

@@ -25,7 +25,7 @@ import { botKeyPrefix } from '../features/bots/bots.ts'
 import type { AuditLog } from '../foundation/audit/audit-log.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
 import type { CallWork } from '../foundation/budgets/call-work.ts'
-import { type AnswerFormat, encodeAnswer } from './answer-pieces.ts'
+import { type AnswerFormat, encodeAnswer } from './answers/answer-pieces.ts'
 import {
   BotCallers,
   type CallClass,

@@ -22,7 +22,7 @@ import {
 } from '@ringset/net/rpc/grpc-guards.ts'
 import { grpcPathOf, type Plain } from '@ringset/net/rpc/plain.ts'
 import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
-import { binaryAnswers } from './answer-pieces.ts'
+import { binaryAnswers } from './answers/answer-pieces.ts'
 import { requestBytes } from './callers.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import { Http2Frames } from './http2-frames.ts'

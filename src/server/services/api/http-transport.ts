@@ -6,7 +6,8 @@ import { stopPacing } from '@ringset/net/clients/paced-socket.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { packagePath } from '#config/package-path.ts'
 import type { InputMeter } from '../foundation/budgets/budgets.ts'
-import { jsonAnswers } from './answer-pieces.ts'
+import { jsonAnswers } from './answers/answer-pieces.ts'
+import { compressed } from './answers/compression.ts'
 import { requestBytes } from './callers.ts'
 import { type Dispatcher, type Outcome, pathOf } from './dispatcher.ts'
 import { problemOf, retryAfterOf } from './problem.ts'
@@ -71,7 +72,7 @@ export function httpTransport(dispatcher: Dispatcher, hold: Hold): RequestListen
           return readBody(request, meter)
         }
       })
-      respond(response, outcome)
+      respond(response, await compressed(method, request, response, outcome))
       // The rest of a refused body is discarded.
       request.resume()
     }

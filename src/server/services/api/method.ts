@@ -2,6 +2,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { AnswerKind, PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type { FileRecord } from '@ringset/core/protocol/records/file-records.ts'
 import { groupSession, namesOfSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import { hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import type { ApiRequest, ApiResponse, MethodName } from '@ringset/net/rpc/api-calls.ts'
 import type { SmsGateway } from '../adapters/sms/sms-gateway.ts'
@@ -132,6 +133,11 @@ export type Methods = {
 export function requireIsolation({ caller, config }: Call): void {
   if (caller.key?.tenant && !config.cluster.isolateTenants)
     throw new RingsetError('TENANT_NOT_ISOLATED')
+}
+
+/** Throws FEATURE_DISABLED. @param level one of `featureLevels`. */
+export function requireLevel({ table }: Call, level: number): void {
+  if (!hasLevel(table().table, level)) throw new RingsetError('FEATURE_DISABLED')
 }
 
 /** Throws BAD_REQUEST. */

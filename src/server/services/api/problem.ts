@@ -43,6 +43,7 @@ export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
   409: [
     'IDEMPOTENCY_KEY_IN_USE',
     'SYNC_INTERRUPTED',
+    'DEVICE_REPLACED',
     'HANDLER_REFUSED',
     'ACCOUNT_EXISTS',
     'GROUP_EXISTS',
@@ -84,7 +85,8 @@ export function problemOf(thrown: unknown): Plain<Problem> {
   // Texts about the cluster can name its processes and addresses.
   const detail = status < 500 && code === error.code ? error.message : summary
   const text = { type: `urn:ringset:error:${code}`, title: summary, detail, remedy }
-  const reason = code === 'HANDLER_REFUSED' ? String(error.facts.reason) : undefined
+  const hasReason = code === 'HANDLER_REFUSED' || code === 'SYNC_INTERRUPTED'
+  const reason = hasReason ? error.facts.reason?.toString() : undefined
   return {
     ...text,
     status,

@@ -24,6 +24,8 @@ const rules: { readonly [Name in MethodName]?: readonly [readonly Principal[], O
   listReactors: [both, 'uid'],
   listMessages: [both, 'uid'],
   listConversations: [both, 'uid'],
+  updateConversation: [both, 'uid'],
+  sendTyping: [both, 'uid'],
   listThreads: [both, 'uid'],
   followThread: [both, 'uid'],
   markRead: [both, 'uid'],
@@ -74,7 +76,8 @@ export function checkAsUser(
     throw new RingsetError('FORBIDDEN', `with this ${secret}, ${field} must be ${uid}`)
   }
   // Bots of version 1.1.0 send without a key.
-  if (principal === 'user' && method.localName === 'sendMessage' && idempotencyKey === undefined) {
+  const hasKey = (idempotencyKey ?? Reflect.get(request, 'clientId')) !== undefined
+  if (principal === 'user' && method.localName === 'sendMessage' && !hasKey) {
     const text = 'a message needs the header Idempotency-Key, with the same value in each retry'
     throw new RingsetError('BAD_REQUEST', text)
   }

@@ -7,7 +7,7 @@ import type { Connection } from '../connections/connection.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
 
 /** Average rate of one user over all connections of the gateway, and the longest burst. */
-const signalsPerSecond = 2
+export const signalsPerSecond = 2
 
 /**
  * Forwards the signals of users once. Signals above the limit of their user are dropped without an

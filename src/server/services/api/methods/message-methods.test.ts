@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Call, Method } from '../method.ts'
-import { messageMethods } from './message-methods.ts'
+import { methods } from './methods.ts'
 
 const place = { uid: 'ann', group: 'team' }
 
@@ -18,6 +18,6 @@ it.each([
   }
   // A call without `asBackend` fails in another way if a method uses that.
   const call = { actor, caller: { actsAs: 'ann' } } as unknown as Call
-  const method: Method<never, object> = messageMethods[name]
-  await expect(method.run(request as never, call)).rejects.toThrow(`the actor sends ${kind}`)
+  const method = methods[name] as Method<object, object>
+  await expect(method.run(request, call)).rejects.toThrow(`the actor sends ${kind}`)
 })

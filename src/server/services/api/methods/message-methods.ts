@@ -1,21 +1,17 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Body } from '@ringset/core/protocol/content/content-types.ts'
 import { fileLimits, isFileId } from '@ringset/core/protocol/files.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
 import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
 import { searchLimits } from '@ringset/core/protocol/packets/user-data-kinds.ts'
-import {
-  checkUid,
-  isGroup,
-  namesOfSession,
-  parseSession,
-  peerOf
-} from '@ringset/core/protocol/session.ts'
+import { checkUid, namesOfSession } from '@ringset/core/protocol/session.ts'
 import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
 import { emojiRule } from '@ringset/sdk/client/conversations/amendments.ts'
 import type { ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
 import { type ReadResults, searchResults } from '@ringset/sdk/client/conversations/search.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
+import { mapPaced, shownMessage } from '../answers/shown-message.ts'
 import { contentAfter, contentBefore, type MessagePage } from '../message-pages.ts'
 import {
   type Call,
@@ -29,7 +25,6 @@ import {
 } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { problemOf } from '../problem.ts'
-import { mapPaced, shownMessage } from '../shown-message.ts'
 
 type SendRequest = Plain<api.SendMessageRequest>
 
@@ -42,8 +37,13 @@ function bodyOf({ text, content, data }: Pick<SendRequest, 'text' | 'content' | 
 }
 
 async function send(request: SendRequest, { actor }: Call, key: string | undefined) {
-  const { from: uid, notice } = request
+  const { from: uid, notice, clientId } = request
   const message = { uid, session: sessionAt(uid, request), body: bodyOf(request), notice }
+  if (clientId !== undefined) {
+    // Routers treat these ids as keys, which belong to the user and not to a device.
+    const clientMsgId = firstKeyId + inRange('clientId', clientId, 1, firstKeyId - 1)
+    return await actor.append({ ...message, deviceId: 'api', clientMsgId })
+  }
   return await actor.append(key === undefined ? message : { ...message, key })
 }
 
@@ -138,7 +138,8 @@ export const messageMethods = {
     audit: { of: 'people', title: ({ messages }) => `Send ${messages.length} messages` },
     names: ({ messages }) => messages.flatMap(names),
     async run({ messages }, call) {
-      if (call.idempotency !== undefined) checkRepeatable(messages)
+      const hasKeys = call.idempotency !== undefined || messages.some(one => one.clientId)
+      if (hasKeys) checkRepeatable(messages)
       const results = await Promise.all(
         messages.map((message, i) =>
           send(message, call, call.idempotency && `${call.idempotency.id}/${i}`).then(
@@ -306,32 +307,6 @@ export const messageMethods = {
         messages: await mapPaced(results, ({ session, message }) => shownMessage(session, message)),
         nextPageToken: next && pageTokenOf(call, next),
         partial
-      }
-    }
-  },
-  listConversations: {
-    names: ({ uid }) => [uid],
-    async run({ uid, limit, pageToken }, call) {
-      checkUid(uid)
-      const page = { uid, limit: limitOf(limit), after: positionOf(call, pageToken) }
-      const { conversations, next } = await call.actor.request(uid, 'CONVERSATIONS', page)
-      const visible = conversations.filter(({ state }) => ownsSession(call, state.session))
-      return {
-        conversations: await mapPaced(visible, ({ state, message, group }) => {
-          const { session, unread, readTo, peerReadTo } = state
-          const parts = parseSession(session)
-          return {
-            session,
-            unread,
-            readTo,
-            peerReadTo,
-            title: group?.title,
-            peer: peerOf(parts, uid),
-            group: isGroup(session) ? parts.routingKey : undefined,
-            latest: isContent(message) ? shownMessage(session, message) : undefined
-          }
-        }),
-        nextPageToken: next === '' ? undefined : pageTokenOf(call, next)
       }
     }
   }

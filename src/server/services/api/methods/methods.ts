@@ -2,6 +2,7 @@ import type { Methods } from '../method.ts'
 import { accountMethods } from './account-methods.ts'
 import { botMethods } from './bot-methods.ts'
 import { callMethods } from './call-methods.ts'
+import { conversationMethods } from './conversation-methods.ts'
 import { groupMethods } from './group-methods.ts'
 import { importMethods } from './import-methods.ts'
 import { messageMethods } from './message-methods.ts'
@@ -15,6 +16,7 @@ export const methods: Methods = {
   ...userMethods,
   ...accountMethods,
   ...messageMethods,
+  ...conversationMethods,
   ...syncMethods,
   ...botMethods,
   ...importMethods,

@@ -6,7 +6,8 @@ import { createToken } from '@ringset/net/clients/token.ts'
 import { type Attempt, requestHandler } from '@ringset/sdk/client/connection/handler-requests.ts'
 import { httpPrefix } from '../../foundation/devices/stored-session.ts'
 import { isToken } from '../callers.ts'
-import { inRange, type Methods, requireIsolation } from '../method.ts'
+import { inRange, type Methods, requireIsolation, requireLevel } from '../method.ts'
+import { wishesOf } from '../sync/wishes.ts'
 
 const waitSecondsDefault = 50
 const waitSecondsMax = 300
@@ -16,28 +17,34 @@ const eventsMax = 100
 const tokenMs = 3_600_000
 
 /** Throws BAD_REQUEST. */
-function checkDevice(device: string): void {
+function checkDevice(device: string, field = 'device'): void {
   if (/^[\w.-]{1,48}$/.test(device)) return
-  throw new RingsetError('BAD_REQUEST', 'device has 1 to 48 letters, digits, ., _ and -')
+  throw new RingsetError('BAD_REQUEST', `${field} has 1 to 48 letters, digits, ., _ and -`)
 }
 
 /** What a client by HTTP does in place of a connection. */
 export const syncMethods = {
   sync: {
     names: ({ uid }) => [uid],
-    async run({ uid, device, since, waitSeconds = waitSecondsDefault, limit = eventsMax }, call) {
+    async run(request, call) {
+      const { uid, device, since, waitSeconds = waitSecondsDefault, limit = eventsMax } = request
       const { origin, clock, tokenKeys } = call
       if (origin === undefined) throw new RingsetError('BAD_REQUEST', 'the call has no key')
       requireIsolation(call)
       checkUid(uid)
       checkDevice(device)
-      if (!hasLevel(call.table().table, featureLevels.sync))
-        throw new RingsetError('FEATURE_DISABLED')
+      const { poller } = request
+      if (poller !== undefined) checkDevice(poller, 'poller')
+      const wishes = wishesOf(request)
+      const isNew = wishes.include.size > 0 || poller !== undefined
+      requireLevel(call, isNew ? featureLevels.syncStates : featureLevels.sync)
       const { secret, connection, verify } = origin
       const issue = () => createToken(tokenKeys.value[0]!, uid, clock.wallMs() + tokenMs)
       return await call.devices.serve({
         uid,
         device,
+        poller,
+        wishes,
         since: since || undefined,
         waitMs: inRange('waitSeconds', waitSeconds, 0, waitSecondsMax) * 1_000,
         limit: inRange('limit', limit, 1, eventsMax),

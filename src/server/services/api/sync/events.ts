@@ -1,3 +1,4 @@
+import { omitsContent } from '@ringset/core/protocol/content/summary.ts'
 import { isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
 import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
@@ -11,12 +12,23 @@ import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
 import { amendmentKind } from '@ringset/sdk/client/conversations/amendments.ts'
 import { groupEventOf } from '@ringset/sdk/client/groups/group-state.ts'
-import { shownMessage } from '../shown-message.ts'
+import { shownMessage } from '../answers/shown-message.ts'
 
 export type SyncEvent = Plain<api.Event>
 
-export function resetEvent(atMs: number): SyncEvent {
-  return { type: 'reset', session: '', msgid: 0, from: '', atMs: Math.floor(atMs), uids: [] }
+/** An event that is not a message of a conversation. */
+export function eventAt(atMs: number, type: string, fields: Partial<SyncEvent> = {}): SyncEvent {
+  return { type, session: '', msgid: 0, from: '', atMs: Math.floor(atMs), uids: [], ...fields }
+}
+
+/** The fields with which an event names its conversation. */
+export function placeOf(
+  uid: string,
+  session: string
+): Pick<SyncEvent, 'session' | 'peer' | 'group'> {
+  const parts = parseSession(session)
+  if (parts.type === 'group') return { session, group: parts.routingKey }
+  return { session, peer: peerOf(parts, uid) }
 }
 
 /**
@@ -26,9 +38,7 @@ export function eventOf(uid: string, session: string, message: Message): SyncEve
   const details = detailsOf(session, message)
   if (details === undefined) return undefined
   const { msgid, from, atMs } = message
-  const parts = parseSession(session)
-  const place = parts.type === 'group' ? { group: parts.routingKey } : { peer: peerOf(parts, uid) }
-  return { session, msgid, from, atMs: Math.floor(atMs), ...place, uids: [], ...details }
+  return { ...placeOf(uid, session), msgid, from, atMs: Math.floor(atMs), uids: [], ...details }
 }
 
 function detailsOf(
@@ -38,6 +48,9 @@ function detailsOf(
   const shown = () => shownMessage(session, message)
   if (isBreak(message)) {
     return { type: 'gap', firstMsgid: lastBefore(message) + 1, lastMsgid: message.msgid }
+  }
+  if (omitsContent(message)) {
+    return { type: 'skip', firstMsgid: message.clientMsgId + 1, lastMsgid: message.msgid }
   }
   // A message that has disappeared needs no event, because a later `delete` covers it.
   if (hasDisappeared(message)) return undefined

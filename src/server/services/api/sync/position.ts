@@ -1,5 +1,6 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Position as LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
 import type { SessionValue } from '@ringset/core/protocol/records/device-records.ts'
 import { type Mark, markOf, markText } from '@ringset/sdk/client/receiving/high-water-mark.ts'
 
@@ -13,7 +14,22 @@ export interface Position {
   readonly cursors: ReadonlyMap<string, number>
   /** The state that the cursors continue; undefined in the positions of version 2.0.0. */
   readonly basis: Basis | undefined
+  /** Undefined unless the call had `include`. */
+  readonly states?: StatesPosition | undefined
 }
+
+/** Which events of `include` a client has received (ADR 360). */
+export interface StatesPosition {
+  /** The number of the answers of its device that had such events. */
+  readonly answers: number
+  /** The client has the changes of conversations up to this place in the log of its set. */
+  readonly log: LogPosition | undefined
+  /** The sum of the checksums of the profiles that it has. */
+  readonly profiles: number
+}
+
+/** The most that a `StatesPosition` adds to a position. */
+export const statesBytesMax = 80
 
 /** The state to which the cursors of a position must be added (ADR 247). */
 export interface Basis {
@@ -24,11 +40,14 @@ export interface Basis {
 
 export type Revision = NonNullable<SessionValue['revision']>
 
-export function encodePosition(secret: string, { issuer, cursors, basis }: Position): string {
+export function encodePosition(secret: string, position: Position): string {
+  const { issuer, cursors, basis, states } = position
   const { clusterId, revision, mark } = basis!
   // Servers of version 2.0.0 read the first two items.
   const items = [issuer, [...cursors], clusterId, revision.count, revision.digest]
-  const json = JSON.stringify([...items, mark ? markText(mark) : ''])
+  const log = states?.log ? markText({ position: states.log, atMs: 0 }) : ''
+  const ofStates = states ? [states.answers, log, states.profiles] : []
+  const json = JSON.stringify([...items, mark ? markText(mark) : '', ...ofStates])
   const text = Buffer.from(json).toString('base64url')
   return `${text}.${macOf(secret, text)}`
 }
@@ -50,9 +69,14 @@ export function decodePosition(secret: string, given: string): Position | undefi
   const [text = '', mac = ''] = given.split('.')
   if (!timingSafeEqual(Buffer.from(mac), Buffer.from(macOf(secret, text)))) return undefined
   const json = Buffer.from(text, 'base64url').toString()
-  const [issuer, cursors, clusterId, count, digest, mark] = JSON.parse(json)
+  const [issuer, cursors, clusterId, count, digest, mark, answers, log, profiles] = JSON.parse(json)
   const basis = { clusterId, revision: { count, digest }, mark: markOf(mark) }
-  return { issuer, cursors: new Map(cursors), basis: clusterId === undefined ? undefined : basis }
+  return {
+    issuer,
+    cursors: new Map(cursors),
+    basis: clusterId === undefined ? undefined : basis,
+    states: answers === undefined ? undefined : { answers, log: markOf(log)?.position, profiles }
+  }
 }
 
 const macOf = (secret: string, text: string): string =>

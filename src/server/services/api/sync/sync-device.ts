@@ -2,6 +2,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Random } from '@ringset/core/base/ports.ts'
 import { breakAt, isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
 import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import { isSummary } from '@ringset/core/protocol/packets/message-header.ts'
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import { ClientCore } from '@ringset/sdk/client/client-core.ts'
 import { AddressBook } from '@ringset/sdk/client/connection/address-book.ts'
@@ -13,12 +14,18 @@ import { type ReadReceived, readMissed } from '../../features/bots/missed-messag
 import { uncharged } from '../../foundation/budgets/call-work.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Forwarder } from '../../foundation/devices/forwarder.ts'
-import { cursorBytes, type StoredSession } from '../../foundation/devices/stored-session.ts'
+import {
+  checkPoller,
+  cursorBytes,
+  type StoredSession
+} from '../../foundation/devices/stored-session.ts'
 import { WaitingMessages } from '../../foundation/devices/waiting-messages.ts'
 import { confirm, type Presented, resume, revisionOf } from './confirmations.ts'
-import { eventOf, resetEvent, type SyncEvent } from './events.ts'
+import { DeviceStates } from './device-states.ts'
+import { eventAt, eventOf, type SyncEvent } from './events.ts'
 import { linkGateway } from './gateway-link.ts'
-import { cursorsBytesMax, decodePosition, encodePosition } from './position.ts'
+import { cursorsBytesMax, decodePosition, encodePosition, statesBytesMax } from './position.ts'
+import { needsSameDevice, type Wishes } from './wishes.ts'
 
 /**
  * An upper limit of the size of one cursor in the JSON of a position. The worst case is a session
@@ -34,6 +41,8 @@ export interface DeviceParts {
   readonly deviceId: string
   readonly stored: StoredSession
   readonly presented: Presented
+  readonly wishes: Wishes
+  readonly poller: string | undefined
   /** The token or the key of the call that has opened the device. */
   readonly secret: string
   /** Makes connect tokens if `secret` is a key. */
@@ -45,6 +54,19 @@ export interface DeviceParts {
   /** Asks for frequent ticks for a while, because the device has work. */
   onActivity(): void
 }
+
+/** An event, the events that complete it, and the size of their bodies. */
+export interface Taken {
+  readonly events: readonly SyncEvent[]
+  readonly sizeBytes: number
+}
+
+/** A stored session remembers this many pollers. An earlier one counts as a new one. */
+const pollersKept = 8
+
+/** The error for a call whose device another call has taken over. */
+export const takenOver = (): RingsetError =>
+  new RingsetError('SYNC_INTERRUPTED', 'another call has the same device', { reason: 'replaced' })
 
 /** The next step of a conversation. Without a message, it only moves the cursor. */
 interface Step {
@@ -75,6 +97,10 @@ export class SyncDevice {
   readonly #issuer: number
   readonly #inbox: Inbox
   readonly #core: ClientCore
+  /** Undefined unless the client has asked for further events. */
+  readonly #states: DeviceStates | undefined
+  #wishes: Wishes
+  #isTakenOver = false
   readonly #waiting = new WaitingMessages()
   /** Conversations in which the inbox may have skipped messages. */
   readonly #moved = new Set<string>()
@@ -91,9 +117,10 @@ export class SyncDevice {
   #reset: 'none' | 'due' | 'given' = 'none'
 
   constructor(parts: DeviceParts) {
-    const { context, random, deviceId, stored, presented, secret, issue } = parts
+    const { context, random, deviceId, stored, presented, secret, issue, wishes } = parts
     const { nowMs, wallMs } = context.clock
     this.#parts = parts
+    this.#wishes = wishes
     this.#issuer = random.id48()
     const deliver: Deliver = (session, message) => {
       this.#waiting.set(session, message)
@@ -114,13 +141,24 @@ export class SyncDevice {
         dial: (_, events) => uncharged(() => this.#dial(events)),
         onState: (state, error) => this.#onState(state, error),
         onCluster: cluster => void this.#onCluster(cluster),
-        onStarted: stored.isResumed ? undefined : () => this.#onStarted()
+        onStarted: stored.isResumed ? undefined : () => this.#onStarted(),
+        onNotice: received => this.#states?.onNotice(received),
+        onChangesUnknown: () => this.#states?.onChangesUnknown(),
+        shown: wishes.shown && (() => [...this.#wishes.shown!])
       },
-      { deviceId, class: 'bot', connSeq: 0, freshTokens: issue !== undefined, canWait: false },
+      {
+        deviceId,
+        class: wishes.deviceClass,
+        connSeq: 0,
+        freshTokens: issue !== undefined,
+        canWait: false
+      },
       new AddressBook([''], random),
       this.#inbox,
       new Outbox(nowMs(), 1, 1, 1, defaultOutboxOptions)
     )
+    const { position } = this.#inbox
+    if (wishes.include.size > 0) this.#states = new DeviceStates(parts, this.#core, position)
   }
 
   get secret(): string {
@@ -143,7 +181,8 @@ export class SyncDevice {
 
   /** Whether a position could not hold the cursor of a further conversation. */
   get isFull(): boolean {
-    return this.#givenBytes > cursorsBytesMax - longestCursorBytes
+    const roomBytes = cursorsBytesMax - (this.#states ? statesBytesMax : 0)
+    return this.#givenBytes > roomBytes - longestCursorBytes
   }
 
   /**
@@ -154,15 +193,37 @@ export class SyncDevice {
     const { stored } = this.#parts
     const mark = this.#inbox.highWaterMark.value
     const basis = { clusterId: this.#clusterId!, revision: revisionOf(stored), mark }
-    return encodePosition(stored.secret, { issuer: this.#issuer, cursors: this.#given, basis })
+    const given = { cursors: this.#given, states: this.#states?.position }
+    return encodePosition(stored.secret, { issuer: this.#issuer, basis, ...given })
   }
 
   start(): void {
+    const { stored, poller } = this.#parts
+    const { pollers = [] } = stored.history
+    if (poller !== undefined && poller !== pollers.at(-1)) {
+      stored.setHistory({ pollers: [...pollers, poller].slice(-pollersKept) })
+    }
     this.#core.start()
   }
 
   tick(): void {
     this.#core.tick()
+    this.#states?.tick()
+  }
+
+  /** Throws DEVICE_REPLACED if this device has taken over from that poller. */
+  checkPoller(poller: string | undefined): void {
+    checkPoller(this.#parts.stored.history, poller)
+  }
+
+  /** Applies what a call that this device `continues` wants to watch and to show. */
+  follow(wishes: Wishes): void {
+    const isShownChanged = `${wishes.shown}` !== `${this.#wishes.shown}`
+    this.#wishes = wishes
+    this.#states?.watch(wishes.watch)
+    if (!isShownChanged) return
+    this.#core.shownChanged()
+    this.#parts.onActivity()
   }
 
   close(): void {
@@ -173,14 +234,19 @@ export class SyncDevice {
    * Whether this device can serve a call. It can if the call's position has all events that the
    * device has returned, which are then confirmed. Otherwise the client needs a new device.
    */
-  continues(secret: string, since: string | undefined): boolean {
+  continues(
+    { secret, poller, wishes }: Pick<DeviceParts, 'secret' | 'poller' | 'wishes'>,
+    since: string | undefined
+  ): boolean {
     const { stored } = this.#parts
     if (this.hasEnded || !this.isStarted || secret !== this.secret) return false
+    if (poller !== this.#parts.poller || !needsSameDevice(wishes, this.#wishes)) return false
+    const answers = this.#states?.position.answers
     if (since === undefined) {
-      return this.#given.size === 0 && this.#reset === 'none'
+      return this.#given.size === 0 && this.#reset === 'none' && !answers
     }
     const position = decodePosition(stored.secret, since)
-    if (position?.issuer !== this.#issuer) return false
+    if (position?.issuer !== this.#issuer || position.states?.answers !== answers) return false
     const hasAll = [...this.#given].every(([id, msgid]) => position.cursors.get(id) === msgid)
     if (!hasAll || !confirm(stored, position, this.#clusterId!)) return false
     this.#reset = 'none'
@@ -195,15 +261,20 @@ export class SyncDevice {
    */
   async save(): Promise<void> {
     const { stored } = this.#parts
-    if (stored.needsSave) await stored.save([])
+    if (!stored.needsSave) return
+    await stored.save([]).catch(error => {
+      if (error.code !== 'DEVICE_REPLACED') throw error
+      this.close()
+      throw takenOver()
+    })
   }
 
   /** The next event, unless there is none or `isFull`. Rejects with the errors of the set. */
-  async take(): Promise<{ event: SyncEvent; sizeBytes: number } | undefined> {
+  async take(): Promise<Taken | undefined> {
     const { context, uid, stored } = this.#parts
     if (this.#reset === 'due') {
       this.#reset = 'given'
-      return { event: resetEvent(context.clock.wallMs()), sizeBytes: 0 }
+      return { events: [eventAt(context.clock.wallMs(), 'reset')], sizeBytes: 0 }
     }
     const { skipToMs = 0 } = stored.history
     while (!this.isFull) {
@@ -212,7 +283,7 @@ export class SyncDevice {
       const step = this.#missed.shift() ?? this.#takeWaiting()
       if (step === undefined) break
       const { session, msgid, message } = step
-      const isWanted = message !== undefined && message.atMs > skipToMs
+      const isWanted = message !== undefined && (message.atMs > skipToMs || isSummary(message))
       const event = isWanted ? eventOf(uid, session, message) : undefined
       if (this.#given.has(session)) this.#given.set(session, msgid)
       else if (event === undefined) stored.advance([step])
@@ -220,9 +291,38 @@ export class SyncDevice {
         this.#given.set(session, msgid)
         this.#givenBytes += cursorBytes(session)
       }
-      if (event !== undefined) return { event, sizeBytes: message!.body.length }
+      if (message !== undefined) this.#states?.conversations?.noteMessage(session, message)
+      if (event === undefined) continue
+      const completed = this.#states?.conversations?.complete(event, message!)
+      if (completed === undefined) return { events: [event], sizeBytes: message!.body.length }
+      return await this.#orClose(completed)
     }
     return undefined
+  }
+
+  /**
+   * The events of `include` that end an answer. Rejects with the errors of the set.
+   * @param hasEvents whether the answer has other events. Otherwise they wait for `isCurrent`.
+   */
+  async takeStates(hasEvents: boolean): Promise<SyncEvent[]> {
+    if (this.#states === undefined || !(hasEvents || this.isCurrent)) return []
+    return await this.#orClose(this.#states.take())
+  }
+
+  /** Whether `take` and `takeStates` have returned all that the set had at the last heartbeat. */
+  get isDrained(): boolean {
+    const waits = this.#waiting.size + this.#missed.length > 0 || this.#findSkipped() !== undefined
+    return this.isCurrent && !waits && !this.#states?.conversations?.hasChanges
+  }
+
+  /** An answer must not have a message without its states. A new device gives both again. */
+  async #orClose<T>(reading: Promise<T>): Promise<T> {
+    try {
+      return await reading
+    } catch (error) {
+      this.close()
+      throw error
+    }
   }
 
   #takeWaiting(): Step | undefined {
@@ -287,6 +387,7 @@ export class SyncDevice {
     if (kind === 'PUSH') {
       received.payload.pages = this.#waiting.admit(received.payload.pages, this.#inbox)
     }
+    if (kind === 'KICK') this.#isTakenOver = received.payload.reason === 'same-device'
     const wasCurrent = this.isCurrent
     events.onPacket(received)
     if (kind === 'NOTICE' || (kind === 'PONG' && wasCurrent && this.isCurrent)) return
@@ -303,6 +404,7 @@ export class SyncDevice {
     }
     this.#clusterId = cluster.clusterId
     if (!resume(stored, presented, cluster)) this.#reset = 'due'
+    else if (typeof presented !== 'string') this.#states?.resume(presented.states)
     if (typeof presented !== 'string') {
       const cursors = [...presented.cursors].map(([session, msgid]) => ({ session, msgid }))
       // These are the cursors that `resume` has confirmed.
@@ -317,9 +419,16 @@ export class SyncDevice {
   }
 
   #onState(state: ClientState, error: RingsetError | undefined): void {
-    if (state === 'kicked') this.error = new RingsetError('SYNC_INTERRUPTED')
+    if (state === 'kicked') this.error = this.#errorAfterKick(error)
     else if (state === 'connected' || error !== undefined) this.error = error
+    if (state === 'connected') this.#states?.connected()
     this.#parts.onActivity()
     this.#parts.onChange()
+  }
+
+  /** Devices that retry after the limit of their class would replace each other for ever. */
+  #errorAfterKick(error: RingsetError | undefined): RingsetError {
+    if (error?.code === 'DEVICE_REPLACED' && this.#wishes.deviceClass !== 'bot') return error
+    return this.#isTakenOver ? takenOver() : new RingsetError('SYNC_INTERRUPTED')
   }
 }

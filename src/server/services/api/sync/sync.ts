@@ -12,7 +12,8 @@ import {
 import type { EventStream } from './event-stream.ts'
 import type { SyncEvent } from './events.ts'
 import { checkPosition, decodePosition } from './position.ts'
-import { SyncDevice } from './sync-device.ts'
+import { SyncDevice, takenOver } from './sync-device.ts'
+import type { Wishes } from './wishes.ts'
 
 /** A device stays connected for this time after a call. */
 const lingerMs = 15_000
@@ -43,6 +44,9 @@ export interface SyncConnection {
 export interface SyncCall {
   readonly uid: string
   readonly device: string
+  /** Names one run of the client's program. */
+  readonly poller: string | undefined
+  readonly wishes: Wishes
   readonly since: string | undefined
   readonly waitMs: number
   readonly limit: number
@@ -59,6 +63,7 @@ export interface SyncCall {
 export interface SyncAnswer {
   readonly events: SyncEvent[]
   readonly next: string
+  readonly isCurrent?: boolean | undefined
 }
 
 export interface SyncOptions {
@@ -141,14 +146,15 @@ export class SyncDevices {
   }
 
   /**
-   * Serves one call of `Sync`. Rejects with BAD_REQUEST, OVERLOADED, SYNC_INTERRUPTED, and the
-   * errors of a connection.
+   * Serves one call of `Sync`. Rejects with BAD_REQUEST, OVERLOADED, SYNC_INTERRUPTED,
+   * DEVICE_REPLACED, and the errors of a connection.
    */
   async serve(call: SyncCall): Promise<SyncAnswer> {
     if (call.since !== undefined) checkPosition(call.since)
     const client = this.#clientOf(`${call.device} ${call.uid}`)
+    client.device?.checkPoller(call.poller)
     const turn = new Turn()
-    client.turn?.interrupt(new RingsetError('SYNC_INTERRUPTED'))
+    client.turn?.interrupt(takenOver())
     client.turn = turn
     call.connection.onClose(() => {
       if (client.turn === turn) turn.interrupt(new RingsetError('SYNC_INTERRUPTED'))
@@ -157,11 +163,6 @@ export class SyncDevices {
     client.finished = answer.then(noResult, noResult)
     try {
       return await answer
-    } catch (error) {
-      const isReplaced = error instanceof RingsetError && error.code === 'DEVICE_REPLACED'
-      if (!isReplaced) throw error
-      client.device?.close()
-      throw new RingsetError('SYNC_INTERRUPTED')
     } finally {
       if (client.turn === turn) {
         client.turn = undefined
@@ -212,13 +213,15 @@ export class SyncDevices {
     const { clock } = this.#context
     const { stream, hold } = call.connection
     turn.check()
-    const continues = client.device?.continues(call.secret, call.since) === true
+    const continues = client.device?.continues(call, call.since) === true
     if (!continues) await this.#open(client, turn, call)
     const device = client.device!
+    device.follow(call.wishes)
     if (stream === undefined) {
       hold(call.waitMs)
       const events = await this.#collect(device, turn, call)
-      return { events, next: device.position }
+      const isCurrent = call.wishes.include.size > 0 ? device.isDrained : undefined
+      return { events, next: device.position, isCurrent }
     }
     stream.onDrain(turn.wake)
     const endMs = clock.nowMs() + streamMs
@@ -239,11 +242,11 @@ export class SyncDevices {
 
   /** Replaces the device by one at the position of the call. */
   async #open(client: Client, turn: Turn, call: SyncCall): Promise<void> {
-    const { uid, secret, since } = call
+    const { uid, secret, since, poller, wishes } = call
     const deviceId = httpPrefix + call.device
     this.#closeDevice(client)
     this.#context.metrics.count('sync_opened_total')
-    const lifetime = { cleanStart: false, sessionSeconds: sessionSecondsMax }
+    const lifetime = { cleanStart: false, sessionSeconds: sessionSecondsMax, poller }
     const stored = (await this.#store.open(uid, deviceId, lifetime))!
     turn.check()
     client.device = new SyncDevice({
@@ -253,6 +256,8 @@ export class SyncDevices {
       uid,
       deviceId,
       stored,
+      poller,
+      wishes,
       presented:
         since === undefined ? 'nothing' : (decodePosition(stored.secret, since) ?? 'unknown'),
       secret,
@@ -281,6 +286,7 @@ export class SyncDevices {
       if (isStarted) {
         await device.save()
         await fill(events, device, limit)
+        events.push(...(await device.takeStates(events.length > 0)))
       }
       const nowMs = clock.nowMs()
       if (isStarted && (events.length > 0 || (device.isCurrent && nowMs >= endMs))) break
@@ -332,15 +338,15 @@ export class SyncDevices {
 const noResult = (): void => {}
 
 async function fill(events: SyncEvent[], device: SyncDevice, limit: number): Promise<void> {
-  for (let bytes = 0; events.length < limit && bytes < answerBytes; ) {
+  for (let count = 0, bytes = 0; count < limit && bytes < answerBytes; count++) {
     await currentWork()?.pace()
     const taken = await device.take().catch(error => {
       // The events that were already taken must be returned, so the error is left for the next
       // call, which meets it again.
-      if (events.length === 0) throw error
+      if (events.length === 0 || device.hasEnded) throw error
     })
     if (!taken) return
-    events.push(taken.event)
+    events.push(...taken.events)
     bytes += taken.sizeBytes
   }
 }

@@ -57,6 +57,14 @@ export class UserCalls {
     return this.#amend('unreact', options)
   }
 
+  /** Sends a signal, such as `typing`. It may be lost. Needs feature level 7. */
+  async signal(session: string, name: string): Promise<void> {
+    const uid = this.#uid
+    const parts = parseSession(session)
+    if (parts.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
+    if (peerOf(parts, uid) !== uid) await this.#gateway.signal({ uid, session, name })
+  }
+
   /** @param options `key` is that of `LogicClient.group`. */
   group(name: string, { key }: Own<GroupOptions> = {}): Group {
     const identify = changeIds(key)

@@ -1,10 +1,13 @@
 import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
+import type { Metrics } from '@ringset/core/base/ports.ts'
+import { Limiter } from '@ringset/core/limits/limiter.ts'
 import type { FieldText } from '@ringset/core/protocol/hook.ts'
 import type { AnswerKind, PayloadOf, RequestWith } from '@ringset/core/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { WorkMeter } from '@ringset/core/protocol/work/work.ts'
 import { carriesMessage } from '@ringset/core/roles/route/message-refusal.ts'
 import type { RequestOptions, RouteEnv } from '@ringset/core/roles/route/route-types.ts'
+import { signalsPerSecond } from '@ringset/core/roles/transfer/delivery/signals.ts'
 import { withinTenant } from '@ringset/core/roles/transfer/requests/tenant-isolation.ts'
 import { AppendIdentity } from '@ringset/sdk/backend/append.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
@@ -18,6 +21,7 @@ export type ShownText = Omit<FieldText, 'uid'>
 
 export interface UserGatewayPorts {
   readonly env: RouteEnv
+  readonly metrics: Metrics
   readonly config: Pick<ClusterConfig, 'cluster'>
   readonly backend: NodeBackend
   /** Sends a request for this slot to a logic. */
@@ -27,6 +31,8 @@ export interface UserGatewayPorts {
     payload: PayloadOf<K>,
     options: RequestOptions<K>
   ): void
+  /** See `ServiceContext.signal`. */
+  signal(payload: PayloadOf<'SIGNAL'>): void
   /** Asks the hook, if the cluster has one. Resolves with the text to store. */
   examine(uid: string, shown: ShownText): Promise<string>
 }
@@ -38,9 +44,18 @@ export interface UserGatewayPorts {
 export class UserGateway {
   readonly ports: UserGatewayPorts
   readonly identity = new AppendIdentity()
+  readonly #signals: Limiter
 
   constructor(ports: UserGatewayPorts) {
     this.ports = ports
+    const { env, metrics } = ports
+    this.#signals = new Limiter('signals', { nowMs: () => env.nowMs(), metrics }, signalsPerSecond)
+  }
+
+  /** Drops a signal above the rate limit of its user, as a gateway does. Rejects like `admit`. */
+  async signal(payload: PayloadOf<'SIGNAL'>): Promise<void> {
+    await this.admit(payload.uid, packet('SIGNAL', payload))
+    if (this.#signals.of(payload.uid).tryTake() === 0) this.ports.signal(payload)
   }
 
   async forward<K extends UserRequest>(

@@ -27,6 +27,19 @@ const renewMs = 600_000
 
 const randomId = (): number => randomInt(1, 2 ** 48)
 
+interface Opening {
+  readonly cleanStart: boolean
+  readonly sessionSeconds: number
+  /** Names one run of an HTTP client. */
+  readonly poller?: string | undefined
+}
+
+/** Throws DEVICE_REPLACED if a later program has polled with the name of this one. */
+export function checkPoller({ pollers = [] }: SessionHistory, poller: string | undefined): void {
+  if (poller === undefined || !pollers.slice(0, -1).includes(poller)) return
+  throw new RingsetError('DEVICE_REPLACED', 'another program has begun with the same device name')
+}
+
 /** The stored sessions of all users, by uid and device. */
 export class SessionStore {
   readonly records: Records
@@ -50,16 +63,17 @@ export class SessionStore {
 
   /**
    * Takes over the stored session of a device, or replaces it by a new one. Undefined if none is
-   * resumed and none is wanted. Rejects with the errors of records.
+   * resumed and none is wanted. Rejects with the errors of records, and like `checkPoller`.
    */
   async open(
     uid: string,
     deviceId: string,
-    { cleanStart, sessionSeconds }: { cleanStart: boolean; sessionSeconds: number }
+    { cleanStart, sessionSeconds, poller }: Opening
   ): Promise<StoredSession | undefined> {
     const found = await this.sessions.get(uid, deviceId)
     const place = { uid, deviceId, seconds: sessionSeconds }
     if (found && !cleanStart && found.value.expiresAtMs > this.wallMs()) {
+      checkPoller(found.value, poller)
       const session = new StoredSession(this, place, found)
       await session.resume()
       return session
@@ -131,8 +145,8 @@ interface Chunk {
   sizeBytes: number
 }
 
-/** The fields of a session that say which history its cursors belong to. */
-type SessionHistory = Pick<SessionValue, 'clusterId' | 'revision' | 'skipToMs'>
+/** The fields of a session that say which history and which program its cursors belong to. */
+type SessionHistory = Pick<SessionValue, 'clusterId' | 'revision' | 'skipToMs' | 'pollers'>
 
 /** A persistent session while one connection has it. */
 export class StoredSession {

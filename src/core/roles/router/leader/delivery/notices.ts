@@ -42,7 +42,7 @@ const signalsMax = 1_000
 
 /** The server API limits pieces by the size of their group. Users cannot send any. */
 const isOrigin = (from: EndpointId, { piece }: PayloadOf<'SIGNAL'>): boolean =>
-  isFrom(from, piece ? 'control' : 'logic')
+  isFrom(from, 'control') || (!piece && isFrom(from, 'logic'))
 
 /**
  * Sends changes to the devices of the users in this set, once per turn, without retries. A device

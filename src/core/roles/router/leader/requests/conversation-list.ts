@@ -1,5 +1,6 @@
 import { assert, RingsetError } from '#base/errors.ts'
 import { decodeMessage } from '#protocol/content/stored-message.ts'
+import { conversationLimits } from '#protocol/packets/conversation-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
 import { messageBytes } from '#protocol/packets/message-header.ts'
@@ -23,8 +24,6 @@ import type { Wait } from '../search/searched-session.ts'
 
 type Answer = PayloadOf<'CONVERSATIONS_OK'>
 
-/** A page has at most this many conversations. */
-export const conversationsMax = 200
 /** Size of a conversation in an answer, without the body of its message. */
 const overheadBytes = 320
 /** Conversations that one step of a page reads. */
@@ -45,11 +44,15 @@ export class ConversationList {
     this.#limits = limits
   }
 
-  *page({ uid, limit, after }: PayloadOf<'CONVERSATIONS'>): Generator<unknown, Answer> {
+  *page({ uid, limit, after, sessions }: PayloadOf<'CONVERSATIONS'>): Generator<unknown, Answer> {
+    if (sessions !== undefined) {
+      const { conversations, passed } = yield* this.#read(uid, sessions, () => {})
+      return { conversations, next: sessions[passed] ?? '', total: 0 }
+    }
     const { machine, rows } = this.#parts
     const user = userOf(this.#parts, uid)
     const begin = placeOf(after)
-    const size = Math.min(Math.max(limit, 1), conversationsMax)
+    const size = Math.min(Math.max(limit, 1), conversationLimits.listedAtOnce)
     const isStored = this.#builder.examine(user)
     let order = yield* this.#orders.of(user, isStored)
     let following = order.after(begin, size + 1)
@@ -59,20 +62,34 @@ export class ConversationList {
       order = yield* this.#orders.of(user, isStored)
       following = merged([...following, ...stored, ...order.after(begin, size + 1)])
     }
+    const wanted = following.slice(0, size).map(({ session }) => session)
+    // A group may have forgotten this former member. The change log does not report that, so the
+    // order is corrected here.
+    const forget = (session: string): void => order.set(session, undefined)
+    const { conversations, passed } = yield* this.#read(uid, wanted, forget)
+    const last = passed < following.length ? following[passed - 1] : undefined
+    const total = order.size + (isStored ? machine.orders.of(rows, user).size : 0)
+    return { conversations, next: last ? `${last.atMs}/${last.session}` : '', total }
+  }
+
+  /** Reads sessions until a page is full. `passed` is the number of those that are done. */
+  *#read(
+    uid: string,
+    sessions: readonly string[],
+    onUnlisted: (session: string) => void
+  ): Generator<void, Pick<Answer, 'conversations'> & { passed: number }> {
     const conversations: Answer['conversations'] = []
     const { work } = this.#parts
     const startBytes = work.ofRequest
     let bytes = 0
     let passed = 0
-    for (; passed < Math.min(size, following.length); passed++) {
+    for (; passed < sessions.length; passed++) {
       if (passed > 0 && passed % stepConversations === 0) yield
-      const { session } = following[passed]!
+      const session = sessions[passed]!
       const participant = listedParticipant(this.#parts, uid, session)
       const preview = participant?.preview(this.#parts.rows)
       if (participant === undefined || preview === undefined) {
-        // The group has forgotten this former member. The change log does not report that, so the
-        // order is corrected here.
-        order.set(session, undefined)
+        onUnlisted(session)
         continue
       }
       const { row } = participant
@@ -85,9 +102,7 @@ export class ConversationList {
       const group = participant.summary(stored)
       conversations.push({ state, message, ...(group && { group }) })
     }
-    const last = passed < following.length ? following[passed - 1] : undefined
-    const total = order.size + (isStored ? machine.orders.of(rows, user).size : 0)
-    return { conversations, next: last ? `${last.atMs}/${last.session}` : '', total }
+    return { conversations, passed }
   }
 
   /** Reads at least `count` stored positions, if there are as many. */

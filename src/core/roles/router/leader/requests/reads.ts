@@ -162,9 +162,11 @@ export class Reads {
   /**
    * Makes a request for the list wait until the user's receipts are stored. The user may have seen
    * receipts that are only in memory, and the list must have them too.
+   * A read of given sessions follows each message, so it must not cause a log entry.
    * @returns false if there are none.
    */
   #settles(from: EndpointId, request: Packet<'CONVERSATIONS'>): boolean {
+    if (request.payload.sessions !== undefined) return false
     if (this.#check(request).code !== undefined) return false
     return this.#receipts.settle(request.payload.uid, () => {
       this.#onRequest(from, request)

@@ -1,8 +1,8 @@
 import type { DescField, DescMessage } from '@bufbuild/protobuf'
 import { workOfValue } from '@ringset/core/protocol/work/work.ts'
 import type { Fields } from '@ringset/net/rpc/plain.ts'
-import type { CallWork } from '../foundation/budgets/call-work.ts'
-import { binaryOf, jsonOf } from './wire.ts'
+import type { CallWork } from '../../foundation/budgets/call-work.ts'
+import { binaryOf, jsonOf } from '../wire.ts'
 
 /** A piece takes no further item of a list when it has this much work. */
 const pieceBytes = 32 * 1024

@@ -3,7 +3,7 @@ import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import type * as api from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
 import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
-import { currentWork } from '../foundation/budgets/call-work.ts'
+import { currentWork } from '../../foundation/budgets/call-work.ts'
 
 /** Maps items that may take long, such as messages, and waits for the budget between them. */
 export async function mapPaced<T, R>(items: readonly T[], convert: (item: T) => R): Promise<R[]> {
@@ -31,7 +31,7 @@ export function shownMessage(session: string, stored: Message): Plain<api.Messag
     editedAtMs,
     recalled,
     pinned,
-    reactions,
+    reactions: reactions.map(reaction => ({ ...reaction, own: reaction.own || undefined })),
     text: isOpaque || type === 'break' ? '' : message.text,
     content:
       type === 'structured'

@@ -1,0 +1,41 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { promisify } from 'node:util'
+import { gzip } from 'node:zlib'
+import type { DescMethod } from '@bufbuild/protobuf'
+import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import Negotiator from 'negotiator'
+import type { Outcome } from '../dispatcher.ts'
+
+/**
+ * The methods whose answers carry the messages of a client. They have no keys or tokens, which an
+ * observer could guess from the size of a compressed answer.
+ */
+const compressedMethods: ReadonlySet<DescMethod> = new Set([
+  ServerApi.method.sync,
+  ServerApi.method.listConversations,
+  ServerApi.method.listMessages,
+  ServerApi.method.searchMessages
+])
+/** A smaller answer fits into one packet. Only back ends get larger ones. */
+const compressedBytes = { min: 1024, max: 2 * 1024 * 1024 } as const
+/** Higher levels take twice the CPU time, and save a tenth of the bytes. */
+const level = 3
+
+const compress = promisify(gzip)
+
+/** The outcome with gzip, if the client accepts that. It then sets the header of `response`. */
+export async function compressed(
+  method: DescMethod,
+  request: IncomingMessage,
+  response: ServerResponse,
+  outcome: Outcome
+): Promise<Outcome> {
+  if (!('pieces' in outcome) || !compressedMethods.has(method)) return outcome
+  const sizeBytes = outcome.pieces.reduce((sum, { length }) => sum + length, 0)
+  if (sizeBytes < compressedBytes.min || sizeBytes > compressedBytes.max) return outcome
+  if (new Negotiator(request).encoding(['gzip', 'identity']) !== 'gzip') return outcome
+  const body = await compress(Buffer.concat(outcome.pieces), { level }).catch(() => undefined)
+  if (body === undefined) return outcome
+  response.setHeader('content-encoding', 'gzip')
+  return { ...outcome, pieces: [body] }
+}

@@ -1,0 +1,99 @@
+import { conversationLimits } from '@ringset/core/protocol/packets/conversation-layouts.ts'
+import { messageBytes } from '@ringset/core/protocol/packets/message-header.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
+import { featureLevels } from '@ringset/core/protocol/table/feature-level.ts'
+import { settingsPatch, storeSettings } from '@ringset/sdk/client/conversations/preferences.ts'
+import { typingSignals } from '@ringset/sdk/client/live/typing.ts'
+import { currentWork } from '../../foundation/budgets/call-work.ts'
+import { type Listed, shownConversation } from '../answers/shown-conversation.ts'
+import { mapPaced } from '../answers/shown-message.ts'
+import {
+  type Call,
+  inRange,
+  type Methods,
+  namesAt,
+  ownsSession,
+  requireLevel,
+  sessionAt
+} from '../method.ts'
+import { pageTokenOf, positionOf } from '../page-token.ts'
+
+/** An answer takes no further page of a router after these bytes of previews, or of work. */
+const listLimits = {
+  initial: 50,
+  max: 1_000,
+  previewBytes: 512 * 1024,
+  workBytes: 4 * 1024 * 1024
+} as const
+
+async function readList(
+  { actor }: Call,
+  { uid, limit, after }: { uid: string; limit: number; after: string }
+): Promise<{ listed: Listed[]; next: string }> {
+  // A conversation can be in two pages while its user moves to another set.
+  const found = new Map<string, Listed>()
+  let next = after
+  for (let bytes = 0; ; ) {
+    const size = Math.min(limit - found.size, conversationLimits.listedAtOnce)
+    const page = await actor.request(uid, 'CONVERSATIONS', { uid, limit: size, after: next })
+    for (const listed of page.conversations) {
+      found.set(listed.state.session, listed)
+      bytes += messageBytes(listed.message)
+    }
+    next = page.next
+    const isFull =
+      limit <= conversationLimits.listedAtOnce ||
+      found.size >= limit ||
+      bytes >= listLimits.previewBytes ||
+      (currentWork()?.spentBytes ?? 0) >= listLimits.workBytes
+    if (next === '' || isFull) return { listed: [...found.values()], next }
+  }
+}
+
+/** The list of a user, and what the user does in a conversation apart from messages. */
+export const conversationMethods = {
+  listConversations: {
+    names: ({ uid }) => [uid],
+    async run({ uid, limit = listLimits.initial, pageToken, knownChecksum }, call) {
+      checkUid(uid)
+      inRange('limit', limit, 1, listLimits.max)
+      const after = positionOf(call, pageToken)
+      const { listed, next } = await readList(call, { uid, limit, after })
+      const visible = listed.filter(({ state }) => ownsSession(call, state.session))
+      const conversations = await mapPaced(visible, one => shownConversation(uid, one))
+      const nextPageToken = next === '' ? undefined : pageTokenOf(call, next)
+      const sum = conversations.reduce((sum, { checksum }) => sum + checksum, 0)
+      if (sum !== knownChecksum) return { conversations, nextPageToken }
+      return { conversations: [], nextPageToken, isUnchanged: true }
+    }
+  },
+  updateConversation: {
+    audit: { of: 'people', title: ({ uid }) => `Change the settings of a conversation of ${uid}` },
+    names: request => namesAt(request.uid, request),
+    async run(request, call) {
+      const { uid, settings: { blocked, accepted, ...others } = {} } = request
+      checkUid(uid)
+      const session = sessionAt(uid, request)
+      const patch = { ...settingsPatch(others, 'settings'), blocked, accepted }
+      let version = 0
+      await storeSettings(patch, async () => {
+        const state = await call.asUser(uid).request(uid, 'SETTINGS', { session, version, patch })
+        version = state.settings?.version ?? 0
+        return state
+      })
+      return {}
+    }
+  },
+  sendTyping: {
+    audit: { of: 'people', title: ({ uid }) => `Send a signal of typing as ${uid}` },
+    names: request => namesAt(request.uid, request),
+    async run(request, call) {
+      const { uid, typing = true } = request
+      checkUid(uid)
+      requireLevel(call, featureLevels.syncStates)
+      const name = typing ? typingSignals.begin : typingSignals.end
+      await call.asUser(uid).signal(sessionAt(uid, request), name)
+      return {}
+    }
+  }
+} satisfies Partial<Methods>

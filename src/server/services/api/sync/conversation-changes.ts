@@ -1,0 +1,190 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
+import type { Message, Position, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+import { isContent, messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
+import { amendmentKind } from '@ringset/sdk/client/conversations/amendments.ts'
+import type { DevicePosition } from '@ringset/sdk/client/receiving/device-position.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import { type Listed, shownConversation } from '../answers/shown-conversation.ts'
+import { mapPaced, shownMessage } from '../answers/shown-message.ts'
+import { eventAt, placeOf, type SyncEvent } from './events.ts'
+
+/** An answer has the states of this many conversations, apart from those of its messages. */
+const statesPerAnswer = 100
+/** With more changed conversations than this, the client reads its list again. */
+const changedMax = 2_000
+/** The number of conversations whose last event is remembered, so that it is not repeated. */
+const rememberedMax = 200
+
+/** What the client has of a conversation. */
+interface Remembered {
+  readonly checksum?: number
+  /** A receipt is announced about 30 s before it is stored. */
+  readonly peerDeliveredTo: number
+}
+
+/**
+ * Gives a device the present state of each conversation and message that has changed. A client
+ * therefore replaces what it has, and never computes a count or the result of an amendment.
+ *
+ * Nothing of this is stored. The position of the client has a place in the log of its set, and the
+ * set knows which conversations have changed since then (ADR 360).
+ */
+export class ConversationChanges {
+  /** The client has all changes up to this place when it has the present answer. */
+  log: Position | undefined
+  readonly #context: ServiceContext
+  readonly #uid: string
+  readonly #position: DevicePosition
+  readonly #changed = new Set<string>()
+  /** The conversations of the messages of the present answer. */
+  readonly #inAnswer = new Set<string>()
+  /** By `MSGID SESSION`: the msgid up to which an `update` of this answer has all changes. */
+  readonly #versions = new Map<string, number>()
+  readonly #remembered = new Map<string, Remembered>()
+  #isOutdated = false
+
+  /** @param position of the device's connection. Its heartbeats report the changes after it. */
+  constructor(context: ServiceContext, uid: string, position: DevicePosition) {
+    this.#context = context
+    this.#uid = uid
+    this.#position = position
+  }
+
+  get hasChanges(): boolean {
+    return this.#isOutdated || this.#changed.size > 0
+  }
+
+  /** Continues at the place of a client. It must be called before the first heartbeat. */
+  resume(log: Position | undefined): void {
+    this.log = log
+    this.#position.restart(log)
+  }
+
+  /** The set does not know which conversations have changed. */
+  noteUnknown(): void {
+    this.#isOutdated = true
+    this.#changed.clear()
+    this.#remembered.clear()
+  }
+
+  noteState({ session, peerDeliveredTo }: ReadState): void {
+    const known = this.#remembered.get(session)
+    if (peerDeliveredTo > (known?.peerDeliveredTo ?? 0)) {
+      this.#remember(session, { ...known, peerDeliveredTo })
+    }
+    this.#noteChange(session)
+  }
+
+  noteMessage(session: string, { header }: Message): void {
+    if (header?.kind !== messageKinds.hidden) this.#noteChange(session)
+  }
+
+  /**
+   * The event of a message, followed by an `update` for each message that it changes. Rejects with
+   * the errors of the set.
+   */
+  async complete(
+    event: SyncEvent,
+    message: Message
+  ): Promise<{ events: SyncEvent[]; sizeBytes: number }> {
+    const { session } = event
+    const { msgid, from, clientMsgId, header } = message
+    this.#inAnswer.add(session)
+    const isKeyed = isContent(message) && from === this.#uid && clientMsgId >= firstKeyId
+    const events = [isKeyed ? { ...event, clientId: clientMsgId - firstKeyId } : event]
+    let sizeBytes = message.body.length
+    const amended = amendmentKind(message) === undefined ? undefined : header!.target
+    for (const target of [amended, header?.thread?.root]) {
+      if (target === undefined || (this.#versions.get(`${target} ${session}`) ?? 0) >= msgid)
+        continue
+      const found = await this.#readMessage(session, target)
+      if (found !== undefined) this.#versions.set(`${target} ${session}`, found.latest)
+      const shown = found && shownMessage(session, found.message)
+      events.push(this.#event('update', session, { target, message: shown }))
+      sizeBytes += found?.message.body.length ?? 0
+    }
+    return { events, sizeBytes }
+  }
+
+  /** The events that end an answer. Rejects with the errors of the set. */
+  async take(): Promise<SyncEvent[]> {
+    // Changes that arrive during the reads are after this place.
+    const log = this.#position.current
+    const events = this.#isOutdated ? [eventAt(this.#context.clock.wallMs(), 'outdated')] : []
+    this.#isOutdated = false
+    const required = this.#inAnswer.size
+    const all = [...new Set([...this.#inAnswer, ...this.#changed])]
+    this.#inAnswer.clear()
+    this.#versions.clear()
+    let done = 0
+    while (done < all.length && (done < required || events.length === 0)) {
+      const sessions = all.slice(done, done + statesPerAnswer)
+      for (const session of sessions) this.#changed.delete(session)
+      const { found, passed } = await this.#readStates(sessions)
+      for (const session of sessions.slice(passed)) this.#changed.add(session)
+      const read = sessions.slice(0, passed)
+      events.push(...(await mapPaced(read, one => this.#eventsOf(one, found.get(one)))).flat())
+      done += passed
+    }
+    if (done === all.length) this.log = log
+    return events
+  }
+
+  #noteChange(session: string): void {
+    if (this.#changed.add(session).size > changedMax) this.noteUnknown()
+  }
+
+  async #readMessage(session: string, msgid: number) {
+    const uid = this.#uid
+    const range = { session, from: msgid, limit: 1, copy: true }
+    try {
+      const page = await this.#context.asUser(uid).request(uid, 'HISTORY_READ', range)
+      const [message] = page.messages
+      const isFound = message?.msgid === msgid && isContent(message)
+      return isFound ? { message, latest: page.latest } : undefined
+    } catch (error) {
+      const code = error instanceof RingsetError && error.code
+      if (code === 'ARCHIVE_UNAVAILABLE' || code === 'NOT_MEMBER') return undefined
+      throw error
+    }
+  }
+
+  async #readStates(sessions: string[]) {
+    const uid = this.#uid
+    const request = { limit: sessions.length, after: '', sessions }
+    const page = await this.#context.asUser(uid).request(uid, 'CONVERSATIONS', request)
+    return {
+      found: new Map(page.conversations.map(listed => [listed.state.session, listed])),
+      passed: page.next === '' ? sessions.length : sessions.indexOf(page.next)
+    }
+  }
+
+  /** No event if the client has this state. */
+  #eventsOf(session: string, listed: Listed | undefined): SyncEvent[] {
+    const known = this.#remembered.get(session)
+    const peerDeliveredTo = Math.max(
+      known?.peerDeliveredTo ?? 0,
+      listed?.state.peerDeliveredTo ?? 0
+    )
+    const conversation =
+      listed &&
+      shownConversation(this.#uid, { ...listed, state: { ...listed.state, peerDeliveredTo } })
+    const checksum = conversation?.checksum ?? 0
+    this.#remember(session, { checksum, peerDeliveredTo })
+    if (checksum === known?.checksum) return []
+    return [this.#event('conversation', session, { conversation })]
+  }
+
+  #remember(session: string, remembered: Remembered): void {
+    this.#remembered.delete(session)
+    this.#remembered.set(session, remembered)
+    if (this.#remembered.size <= rememberedMax) return
+    this.#remembered.delete(this.#remembered.keys().next().value!)
+  }
+
+  #event(type: string, session: string, fields: Partial<SyncEvent>): SyncEvent {
+    const place = placeOf(this.#uid, session)
+    return eventAt(this.#context.clock.wallMs(), type, { ...place, ...fields })
+  }
+}

@@ -1,0 +1,142 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Signal } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
+import type { ClientEvents } from '@ringset/sdk/client/api.ts'
+import type { ClientCore } from '@ringset/sdk/client/client-core.ts'
+import { Presence } from '@ringset/sdk/client/conversations/presence.ts'
+import { Emitter } from '@ringset/sdk/client/emitter.ts'
+import { typingMs, typingSignals } from '@ringset/sdk/client/live/typing.ts'
+import type { DevicePosition } from '@ringset/sdk/client/receiving/device-position.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import type { Presented } from './confirmations.ts'
+import { ConversationChanges } from './conversation-changes.ts'
+import { eventAt, placeOf, type SyncEvent } from './events.ts'
+import type { StatesPosition } from './position.ts'
+import { WatchedProfiles } from './watched-profiles.ts'
+import type { Wishes } from './wishes.ts'
+
+/** The limit of the signals of typing that wait for a call. Further ones are dropped. */
+const typingMax = 100
+
+interface StatesParts {
+  readonly context: ServiceContext
+  readonly uid: string
+  readonly wishes: Wishes
+  readonly presented: Presented
+  /** Wakes the waiting call. */
+  onChange(): void
+}
+
+/**
+ * The events that a device gets with `include`. Each has a present state and not a change, so only
+ * the newest one of a subject waits, and a client may get one twice (ADR 360).
+ */
+export class DeviceStates {
+  readonly conversations: ConversationChanges | undefined
+  readonly #parts: StatesParts
+  readonly #core: ClientCore
+  readonly #profiles: WatchedProfiles | undefined
+  readonly #presence: Presence | undefined
+  #watch: readonly string[] | undefined
+  readonly #online = new Set<string>()
+  #isPresenceDue = false
+  /** By `UID SESSION`. */
+  readonly #typing = new Map<string, SyncEvent>()
+  #answers = 0
+
+  constructor(parts: StatesParts, core: ClientCore, position: DevicePosition) {
+    const { context, uid, wishes, presented, onChange } = parts
+    this.#parts = parts
+    this.#core = core
+    if (wishes.include.has('conversations')) {
+      this.conversations = new ConversationChanges(context, uid, position)
+    }
+    if (wishes.include.has('profiles')) {
+      const known = typeof presented === 'string' ? 0 : (presented.states?.profiles ?? 0)
+      this.#profiles = new WatchedProfiles(context, uid, known, onChange)
+    }
+    if (wishes.include.has('presence')) this.#presence = this.#newPresence()
+  }
+
+  get position(): StatesPosition {
+    const profiles = this.#profiles?.checksum ?? 0
+    return { answers: this.#answers, log: this.conversations?.log, profiles }
+  }
+
+  /** The client continues at its position without a reset. */
+  resume(position: StatesPosition | undefined): void {
+    this.conversations?.resume(position?.log)
+  }
+
+  /** @param uids sorted. */
+  watch(uids: readonly string[]): void {
+    if (JSON.stringify(uids) === JSON.stringify(this.#watch)) return
+    const wasWatching = (this.#watch?.length ?? 0) > 0
+    this.#watch = uids
+    for (const uid of this.#online) if (!uids.includes(uid)) this.#online.delete(uid)
+    if (wasWatching || uids.length > 0) this.#presence?.watch(uids)
+    this.#profiles?.watch(uids)
+    this.tick()
+  }
+
+  connected(): void {
+    this.#presence?.connected()
+  }
+
+  tick(): void {
+    const nowMs = this.#parts.context.clock.nowMs()
+    this.#presence?.tick(nowMs, this.#core)
+    this.#profiles?.tick(nowMs)
+  }
+
+  onChangesUnknown(): void {
+    this.conversations?.noteUnknown()
+    this.#parts.onChange()
+  }
+
+  onNotice(received: Packet): void {
+    if (received.kind === 'PRESENCE') this.#presence?.received(received.payload.online)
+    if (received.kind === 'NOTICE') {
+      for (const state of received.payload.reads) this.conversations?.noteState(state)
+      for (const signal of received.payload.signals) this.#noteSignal(signal)
+    }
+    this.#parts.onChange()
+  }
+
+  /** Rejects with the errors of the user's set. */
+  async take(): Promise<SyncEvent[]> {
+    const events = (await this.conversations?.take()) ?? []
+    events.push(...(this.#profiles?.take() ?? []))
+    const nowMs = this.#parts.context.clock.wallMs()
+    if (this.#isPresenceDue) events.push(eventAt(nowMs, 'presence', { uids: [...this.#online] }))
+    this.#isPresenceDue = false
+    if (events.length > 0) this.#answers++
+    events.push(...[...this.#typing.values()].filter(({ atMs }) => atMs + typingMs > nowMs))
+    this.#typing.clear()
+    return events
+  }
+
+  #noteSignal({ session, from, name }: Signal): void {
+    const { context, uid, wishes } = this.#parts
+    const typing = name === typingSignals.begin
+    if (!wishes.include.has('typing') || !(typing || name === typingSignals.end)) return
+    const key = `${from} ${session}`
+    if (this.#typing.size >= typingMax && !this.#typing.has(key)) return
+    const fields = { ...placeOf(uid, session), from, typing }
+    this.#typing.set(key, eventAt(context.clock.wallMs(), 'typing', fields))
+  }
+
+  #newPresence(): Presence {
+    const events = new Emitter<ClientEvents>((_, error) => {
+      throw error
+    })
+    events.on('presence', ({ uid, online }) => {
+      if (online) this.#online.add(uid)
+      else this.#online.delete(uid)
+      this.#isPresenceDue = true
+    })
+    // This device only reads the presence of others.
+    const show = () => Promise.reject(new RingsetError('UNSUPPORTED'))
+    return new Presence({ uid: () => this.#parts.uid, events, show })
+  }
+}
