@@ -37,6 +37,18 @@ const programs = {
     isForLongTests: true,
     macInstall: 'brew install go'
   },
+  Dart: {
+    executables: ['dart'],
+    variable: 'RINGSET_DART',
+    condaPackage: 'dart-sdk',
+    macInstall: 'brew install dart-sdk'
+  },
+  'the library of SQLite': {
+    executables: ['libsqlite3.so.0'],
+    folders: ['/usr/lib/x86_64-linux-gnu', '/usr/lib/aarch64-linux-gnu'],
+    variable: 'RINGSET_SQLITE',
+    aptPackage: 'libsqlite3-0'
+  },
   Java: {
     executables: ['java'],
     variable: 'RINGSET_JAVA',
@@ -340,7 +352,7 @@ function find(
 
 function isExecutable(path: string): boolean {
   try {
-    accessSync(path, /\.(so|jar)$/.test(path) ? constants.R_OK : constants.X_OK)
+    accessSync(path, /\.(so(\.\d+)?|jar)$/.test(path) ? constants.R_OK : constants.X_OK)
     return true
   } catch {
     return false

@@ -20,8 +20,10 @@ export function writtenFiles(): string[] {
   return [
     ...rootFiles,
     ...found
-      .filter(path => !/^src.net.rpc.gen\b/.test(path))
-      .filter(path => !/__pycache__|egg-info|^src.sdk.python.build\b/.test(path))
+      .filter(path => !/^src.(net.rpc.gen|sdk.dart.lib.src.generated)\b/.test(path))
+      .filter(
+        path => !/__pycache__|egg-info|^src.sdk.python.build\b|\.dart_tool|pubspec\.lock/.test(path)
+      )
       .filter(path => !/^test.releases.\d/.test(path))
       .filter(path => !/\.(png|webp)$/.test(path))
   ].sort()

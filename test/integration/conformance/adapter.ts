@@ -51,3 +51,41 @@ export interface Adapter {
   /** A new device. It reports the messages of other users. */
   create(setup: Setup): Start
 }
+
+/** A message, as far as store-check.ts compares it. */
+export interface ShownMessage {
+  readonly msgid: number
+  readonly text?: string | undefined
+  readonly recalled: boolean
+  readonly reactions?: readonly { readonly emoji: string; readonly count: number }[] | undefined
+  readonly replies?: { readonly count: number } | undefined
+}
+
+/** An entry of the list of conversations, with its main timeline, oldest first. */
+export interface ShownConversation {
+  readonly session: string
+  readonly unread: number
+  readonly messages: readonly ShownMessage[]
+  /** Whether the client says that its copy may lack older messages. */
+  readonly hasOlder: boolean
+}
+
+export interface StoringClient {
+  /** Resolves when the client has caught up. */
+  online(): Promise<void>
+  /** Reads the whole history of a conversation, as a user who scrolls to its beginning does. */
+  readAll(session: string): Promise<void>
+  /** What an application would show if it started from the store now, without a network. */
+  shownOffline(): Promise<ShownConversation[]>
+  stop(): Promise<void>
+  /** Ends the client without giving it time to store anything. */
+  kill(): Promise<void>
+}
+
+/** A kind of client that keeps received messages. */
+export interface StoreAdapter {
+  /** It becomes a part of uids. */
+  readonly name: string
+  /** Starts a client with all its files in this folder. It need not be online yet. */
+  start(setup: Setup, folder: string): Promise<StoringClient>
+}

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { isLongRun } from '../../support/sample.ts'
 import { readText } from '../../tidy/files.ts'
+import { dartAdapter, dartStore } from './dart-adapter.ts'
 import { handlerTests, handlerZoneTest } from './handlers.ts'
 import { eventSourceAdapter, syncAdapter } from './http-adapters.ts'
 import { type Cast, Life } from './life.ts'
@@ -9,12 +10,14 @@ import { pythonAdapter } from './python-adapter.ts'
 import { type Play, scenarios } from './scenarios.ts'
 import { logicAdapter, pollingAdapter, sdkAdapter } from './sdk-adapters.ts'
 import { Stage } from './stage.ts'
+import { checkStore } from './store-check.ts'
 
 const adapters = [
   sdkAdapter,
   pollingAdapter,
   syncAdapter,
   eventSourceAdapter,
+  dartAdapter,
   mqttAdapter,
   logicAdapter,
   pythonAdapter
@@ -98,6 +101,10 @@ describe.for([...new Set(running.map(({ layout }) => layout))])('on %s', layout 
       check(signals, 'signals').toEqual(expect.arrayContaining(certain))
     }
   })
+
+  if (layout === 'one server') {
+    it('a store equals the server after any changes', () => checkStore(stage, [dartStore]))
+  }
 
   if (layout !== 'three zones') return
   it('a backup that is made during a drain is restored without the drain', async () => {

@@ -9,6 +9,7 @@ import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { pathOf } from '@ringset/server/services/api/dispatcher.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { dartFiles } from '../../../cmd/packaging/dart-types.ts'
 import { openApiText } from '../../../cmd/packaging/openapi.ts'
 import { HandlerError } from '../../../src/sdk/backend/backend.ts'
 import { reflectionPaths } from '../../../src/server/services/api/reflection.ts'
@@ -61,6 +62,11 @@ afterAll(() => cluster?.test.close())
 describe('the server API', () => {
   it('has a description that is made from api.proto', () => {
     expect(readFileSync('docs/openapi.json', 'utf8'), 'run `npm run gen`').toBe(openApiText())
+  })
+
+  it('has types for Dart that are made from the description', () => {
+    for (const [path, text] of Object.entries(dartFiles(readFileSync('docs/openapi.json', 'utf8'))))
+      expect(readFileSync(`src/sdk/dart/${path}`, 'utf8'), 'run `npm run gen`').toBe(text)
   })
 
   it('sends, edits, recalls and reads messages', async () => {

@@ -1,0 +1,521 @@
+// `npm run gen` writes this file. Do not edit it.
+// dart format off
+import 'dart:convert';
+import 'dart:typed_data';
+
+import 'types.dart';
+
+/// Sends one call of the server API, and reads its answer.
+typedef ApiCall = Future<T> Function<T>(
+  String name, Json request, T Function(Json) read, {required bool hasEffects});
+
+/// The methods of the server API, as the signed-in user. Each call needs a network, is retried for
+/// some seconds, and takes effect once. It throws `RingsetException`.
+final class Api {
+  /// Applications get this from `RingsetClient.api`.
+  const Api(this._call);
+
+  final ApiCall _call;
+
+  /// Describes the key of the call.
+  Future<GetKeyResponse> getKey() => _call('get-key', {
+  }, GetKeyResponse.fromJson, hasEffects: false);
+
+  /// Replaces the content of a message, without a time limit.
+  ///
+  /// * [to]: The other user.
+  /// * [group]: The name of a group.
+  /// * [session]: The id of a conversation.
+  /// * [msgid]: The message to change.
+  /// * [text]: A plain text.
+  /// * [content]: Structured content.
+  /// * [data]: Bytes.
+  Future<void> editMessage({
+    String? to,
+    String? group,
+    String? session,
+    required int msgid,
+    String? text,
+    Content? content,
+    Uint8List? data,
+  }) => _call('edit-message', {
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    'msgid': msgid,
+    if (text case final value?) 'text': value,
+    if (content case final value?) 'content': value.toJson(),
+    if (data case final value?) 'data': base64Encode(value),
+  }, (_) {}, hasEffects: true);
+
+  /// Erases a message of any sender for all members, without a time limit.
+  ///
+  /// * [to]: The other user.
+  /// * [group]: The name of a group.
+  /// * [session]: The id of a conversation.
+  /// * [msgid]: The message to erase.
+  Future<void> recallMessage({
+    String? to,
+    String? group,
+    String? session,
+    required int msgid,
+  }) => _call('recall-message', {
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    'msgid': msgid,
+  }, (_) {}, hasEffects: true);
+
+  /// Adds a reaction to a message, on behalf of a member.
+  ///
+  /// * [to]: The other user.
+  /// * [group]: The name of a group.
+  /// * [session]: The id of a conversation.
+  /// * [msgid]: The message.
+  /// * [emoji]: One emoji.
+  Future<void> addReaction({
+    String? to,
+    String? group,
+    String? session,
+    required int msgid,
+    required String emoji,
+  }) => _call('add-reaction', {
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    'msgid': msgid,
+    'emoji': emoji,
+  }, (_) {}, hasEffects: true);
+
+  /// Removes the reaction of a member.
+  ///
+  /// * [to]: The other user.
+  /// * [group]: The name of a group.
+  /// * [session]: The id of a conversation.
+  /// * [msgid]: The message.
+  /// * [emoji]: One emoji.
+  Future<void> removeReaction({
+    String? to,
+    String? group,
+    String? session,
+    required int msgid,
+    required String emoji,
+  }) => _call('remove-reaction', {
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    'msgid': msgid,
+    'emoji': emoji,
+  }, (_) {}, hasEffects: true);
+
+  /// Lists all users who have reacted to a message with an emoji.
+  ///
+  /// * [to]: The other user.
+  /// * [group]: The name of a group.
+  /// * [session]: The id of a conversation.
+  /// * [msgid]: The message.
+  /// * [emoji]: One emoji.
+  Future<ListReactorsResponse> listReactors({
+    String? to,
+    String? group,
+    String? session,
+    required int msgid,
+    required String emoji,
+  }) => _call('list-reactors', {
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    'msgid': msgid,
+    'emoji': emoji,
+  }, ListReactorsResponse.fromJson, hasEffects: false);
+
+  /// Lists the threads that a user follows, with their unread replies.
+  Future<ListThreadsResponse> listThreads() => _call('list-threads', {
+  }, ListThreadsResponse.fromJson, hasEffects: false);
+
+  /// Reads the history of a conversation as one member sees it, with all edits applied. Without
+  /// `afterMsgid` and `beforeMsgid`, it returns the newest messages.
+  ///
+  /// * [to]: The other user.
+  /// * [group]: The name of a group.
+  /// * [session]: The id of a conversation.
+  /// * [afterMsgid]: Returns the oldest messages after this one; 0 for the beginning. To continue,
+  /// pass the last msgid of the answer, until an answer has no messages.
+  /// * [beforeMsgid]: Returns the newest messages before this one. To continue, pass the first
+  /// msgid of the answer.
+  /// * [limit]: 1 to 200; default 50. An answer may have fewer messages if they are large.
+  /// * [thread]: Returns only this root and the replies in its thread.
+  /// * [pageToken]: `nextPageToken` of the previous answer, or empty for the first page. It
+  /// replaces the value of `afterMsgid` or `beforeMsgid`. With this field, a page may have no
+  /// messages and a next one.
+  Future<ListMessagesResponse> listMessages({
+    String? to,
+    String? group,
+    String? session,
+    int? afterMsgid,
+    int? beforeMsgid,
+    int? limit,
+    int? thread,
+    String? pageToken,
+  }) => _call('list-messages', {
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    if (afterMsgid case final value?) 'afterMsgid': value,
+    if (beforeMsgid case final value?) 'beforeMsgid': value,
+    if (limit case final value?) 'limit': value,
+    if (thread case final value?) 'thread': value,
+    if (pageToken case final value?) 'pageToken': value,
+  }, ListMessagesResponse.fromJson, hasEffects: false);
+
+  /// Returns a short-lived address from which a file of a message can be downloaded with GET.
+  ///
+  /// * [session]: The conversation of the message.
+  /// * [id]: The id of the file or thumbnail.
+  Future<FileAddress> getFileAddress({
+    required String session,
+    required String id,
+  }) => _call('get-file-address', {
+    'session': session,
+    'id': id,
+  }, FileAddress.fromJson, hasEffects: false);
+
+  /// Lists the conversations of a user: the pinned ones, then by their newest messages. A key with
+  /// a tenant gets only the conversations within the tenant.
+  ///
+  /// * [limit]: 1 to 1,000; default 50.
+  /// * [pageToken]: `nextPageToken` of the previous answer.
+  /// * [knownChecksum]: The sum of the `checksum` of the conversations that the caller has. If the
+  /// page has the same sum, the answer omits its conversations.
+  Future<ListConversationsResponse> listConversations({
+    int? limit,
+    String? pageToken,
+    int? knownChecksum,
+  }) => _call('list-conversations', {
+    if (limit case final value?) 'limit': value,
+    if (pageToken case final value?) 'pageToken': value,
+    if (knownChecksum case final value?) 'knownChecksum': value,
+  }, ListConversationsResponse.fromJson, hasEffects: false);
+
+  /// Changes the settings that a user has for a conversation, on all devices of that user.
+  ///
+  /// * [to]: The other user.
+  /// * [group]: The name of a group.
+  /// * [session]: The id of a conversation.
+  /// * [settings]: The settings that change.
+  Future<void> updateConversation({
+    String? to,
+    String? group,
+    String? session,
+    required ConversationSettings settings,
+  }) => _call('update-conversation', {
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    'settings': settings.toJson(),
+  }, (_) {}, hasEffects: true);
+
+  /// Tells the other members that a user is typing. The signal is not stored, and may be lost.
+  /// Send it every 3 s while the user types. It is dropped in a group of more than 50 members.
+  ///
+  /// * [to]: The other user.
+  /// * [group]: The name of a group.
+  /// * [session]: The id of a conversation.
+  /// * [typing]: False if the member has stopped without sending a message. Default: true.
+  Future<void> sendTyping({
+    String? to,
+    String? group,
+    String? session,
+    bool? typing,
+  }) => _call('send-typing', {
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    if (typing case final value?) 'typing': value,
+  }, (_) {}, hasEffects: true);
+
+  /// Moves the read cursor of a user forward, in a conversation or in one of its threads.
+  ///
+  /// * [to]: The uid of the other member.
+  /// * [group]: The name of a group.
+  /// * [session]: The id of a conversation.
+  /// * [msgid]: All messages up to this one are read. A msgid above the newest one of the
+  /// conversation has no effect.
+  /// * [thread]: The msgid of the root of a thread, which has its own cursor.
+  Future<ReadState> markRead({
+    String? to,
+    String? group,
+    String? session,
+    required int msgid,
+    int? thread,
+  }) => _call('mark-read', {
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    'msgid': msgid,
+    if (thread case final value?) 'thread': value,
+  }, ReadState.fromJson, hasEffects: true);
+
+  /// Makes a user follow a thread, or ends that.
+  ///
+  /// * [group]: The name of the group.
+  /// * [session]: The id of its conversation.
+  /// * [thread]: The msgid of the root of the thread.
+  /// * [following]: Default: true.
+  Future<void> followThread({
+    String? group,
+    String? session,
+    required int thread,
+    bool? following,
+  }) => _call('follow-thread', {
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    'thread': thread,
+    if (following case final value?) 'following': value,
+  }, (_) {}, hasEffects: true);
+
+  /// Finds the messages that a user may read and that contain all words, the newest first. Words
+  /// match as a whole, without case and accents; Chinese matches anywhere. A key with a tenant
+  /// gets only messages of conversations within the tenant.
+  ///
+  /// * [words]: At most 256 bytes, with at least one letter or digit. May be empty with `from` or
+  /// `hasFiles`.
+  /// * [to]: Only the conversation with this user.
+  /// * [group]: Only this group.
+  /// * [session]: Only the conversation with this id.
+  /// * [limit]: 1 to 100; default 20.
+  /// * [pageToken]: `nextPageToken` of the previous answer.
+  /// * [from]: Only the messages of this uid.
+  /// * [hasFiles]: Only messages with files.
+  /// * [sinceMs]: Only messages from this time on.
+  /// * [beforeMs]: Only messages before this time.
+  Future<SearchMessagesResponse> searchMessages({
+    String? words,
+    String? to,
+    String? group,
+    String? session,
+    int? limit,
+    String? pageToken,
+    String? from,
+    bool? hasFiles,
+    int? sinceMs,
+    int? beforeMs,
+  }) => _call('search-messages', {
+    if (words case final value?) 'words': value,
+    if (to case final value?) 'to': value,
+    if (group case final value?) 'group': value,
+    if (session case final value?) 'session': value,
+    if (limit case final value?) 'limit': value,
+    if (pageToken case final value?) 'pageToken': value,
+    if (from case final value?) 'from': value,
+    if (hasFiles case final value?) 'hasFiles': value,
+    if (sinceMs case final value?) 'sinceMs': value,
+    if (beforeMs case final value?) 'beforeMs': value,
+  }, SearchMessagesResponse.fromJson, hasEffects: false);
+
+  /// Creates a group. Fails with GROUP_EXISTS if a different group has the name.
+  ///
+  /// * [group]: Its name, which is unique in the cluster and never changes.
+  /// * [members]: The other members. A group has at most 100,000.
+  /// * [settings]: Its settings.
+  Future<GroupChange> createGroup({
+    required String group,
+    List<String> members = const [],
+    GroupSettings? settings,
+  }) => _call('create-group', {
+    'group': group,
+    if (members.isNotEmpty) 'members': members,
+    if (settings case final value?) 'settings': value.toJson(),
+  }, GroupChange.fromJson, hasEffects: true);
+
+  /// Returns the settings and the state of a group.
+  ///
+  /// * [group]: Its name.
+  Future<Group> getGroup({
+    required String group,
+  }) => _call('get-group', {
+    'group': group,
+  }, Group.fromJson, hasEffects: false);
+
+  /// Lists or searches the members. In each page the owner and the admins come first. A page
+  /// counts as one further call for each 500 members.
+  ///
+  /// * [group]: Its name.
+  /// * [pageToken]: `nextPageToken` of the previous answer.
+  /// * [pageSize]: The page ends soon after this number of members: 1 to 5,000; default 5,000.
+  /// * [prefix]: The beginning of the uid, in any case.
+  /// * [uids]: Only these users; at most 200.
+  /// * [only]: `admins` includes the owner. One of `admins`, `bots`.
+  Future<ListGroupMembersResponse> listGroupMembers({
+    required String group,
+    String? pageToken,
+    int? pageSize,
+    String? prefix,
+    List<String> uids = const [],
+    String? only,
+  }) => _call('list-group-members', {
+    'group': group,
+    if (pageToken case final value?) 'pageToken': value,
+    if (pageSize case final value?) 'pageSize': value,
+    if (prefix case final value?) 'prefix': value,
+    if (uids.isNotEmpty) 'uids': uids,
+    if (only case final value?) 'only': value,
+  }, ListGroupMembersResponse.fromJson, hasEffects: false);
+
+  /// Lists the members who have read a message, in a group of up to 100 members.
+  ///
+  /// * [group]: The name of the group.
+  /// * [msgid]: The message.
+  Future<ListGroupReadersResponse> listGroupReaders({
+    required String group,
+    required int msgid,
+  }) => _call('list-group-readers', {
+    'group': group,
+    'msgid': msgid,
+  }, ListGroupReadersResponse.fromJson, hasEffects: false);
+
+  /// Changes the settings of a group.
+  ///
+  /// * [group]: The name of the group.
+  /// * [settings]: The settings that change.
+  Future<GroupChange> updateGroup({
+    required String group,
+    required GroupSettings settings,
+  }) => _call('update-group', {
+    'group': group,
+    'settings': settings.toJson(),
+  }, GroupChange.fromJson, hasEffects: true);
+
+  /// Adds users, regardless of their privacy settings. Also approves their requests to join.
+  ///
+  /// * [group]: The name of the group.
+  /// * [uids]: More than 200 are changed in several steps, so an error can leave the first ones
+  /// changed.
+  Future<GroupChange> addGroupMembers({
+    required String group,
+    List<String> uids = const [],
+  }) => _call('add-group-members', {
+    'group': group,
+    if (uids.isNotEmpty) 'uids': uids,
+  }, GroupChange.fromJson, hasEffects: true);
+
+  /// Removes members. They can still read the history up to their removal.
+  ///
+  /// * [group]: The name of the group.
+  /// * [uids]: More than 200 are changed in several steps, so an error can leave the first ones
+  /// changed.
+  Future<GroupChange> removeGroupMembers({
+    required String group,
+    List<String> uids = const [],
+  }) => _call('remove-group-members', {
+    'group': group,
+    if (uids.isNotEmpty) 'uids': uids,
+  }, GroupChange.fromJson, hasEffects: true);
+
+  /// Refuses requests to join.
+  ///
+  /// * [group]: The name of the group.
+  /// * [uids]: More than 200 are changed in several steps, so an error can leave the first ones
+  /// changed.
+  Future<GroupChange> declineGroupRequests({
+    required String group,
+    List<String> uids = const [],
+  }) => _call('decline-group-requests', {
+    'group': group,
+    if (uids.isNotEmpty) 'uids': uids,
+  }, GroupChange.fromJson, hasEffects: true);
+
+  /// Lets a user join by the rules of the group.
+  ///
+  /// * [group]: The name of the group.
+  /// * [invitation]: The code of an invitation.
+  Future<JoinGroupResponse> joinGroup({
+    required String group,
+    String? invitation,
+  }) => _call('join-group', {
+    'group': group,
+    if (invitation case final value?) 'invitation': value,
+  }, JoinGroupResponse.fromJson, hasEffects: true);
+
+  /// Lets a user leave. If the owner leaves, the group passes to another member.
+  ///
+  /// * [group]: The name of the group.
+  Future<GroupChange> leaveGroup({
+    required String group,
+  }) => _call('leave-group', {
+    'group': group,
+  }, GroupChange.fromJson, hasEffects: true);
+
+  /// Changes the role of members. With a new owner, the former one becomes an admin.
+  ///
+  /// * [group]: The name of the group.
+  /// * [uids]: The members; exactly one for `owner`.
+  /// * [role]: The role. One of `member`, `admin`, `owner`.
+  Future<GroupChange> setGroupRole({
+    required String group,
+    List<String> uids = const [],
+    required String role,
+  }) => _call('set-group-role', {
+    'group': group,
+    if (uids.isNotEmpty) 'uids': uids,
+    'role': role,
+  }, GroupChange.fromJson, hasEffects: true);
+
+  /// Forbids members to write.
+  ///
+  /// * [group]: The name of the group.
+  /// * [uids]: The members.
+  /// * [untilMs]: Default: until they are unmuted.
+  Future<GroupChange> muteGroupMembers({
+    required String group,
+    List<String> uids = const [],
+    int? untilMs,
+  }) => _call('mute-group-members', {
+    'group': group,
+    if (uids.isNotEmpty) 'uids': uids,
+    if (untilMs case final value?) 'untilMs': value,
+  }, GroupChange.fromJson, hasEffects: true);
+
+  /// Lets muted members write again.
+  ///
+  /// * [group]: The name of the group.
+  /// * [uids]: More than 200 are changed in several steps, so an error can leave the first ones
+  /// changed.
+  Future<GroupChange> unmuteGroupMembers({
+    required String group,
+    List<String> uids = const [],
+  }) => _call('unmute-group-members', {
+    'group': group,
+    if (uids.isNotEmpty) 'uids': uids,
+  }, GroupChange.fromJson, hasEffects: true);
+
+  /// Creates a code with which any user can join. The previous code becomes invalid.
+  ///
+  /// * [group]: The name of the group.
+  /// * [expiresAtMs]: Default: it does not expire.
+  Future<Invitation> createGroupInvitation({
+    required String group,
+    int? expiresAtMs,
+  }) => _call('create-group-invitation', {
+    'group': group,
+    if (expiresAtMs case final value?) 'expiresAtMs': value,
+  }, Invitation.fromJson, hasEffects: true);
+
+  /// Makes the code of the invitation invalid.
+  ///
+  /// * [group]: Its name.
+  Future<GroupChange> revokeGroupInvitation({
+    required String group,
+  }) => _call('revoke-group-invitation', {
+    'group': group,
+  }, GroupChange.fromJson, hasEffects: true);
+
+  /// Ends a group. Its members can still read their history.
+  ///
+  /// * [group]: Its name.
+  Future<GroupChange> dissolveGroup({
+    required String group,
+  }) => _call('dissolve-group', {
+    'group': group,
+  }, GroupChange.fromJson, hasEffects: true);
+}

@@ -1,0 +1,53 @@
+import 'generated/types.dart';
+import 'net/calls.dart';
+import 'replica/replica.dart';
+
+/// The service that wakes an application.
+enum PushService {
+  /// Apple Push Notification service. Its token is hexadecimal.
+  apns,
+
+  /// Firebase Cloud Messaging.
+  fcm,
+}
+
+/// The push subscription of this device. The cluster notifies it while it is paused or off.
+///
+/// Subscribe after the client was online once, and again at each start: that extends the
+/// subscription. It ends with the sign-in. Calls throw PUSH_DISABLED if the operator has not set up
+/// the service.
+final class Push {
+  /// Applications get this from `RingsetClient.push`.
+  const Push(this._calls, this._replica);
+
+  final Calls _calls;
+  final Replica _replica;
+
+  /// Subscribes with the [token] of an application. Without [showsText], notifications lack the
+  /// message.
+  Future<void> subscribe(PushService service, String token, {bool showsText = true}) =>
+      _send('PUT', {'service': service.name, 'token': token, 'showsText': showsText});
+
+  /// Subscribes with an [endpoint] of UnifiedPush, and its keys in Base64url (RFC 8291).
+  Future<void> subscribeEndpoint(
+    String endpoint, {
+    required String p256dh,
+    required String auth,
+    bool showsText = true,
+  }) => _send('PUT', {
+    'endpoint': endpoint,
+    'keys': {'p256dh': p256dh, 'auth': auth},
+    'showsText': showsText,
+  });
+
+  /// The public VAPID key of the cluster, which UnifiedPush may ask for.
+  Future<String> key() async => _calls.entry('GET', 'push/key', (json) => json['key'] as String);
+
+  /// Ends the subscription.
+  Future<void> unsubscribe() => _send('DELETE', null);
+
+  Future<void> _send(String method, Json? body) async {
+    final deviceId = Uri.encodeComponent('http:${_replica.device.name}');
+    await _calls.entry(method, 'push/subscriptions/$deviceId', (_) {}, body);
+  }
+}

@@ -1,0 +1,205 @@
+import 'dart:async';
+import 'dart:convert';
+import 'dart:math';
+
+import 'events.dart';
+import 'exception.dart';
+import 'generated/error_code.dart';
+import 'generated/types.dart';
+import 'net/account.dart';
+import 'net/calls.dart';
+import 'net/transport.dart';
+import 'replica/outgoing.dart';
+import 'replica/replica.dart';
+
+const _outboxMax = 1000;
+
+/// The largest request that a server reads.
+const _contentBytesMax = 1 << 20;
+const _requestsAtOnce = 4;
+
+/// Each read cursor is an entry in the log of a set, so those of one conversation are combined.
+const _readInterval = Duration(seconds: 2);
+
+/// Sends the outbox and the read cursors. Each conversation has one request at a time, so its
+/// messages keep their order, and its errors delay no other conversation.
+final class Sender {
+  /// Begins without sending.
+  Sender(this._calls, this._replica, this._emit);
+
+  final Calls _calls;
+  final Replica _replica;
+  final void Function(ClientEvent) _emit;
+
+  /// The lanes with a request or a pause. A lane is a session, or the key of a read cursor.
+  final _busy = <String>{};
+  final _sending = <int>{};
+  final _failures = <String, int>{};
+
+  /// The read cursors that the server has, and that the list does not show yet.
+  final _confirmedReads = <String, int>{};
+  int _requests = 0;
+
+  /// Ends the pauses; null while the client is not online.
+  Cancellation? _online;
+
+  /// The sender waits until the device has caught up. The events have then removed each message
+  /// whose answer was lost, even if the server has forgotten its id since.
+  set isOnline(bool isOnline) {
+    if (isOnline == (_online != null)) return;
+    _online?.cancel();
+    _online = isOnline ? Cancellation() : null;
+    pump();
+  }
+
+  /// Stores a message. Throws OVERLOADED if the outbox is full.
+  Future<Outgoing> add(String session, Content content, int? id) {
+    if (id != null && (id < 1 || id >= 1 << 52)) throw invalidArgument('an id is 1 to 2^52 − 1');
+    final outgoing = _checked(newOutgoing(id ?? randomId(), session, content));
+    return _replica.change(() {
+      final rows = _replica.outbox.rows;
+      final same = rows.values.where((one) => one.id == id && one.session == session);
+      if (same.isNotEmpty) return same.first;
+      if (rows.length >= _outboxMax) {
+        throw const RingsetException(ErrorCode.overloaded, 'the outbox has $_outboxMax messages');
+      }
+      final number = int.parse(rows.keys.lastOrNull ?? '0') + 1;
+      return _replica.outbox['$number'.padLeft(16, '0')] = outgoing;
+    });
+  }
+
+  /// Removes a message. Returns false if it is being sent, or was sent.
+  Future<bool> discard(Outgoing outgoing) => _replica.change(() {
+    final key = _keyOf(outgoing);
+    if (key == null || _sending.contains(outgoing.id)) return false;
+    if (_replica.outbox[key]!.msgid != null) return false;
+    _replica.outbox[key] = null;
+    return true;
+  });
+
+  /// Sends a refused message again.
+  Future<void> retry(Outgoing outgoing) =>
+      _replace(outgoing, (one) => one.error == null ? one : answered(one));
+
+  /// Stores a read cursor.
+  Future<void> markRead(String session, int? thread, int msgid) => _replica.change(() {
+    final key = '${thread ?? 0} $session';
+    final stored = thread == null ? _replica.conversations[session]?.readTo : null;
+    if (msgid > max(_replica.reads[key] ?? 0, stored ?? 0)) _replica.reads[key] = msgid;
+  });
+
+  /// Starts the requests that may start. It must be called after each transaction.
+  void pump() {
+    _confirmedReads.removeWhere((key, _) => _replica.reads[key] == null);
+    for (final one in _replica.outbox.rows.values) {
+      if (one.msgid == null && one.error == null) _start(one.session, () => _send(one));
+    }
+    for (final MapEntry(:key, :value) in _replica.reads.rows.entries) {
+      if (_confirmedReads[key] != value) _start(key, () => _sendRead(key, value));
+    }
+  }
+
+  /// [request] returns the pause after its success.
+  void _start(String lane, Future<Duration> Function() request) {
+    final online = _online;
+    if (online == null || _requests >= _requestsAtOnce || !_busy.add(lane)) return;
+    _requests++;
+    unawaited(() async {
+      Duration pause;
+      try {
+        pause = await request();
+        _failures.remove(lane);
+      } catch (error) {
+        pause = backoff(_failures[lane] = (_failures[lane] ?? 0) + 1, coded(error));
+      }
+      _requests--;
+      if (pause > Duration.zero) {
+        pump();
+        await online.pause(pause);
+      }
+      _busy.remove(lane);
+      pump();
+    }());
+  }
+
+  Future<Duration> _send(Outgoing outgoing) async {
+    final content = outgoing.content.toJson();
+    final isPlain = content.keys.every((name) => name == 'text');
+    final request = {
+      // The server refuses the message if another user has signed in before it is sent.
+      'from': _replica.device.uid,
+      'session': outgoing.session,
+      'clientId': outgoing.id,
+      if (isPlain) 'text': outgoing.text else 'content': content,
+    };
+    _sending.add(outgoing.id);
+    try {
+      // A transaction that is in progress may fail, or may discard the message.
+      if (await _replica.change(() => _keyOf(outgoing)) == null) return Duration.zero;
+      final sent = await _calls.attempt('send-message', request, SentMessage.fromJson);
+      await _replace(outgoing, (one) => answered(one, msgid: sent.msgid));
+    } on RingsetException catch (error) {
+      if (!_isFinal(error)) rethrow;
+      await _replace(outgoing, (one) => answered(one, error: error));
+      _emit(SendFailed(answered(outgoing, error: error)));
+    } finally {
+      _sending.remove(outgoing.id);
+    }
+    return Duration.zero;
+  }
+
+  Future<Duration> _sendRead(String key, int msgid) async {
+    final space = key.indexOf(' ');
+    final (root, session) = (int.parse(key.substring(0, space)), key.substring(space + 1));
+    final request = {'session': session, 'msgid': msgid, if (root > 0) 'thread': root};
+    try {
+      final state = await _calls.attempt('mark-read', request, ReadState.fromJson);
+      final listed = _replica.conversations[session];
+      if (state.readTo < msgid && listed != null && listed.latestMsgid < msgid) {
+        // The message is from a page of its home set, and has not reached the user's set yet.
+        throw const RingsetException(ErrorCode.timeout, 'the message is on its way');
+      }
+      // The event of the conversation removes the cursor, so that its count does not flicker.
+      if (root == 0 && listed != null && state.readTo >= msgid && listed.readTo < msgid) {
+        _confirmedReads[key] = msgid;
+        return _readInterval;
+      }
+    } on RingsetException catch (error) {
+      if (!_isFinal(error)) rethrow;
+    }
+    await _replica.change(() => _replica.reads[key] == msgid ? _replica.reads[key] = null : null);
+    return _readInterval;
+  }
+
+  /// Whether the server has refused the request itself. Other errors concern the whole client.
+  bool _isFinal(RingsetException error) =>
+      !error.mayRetry &&
+      !isRefusedSecret(error) &&
+      !const [
+        ErrorCode.cancelled,
+        ErrorCode.clientClosed,
+        ErrorCode.internal,
+        ErrorCode.storeFailed,
+        ErrorCode.storeDamaged,
+      ].contains(error.code);
+
+  String? _keyOf(Outgoing outgoing) => _replica.outbox.rows.entries
+      .where((row) => row.value.id == outgoing.id && row.value.session == outgoing.session)
+      .firstOrNull
+      ?.key;
+
+  Future<void> _replace(Outgoing outgoing, Outgoing Function(Outgoing) next) => _replica.change(() {
+    if (_keyOf(outgoing) case final key?) _replica.outbox[key] = next(_replica.outbox[key]!);
+  });
+
+  /// A copy that the application cannot change any more.
+  Outgoing _checked(Outgoing outgoing) {
+    try {
+      final text = encodeOutgoing(outgoing);
+      if (utf8.encode(text).length <= _contentBytesMax) return decodeOutgoing(text);
+    } on JsonUnsupportedObjectError catch (error) {
+      throw invalidArgument('the content is not JSON: ${error.unsupportedObject}');
+    }
+    throw const RingsetException(ErrorCode.bodyTooLarge, 'the message is larger than 1 MiB');
+  }
+}

@@ -1,0 +1,14 @@
+name: ringset
+description: >-
+  An offline-first client for ringset, the self-hosted instant-messaging cluster: conversations,
+  groups, threads, files and an outbox, stored in SQLite.
+version: 2.1.1
+topics: [chat, messaging, offline]
+platforms:
+  android:
+  ios:
+  linux:
+  macos:
+  windows:
+environment:
+  sdk: ^3.8.0

@@ -1,0 +1,212 @@
+// The tests that need no cluster: dart run test/store_test.dart
+import 'dart:convert';
+import 'dart:io';
+import 'dart:math';
+
+import 'package:ringset/ringset.dart';
+import 'package:ringset/src/generated/types.dart' show Event, SyncResponse;
+import 'package:ringset/src/replica/apply.dart';
+import 'package:ringset/src/replica/history.dart';
+import 'package:ringset/src/replica/replica.dart';
+import 'package:ringset/src/store/store.dart';
+
+import 'check.dart';
+
+Future<Store> sqliteIn(Directory folder) async =>
+    SqliteStore(await FfiSqlite.open('${folder.path}/a.db'));
+
+Message messageOf(int msgid, String text, {String session = 's', bool recalled = false}) => Message(
+  session: session,
+  msgid: msgid,
+  from: 'ann',
+  atMs: msgid,
+  type: 'text',
+  text: text,
+  notice: false,
+  recalled: recalled,
+  pinned: false,
+);
+
+Future<void> receive(Replica replica, List<Message> messages) => replica.change(
+  () => replica.applySync(
+    SyncResponse(
+      next: 'after ${messages.last.msgid}',
+      events: [
+        for (final one in messages)
+          Event(type: 'message', session: one.session, msgid: 1, from: '', atMs: 1, message: one),
+      ],
+    ),
+  ),
+);
+
+final class FailingStore implements Store {
+  final inner = MemoryStore();
+  bool isFull = false;
+
+  @override
+  Future<List<StoreEntry>> read(String prefix) => inner.read(prefix);
+
+  @override
+  Future<void> write(Map<String, String?> changes) =>
+      isFull ? throw const FileSystemException('the disk is full') : inner.write(changes);
+
+  @override
+  Future<void> close() async {}
+}
+
+Future<void> checkContract(Store store) async {
+  await store.write({'a/1': 'one', 'a/😀': 'nul \u0000 é', 'a0': 'no', 'b/x\t1': '', 'a/2': 'two'});
+  await store.write({'a/2': null, 'a/1': 'again', 'missing': null});
+  same({for (final (_, value) in await store.read('a/')) value}.toList()..sort(), [
+    'again',
+    'nul \u0000 é',
+  ]);
+  same([(await store.read('b/x\t')).length, (await store.read('')).length], [1, 4]);
+  await store.close();
+}
+
+/// Pages are read at one moment and added at a later one, while events lag behind the server.
+void checkRandomHistory(Random random) {
+  final history = History('s', {});
+  final server = <int, Message>{for (var i = 1; i <= 20; i++) i: messageOf(i, 'first')};
+  final events = <void Function()>[];
+  final pages = <void Function()>[];
+  var latest = 20;
+  for (var step = 0; step < 300; step++) {
+    final target = server.keys.elementAtOrNull(random.nextInt(server.length + 1));
+    switch (random.nextInt(12)) {
+      case 0 || 1:
+        final message = server[++latest] = messageOf(latest, 'first');
+        events.add(() => history.append(message));
+      case 2 || 3 when target != null && !server[target]!.recalled:
+        final recalled = random.nextBool();
+        final changed = server[target] = messageOf(target, '$step', recalled: recalled);
+        final msgid = ++latest;
+        final isMissed = random.nextInt(8) == 0;
+        events.add(() => isMissed ? history.forgetThrough(msgid) : history.update(changed));
+      case 4 when target != null && random.nextInt(4) == 0:
+        server.removeWhere((msgid, _) => msgid <= target);
+        events.add(() => history.delete(1, target));
+      case 5 when history.hasOlder(null):
+        final read = history.beginRead(null);
+        final older = server.values.where((one) => one.msgid < (read.before ?? 1e9)).toList();
+        final page = older.sublist(max(older.length - 4, 0));
+        pages.add(() {
+          history.addPage(read, page, isLast: older.length <= 4);
+          history.endRead(read);
+        });
+      case 6 when pages.isNotEmpty:
+        pages.removeAt(random.nextInt(pages.length))();
+      case 7 when random.nextInt(4) == 0:
+        history.trim(8);
+      case > 7 when events.isNotEmpty:
+        events.removeAt(0)();
+    }
+    final from = history.completeFrom(null);
+    if (events.isNotEmpty || from == null) continue;
+    final expected = server.values.where((one) => one.msgid >= from);
+    same(history.view(null).map((one) => one.toJson()), expected.map((one) => one.toJson()));
+  }
+}
+
+void main() => runTests({
+  'both stores keep their contract': (folder) async {
+    await checkContract(MemoryStore());
+    await checkContract(await sqliteIn(folder));
+  },
+  'a failed transaction of SQLite changes nothing': (folder) async {
+    final sqlite = await FfiSqlite.open('${folder.path}/a.db');
+    await sqlite.transaction([('CREATE TABLE t (a)', [])]);
+    const insert = ('INSERT INTO t VALUES (?)', ['a']);
+    await fails(sqlite.transaction([insert, ('WRONG', [])]), ErrorCode.storeFailed);
+    same(await sqlite.query('SELECT * FROM t', []), <Object>[]);
+    await sqlite.close();
+  },
+  'a deleted text leaves the files at once': (folder) async {
+    final store = await sqliteIn(folder);
+    bool isOnDisk() => folder.listSync().whereType<File>().any(
+      (file) => latin1.decode(file.readAsBytesSync()).contains('secret'),
+    );
+    await store.write({'a/1': 'secret', 'a/2': 'secret' * 5000, 'a/3': 'kept'});
+    same(isOnDisk(), true);
+    await store.write({'a/1': 'edited', 'a/2': null});
+    same(isOnDisk(), false);
+    await store.close();
+  },
+  'a store in use, of another program, or of a later version is refused': (folder) async {
+    Future<RingsetClient> open() async =>
+        RingsetClient.open(server: Server.local(), store: await sqliteIn(folder));
+    await (await open()).close();
+    final first = await open();
+    await fails(open(), ErrorCode.dataLocked);
+    await first.close();
+    final store = await sqliteIn(folder);
+    await store.write({'format/': '${migrations.length + 1}'});
+    await store.close();
+    await fails(open(), ErrorCode.formatTooNew);
+    File('${folder.path}/a.db').writeAsStringSync('not a database' * 100);
+    await fails(open(), ErrorCode.storeDamaged);
+    await fails(FfiSqlite.open('${folder.path}/missing/a.db'), ErrorCode.storeFailed);
+  },
+  'each migration runs once, also after a failure of the next one': (_) async {
+    final store = MemoryStore();
+    Future<Map<String, String?>> count(Store store) async => {
+      'n/${(await store.read('n/')).length}': '',
+    };
+    const failure = RingsetException(ErrorCode.storeFailed, '');
+    await fails(migrate(store, [count, (_) => throw failure]), ErrorCode.storeFailed);
+    await migrate(store, [count, count]);
+    await migrate(store, [count, count]);
+    same((await store.read('n/')).length, 2);
+  },
+  'a complete range equals the server, in any order of pages and events': (_) async {
+    for (var seed = 0; seed < 300; seed++) {
+      checkRandomHistory(Random(seed));
+    }
+  },
+  'the store keeps its limits, and knows where its copies end': (_) async {
+    final store = MemoryStore();
+    const limits = StoreLimits(messagesPerConversation: 10, messageBytes: 30000);
+    final replica = await Replica.open(store, limits);
+    for (var session = 0; session < 20; session++) {
+      await receive(replica, [
+        for (var i = 1; i <= 25; i++) messageOf(i, 'x' * 500, session: '$session'),
+      ]);
+    }
+    final rows = await store.read('message/');
+    same([rows.length, (await store.read('history/')).length], [40, 4]);
+    final again = await Replica.open(store, limits);
+    final newest = await again.change(() => again.history(again.sessions.last));
+    same([newest.completeFrom(null), newest.hasOlder(null), newest.count], [16, true, 10]);
+  },
+  'a failed write keeps neither the messages nor the position': (_) async {
+    final store = FailingStore();
+    final replica = await Replica.open(CodedStore(store), const StoreLimits());
+    await receive(replica, [messageOf(1, 'a')]);
+    store.isFull = true;
+    await fails(receive(replica, [messageOf(2, 'b')]), ErrorCode.storeFailed);
+    store.isFull = false;
+    final history = await replica.change(() => replica.history('s'));
+    same([replica.device.position, history.count], ['after 1', 1]);
+  },
+  'the outbox keeps its order without a network, and has a limit': (folder) async {
+    final store = MemoryStore();
+    Future<RingsetClient> open(String uid) => RingsetClient.open(
+      server: Server.at(api: 'http://127.0.0.1:1'),
+      store: store,
+      tokens: TokenSource(uid, () async => 'token'),
+    );
+    var client = await open('ann');
+    final chat = client.chat(const ConversationId.user('bob'));
+    await Future.wait([for (var i = 0; i < 1000; i++) chat.send('$i')]);
+    await fails(chat.send('too many'), ErrorCode.overloaded);
+    await client.status.until((status) => status.state == ClientState.offline);
+    await client.close();
+    client = await open('ann');
+    same(client.outbox.value.map((one) => one.text), [for (var i = 0; i < 1000; i++) '$i']);
+    await client.close();
+    client = await open('eve');
+    same([client.outbox.value.length, (await store.read('outbox/')).length], [0, 0]);
+    await client.close();
+  },
+});

@@ -1,0 +1,52 @@
+import { mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { onTestFinished } from 'vitest'
+import { type DartDriver, startDartDriver } from '../../support/dart.ts'
+import type { Adapter, Report, Setup, Start, StoreAdapter } from './adapter.ts'
+
+const newFile = (): string => join(mkdtempSync(join(tmpdir(), 'ringset-store-')), 'client.db')
+
+async function open(setup: Setup, file: string, report: Report): Promise<DartDriver> {
+  const driver = await startDartDriver(report)
+  onTestFinished(driver.kill)
+  const api = `http://127.0.0.1:${setup.httpPort}`
+  await driver.run({ do: 'open', file, api, uid: setup.uid, token: setup.token() })
+  return driver
+}
+
+function startFrom(setup: Setup, file: string): Start {
+  return async report => {
+    const driver = await open(setup, file, report)
+    await driver.run({ do: 'online' })
+    return {
+      send: (to, text) => driver.run({ do: 'send', to, text }),
+      async copy() {
+        const copy = newFile()
+        await driver.run({ do: 'copy', file: copy })
+        return startFrom(setup, copy)
+      },
+      stop: driver.stop
+    }
+  }
+}
+
+export const dartAdapter: Adapter = {
+  name: 'SDK for Dart',
+  position: 'client',
+  create: setup => startFrom(setup, newFile())
+}
+
+export const dartStore: StoreAdapter = {
+  name: 'dart',
+  async start(setup, folder) {
+    const driver = await open(setup, join(folder, 'client.db'), () => {})
+    return {
+      online: () => driver.run({ do: 'online' }),
+      readAll: session => driver.run({ do: 'read', session }),
+      shownOffline: () => driver.run({ do: 'shown' }),
+      stop: driver.stop,
+      kill: driver.kill
+    }
+  }
+}

@@ -1,0 +1,243 @@
+import { mkdtempSync, readdirSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { ignoring } from '@ringset/core/base/errors.ts'
+import { Prng } from '@ringset/core/base/prng.ts'
+import { groupSession, p2pSession } from '@ringset/core/protocol/session.ts'
+import { expect, vi } from 'vitest'
+import { eventually } from '../../support/eventually.ts'
+import type { ShownConversation, ShownMessage, StoreAdapter, StoringClient } from './adapter.ts'
+import type { Stage } from './stage.ts'
+
+const seed = Number(process.env.RINGSET_STORE_SEED ?? 1)
+const patience = { timeout: 30_000, interval: 200 }
+const changesPerRound = 30
+/** The number of messages that one conversation keeps. */
+const keptCount = 12
+/** A random change may name a message or a member that is gone. */
+const refused = ignoring('MESSAGE_NOT_FOUND', 'MESSAGE_RECALLED', 'NOT_MEMBER')
+
+const compared = ({ msgid, text = '', recalled, reactions = [], replies }: ShownMessage) => ({
+  msgid,
+  text,
+  recalled,
+  reactions: reactions.map(({ emoji, count }) => `${emoji} ${count}`),
+  replies: replies?.count ?? 0
+})
+
+/** One user with a storing client, and the people who change that user's conversations. */
+class StoreLife {
+  readonly #stage: Stage
+  readonly #adapter: StoreAdapter
+  readonly #random: Prng
+  readonly #folder = mkdtempSync(join(tmpdir(), 'ringset-store-'))
+  readonly #names: Record<'user' | 'near' | 'far' | 'erased' | 'team' | 'club', string>
+  /** The conversations, and those of their members who write. */
+  readonly #writers: Map<string, string[]>
+  #sent: { session: string; uid: string; msgid: number; isReply?: boolean }[] = []
+  #texts = 0
+  #client: StoringClient | undefined
+
+  constructor(stage: Stage, adapter: StoreAdapter, [user = '', near = '', far = '']: string[]) {
+    this.#stage = stage
+    this.#adapter = adapter
+    this.#random = new Prng(seed, adapter.name)
+    const [erased, team, club] = [`${user}-erased`, `${user}-team`, `${user}-club`]
+    this.#names = { user, near, far, erased, team, club }
+    this.#writers = new Map([
+      ...[near, far, erased].map((uid): [string, string[]] => [p2pSession(user, uid), [user, uid]]),
+      [groupSession(team), [user, near, far, erased]],
+      [groupSession(club), [near, far]]
+    ])
+  }
+
+  get #api() {
+    return this.#stage.cluster.cluster.control.api
+  }
+
+  async begin(): Promise<void> {
+    const { user, near, far, erased, team, club } = this.#names
+    await this.#api.createGroup({ group: team, owner: near, members: [user, far, erased] })
+    await this.#api.createGroup({ group: club, owner: near, members: [user, far] })
+    for (const [session, writers] of this.#writers) {
+      for (const uid of writers) await this.#send(session, uid)
+    }
+    await this.#stage.backend.setRetention(p2pSession(user, far), { maxCount: keptCount })
+    await this.#send(p2pSession(user, far), far)
+    await this.check()
+  }
+
+  /** Random changes around one event. The client runs, is off, or is killed among them. */
+  async round(event: () => Promise<unknown>): Promise<void> {
+    const client = this.#client!
+    const mode = this.#random.below(4)
+    if (mode === 0) await client.stop()
+    const killAt = mode >= 2 ? this.#random.below(changesPerRound) : -1
+    for (let i = 0; i < changesPerRound; i++) {
+      if (i === killAt) await client.kill()
+      if (i === changesPerRound / 2) await event()
+      await this.#change().catch(refused)
+    }
+    if (mode !== 1) this.#client = undefined
+    await this.check()
+  }
+
+  async clear(): Promise<void> {
+    const { user: uid, near, team } = this.#names
+    for (const session of [p2pSession(uid, near), groupSession(team)]) {
+      const { latestMsgid } = await this.#api.listMessages({ uid, session })
+      await this.#api.updateConversation({ uid, session, settings: { clearedTo: latestMsgid - 2 } })
+    }
+  }
+
+  /** The messages that the client has stored under the timer of `begin` exceed its count. */
+  async expire(): Promise<void> {
+    const { user, far } = this.#names
+    const session = p2pSession(user, far)
+    const newest = (await this.#historyOf(session)).at(-1)!.msgid
+    for (let i = 0; i < 3 * keptCount; i++) await this.#send(session, far)
+    const msgids = async () => (await this.#historyOf(session)).map(({ msgid }) => msgid)
+    await expect.poll(msgids).not.toContain(newest)
+  }
+
+  async erase(): Promise<void> {
+    const { erased } = this.#names
+    const { backend } = this.#stage
+    for (const [session, writers] of this.#writers) {
+      this.#writers.set(
+        session,
+        writers.filter(uid => uid !== erased)
+      )
+    }
+    this.#sent = this.#sent.filter(({ uid }) => uid !== erased)
+    await backend.eraseUser(erased)
+    await expect.poll(async () => (await backend.erasure(erased)).state).toBe('finished')
+  }
+
+  /** A former member gets no recalls, so the oldest message is recalled after the removal. */
+  async remove(): Promise<void> {
+    const { user, club } = this.#names
+    await this.#api.removeGroupMembers({ group: club, uids: [user] })
+    const { session, uid, msgid } = this.#sent.find(one => one.session === groupSession(club))!
+    await this.#stage.backend.recall({ session, uid, msgid }).catch(refused)
+  }
+
+  async addAgain(): Promise<void> {
+    await this.#api.addGroupMembers({ group: this.#names.club, uids: [this.#names.user] })
+  }
+
+  /**
+   * The store must become equal to the server without reading any history. Then the client reads
+   * everything, so that the next round has complete copies to change.
+   */
+  async check(): Promise<void> {
+    const setup = this.#stage.setupOf(this.#names.user)
+    this.#client ??= await this.#adapter.start(setup, this.#folder)
+    const client = this.#client
+    await client.online()
+    await vi.waitFor(() => this.#compare(client), patience)
+    for (const session of this.#writers.keys()) await client.readAll(session)
+    const shown = await vi.waitFor(() => this.#compare(client), patience)
+    const partial = shown.filter(({ hasOlder }) => hasOlder).map(({ session }) => session)
+    // A client need not keep a group that its user has left.
+    expect([groupSession(this.#names.club)]).toEqual(expect.arrayContaining(partial))
+  }
+
+  async #compare(client: StoringClient): Promise<ShownConversation[]> {
+    const shown = await client.shownOffline()
+    const { conversations } = await this.#api.listConversations({ uid: this.#names.user })
+    const countsOf = (list: readonly { session: string; unread: number }[]) =>
+      Object.fromEntries(list.map(({ session, unread }) => [session, unread]))
+    expect(countsOf(shown), 'unread counts').toEqual(countsOf(conversations))
+    const readable = new Set<string>()
+    for (const { session, messages, hasOlder } of shown) {
+      const history = await this.#historyOf(session)
+      for (const { text } of history) readable.add(text)
+      const main = history.filter(({ thread, broadcast }) => thread === undefined || broadcast)
+      const expected = main.slice(hasOlder ? Math.max(main.length - messages.length, 0) : 0)
+      expect(messages.map(compared), session).toEqual(expected.map(compared))
+    }
+    const files = readdirSync(this.#folder, { recursive: true, withFileTypes: true })
+    const stored = files
+      .filter(entry => entry.isFile())
+      .flatMap(({ parentPath, name }) => [
+        ...(readFileSync(join(parentPath, name), 'latin1').match(/<text \d+>/g) ?? [])
+      ])
+    expect(stored.length, 'texts in the files').toBeGreaterThan(0)
+    expect(
+      stored.filter(text => !readable.has(text)),
+      'texts that must be gone'
+    ).toEqual([])
+    return shown
+  }
+
+  async #historyOf(session: string) {
+    const range = { uid: this.#names.user, session, afterMsgid: 0, limit: 200 }
+    const all = []
+    for (let pageToken: string | undefined = ''; pageToken !== undefined; ) {
+      const page = await this.#api.listMessages({ ...range, pageToken })
+      all.push(...page.messages)
+      pageToken = page.nextPageToken
+    }
+    return all
+  }
+
+  async #send(session: string, uid: string, thread?: number): Promise<void> {
+    const text = `<text ${++this.#texts}>`
+    const body = thread === undefined ? text : { text, thread }
+    const { msgid } = await this.#stage.backend.append({ session, uid, body })
+    this.#sent.push({ session, uid, msgid, isReply: thread !== undefined })
+  }
+
+  async #change(): Promise<void> {
+    const { backend } = this.#stage
+    const pick = <T>(items: readonly T[]): T => items[this.#random.below(items.length)]!
+    const { isReply, ...target } = pick(this.#sent)
+    const { session, msgid } = target
+    const uid = pick(this.#writers.get(session)!)
+    const reaction = { session, uid, msgid, emoji: pick(['👍', '🎉']) }
+    await pick([
+      () => this.#send(session, uid),
+      () => this.#send(session, uid),
+      () => this.#send(session, uid, isReply ? undefined : msgid),
+      () => backend.edit({ ...target, body: `<text ${++this.#texts}>` }),
+      () => backend.recall(target),
+      () => backend.react(reaction),
+      () => backend.unreact(reaction),
+      () => this.#api.markRead({ uid: this.#names.user, session, msgid })
+    ])()
+  }
+}
+
+/**
+ * After random edits, recalls, clearing, expiry, erasure, removal from a group and a restore, the
+ * store of each client has the history and the unread counts of the server, and no other text.
+ */
+export async function checkStore(stage: Stage, adapters: readonly StoreAdapter[]): Promise<void> {
+  const lives = await Promise.all(
+    adapters.map(async adapter => {
+      const name = `store-${adapter.name}`
+      const near = await stage.cluster.usersOf('s1', 2, name)
+      const far = await stage.cluster.usersOf('s2', 1, name)
+      return new StoreLife(stage, adapter, [...near, ...far])
+    })
+  )
+  const each = (step: (life: StoreLife) => Promise<void>) => Promise.all(lives.map(step))
+  await each(life => life.begin())
+  for (const event of ['clear', 'expire', 'erase', 'remove', 'addAgain'] as const) {
+    await each(life => life.round(() => life[event]()))
+  }
+  const backup = await stage.backUp()
+  await each(life => life.round(() => life.remove()))
+  // All lives meet in the middle of their last round.
+  let arrived = 0
+  let restored: Promise<unknown> | undefined
+  await each(life =>
+    life.round(async () => {
+      arrived++
+      await eventually('all lives wait', patience.timeout, () => arrived === lives.length)
+      restored ??= stage.restore(backup)
+      await restored
+    })
+  )
+}
