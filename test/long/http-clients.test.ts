@@ -6,6 +6,7 @@ import { packagePath } from '@ringset/server/config/package-path.ts'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { ReportCheck } from '../../src/verify/chaos/report/report-checks.ts'
 import { type ApiCluster, startApiCluster } from '../support/api-cluster.ts'
+import { compileDart } from '../support/dart.ts'
 import { Drill } from '../support/drill.ts'
 import { programPath } from '../support/programs.ts'
 
@@ -76,6 +77,11 @@ async function usersCheck(name: string, command: readonly string[]) {
 }
 
 describe.skipIf(process.platform !== 'linux')('in a drill', { timeout: 600_000 }, () => {
+  it('the SDK for Dart passes leader-kill', async () => {
+    const program = await compileDart('exe', 'example/drill.dart')
+    expect(await usersCheck('leader-kill', [program])).toMatchObject({ failed: [], ok: true })
+  })
+
   const cases = ['leader-kill', 'set-down'].flatMap(name =>
     languages.map(language => [language, name] as const)
   )

@@ -17,6 +17,7 @@ class User {
   final RingsetClient client;
   final _chats = <String, Chat>{};
   final _reported = <String>{};
+  final _unanswered = <String>{};
 
   static Future<User> open(String uid, String token) async {
     final file = '${env['RINGSET_STATE']}/${Uri.encodeComponent(uid)}.db';
@@ -30,21 +31,25 @@ class User {
 
   /// Reports what the chat shows, so the drill checks the store. A run repeats what it finds there.
   Chat chatWith(String peer) =>
-      _chats[peer] ??= client.chat(ConversationId.user(peer))
-        ..snapshots.listen((snapshot) {
-          for (final Message(:text, :msgid, :from) in snapshot.messages) {
-            if (!_reported.add('$peer $msgid')) continue;
-            print(from == client.uid ? 'sent $text $msgid' : 'received $text $msgid ${client.uid}');
-          }
-        });
+      _chats[peer] ??= client.chat(ConversationId.user(peer))..snapshots.listen(_report);
+
+  void _report(ChatSnapshot snapshot) {
+    for (final Message(:text, :msgid, :from) in snapshot.messages) {
+      if (from == client.uid) {
+        if (_unanswered.remove(text)) print('sent $text $msgid');
+      } else if (_reported.add('$from $msgid')) {
+        print('received $text $msgid ${client.uid}');
+      }
+    }
+  }
 
   Future<void> send(String key, String to) async {
     final chat = chatWith(to);
-    final stored = chat.snapshots.value.messages.where((one) => one.text == key).firstOrNull;
-    if (stored != null) print('sent $key ${stored.msgid}');
+    _unanswered.add(key);
     // The drill repeats lines, so the id must follow from the key.
     final id = 1 + key.codeUnits.fold<int>(0, (hash, unit) => (hash * 131 + unit) % (1 << 50));
     await chat.sendContent(Content(text: key), id: id);
+    _report(chat.snapshots.value);
   }
 }
 
