@@ -168,6 +168,13 @@ const layers = {
   'server/services/foundation/slack': ['core/base'],
   'operations/import': ['core/base', 'core/protocol', 'net', 'server/services/foundation/slack'],
   'server/services/adapters/hooks': ['core/base', 'core/protocol', 'net', 'server/config'],
+  'server/services/adapters/handlers': [
+    'core/base',
+    'core/protocol',
+    'net',
+    'server/config',
+    'sdk/backend'
+  ],
   'server/services/adapters/mqtt': [
     'core/base',
     'core/protocol/table',
@@ -199,6 +206,7 @@ const layers = {
     'server/services/adapters/sms',
     'server/services/api',
     'server/services/adapters/archive',
+    'server/services/adapters/handlers',
     'server/services/adapters/hooks',
     'server/services/adapters/mqtt',
     'server/services/relay',
@@ -392,6 +400,7 @@ const layers = {
     'server/services/control',
     'operations/operators',
     'operations/zones',
+    'sdk/client',
     'sdk/backend',
     'operations/launch',
     'verify/follow',

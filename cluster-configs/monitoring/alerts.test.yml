@@ -536,3 +536,58 @@ tests:
         exp_samples:
           - { value: 1, labels: '{cluster="c",promise="file-copies",severity="critical"}' }
           - { value: 1, labels: '{cluster="d",promise="backups",severity="critical"}' }
+
+  - name: HandlerGone
+    interval: 15s
+    input_series:
+      - series: ringset_handler_instances{cluster="c",handler="orders.get"}
+        values: 0x40
+      - series: ringset_handler_instances{cluster="c",handler="shop.old"}
+        values: 0x40
+      - series: ringset_handler_instances{cluster="c",handler="shop.new"}
+        values: 2x40
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetHandlerGone",alertstate="firing"}
+        eval_time: 0m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetHandlerGone",alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",service="orders",severity="critical"}' }
+
+  - name: HandlerFailing
+    interval: 15s
+    input_series:
+      - series: ringset_handler_calls_total{cluster="c",handler="a",version="1",outcome="ok"}
+        values: 0+90x40
+      - series: ringset_handler_calls_total{cluster="c",handler="a",version="1",outcome="timeout"}
+        values: 0+10x40
+      - series: ringset_handler_calls_total{cluster="c",handler="b",version="1",outcome="ok"}
+        values: 0+960x40
+      - series: ringset_handler_calls_total{cluster="c",handler="b",version="1",outcome="timeout"}
+        values: 0+40x40
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetHandlerFailing",alertstate="firing"}
+        eval_time: 2m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetHandlerFailing",alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",handler="a",version="1",severity="critical"}' }
+
+  - name: HandlerSaturated
+    interval: 15s
+    input_series:
+      - series: ringset_handler_calls_total{cluster="c",handler="a",version="1",outcome="ok"}
+        values: 0+90x40
+      - series: ringset_handler_calls_total{cluster="c",handler="a",version="1",outcome="overloaded"}
+        values: 0+10x40
+      - series: ringset_handler_calls_total{cluster="c",handler="b",version="1",outcome="ok"}
+        values: 0+960x40
+      - series: ringset_handler_calls_total{cluster="c",handler="b",version="1",outcome="overloaded"}
+        values: 0+40x40
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetHandlerSaturated",alertstate="firing"}
+        eval_time: 2m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetHandlerSaturated",alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",handler="a",severity="warning"}' }

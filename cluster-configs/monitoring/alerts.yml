@@ -228,6 +228,42 @@ groups:
           summary: Sink {{ $labels.sink }} is more than 5 minutes behind, or has missed events.
           description: Run `ringset events sinks` and `ringset events attempts --failed`.
 
+      # A service is the first word of the names of its handlers.
+      - alert: RingsetHandlerGone
+        expr: |
+          max by (cluster, tenant, service) (label_replace(ringset_handler_instances, "service", "$1", "handler", "([^.]+).*")) == 0
+          or
+          sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{handler!="",outcome=~"unavailable"}[1m]))
+          > 0.05 * sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{outcome!="limited"}[1m]))
+          and sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{handler!="",outcome=~"unavailable"}[1m])) > 0.1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: No instance serves the handlers of {{ $labels.service }}{{ $labels.handler }}.
+          description: Start them. If they are retired, run `ringset grey forget NAME`.
+
+      - alert: RingsetHandlerFailing
+        expr: |
+          sum by (cluster, tenant, handler, version) (rate(ringset_handler_calls_total{handler!="",outcome=~"failed|timeout|lost"}[1m]))
+          > 0.05 * sum by (cluster, tenant, handler, version) (rate(ringset_handler_calls_total{outcome!="limited"}[1m]))
+          and sum by (cluster, tenant, handler, version) (rate(ringset_handler_calls_total{handler!="",outcome=~"failed|timeout|lost"}[1m])) > 0.1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Over 5 % of the requests to version {{ $labels.version }} of {{ $labels.handler }} fail.
+          description: Run `ringset status`, and read the logs of the instances.
+
+      - alert: RingsetHandlerSaturated
+        expr: |
+          sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{handler!="",outcome=~"overloaded"}[1m]))
+          > 0.05 * sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{outcome!="limited"}[1m]))
+          and sum by (cluster, tenant, handler) (rate(ringset_handler_calls_total{handler!="",outcome=~"overloaded"}[1m])) > 0.1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Over 5 % of the requests to {{ $labels.handler }} find no room.
+          description: Start more instances, or find what makes them slow.
+
       - alert: RingsetArchiveLostRows
         expr: |
           max by (cluster) (ringset_archive_missing_messages) > 0

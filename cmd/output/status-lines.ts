@@ -14,6 +14,7 @@ import type {
   SinkView
 } from '@ringset/server/services/control/service-views.ts'
 import { withProgram } from '../invocation.ts'
+import { figureLines, runningText } from './handlers/handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'
 import { bytesText, type Colour, clean, durationText, paint, tableLines } from './terminal.ts'
 import { columnsOf, wrapLines } from './wrap.ts'
@@ -45,6 +46,7 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
     ...(status.sinks.length > 0 ? ['', ...sinkLines(status.sinks)] : []),
     ...(status.relays ? ['', ...relayLines(status.relays)] : []),
     ...(status.handlers ? ['', ...handlerLines(status.handlers)] : []),
+    ...(status.handlerFigures ? ['', ...figureLines(status.handlerFigures)] : []),
     '',
     ...nodeLines(picture, shown)
   ]
@@ -137,7 +139,7 @@ function handlerLines(instances: readonly HandlerView[]): string[] {
     ['sets', one => one.sets.join(' ')],
     ['tenant', one => one.tenant, instances.some(({ tenant }) => tenant)],
     ['gateways', reached],
-    ['running', one => one.pending],
+    ['running', runningText],
     ['requests', one => one.requests],
     ['failed', one => one.failures],
     ['handlers', namesText]

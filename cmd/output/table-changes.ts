@@ -38,6 +38,9 @@ function parts(table: RoutingTable): Map<string, Fields> {
   }
   for (const entry of table.arbiters) found.set(`arbiter ${entry.replicaId}`, { ...entry })
   for (const { slot, to, epoch } of table.moves) found.set(`move of slot ${slot}`, { to, epoch })
+  for (const { tenant, name, version } of table.stableVersions ?? []) {
+    found.set(`handler ${name}${tenant && ` of ${tenant}`}`, { stable: version })
+  }
   for (const { version, ...rule } of table.grey) found.set(`rule for ${version}`, rule)
   for (const { match, value, setId } of table.pins) found.set(`pin ${match} ${value}`, { setId })
   for (const { id, prefix } of table.tenants) found.set(`tenant ${id}`, { prefix })

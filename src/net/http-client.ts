@@ -40,7 +40,10 @@ const redirectStatuses = [301, 302, 303, 307, 308]
 export class HttpClient {
   readonly #connections = new HttpConnections()
 
-  /** Resolves with an answer of any status. Rejects with HTTP_FAILED or ADDRESS_FORBIDDEN. */
+  /**
+   * Resolves with an answer of any status. Rejects with ADDRESS_FORBIDDEN, or with HTTP_FAILED,
+   * which has the fact `isUnsent` if no connection was opened.
+   */
   async request(address: string | URL, request: HttpRequest): Promise<HttpAnswer> {
     const { timeoutMs, signal } = request
     const ended = new AbortController()
@@ -52,7 +55,8 @@ export class HttpClient {
       return await this.#follow(new URL(address), { ...request, signal: ended.signal })
     } catch (cause) {
       if (cause instanceof RingsetError) throw cause
-      throw new RingsetError('HTTP_FAILED', ended.signal.reason ?? reasonOf(cause))
+      const facts = isUnsent(cause) ? { isUnsent: true } : {}
+      throw new RingsetError('HTTP_FAILED', ended.signal.reason ?? reasonOf(cause), facts)
     } finally {
       clearTimeout(timer)
       signal?.removeEventListener('abort', cancel)
@@ -126,6 +130,15 @@ export class HttpClient {
       .finally(() => clearTimeout(timer))
     return { ...head, body: Buffer.alloc(0) }
   }
+}
+
+/** Errors of the verification of a server, which precedes the request. */
+const untrusted = /^(CERT_|UNABLE_TO_|ERR_TLS_CERT_)|SELF_SIGNED/
+
+function isUnsent(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.every(isUnsent)
+  const { syscall, code = '' } = (error ?? {}) as NodeJS.ErrnoException
+  return syscall === 'connect' || syscall === 'getaddrinfo' || untrusted.test(code)
 }
 
 const fragmented = (): Error => new Error('the answer has too many small pieces')

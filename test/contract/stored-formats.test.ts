@@ -649,7 +649,8 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'order', order: { type: 'placeTenant', tenant: 'acme', ...inFirstSet } },
   { type: 'order', order: { type: 'removeTenant', id: 'acme' } },
   { type: 'level', level: 7 },
-  { type: 'mark', setId: 's1', mark }
+  { type: 'mark', setId: 's1', mark },
+  { type: 'stable', changes: [{ tenant: '', name: 'orders.get', from: '', to: '1.0' }] }
 ]
 
 /**

@@ -6,7 +6,7 @@ import { encodeClient } from '@ringset/net/relay/link-protocol.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
-import { forwardProtocol, protocols } from '@ringset/net/tls/tls-dial.ts'
+import { forwardProtocol, keyProtocol, protocols } from '@ringset/net/tls/tls-dial.ts'
 import {
   encodePollingRequest,
   pollingOperations
@@ -330,6 +330,11 @@ function link(holder?: Holder): Exchange {
 export const peerExchanges: Exchanges = {
   'a back end': { ...link('backend'), answer: /router\/s1/ },
   'a link without a certificate': link(),
+  'an instance with a key': {
+    tls: { protocol: keyProtocol },
+    messages: scene => [Buffer.from(`${scene.keyPlaceholder}\n`), ...link().messages(scene)],
+    answer: /router\/s1/
+  },
   'a link of a relay': link('relay'),
   'a forwarded client': {
     tls: { protocol: forwardProtocol, holder: 'backend' },

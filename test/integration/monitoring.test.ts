@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { layoutConfig } from '@ringset/verify/bench/bench-cluster.ts'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { eventually } from '../support/eventually.ts'
 import { programPath } from '../support/programs.ts'
@@ -99,6 +99,9 @@ describe('Prometheus and a cluster of three machines', () => {
       panels: { targets?: { expr: string }[] }[]
     }
     const unused = /ringset_(backup|certificate_expires|entry)/
+    const logic = cluster.logicClient()
+    onTestFinished(() => logic.close())
+    await logic.serve({ 'orders.get': () => 1 })
     const expressions = panels.flatMap(panel => panel.targets ?? []).map(({ expr }) => expr)
     expect(expressions.length).toBeGreaterThan(30)
     for (const written of expressions) {

@@ -1,5 +1,6 @@
 import { reachingCore } from './core-of.ts'
 import { groupMutants } from './groups.ts'
+import { handlerMutants } from './handlers.ts'
 import { historyMutants } from './history-reads.ts'
 import { membershipMutants } from './membership.ts'
 import type { Mutant } from './mutant.ts'
@@ -38,6 +39,7 @@ export const mutants: readonly Mutant[] = [
   ...tableMutants,
   ...pushMutants,
   ...requestMutants,
+  ...handlerMutants,
   ...connectionMutants
 ].map(mutant => ({ ...mutant, tamper: world => reachingCore(mutant.tamper(world)) }))
 

@@ -262,7 +262,8 @@ const plain = {
   lanes: false,
   newcomers: 0,
   mixed: false,
-  tenants: false
+  tenants: false,
+  handlers: false
 }
 
 function run(scenario: Scenario, seed: number): SimVerdict {

@@ -4,7 +4,14 @@ import { recordRun, simulate } from '@ringset/verify/sim/simulate.ts'
 import { drawSwarm } from '@ringset/verify/sim/swarm.ts'
 import { expect, it } from 'vitest'
 
-const off = { rooms: false, journal: false, groups: false, amendments: false, retention: false }
+const off = {
+  rooms: false,
+  handlers: false,
+  journal: false,
+  groups: false,
+  amendments: false,
+  retention: false
+}
 const swarm = { ...off, users: 4, backends: 0, sendEveryMs: 200, pushLoss: 0, faults: [] }
 
 it('a message of a seed is followed from its sender through both sets, and the run is the same', () => {

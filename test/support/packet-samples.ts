@@ -169,6 +169,8 @@ const groupSamples = {
 /** One payload of every packet kind. */
 const changes = { heads: cursors, reads: [readState], position, compare: false }
 
+const stableChange = { tenant: '', name: 'orders.cancel', from: '1.1.0', to: '1.2.0' }
+
 const handlerRequest = {
   name: 'orders.cancel',
   id: 'cancel-17',
@@ -360,7 +362,14 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   HURRY: empty,
   REQUEST: handlerRequest,
   REQUEST_OK: { reason: '', data: Buffer.from('{"cancelled":true}') },
-  HANDLE: { uid, deviceId: 'phone', tenant: 'acme', accepts: 'knownUser', ...handlerRequest },
+  HANDLE: {
+    uid,
+    deviceId: 'phone',
+    tenant: 'acme',
+    accepts: 'knownUser',
+    ...handlerRequest,
+    isGuest: true
+  },
   HANDLE_OK: { outcome: 'refused', reason: 'ORDER_SHIPPED', data: Buffer.from('It has left.') },
   OFFER: {
     instance: 'orders-1',
@@ -369,9 +378,21 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     version: '1.2.0',
     names: ['orders.cancel'],
     key: 'a-key',
-    isStopping: false
+    isStopping: false,
+    report: {
+      hasAffinity: true,
+      concurrency: 100,
+      running: 3,
+      requests: 900,
+      failures: 2,
+      guests: 1,
+      peers: 3
+    }
   },
-  OFFER_OK: empty,
+  OFFER_OK: { peers: 3 },
+  STABLE_REPORT: { changes: [stableChange] },
+  STABLE_CHECK: { changes: [stableChange] },
+  STABLE_CHECK_OK: { hasEnded: [true] },
   RECEIPTS: { items: [{ uid, session, msgid: 300 }] },
   EVICT: { transferBootId: bootId, connId: 130, reason: 'kicked', by: undefined },
   CLOCK: {},

@@ -40,6 +40,7 @@ export const calm: Partial<Swarm> = {
   shared: false,
   newcomers: 0,
   rooms: false,
+  handlers: false,
   journal: false,
   groups: false,
   amendments: false,

@@ -1,4 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseExactJson, parseJson } from '@ringset/core/base/parse-json.ts'
 import type { Command } from 'commander'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { clean, printJson } from '../../output/terminal.ts'
@@ -26,8 +27,10 @@ function withReason(error: RingsetError): never {
 
 function parsed(text: string): unknown {
   try {
-    return JSON.parse(text)
-  } catch {
-    throw new RingsetError('USAGE', `the data must be JSON, such as '{"order": 17}' or '"text"'`)
+    return parseExactJson(text)
+  } catch (cause) {
+    const problem = parseJson(text) === undefined ? '' : `: ${(cause as Error).message}`
+    const rule = `the data must be JSON, such as '{"order": 17}' or '"text"'`
+    throw new RingsetError('USAGE', rule + problem)
   }
 }

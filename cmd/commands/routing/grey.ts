@@ -7,10 +7,14 @@ import {
   type RuleView
 } from '@ringset/operations/operators/grey-operator.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
-import { handlerViews } from '@ringset/server/services/control/handler-views.ts'
-import type { HandlerView } from '@ringset/server/services/control/service-views.ts'
+import { handlerFigureViews, handlerViews } from '@ringset/server/services/control/handler-views.ts'
+import type {
+  HandlerFigureView,
+  HandlerView
+} from '@ringset/server/services/control/service-views.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
+import { figureLines, runningText } from '../../output/handlers/handler-lines.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
 
@@ -22,7 +26,12 @@ interface SetOptions extends ClusterOptions {
 }
 
 export function configureGrey(command: Command): void {
-  withExample(command, 'ringset grey set 1.2.0 --percent 5', 'ringset grey undo')
+  withExample(
+    command,
+    'ringset grey set 1.2.0 --percent 5',
+    'ringset grey promote 1.2.0',
+    'ringset grey undo'
+  )
   const set = command
     .command('set')
     .argument('<version>', 'version of handlers or of logic services, exactly as they announce it')
@@ -44,6 +53,65 @@ export function configureGrey(command: Command): void {
     .description('remove a rule, with immediate effect for all users')
   withCluster(undo, 'ringset grey undo', 'ringset grey undo 1.2.0')
   undo.action((version: string | undefined, options: ClusterOptions) => runUndo(version, options))
+  const promote = command
+    .command('promote')
+    .argument('<version>', 'version of running instances')
+    .argument('[name]', 'only the handlers NAME and NAME.* (default: all of this version)')
+    .description('make a version of handlers the stable one, and remove its rule')
+  withCluster(promote, 'ringset grey promote 1.2.0', 'ringset grey promote 1.2.0 orders')
+  promote.action(runPromote)
+  const forget = command
+    .command('forget')
+    .argument('<name>', 'the handlers NAME and NAME.*')
+    .description('remove the stable version of retired handlers, which ends their alert')
+  withCluster(forget, 'ringset grey forget orders')
+  forget.action(runForget)
+}
+
+const isOf = (prefix: string | undefined, { name }: HandlerFigureView): boolean =>
+  prefix === undefined || `${name}.`.startsWith(`${prefix}.`)
+
+async function runPromote(
+  version: string,
+  prefix: string | undefined,
+  options: ClusterOptions
+): Promise<void> {
+  const promoted = await withControl(options, async control => {
+    const running = handlerFigureViews(await control.sample()).filter(
+      row => row.version === version && row.instances > 0
+    )
+    const chosen = running.filter(row => isOf(prefix, row))
+    if (chosen.length === 0) {
+      const of = prefix === undefined ? '' : ` of ${prefix}`
+      throw new RingsetError(
+        'USAGE',
+        `no instance${of} has version ${version}: see \`ringset grey list\``
+      )
+    }
+    const operator = new GreyOperator(control)
+    await operator.setStable(chosen)
+    // Logic services and other handlers of this version still depend on the rule.
+    const rule = (await operator.list()).rules.find(rule => rule.version === version)
+    const isNeeded = running.some(row => !chosen.includes(row) && !row.isStable)
+    if (rule?.logics.length === 0 && !isNeeded) await operator.undo(version)
+    return chosen.map(({ name, tenant }) => ({ name, tenant }))
+  })
+  if (options.json) return printJson({ version, promoted })
+  print(`${version} is the stable version of ${briefly(promoted.map(({ name }) => name))}`)
+}
+
+async function runForget(prefix: string, options: ClusterOptions): Promise<void> {
+  const forgotten = await withControl(options, async control => {
+    const rows = handlerFigureViews(await control.sample()).filter(row => isOf(prefix, row))
+    const isRunning = ({ name, tenant }: HandlerFigureView): boolean =>
+      rows.some(row => row.name === name && row.tenant === tenant && row.instances > 0)
+    const retired = rows.filter(row => row.isStable && !isRunning(row))
+    await new GreyOperator(control).setStable(retired.map(row => ({ ...row, version: '' })))
+    return retired.map(({ name, tenant }) => ({ name, tenant }))
+  })
+  if (options.json) return printJson({ forgotten })
+  const names = briefly(forgotten.map(({ name }) => name))
+  print(names === '' ? `no stored handler of ${prefix} is without instances` : `forgot ${names}`)
 }
 
 async function runSet(version: string, options: SetOptions): Promise<void> {
@@ -69,29 +137,63 @@ async function runSet(version: string, options: SetOptions): Promise<void> {
 
 async function runList(options: ClusterOptions): Promise<void> {
   const report = await withControl(options, async control => {
-    return { ...(await new GreyOperator(control).list()), handlers: await handlersOf(control) }
+    const sample = await control.sample()
+    const ofHandlers = {
+      handlers: handlerViews(sample),
+      handlerFigures: handlerFigureViews(sample)
+    }
+    return { ...(await new GreyOperator(control).list()), ...ofHandlers }
   })
   if (options.json) return printJson(report)
   const { rules, others } = report
-  const rows = rules.map(rule => [rule.version, whomText(rule), logicsText(rule.logics)])
+  const isOfHandlers = ({ version, logics }: RuleView): boolean =>
+    logics.length === 0 && report.handlers.some(one => one.version === version)
+  const ofLogics = rules.filter(rule => !isOfHandlers(rule))
+  const rows = ofLogics.map(rule => [rule.version, whomText(rule), logicsText(rule.logics)])
   const versions = [...new Set(others.map(({ version }) => version))]
   for (const version of versions) {
-    const whom = rules.length === 0 ? 'all users' : 'all other users'
+    const whom = ofLogics.length === 0 ? 'all users' : 'all other users'
     rows.push([version, whom, logicsText(others.filter(logic => logic.version === version))])
   }
   for (const line of tableLines(['version', 'serves', 'logics'], rows)) print(line)
+  const figures = report.handlerFigures.filter(({ name }) => name !== '')
+  if (figures.length > 0) {
+    for (const line of ['', ...figureLines(figures, row => servedText(row, figures, rules))])
+      print(line)
+  }
   if (report.handlers.length > 0) {
     const instances = report.handlers.map(one => [
       clean(one.instance),
       clean(one.version),
+      one.state,
+      runningText(one),
       one.requests,
       one.failures
     ])
     print('')
-    for (const line of tableLines(['instance', 'version', 'requests', 'failed'], instances))
+    for (const line of tableLines(
+      ['instance', 'version', 'state', 'running', 'requests', 'failed'],
+      instances
+    ))
       print(line)
   }
   for (const line of warnings(report)) note(line)
+}
+
+/** Whom a version of a handler serves. */
+function servedText(
+  row: HandlerFigureView,
+  all: readonly HandlerFigureView[],
+  rules: readonly RuleView[]
+): string {
+  const ruleOf = ({ version, instances }: HandlerFigureView) =>
+    instances > 0 ? rules.find(rule => rule.version === version) : undefined
+  const rule = ruleOf(row)
+  if (!row.isUsual) return rule === undefined ? 'no users' : whomText(rule)
+  const others = all.filter(
+    one => one !== row && one.name === row.name && one.tenant === row.tenant
+  )
+  return others.some(ruleOf) ? 'all other users' : 'all users'
 }
 
 async function runUndo(version: string | undefined, options: ClusterOptions): Promise<void> {

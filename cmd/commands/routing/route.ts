@@ -1,8 +1,9 @@
 import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
+import { type HandlerRoute, handlerRoutes } from '@ringset/server/services/control/handler-views.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
-import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
+import { clean, paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
 
 export function configureRoute(command: Command): void {
@@ -12,12 +13,28 @@ export function configureRoute(command: Command): void {
 }
 
 async function route(uid: string, options: ClusterOptions): Promise<void> {
-  const answer = await withControl(options, control =>
-    control.any(({ calls }) => calls.route({ uid }))
-  )
+  const answer = await withControl(options, async control => {
+    const found = await control.any(({ calls }) => calls.route({ uid }))
+    return { ...found, handlers: handlerRoutes(await control.sample(), found) }
+  })
   if (answer.unavailable) process.exitCode = exitCodes.degraded
   if (options.json) printJson(answer)
-  else describe(answer)
+  else {
+    describe(answer)
+    describeHandlers(answer.handlers)
+  }
+}
+
+function describeHandlers(routes: readonly HandlerRoute[]): void {
+  if (routes.length === 0) return
+  const rows = routes.map(({ name, version, instance, rule }) => [
+    name,
+    clean(version),
+    clean(instance || 'any'),
+    rule === '' ? 'no rule' : `the rule for ${rule}`
+  ])
+  for (const line of ['', ...tableLines(['handler', 'version', 'instance', 'by'], rows)])
+    print(line)
 }
 
 function describe(answer: ResponseOf<'route'>): void {

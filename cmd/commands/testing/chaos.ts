@@ -9,6 +9,7 @@ import { undoDrill } from '@ringset/verify/chaos/cluster/undo.ts'
 import type { RollWork } from '@ringset/verify/chaos/faults/operations.ts'
 import { setsOn } from '@ringset/verify/chaos/faults/targets.ts'
 import { type ProgramFault, programFaults } from '@ringset/verify/chaos/program/program-faults.ts'
+import { serveIfSampleInstance } from '@ringset/verify/chaos/program/sample-instance.ts'
 import { decisiveVerdict } from '@ringset/verify/chaos/report/checks/verdicts.ts'
 import { compareReports } from '@ringset/verify/chaos/report/compare.ts'
 import { readReports } from '@ringset/verify/chaos/report/read-reports.ts'
@@ -58,6 +59,7 @@ interface RunOptions extends SeedOptions, TargetOptions {
   readonly duration?: number
   readonly roundTrip?: number
   readonly with?: string
+  readonly handlers?: string
   readonly programFaults?: readonly ProgramFault[]
   readonly config?: string
   readonly keep?: true
@@ -90,7 +92,8 @@ export function configureChaos(command: Command): void {
   const list = command.command('list').description('list the built-in scenarios')
   list.option('--attach', 'say which can run on the cluster of --data or --connect')
   withCluster(list, 'ringset chaos list', 'ringset chaos list --attach --connect m1:7011')
-  list.action((options: RunOptions) => {
+  list.action(async (options: RunOptions) => {
+    await serveIfSampleInstance()
     const isGiven = ['connect', 'data'].some(name => list.getOptionValueSource(name) === 'cli')
     return options.attach || isGiven
       ? listForCluster(options)
@@ -171,9 +174,10 @@ function configureRun(command: Command): void {
       'run your program in the drill, and check its results',
       shellCommand
     )
+    .option('--handlers <command>', 'run three instances of your handlers', shellCommand)
     .option(
       '--program-faults <kinds>',
-      `with --with: none, or some of ${programFaults.join(', ')}, separated by commas (default: all)`,
+      `for your programs: none, or some of ${programFaults.join(', ')}, separated by commas (default: all)`,
       faultKinds
     )
     .addOption(
@@ -312,8 +316,8 @@ async function runScenario(
   junit: PendingJunit
 ): Promise<void> {
   const { seed = drawnSeed(), duration, report, json } = options
-  if (options.programFaults !== undefined && options.with === undefined) {
-    throw new RingsetError('USAGE', '--program-faults is only valid with --with')
+  if (options.programFaults !== undefined && (options.with ?? options.handlers) === undefined) {
+    throw new RingsetError('USAGE', '--program-faults is only valid with --with or --handlers')
   }
   const config = options.config === undefined ? undefined : loadConfig(options.config)
   const found = findScenario(nameOrFile, options.attach || config ? 'running' : 'temporary')
@@ -341,6 +345,7 @@ async function runScenario(
       attach,
       config,
       program: options.with,
+      handlers: options.handlers,
       programFaults: options.programFaults,
       onKept: options.keep && onKept,
       // Only the operator knows when external faults are over.

@@ -22,6 +22,8 @@ export interface PeerLimits {
   readonly pingMs: number
   /** A link without incoming data for this time is dead. */
   readonly linkTimeoutMs: number
+  /** The same for a link on which an instance offers handlers, whose code can block it. */
+  readonly instanceTimeoutMs: number
   /** Timeout of an old link after its process has opened a new one. */
   readonly suspectMs: number
   /**
@@ -43,6 +45,7 @@ export const defaultPeerLimits: PeerLimits = {
   handshakeTimeoutMs: 2_000,
   pingMs: 500,
   linkTimeoutMs: 1_500,
+  instanceTimeoutMs: 5_000,
   suspectMs: 500,
   lostMs: 200
 }

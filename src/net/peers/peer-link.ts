@@ -16,7 +16,7 @@ import { LinkUse } from '@ringset/core/protocol/table/link-use.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
-import { type Identity, identityOf } from '../tls/credential.ts'
+import { identityOf, type Principal } from '../tls/credential.ts'
 import { handshakeError, recordError } from '../tls/tls-dial.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
 import type { PeerLimits } from './peer-limits.ts'
@@ -63,6 +63,8 @@ export interface LinkHost {
 /** Fits a HELLO of 255 endpoints of 128 bytes, and a WELCOME with 1,000 hints. */
 const helloLimitBytes = 48 * 1024
 const welcomeLimitBytes = 256 * 1024
+/** Fits the largest result of a handler. */
+const instanceFrameBytes = 512 * 1024
 /** The kernel probes an idle link after this time, so that firewalls keep it open. */
 const keepAliveMs = 30_000
 /** Time for a failed link to send its ERROR. */
@@ -88,7 +90,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
   bootId = 0
   purpose: LinkPurpose = 'node'
   /** Known after the TLS handshake. */
-  peer: Identity | undefined
+  peer: Principal | undefined
   /** Of the peer, if this side has connected. */
   certificate: X509Certificate | undefined
   /** As the peer has stated them in the handshake. */
@@ -102,6 +104,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
   failure: ErrorCode | undefined
   failureText = ''
   isUsed = false
+  /** The peer has offered handlers. */
+  isInstance = false
   /** Undefined unless both ends are nodes. */
   #use: LinkUse | undefined
   readonly #host: LinkHost
@@ -116,7 +120,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
   #suspectedAtMs = 0
 
   /** @param origin the address that this side connects to, or the client of an accepted link. */
-  constructor(host: LinkHost, socket: TLSSocket, turn: WriteTurn, origin: string | Identity) {
+  constructor(host: LinkHost, socket: TLSSocket, turn: WriteTurn, origin: string | Principal) {
     const dialed = typeof origin === 'string'
     this.#host = host
     this.dialed = dialed
@@ -225,7 +229,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
     // The peer may share the starved machine of this process, and not have noticed it yet.
     const { process } = this
     const lagMs = Math.max(this.#host.lagMs(), process?.lagMs ?? 0, process?.queueMs ?? 0)
-    if (nowMs - this.#heardAtMs > stretchedMs(limits.linkTimeoutMs, lagMs)) return true
+    const timeoutMs = this.isInstance ? limits.instanceTimeoutMs : limits.linkTimeoutMs
+    if (nowMs - this.#heardAtMs > stretchedMs(timeoutMs, lagMs)) return true
     const suspectMs = stretchedMs(limits.suspectMs, lagMs)
     return this.#suspectedAtMs > 0 && nowMs - this.#suspectedAtMs > suspectMs
   }
@@ -330,7 +335,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
   #verifyNode(nodeId: string): boolean {
     const { role, name } = this.peer ?? {}
     if (role === 'node' && name === nodeId) return true
-    this.fail('UNAUTHENTICATED', `the certificate of ${role} ${name} is not that of node ${nodeId}`)
+    const shown = role === 'instance' ? 'an API key' : `the certificate of ${role} ${name}`
+    this.fail('UNAUTHENTICATED', `${shown} is not that of node ${nodeId}`)
     return false
   }
 
@@ -347,7 +353,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
       this.#use = new LinkUse(this.#host.nodeId, nodeId, this.openedAtMs)
       this.socket.setKeepAlive(true, keepAliveMs)
     }
-    this.stream.authenticated(this.#host.limits.frameBytes)
+    const { frameBytes } = this.#host.limits
+    this.stream.authenticated(this.peer?.role === 'instance' ? instanceFrameBytes : frameBytes)
     this.#host.onLinkOpen(this, endpoints, hints)
   }
 

@@ -22,13 +22,14 @@ import type { LinkFaults } from '../faults/link-faults.ts'
 import { type TurnEnd, WriteTurn } from '../packet-stream.ts'
 import { Periodic } from '../periodic.ts'
 import type { Current } from '../reloaded.ts'
-import { type Credential, issuerOf } from '../tls/credential.ts'
+import { type Credential, issuerOf, type KeyCredential } from '../tls/credential.ts'
 import { dialOptions } from '../tls/tls-dial.ts'
 import { TlsListener } from '../tls/tls-listener.ts'
 import { turnEnd } from '../turn-end.ts'
 import { type Dialer, DialerBook, type Endpoint } from './dialer.ts'
 import { EndpointTable } from './endpoint-table.ts'
 import type { HopTrace, TableArrival } from './hop-trace.ts'
+import { KeyLinks } from './key-links.ts'
 import { LocalQueue } from './local-queue.ts'
 import { defaultPeerLimits, type PeerLimits } from './peer-limits.ts'
 import { type LinkHost, type LinkPurpose, PeerLink } from './peer-link.ts'
@@ -39,7 +40,8 @@ export interface PeerNetworkOptions extends Instruments {
   readonly nodeId: string
   /** Random for each start of the process. */
   readonly bootId: number
-  readonly credential: Current<Credential>
+  /** A process that listens needs a certificate. */
+  readonly credential: Current<Credential | KeyCredential>
   readonly purpose: LinkPurpose
   /** Port 0 selects a free one. Without `listen`, the process only opens connections. */
   readonly listen?: { readonly host: string; readonly port: number } | undefined
@@ -103,6 +105,7 @@ export class PeerNetwork implements LinkHost {
   /** All connections in any state. Outgoing ones have a dialer. */
   readonly #links = new Map<PeerLink, Dialer | undefined>()
   readonly #receiver: PeerReceiver
+  #keyLinks: KeyLinks | undefined
   #guests = 0
   #listener: TlsListener | undefined
   #sweepAtMs: number
@@ -194,6 +197,11 @@ export class PeerNetwork implements LinkHost {
     return endpoint !== undefined && (endpoint.localIndex >= 0 || endpoint.process !== undefined)
   }
 
+  /** See `PeerLimits.instanceTimeoutMs`. It applies to open links too. */
+  set instanceTimeoutMs(instanceTimeoutMs: number) {
+    Object.assign(this.limits, { instanceTimeoutMs })
+  }
+
   /** Number of connections in any state. */
   get links(): number {
     return this.#links.size
@@ -244,9 +252,12 @@ export class PeerNetwork implements LinkHost {
     const { listen, credential, lagMs } = this.#options
     const { limits } = this
     assert(listen !== undefined && this.#listener === undefined, 'listen once, with an address')
+    assert(!('apiKey' in credential.value), 'a process that listens has a certificate')
+    const keyLinks = new KeyLinks(this, this.#options.clock)
+    this.#keyLinks = keyLinks
     this.#listener = new TlsListener({
       port: 'peer',
-      credential,
+      credential: credential as Current<Credential>,
       connections: this.limits.acceptedLinks,
       handshakes: this.limits.handshakes,
       get handshakeMs() {
@@ -256,6 +267,10 @@ export class PeerNetwork implements LinkHost {
       nowMs: () => this.nowMs(),
       onAuthenticated: (socket, peer) => {
         this.#links.set(new PeerLink(this, socket, this.#turn, peer), undefined)
+      },
+      onKey: (socket, key) => {
+        const link = keyLinks.open(key, peer => new PeerLink(this, socket, this.#turn, peer))
+        this.#links.set(link, undefined)
       },
       onForwarded: socket => this.onForwarded(socket),
       refusal: errorFrame,
@@ -374,7 +389,8 @@ export class PeerNetwork implements LinkHost {
   ): void {
     if (this.#closing !== undefined) return
     const { nodeId, bootId, dialed, peer } = link
-    this.#log.info('link_open', { nodeId, bootId, dialed, peer: `${peer?.role} ${peer?.name}` })
+    const who = peer?.role === 'instance' ? peer.role : `${peer?.role} ${peer?.name}`
+    this.#log.info('link_open', { nodeId, bootId, dialed, peer: who })
     this.#compareSecrets(link)
     if (link.dialed) this.#options.onDial?.(link.remote, undefined)
     link.process = this.#join(link)
@@ -410,7 +426,8 @@ export class PeerNetwork implements LinkHost {
       known.links.push(link)
       return known
     }
-    const process = new PeerProcess(key, link.bootId, link, this)
+    const context = link.peer?.role === 'instance' ? this.#keyLinks!.context : this
+    const process = new PeerProcess(key, link.bootId, link, context)
     this.#processes.set(key, process)
     // The address of the node has another process now, so the old one has ended.
     if (known !== undefined) this.#drop(known, true)
@@ -454,6 +471,7 @@ export class PeerNetwork implements LinkHost {
     const { process } = link
     const dialer = this.#links.get(link)
     this.#links.delete(link)
+    this.#keyLinks?.closed(link)
     if (this.#closing !== undefined) return
     if (link.failure !== undefined) {
       const { nodeId, failure: code, failureText: reason, remote: address } = link
@@ -511,8 +529,13 @@ export class PeerNetwork implements LinkHost {
   }
 
   #dial(to: TcpNetConnectOpts, dialer: Dialer): PeerLink {
-    const options = dialOptions(this.#options.credential.value, 'peer', dialer.nodeId)
-    const link = new PeerLink(this, connect({ ...to, ...options }), this.#turn, dialer.address)
+    const credential = this.#options.credential.value
+    const socket = connect({ ...to, ...dialOptions(credential, 'peer', dialer.nodeId) })
+    // The key is sent when the certificate of the node has been verified, and before HELLO.
+    if ('apiKey' in credential) {
+      socket.once('secureConnect', () => socket.write(`${credential.apiKey}\n`))
+    }
+    const link = new PeerLink(this, socket, this.#turn, dialer.address)
     this.#links.set(link, dialer)
     return link
   }
@@ -537,6 +560,7 @@ export class PeerNetwork implements LinkHost {
       if (process.sending.announced < this.#localIds.length) process.announce()
     }
     this.#endpoints.sweep(nowMs, this.limits.lostMs)
+    this.#keyLinks?.sweep()
   }
 }
 

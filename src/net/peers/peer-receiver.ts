@@ -12,20 +12,22 @@ import type { TableArrival } from './hop-trace.ts'
 import type { PeerLink } from './peer-link.ts'
 import type { AnnouncedEndpoint, PeerProcess } from './peer-process.ts'
 
-/** The packets that a logic client may send. All others are rejected with FORBIDDEN. */
-const clientKinds: ReadonlySet<KindName> = new Set<KindName>([
-  ...requestsWith('clients'),
+/** The packets that an instance with only an API key may send, besides its offers. */
+const instanceKinds: ReadonlySet<KindName> = new Set<KindName>([
   'HANDLE_OK',
   'TABLE_PULL',
   'LINK_PING',
   'LINK_PONG',
   'ERROR'
 ])
+/** The packets that a logic client may send. All others are rejected with FORBIDDEN. */
+const clientKinds: ReadonlySet<KindName> = new Set([...requestsWith('clients'), ...instanceKinds])
 
-/** @param role in the certificate of a logic client. */
+/** @param role of the `Principal` of a logic client. */
 function maySend(role: string, { kind, payload }: Packet): boolean {
   // The gateway checks the key. An operator needs none, because an operator can create any.
   if (kind === 'OFFER') return payload.key !== '' || role === 'admin' || role === 'node'
+  if (role === 'instance') return instanceKinds.has(kind)
   if (kind === 'RECORDS_READ') return mayUseRecord(role, 'read', payload.key)
   if (kind !== 'RECORDS_WRITE') return clientKinds.has(kind)
   // An empty write would displace the ids by which retries of other writes are recognised.
@@ -66,6 +68,7 @@ export class PeerReceiver {
     } else if (!link.trusted && !maySend(link.peer?.role ?? '', received)) {
       this.#refuse(process, link, frame, 'FORBIDDEN')
     } else if (!this.#isForLink(process, link, frame)) {
+      if (received.kind === 'OFFER' && !link.trusted) link.isInstance = true
       this.#deliver(process, link, frame)
     }
   }

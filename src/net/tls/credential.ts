@@ -21,6 +21,33 @@ export interface Identity {
   readonly name: string
 }
 
+/** The other end of a link. `instance`: it has shown an API key, whose hash is the `name`. */
+export type Principal = Identity | { readonly role: 'instance'; readonly name: string }
+
+/** What an instance of handlers has instead of a certificate (ADR 334). */
+export interface KeyCredential {
+  readonly apiKey: string
+  readonly authorities: readonly X509Certificate[]
+  readonly context: SecureContext
+}
+
+/**
+ * Joins an API key with the certificates of the trusted authorities. Throws BAD_CREDENTIAL.
+ * @param source names the text in errors.
+ */
+export function keyCredential(apiKey: string, text: string, source = 'the CA'): KeyCredential {
+  try {
+    const all = pemBlocks(text, 'CERTIFICATE').map(block => new X509Certificate(block))
+    const authorities = all.filter(certificate => certificate.ca)
+    if (authorities.length === 0) throw new Error('it has no certificate of an authority')
+    const context = createSecureContext({ ca: authorities.map(String), minVersion: 'TLSv1.3' })
+    return { apiKey, authorities, context }
+  } catch (cause) {
+    const reason = (cause as Error).message
+    throw new RingsetError('BAD_CREDENTIAL', `${source} is invalid: ${reason}`, { source }, cause)
+  }
+}
+
 /** A certificate with its key, and the authorities that its holder trusts. */
 export interface Credential extends Identity {
   readonly certificate: X509Certificate

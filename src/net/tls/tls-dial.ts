@@ -1,13 +1,15 @@
 import { X509Certificate } from 'node:crypto'
 import type { ConnectionOptions } from 'node:tls'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { type Credential, identityOf } from './credential.ts'
+import { type Credential, identityOf, type KeyCredential } from './credential.ts'
 
 /** The application protocols (ALPN, RFC 7301) of the ports of a node. */
 export const protocols = { peer: 'ringset', control: 'h2', relay: 'ringset-relay' } as const
 export type PortKind = keyof typeof protocols
 /** With this protocol, a connection to a peer port carries one client that a node forwards. */
 export const forwardProtocol = 'ringset-forward'
+/** With this protocol, a client of a peer port first sends an API key and a line feed. */
+export const keyProtocol = 'ringset-key'
 
 /**
  * Options of `tls.connect` for a port of a node. The server must show the certificate of a node
@@ -17,14 +19,14 @@ export const forwardProtocol = 'ringset-forward'
  * @param role `relay` if the server is a relay instead.
  */
 export function dialOptions(
-  credential: Credential,
+  credential: Credential | KeyCredential,
   port: PortKind,
   nodeId: string,
   role: 'node' | 'relay' = 'node'
 ): ConnectionOptions {
   return {
     secureContext: credential.context,
-    ALPNProtocols: [protocols[port]],
+    ALPNProtocols: ['apiKey' in credential ? keyProtocol : protocols[port]],
     // Explicit, because NODE_TLS_REJECT_UNAUTHORIZED=0 would change the default.
     rejectUnauthorized: true,
     checkServerIdentity: (_, { raw }) => {

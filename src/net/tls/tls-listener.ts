@@ -10,7 +10,7 @@ import type { Current } from '../reloaded.ts'
 import { closeOnError } from '../transports/socket-transport.ts'
 import { AcceptedConnections } from './accepted-connections.ts'
 import { type Credential, type Identity, identityOf, issuerOf } from './credential.ts'
-import { distrustOf, forwardProtocol, type PortKind, protocols } from './tls-dial.ts'
+import { distrustOf, forwardProtocol, keyProtocol, type PortKind, protocols } from './tls-dial.ts'
 
 export interface TlsListenerOptions {
   readonly port: PortKind
@@ -26,6 +26,8 @@ export interface TlsListenerOptions {
   onAuthenticated(socket: TLSSocket, peer: Identity): void
   /** A node has connected with `forwardProtocol`. Throws a RingsetError to refuse it. */
   onForwarded?(socket: TLSSocket): void
+  /** A client has sent an API key with `keyProtocol`. Throws a RingsetError to refuse it. */
+  onKey?(socket: TLSSocket, key: string): void
   /** The reason of a refusal in the protocol of the port. */
   refusal(error: RingsetError): Buffer
   /** A connection was closed at once because of a limit. */
@@ -34,6 +36,8 @@ export interface TlsListenerOptions {
 
 /** The first byte of a TLS client (RFC 8446, section 5.1). */
 const handshakeRecord = 22
+const keyLineBytes = 1_025
+const lineFeed = 10
 const refusalEvents = {
   peer: 'peer_connection_refused',
   control: 'control_connection_refused',
@@ -46,12 +50,14 @@ interface Connection {
   /** Set when the client is authenticated. */
   certificate?: X509Certificate
   isForwarded?: boolean
+  /** The client has shown a valid API key. */
+  hasKey?: boolean
 }
 
 /**
- * A port that requires TLS 1.3 and a client certificate. It accepts connections with a plain TCP
- * server, so that the limits apply before the handshake (ADR 34). No byte of an unauthenticated
- * client reaches the protocol of the port.
+ * A port that requires TLS 1.3, and a client certificate or an API key. It accepts connections with
+ * a plain TCP server, so that the limits apply before the handshake (ADR 34). No byte of an
+ * unauthenticated client reaches the protocol of the port.
  */
 export class TlsListener {
   readonly #options: TlsListenerOptions
@@ -70,7 +76,11 @@ export class TlsListener {
     this.#server = createServer({ noDelay: true }, socket => this.#accept(socket))
     this.#tls = createTlsServer({
       ...this.#settings(),
-      ALPNProtocols: [protocols[options.port], ...(options.onForwarded ? [forwardProtocol] : [])],
+      ALPNProtocols: [
+        protocols[options.port],
+        ...(options.onForwarded ? [forwardProtocol] : []),
+        ...(options.onKey ? [keyProtocol] : [])
+      ],
       requestCert: true,
       // `#identify` refuses them, so that the client learns the reason.
       rejectUnauthorized: false
@@ -106,7 +116,8 @@ export class TlsListener {
 
   #useNewCredential(): void {
     this.#tls.setSecureContext(this.#settings())
-    for (const { tcp, certificate } of this.#connections.values()) {
+    for (const { tcp, certificate, hasKey } of this.#connections.values()) {
+      if (hasKey) continue
       if (certificate === undefined || !this.#trusts(certificate)) tcp.destroy()
     }
   }
@@ -163,6 +174,10 @@ export class TlsListener {
       socket.destroy()
       return
     }
+    if (socket.alpnProtocol === keyProtocol) {
+      this.#readKey(socket, connection)
+      return
+    }
     try {
       const { certificate, peer } = this.#identify(socket)
       const isForwarded = socket.alpnProtocol === forwardProtocol
@@ -178,6 +193,30 @@ export class TlsListener {
       if (!(error instanceof RingsetError)) throw error
       this.#refuse(socket, error)
     }
+  }
+
+  /** The connection counts as unauthenticated until its key is accepted. */
+  #readKey(socket: TLSSocket, connection: Connection): void {
+    let head = Buffer.alloc(0)
+    const onData = (data: Buffer): void => {
+      head = Buffer.concat([head, data])
+      const end = head.subarray(0, keyLineBytes).indexOf(lineFeed)
+      if (end < 0 && head.length < keyLineBytes) return
+      socket.off('data', onData).pause()
+      try {
+        if (end < 0) throw new RingsetError('API_KEY_INVALID')
+        socket.unshift(head.subarray(end + 1))
+        this.#options.onKey!(socket, head.toString('latin1', 0, end))
+        connection.hasKey = true
+        clearTimeout(connection.timer)
+        this.#accepted.authenticated(connection.tcp)
+        socket.resume()
+      } catch (error) {
+        if (!(error instanceof RingsetError)) throw error
+        this.#refuse(socket, error)
+      }
+    }
+    socket.on('data', onData)
   }
 
   /** Throws UNAUTHENTICATED and WRONG_PORT. */

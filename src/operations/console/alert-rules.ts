@@ -6,6 +6,7 @@ import { behindEntriesMax, fencedSets } from '@ringset/server/services/control/p
 import { connectionsWatermark } from '../autoscale/measured-load.ts'
 import { reportsRefillMs } from '../doctor/archive-checks.ts'
 import { pendingDeletions, untrustedClocks } from '../doctor/deletion-checks.ts'
+import { type HandlerProblem, handlerProblems } from '../doctor/handlers/handler-checks.ts'
 import { promiseChecks } from '../doctor/promise-checks.ts'
 import { publicExpiryMs } from '../doctor/security-checks.ts'
 import { impairedSets, unstableGroups } from '../doctor/service-checks.ts'
@@ -82,6 +83,13 @@ function shortageRule(resource: Resource, isHung = false): AlertRule {
   const remedy = sentence(shortageRemedies[resource])
   return isHung ? rule('critical', 0.5, remedy, cases) : rule('warning', 2, remedy, cases)
 }
+
+const handlerCases =
+  (kind: HandlerProblem['kind']): AlertRule['cases'] =>
+  ({ sample }) =>
+    handlerProblems(sample)
+      .filter(problem => problem.kind === kind)
+      .map(({ subject, text }) => [subject, sentence(text)])
 
 /** The rules of cluster-configs/monitoring/alerts.yml, for clusters without Prometheus. */
 export const alertRules: Readonly<Record<string, AlertRule>> = {
@@ -227,6 +235,9 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
       .filter(({ lagMs, missed }) => lagMs > 5 * minuteMs || missed > 0)
       .map(({ id }) => [id, `Sink ${id} is over 5 minutes behind, or has missed events.`])
   ),
+  HandlerGone: rule('critical', 1, 'Start its instances.', handlerCases('gone')),
+  HandlerFailing: rule('critical', 2, 'Read the logs of its instances.', handlerCases('failing')),
+  HandlerSaturated: rule('warning', 2, 'Start more instances.', handlerCases('saturated')),
   ArchiveLostRows: rule(
     'critical',
     0,

@@ -37,6 +37,11 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     onFailure: 'When the hook fails',
     concurrency: 'Concurrent calls of the hook'
   },
+  handlers: {
+    silenceMs: 'Timeout of a silent instance',
+    retries: 'Retries after the loss of an instance',
+    endpoints: 'HTTP endpoints'
+  },
   events: {
     keepMs: 'Lifetime of events',
     backlogMs: 'Lifetime of undelivered events',

@@ -22,6 +22,7 @@ import { clientPorts, relayChecks } from './client-checks.ts'
 import { modeChecks } from './copy-checks.ts'
 import { deletionChecks } from './deletion-checks.ts'
 import { type Finding, fail, type Level, ok, orOk, warn } from './finding.ts'
+import { handlerChecks } from './handlers/handler-checks.ts'
 import { spaceFinding } from './machine-checks.ts'
 import { adviceFor, promiseChecks } from './promise-checks.ts'
 import { nodeKeys } from './security-checks.ts'
@@ -92,6 +93,7 @@ export function clusterChecks(
     ...promiseChecks(sample),
     ...deletionChecks(sample),
     ...sinkChecks(sample),
+    ...handlerChecks(sample),
     clockSkew(clocks),
     eventLoops(sample),
     ...modeChecks(sample),
@@ -125,7 +127,9 @@ export function attentionOf(sample: ClusterSample, promises = promiseChecks(samp
   const texts = (level: Level) =>
     found.filter(finding => finding.level === level).map(({ text }) => text)
   const problems = [...problemsOf(clusterStatus(sample)), ...texts('fail')]
-  return { problems, warnings: texts('warn') }
+  // The operator's own services need attention, but the cluster works, and can be changed.
+  const ofHandlers = handlerChecks(sample).filter(({ level }) => level !== 'ok')
+  return { problems, warnings: [...ofHandlers.map(({ text }) => text), ...texts('warn')] }
 }
 
 function resources(sample: ClusterSample): Finding[] {

@@ -1,6 +1,7 @@
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
 import { type Finding, fail, warn } from './finding.ts'
+import { handlerProblems } from './handlers/handler-checks.ts'
 
 /** A set is impaired from this number and this share of recent requests that were not served. */
 const unservedMin = 5
@@ -34,8 +35,15 @@ export function serviceOf(sample: ClusterSample): Service {
     return { level: 'down', text: `${usersOf(down.map(({ id }) => id))} are not served` }
   }
   const impaired = impairedSets(sample).map(([id]) => id)
-  if (impaired.length === 0) return { level: 'served', text: 'Users are served' }
-  return { level: 'impaired', text: `${usersOf(impaired)} have delays or errors` }
+  if (impaired.length > 0) {
+    return { level: 'impaired', text: `${usersOf(impaired)} have delays or errors` }
+  }
+  const problems = handlerProblems(sample)
+  if (problems.some(({ hasErrors }) => hasErrors)) {
+    return { level: 'impaired', text: 'Messages are served, but requests to handlers fail' }
+  }
+  if (problems.length === 0) return { level: 'served', text: 'Users are served' }
+  return { level: 'served', text: 'Messages are served, but handlers have no instance' }
 }
 
 /** By what the gateways have seen in the last 15 s. */

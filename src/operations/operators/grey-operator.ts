@@ -1,4 +1,5 @@
-import type { GreyRule, RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { stableChangesMax } from '@ringset/core/protocol/table/handlers/stable-changes.ts'
+import type { GreyRule, RoutingTable, StableVersion } from '@ringset/core/protocol/table/table.ts'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
@@ -6,7 +7,7 @@ import {
 } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { Callable } from '@ringset/server/services/control/control-source.ts'
 
-type GreyNode = Callable<'setGrey' | 'undoGrey'>
+type GreyNode = Callable<'setGrey' | 'undoGrey' | 'setStableVersions'>
 
 /** A logic service in the routing table. */
 export interface GreyLogic {
@@ -53,6 +54,22 @@ export class GreyOperator {
   async undo(version: string): Promise<GreyReport> {
     const { epoch, changed } = await this.#arbiters.ask(({ calls }) => calls.undoGrey({ version }))
     return reportOf(await this.#arbiters.table(epoch), changed)
+  }
+
+  /**
+   * Stores the stable versions of handlers, and removes those whose version is empty. Returns when
+   * the nodes that respond have them. Throws FEATURE_DISABLED before the upgrade is finalized.
+   */
+  async setStable(all: readonly StableVersion[]): Promise<void> {
+    for (let at = 0; at < all.length; at += stableChangesMax) {
+      const versions = all
+        .slice(at, at + stableChangesMax)
+        .map(({ tenant, name, version }) => ({ tenant, name, version }))
+      const { epoch } = await this.#arbiters.ask(({ calls }) =>
+        calls.setStableVersions({ versions })
+      )
+      await this.#arbiters.spread(epoch)
+    }
   }
 
   async list(): Promise<Omit<GreyReport, 'changed'>> {

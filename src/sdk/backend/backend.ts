@@ -24,7 +24,8 @@ export {
   type Handler,
   HandlerError,
   type HandlerRequest,
-  type ServeOptions
+  type ServeOptions,
+  TryAgain
 } from './handlers/handler-api.ts'
 export {
   type GroupOptions,

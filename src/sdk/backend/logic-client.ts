@@ -591,7 +591,7 @@ export class LogicClient extends BackendCalls {
    * `deadlineMs` (UNREACHABLE, NO_TABLE), and with CANCELLED when the client is closed.
    */
   async ready(): Promise<void> {
-    await this.#links.ready()
+    await this.#links.connected()
   }
 
   /**
@@ -601,7 +601,7 @@ export class LogicClient extends BackendCalls {
    */
   async route(uid: string): Promise<UserRoute> {
     rules.uid(uid, 'route.uid')
-    await this.ready()
+    await this.#links.ready()
     const view = this.#links.env.table()
     const slot = view.slotOf(uid)
     const { setId, slotEpoch } = view.owner(slot)!
@@ -622,7 +622,7 @@ export class LogicClient extends BackendCalls {
 
   /** The tenants of the cluster, sorted by their prefixes. Rejects like `ready`. */
   async tenants(): Promise<readonly Tenant[]> {
-    await this.ready()
+    await this.#links.ready()
     return this.#links.env.table().table!.tenants
   }
 

@@ -48,6 +48,15 @@ export interface LogicClientOptions {
   readonly credentialFile?: string
   /** The content of that file, instead of `credentialFile`. */
   readonly credential?: Uint8Array | string
+  /**
+   * Instead of a credential: an API key with a scope for handlers. Such a client can only `serve`,
+   * and its other calls reject with FORBIDDEN. It needs `caFile` or `ca`.
+   */
+  readonly key?: string
+  /** The public file `pki/ca.pem`, by which a client with a `key` verifies the nodes. */
+  readonly caFile?: string
+  /** The content of that file, instead of `caFile`. */
+  readonly ca?: Uint8Array | string
   /** Name in the logs of the nodes, and of an instance in `ringset status`. Default: random. */
   readonly name?: string
   readonly log?: Log
@@ -62,6 +71,9 @@ const optionFields = rules.fields({
   addresses: nodeAddresses,
   credential: rules.optional(pemText),
   credentialFile: rules.optional(rules.text(4_096)),
+  key: rules.optional(rules.text(1_024)),
+  ca: rules.optional(pemText),
+  caFile: rules.optional(rules.text(4_096)),
   name: rules.optional(rules.text(nameBytes)),
   log: rules.optional(logRule, silentLog),
   deadlineMs: rules.optional(rules.durationMs, 10_000)
@@ -126,6 +138,7 @@ export class NodeLinks implements BackendLink {
         this.#firstTable.onDial(address, failure)
         const refusal = this.#finalRefusal()
         if (refusal !== undefined) this.route.refuseAll(refusal)
+        this.#host?.onLinksRefused(refusal)
       },
       onHints: hints => {
         for (const hint of hints) this.route.learn(hint)
@@ -155,7 +168,7 @@ export class NodeLinks implements BackendLink {
       table: () => this.#keeper.view()
     }
     this.route = new RouteClient(this.env)
-    this.#hostPorts = { name, env: this.env, network: this.#network, log }
+    this.#hostPorts = { name, key: checked.key, env: this.env, network: this.#network, log }
     this.#keeper.onAdopted(view => this.#onTable(view))
     this.#network.addLocal(this.#ownEndpoint)
     if (traced !== undefined) this.#keeper.adopt(traced.table)
@@ -171,6 +184,12 @@ export class NodeLinks implements BackendLink {
   }
 
   async ready(): Promise<void> {
+    if (this.#hostPorts.key === undefined) return await this.connected()
+    throw new RingsetError('FORBIDDEN', 'a client with only an API key can only serve handlers')
+  }
+
+  /** See `LogicClient.ready`. */
+  async connected(): Promise<void> {
     if (this.#closed) throw notSent(closedError())
     if (this.#keeper.view().epoch === 0) await this.#firstTable.wait(this.deadlineMs)
     if (this.#closed) throw closedError()
@@ -186,7 +205,7 @@ export class NodeLinks implements BackendLink {
   /** See `LogicClient.serve`. */
   async serve(handlers: Readonly<Record<string, Handler>>, options: ServeOptions): Promise<void> {
     const host = new HandlerHost(this.#hostPorts, handlers, options)
-    await this.ready()
+    await this.connected()
     if (this.#host !== undefined) {
       throw new RingsetError('INVALID_ARGUMENT', 'this client already serves handlers')
     }

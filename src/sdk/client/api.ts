@@ -360,7 +360,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    * Calls a handler of the operator over the connection, and resolves with its result. `data` and
    * the result are sent as JSON. See docs/build/handlers.md.
    * @throws HANDLER_REFUSED with the handler's code in `facts.reason`, NO_HANDLER, HANDLER_FAILED,
-   * HANDLER_LOST, IDEMPOTENCY_KEY_REUSED, BODY_TOO_LARGE, REQUEST_TOO_LARGE
+   * HANDLER_LOST, HANDLER_CRASHED, IDEMPOTENCY_KEY_REUSED, BODY_TOO_LARGE, REQUEST_TOO_LARGE
    * @example
    * ```ts
    * await client.request('orders.cancel', { order: 17 }, { key: 'cancel-17' })

@@ -284,6 +284,7 @@ describe('each cross-field rule', () => {
       Object.assign(c, { tls: { certificate: '/c.pem', key: '/k.pem', useNodeCertificate: true } }),
     'clients-encrypted': c => Object.assign(c.nodes[0]!, { listenHost: '0.0.0.0' }),
     'hook-complete': c => Object.assign(c, { hook: { url: 'http://127.0.0.1/hook' } }),
+    'handler-endpoints-complete': c => Object.assign(c, { handlers: { endpoints: [{ id: 'a' }] } }),
     'host-names-one-machine': c => Object.assign(c.nodes[0]!, { host: '0.0.0.0' }),
     'heartbeat-below-half-election': c => Object.assign(c.raft!, { heartbeatMs: 125 }),
     'whole-ticks': c => Object.assign(c.raft!, { tickMs: 100 }),

@@ -352,6 +352,7 @@ export class Node implements RunningNode {
     settings.watch(() => {
       metrics.gauge('disk_reserve_bytes', config.storage.reserveBytes)
       metrics.gauge('disk_watermark_ratio', config.watermarks.diskPercent / 100)
+      this.#network.instanceTimeoutMs = config.handlers.silenceMs
     })
     settings.follow(keeper, log, metrics)
     this.#parts.promises.start()

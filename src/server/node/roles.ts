@@ -69,6 +69,7 @@ import { ProcessorWait } from './processor-wait.ts'
 import { RoleMetrics } from './role-metrics.ts'
 import type { RoleRunner } from './role-runner.ts'
 import { allowedPages } from './services/entry-points.ts'
+import { HandlerEndpoints } from './services/handler-endpoints.ts'
 import { arbiterGroup, routerGroup } from './sole-groups.ts'
 
 type MqttServices = Pick<MqttOptions, 'records' | 'budgets'>
@@ -153,6 +154,7 @@ class RoleBuilder implements NodeRoles {
   readonly forwarder: Forwarder
   readonly relayPorts = new Map<string, RelayPort>()
   readonly #archives: { close(): void }[] = []
+  readonly #endpoints: HandlerEndpoints[] = []
   readonly #listeners: {
     gateway: RoleConfigOf<'transfer'>
     listener: ClientListener
@@ -245,6 +247,7 @@ class RoleBuilder implements NodeRoles {
 
   async close(): Promise<void> {
     for (const archive of this.#archives) archive.close()
+    await Promise.all(this.#endpoints.map(endpoints => endpoints.close()))
     await this.#hookService?.close()
     for (const { listener } of this.#listeners) await listener.stop()
     await Promise.all([...this.relayPorts.values()].map(port => port.close()))
@@ -368,7 +371,7 @@ class RoleBuilder implements NodeRoles {
     const { cluster, limits, presence, arbiter, nodes } = this.#parts.config
     const descriptors = shareDescriptors(nodes.length)
     const endpoint = transferEndpoint(config.id)
-    const counts = new RoleMetrics(metrics)
+    const counts = gatewayMetrics(metrics)
     const connections = () => Math.min(limits.connectionsPerTransfer, descriptors.clients)
     if (connections() < limits.connectionsPerTransfer) {
       const facts = {
@@ -379,7 +382,6 @@ class RoleBuilder implements NodeRoles {
       log.warn('client_connections_lowered', facts)
     }
     settings.watch(() => counts.gauge('transfer_connections_limit', connections()))
-    for (const name of gatewayCounters) counts.count(name, 0)
     const listener = new ClientListener({
       clusterTag: () => keeper.view().clusterTag,
       log,
@@ -404,8 +406,9 @@ class RoleBuilder implements NodeRoles {
         userRequestBytesPerSecond: limits.readBytesPerSecondPerUser
       }))
     })
+    const endpoints = new HandlerEndpoints(this.#parts)
     const role = new Transfer(
-      this.#env(endpoint, counts),
+      endpoints.envOf(this.#env(endpoint, counts)),
       listener,
       token => verifyToken(secrets.tokenKeys.value, token, clock.wallMs()),
       {
@@ -415,6 +418,7 @@ class RoleBuilder implements NodeRoles {
         clientAddresses: announcedAddresses(this.#parts.config, node.host, config),
         standbys: standbyGateways(this.#parts.config),
         hashApiKey: hashOfApiKey,
+        handlers: this.#parts.config.handlers,
         recordRequest: this.#parts.requestLog.record,
         limits: settings.derive(() => ({
           ...defaultTransferLimits,
@@ -434,13 +438,18 @@ class RoleBuilder implements NodeRoles {
         }))
       }
     )
-    const { certificate, config: whole } = this.#parts
-    const ports = clientPorts(whole, node.host, config).map(({ port, address }) => {
-      return { host: listenHostOf(node), port, scheme: schemeOf(address), certificate }
-    })
+    const ports = this.#clientPorts(config)
     this.#listeners.push({ gateway: config, listener, ports, events: clientEventsOf(role, runner) })
     this.transfers.push({ config, role, counts })
     this.#add(endpoint, role)
+    this.#endpoints.push(endpoints.serve(role))
+  }
+
+  #clientPorts(gateway: RoleConfigOf<'transfer'>): ClientPort[] {
+    const { certificate, config, node } = this.#parts
+    return clientPorts(config, node.host, gateway).map(({ port, address }) => {
+      return { host: listenHostOf(node), port, scheme: schemeOf(address), certificate }
+    })
   }
 
   async logic(config: RoleConfigOf<'logic'>): Promise<void> {
@@ -572,6 +581,12 @@ class RoleBuilder implements NodeRoles {
       wake: () => runner.wake(self.role())
     })
   }
+}
+
+function gatewayMetrics(metrics: Metrics): RoleMetrics {
+  const counts = new RoleMetrics(metrics)
+  for (const name of gatewayCounters) counts.count(name, 0)
+  return counts
 }
 
 function clientEventsOf(role: Transfer, runner: RoleRunner): ClientEvents {

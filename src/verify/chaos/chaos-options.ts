@@ -19,6 +19,8 @@ export interface ChaosOptions {
   readonly reportDirectory?: string | undefined
   /** A shell command that runs during the drill, and whose results are part of the verdict. */
   readonly program?: string | undefined
+  /** A shell command that starts one instance of the user's handlers. */
+  readonly handlers?: string | undefined
   /** Default: all. */
   readonly programFaults?: readonly ProgramFault[] | undefined
   /** The drill's own cluster gets the layout and the settings of this one. */

@@ -35,6 +35,7 @@ import { RecentRate } from './observe/recent-rate.ts'
 import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
 import { sinkBacklog } from './observe/sink-backlog.ts'
 import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
+import { HandlerDrill } from './program/handler-drill.ts'
 import { Program } from './program/program.ts'
 import { programFaults } from './program/program-faults.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
@@ -51,6 +52,8 @@ const failedSettleMs = 5_000
 /** Load after the last fault was repaired, to check that the cluster serves all users. */
 const finalLoadMs = 2_000
 const progressMs = 500
+/** Requests per second to the user's handlers, unless the scenario has a rate. */
+const handlerRate = 20
 /** Without a fault, this many messages must be acknowledged, at most `baselineMs` late. */
 const baselineMessages = 3
 const baselineMs = 20_000
@@ -101,6 +104,8 @@ class ChaosRun {
   #workload: Workload | undefined
   #features: Features | undefined
   #program: Program | undefined
+  #handlers: HandlerDrill | undefined
+  #handlerChecks: ReportCheck[] = []
   #programChecks: ReportCheck[] | undefined
   #sinkBacklog: string[] | undefined
   #removed: Promise<string[] | undefined> | undefined
@@ -137,7 +142,8 @@ class ChaosRun {
       leaders,
       roll,
       signal,
-      onEvent: event => this.#reportEvent(event)
+      onEvent: event => this.#reportEvent(event),
+      beforeFault: ended => this.#program?.beforeFault(ended)
     })
     // Must be last: they poll the cluster until `end`.
     const processes = scenario.externalFaults ? undefined : arena.processes
@@ -149,12 +155,13 @@ class ChaosRun {
     const workload = await this.#baseline()
     if (workload === undefined) return this.#report(this.#startMs, performance.now(), [])
     await this.#startProgram()
+    await this.#startHandlers()
     const startMs = await this.#load(workload)
     const processors = this.#meter()
     this.#phase = 'healing'
     this.#progress()
     const ends = [workload.end(), this.#features?.end(), this.#program?.finish(this.#patienceMs)]
-    await this.#unlessStopped(Promise.all(ends))
+    await this.#unlessStopped(Promise.all([...ends, this.#handlers?.finish()]))
     this.#phase = 'settling'
     this.#progress()
     const missing = await workload.settle(this.#patienceMs, this.#options.signal)
@@ -163,7 +170,8 @@ class ChaosRun {
     const endMs = performance.now()
     await this.#watch.end()
     await this.#presence?.end()
-    this.#programChecks = await this.#program?.checks(this.#schedule.faults[0]?.atMs)
+    this.#programChecks = await this.#program?.checks(this.#schedule.faults.map(it => it.atMs))
+    this.#handlerChecks = (await this.#handlers?.checks()) ?? []
     await this.#checkService(workload)
     await this.#verifyFeatures(workload, missing.length === 0)
     missing.push(...(await this.#readBack(workload, missing.length === 0)))
@@ -245,6 +253,7 @@ class ChaosRun {
         this.#workload?.close(),
         this.#serviceCheck?.close(),
         this.#features?.close(),
+        this.#handlers?.close(),
         this.#program?.close()
       ])
       if (!this.#arena.lasting) return undefined
@@ -353,6 +362,18 @@ class ChaosRun {
     this.#progress(`${load}; --rate sets another number`)
   }
 
+  async #startHandlers(): Promise<void> {
+    const { handlers: command, scenario, reportDirectory, signal } = this.#options
+    const { handlerRequestsPerSecond: perSecond = command && handlerRate } = scenario.workload
+    if (!perSecond) return
+    const faults = this.#options.programFaults ?? programFaults
+    const onEvent = (event: string): void => this.#reportEvent(event)
+    const shared = { history: this.#history, arena: this.#arena, reportDirectory, signal }
+    this.#handlers = new HandlerDrill({ command, perSecond, faults, onEvent, ...shared })
+    await this.#handlers.start()
+    this.#throwIfStopped()
+  }
+
   async #startProgram(): Promise<void> {
     const { program: command, scenario, seed, reportDirectory, signal } = this.#options
     if (command === undefined) return
@@ -410,6 +431,8 @@ class ChaosRun {
       }
       const ends = AbortSignal.any([over.signal, ...(finish ? [finish] : [])])
       await this.#wait(Math.max(0, this.#loadEndMs - performance.now()), ends)
+      // Faults that have waited for the user's program prolong the load.
+      if (this.#program) await this.#wait(this.#schedule.delayMs, ends)
       this.#phase = 'healing'
       this.#progress()
       await this.#heal()
@@ -625,7 +648,10 @@ class ChaosRun {
         ...droppedEarly(outages, faults, this.#healedMs),
         ...cutWhileIdle(idle?.cuts ?? [], faults, gatewaysOf)
       ],
-      programChecks: this.#programChecks ?? this.#program?.checksSoFar(),
+      programChecks: [
+        ...(this.#programChecks ?? this.#program?.checksSoFar() ?? []),
+        ...this.#handlerChecks
+      ],
       ...judged,
       unread: this.#unread,
       failedBaseline: this.#failedBaseline,

@@ -187,6 +187,8 @@ export const scenarioSchema = z.strictObject({
       editsPerSecond: z.number().min(0).max(100).default(1),
       signInsPerSecond: z.number().min(0).max(100).default(1),
       filesPerSecond: z.number().min(0).max(100).default(0.5),
+      /** With it, three instances of handlers run, and are killed and frozen one at a time. */
+      handlerRequestsPerSecond: z.number().min(1).max(1_000).optional(),
       /** A temporary cluster gets a webhook sink. The sinks of a running one must catch up. */
       sink: z.boolean().default(true),
       /** Logic clients that append, read the latest msgid and request sequence numbers. */

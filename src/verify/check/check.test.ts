@@ -86,7 +86,7 @@ describe('judge', () => {
       expect(red(judgement), `seed ${seed}`).toEqual([])
       expect(judgement).toMatchObject({ verdict: 'pass', lines: lines.length, ignored: {} })
       const unused = judgement.checks.filter(({ judged }) => judged === 0).map(({ name }) => name)
-      expect(unused).toEqual(['groups'])
+      expect(unused).toEqual(['groups', 'handlers'])
     }
   })
 

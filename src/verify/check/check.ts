@@ -1,6 +1,7 @@
 import { Authority } from './authority.ts'
 import type { Check } from './findings.ts'
 import { Groups } from './groups/groups.ts'
+import { HandlerRunsModel } from './handlers/handlers.ts'
 import { type HistoryLine, invalidLine, nemesis } from './history.ts'
 import { type HistoryRead, HistoryReads } from './history-reads.ts'
 import { Inboxes } from './inboxes.ts'
@@ -20,6 +21,7 @@ import {
   type RegisterRequest,
   readEpoch,
   readExpiry,
+  readHandlerRun,
   readHistoryPage,
   readHistoryRequest,
   readLatest,
@@ -58,6 +60,7 @@ export const judgeNames = [
   'groups',
   'presence',
   'sequences',
+  'handlers',
   'ownership',
   'epochs',
   'terms',
@@ -122,6 +125,7 @@ class HistoryChecker {
   readonly #reads = new HistoryReads(this.#messages, this.#recipients)
   readonly #readStates = new ReadStates(this.#messages)
   readonly #groups = new Groups()
+  readonly #handlers = new HandlerRunsModel()
   readonly #authority = new Authority()
   readonly #state: ReplicatedState
   /** Whether the step limit grows with the length of the history. */
@@ -165,6 +169,7 @@ class HistoryChecker {
       groups: () => this.#groups.check(),
       presence: () => this.#state.presenceCheck(),
       sequences: () => this.#state.sequencesCheck(),
+      handlers: () => this.#handlers.check(),
       ownership: () => this.#authority.ownership(),
       epochs: () => this.#authority.epochs(),
       terms: () => this.#authority.terms(),
@@ -200,6 +205,11 @@ class HistoryChecker {
         const { uid, device } = readUnfinished(this.#ok(line), number)
         this.#inboxes.unfinished(uid, device)
         this.#groups.unfinished(uid, device)
+        break
+      }
+      case 'handler.run': {
+        const { hasKey } = readHandlerRun(this.#ok(line), number)
+        this.#handlers.ran(keyOf(line, number), line.process, hasKey, number)
         break
       }
       case 'owner':

@@ -65,6 +65,9 @@ export const readUnfinished = valueAs(z.object({ uid: name, device: name }))
 /** `expiry`: the message `msgid` says that those before `first` have expired. */
 export const readExpiry = valueAs(z.object({ session: name, msgid: position, first: position }))
 
+/** `handler.run`: the process, one start of an instance, has begun a request. */
+export const readHandlerRun = valueAs(z.object({ hasKey: flag }))
+
 /** `latest`, ok. */
 export const readLatest = valueAs(z.object({ msgid: count }))
 

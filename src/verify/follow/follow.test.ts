@@ -93,3 +93,9 @@ it('finds nothing for a text that names no recorded message', () => {
   const texts = ['99', `${session}#99`, 'p2p/x/y#1', 's1 has 2 leaders']
   expect(follow(recording, texts)).toEqual(texts.map(() => undefined))
 })
+
+it.each(['7', `${session}#5`])('%s names both msgids of a message that was stored twice', name => {
+  const lines = history.toSpliced(3, 0, line(1_200, 'bob/d', 'ok', 'receive', got(7, 5)))
+  const [journey] = follow({ ...recording, history: () => lines }, [name])
+  expect(journey!.summary).toContain('as msgids 1, 5, was acknowledged as msgid 1 ')
+})

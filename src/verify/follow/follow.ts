@@ -2,7 +2,7 @@ import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { counted } from '@ringset/core/base/counted.ts'
 import type { MessageHop } from '@ringset/core/protocol/content/message-hop.ts'
 import { type HistoryLine, nemesis } from '../check/history.ts'
-import { hopSteps, isOfMessage } from './hop-steps.ts'
+import { hopSteps, isOfMessage, storedAs } from './hop-steps.ts'
 import type { Journey, Note, Recording, TimedStep } from './journey.ts'
 import { labelOf, type MessageName, messagesIn, messageValueOf, sessionOf } from './message-name.ts'
 
@@ -131,10 +131,16 @@ function storyOf(
   const devices = new Set(receipts.map(({ from }) => from)).size
   const repeated = receipts.length > devices ? `, ${receipts.length} times in all` : ''
   const subject = label === undefined ? `Msgid ${msgid}` : `Message ${label}`
+  // A message that was stored twice has several msgids, and only some are acknowledged.
+  const ackedMsgid = own.find(({ stage }) => stage === 'acknowledged')?.msgid
+  const ofLabel = label === undefined ? [] : own.filter(line => line.label === label)
+  const msgids = new Set([...ofLabel.flatMap(line => line.msgid ?? []), ...storedAs(hops, name)])
+  const copies = [...msgids].sort((a, b) => a - b).join(', ')
+  const stored = msgids.size > 1 ? `was stored ${msgids.size} times, as msgids ${copies}, ` : ''
   const result =
     acks[0] === undefined
-      ? 'was not acknowledged'
-      : `was acknowledged as msgid ${msgid} after ${Math.round(acks[0].atMs - firstMs)} ms`
+      ? `${stored}was not acknowledged`
+      : `${stored}was acknowledged as msgid ${ackedMsgid} after ${Math.round(acks[0].atMs - firstMs)} ms`
   return {
     summary: `${subject} of ${name.session} ${result}, and was received by ${counted(devices, 'device')}${repeated}.`,
     steps,

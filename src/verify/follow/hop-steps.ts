@@ -48,6 +48,16 @@ export function hopSteps(hops: readonly MessageHop[], name: MessageName): TimedS
   }))
 }
 
+/** The msgids that the packets show for the label of a message. */
+export function storedAs(hops: readonly MessageHop[], { session, label }: MessageName): number[] {
+  const own = hops.filter(
+    hop => label !== undefined && hop.session === session && hop.label === label
+  )
+  const appends = new Set(own.filter(({ kind }) => kind === 'APPEND').map(exchangeOf))
+  const answers = hops.filter(hop => hop.kind === 'APPEND_OK' && appends.has(exchangeOf(hop)))
+  return [...own, ...answers].flatMap(({ msgid }) => msgid ?? [])
+}
+
 /** A logic only passes the answer of the router on. */
 const isCommit = ({ kind, from }: MessageHop): boolean =>
   kind.endsWith('_OK') && !from.startsWith('logic/')

@@ -49,7 +49,15 @@ const faultTexts: Readonly<Record<FaultKind, string>> = {
   changeUsers: 'an operator kicks, bans or unbans a user'
 }
 
-const features = ['tenants', 'rooms', 'journal', 'groups', 'amendments', 'retention'] as const
+const features = [
+  'tenants',
+  'rooms',
+  'journal',
+  'groups',
+  'amendments',
+  'retention',
+  'handlers'
+] as const
 
 /** The beginning of a trace: the world of the seed, and how to read the lines that follow. */
 export function traceHeader(seed: number, swarm: Swarm, faultMs: number): string[] {

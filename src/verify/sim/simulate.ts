@@ -169,6 +169,7 @@ class Run {
     for (const device of world.devices) device.sending = false
     for (const backend of world.backends) backend.working = false
     world.groups?.stop()
+    if (world.handlers !== undefined) world.handlers.working = false
     if (world.amender !== undefined) world.amender.working = false
     if (world.exporter !== undefined) world.exporter.working = false
     if (world.accessWatch.restricted.length > 0) this.#endBans(world)
@@ -252,6 +253,7 @@ class Run {
     }
     if (world.backends.some(backend => backend.busy)) return 'a backend waits for a response'
     if (world.amender?.problem !== undefined) return world.amender.problem
+    if (world.handlers?.problem !== undefined) return world.handlers.problem
     const leaving = world.nodes.find(node => node.leaving)
     if (leaving !== undefined) return `${leaving.nodeId} still ends its connections`
     if (hasLatePacket(world)) return 'a packet from the time of the faults has not arrived'

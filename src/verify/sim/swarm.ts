@@ -116,6 +116,8 @@ export interface Swarm extends ClusterShape {
   readonly rooms: boolean
   /** The routers keep a journal, which is exported. */
   readonly journal: boolean
+  /** Devices also send requests to instances of handlers, which are killed and frozen. */
+  readonly handlers: boolean
   /** Further users have groups. */
   readonly groups: boolean
   /** A group becomes large with its third member. */
@@ -169,6 +171,7 @@ export const withRollback = {
   lasting: false,
   backends: 0,
   rooms: false,
+  handlers: false,
   groups: false,
   amendments: false,
   retention: false
@@ -292,6 +295,7 @@ function drawFeatures(seed: number) {
     pushLoss: 0,
     rollback: 'none' as const,
     rooms: new Prng(seed, 'rooms').below(3) === 0,
+    handlers: new Prng(seed, 'services').below(4) === 0,
     journal: new Prng(seed, 'journal').below(2) === 0,
     groups: new Prng(seed, 'groups').below(3) === 0,
     largeGroups: new Prng(seed, 'large').below(2) === 0,

@@ -35,6 +35,7 @@ import { SimAmender } from './users/sim-amender.ts'
 import { SimBackend } from './users/sim-backend.ts'
 import { SimDevice } from './users/sim-device.ts'
 import { SimExporter } from './users/sim-exporter.ts'
+import { SimHandlers } from './users/sim-handlers.ts'
 
 /** The cluster and users of one seed. It contains the complete state of a simulation. */
 export class World {
@@ -63,6 +64,7 @@ export class World {
   readonly backends: SimBackend[] = []
   readonly devices: SimDevice[] = []
   readonly groups: SimGroups | undefined
+  readonly handlers: SimHandlers | undefined
   amender: SimAmender | undefined
   exporter: SimExporter | undefined
   rollback: Rollback | undefined
@@ -89,6 +91,7 @@ export class World {
     const varied = variant && {
       ...defaultShape,
       rooms: false,
+      handlers: false,
       journal: false,
       groups: false,
       amendments: false,
@@ -122,10 +125,13 @@ export class World {
     if (this.swarm.amendments || this.swarm.retention)
       backends.push(this.#addAmender(this.nodes.length + backends.length))
     if (this.swarm.journal) backends.push(this.#addExporter(this.nodes.length + backends.length))
-    this.network.connect([...this.nodes, ...backends])
+    const nextIndex = this.nodes.length + backends.length
+    this.handlers = this.swarm.handlers ? new SimHandlers(this, nextIndex) : undefined
+    this.network.connect([...this.nodes, ...backends, ...(this.handlers?.processes ?? [])])
     for (const process of [...this.nodes, ...backends]) process.start()
     for (const device of this.devices) device.start()
     this.groups?.start()
+    this.handlers?.start()
   }
 
   /** All processes share the compiled table. */

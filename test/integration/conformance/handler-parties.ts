@@ -26,6 +26,8 @@ export interface InstanceOptions {
   readonly key?: string
   readonly concurrency?: number
   readonly credentialFile?: string
+  /** With it, the instance has only its `key`. */
+  readonly caFile?: string
 }
 
 /** A process with the handler `LANGUAGE.run`. */

@@ -1,3 +1,4 @@
+import { join } from 'node:path'
 import { GreyOperator } from '@ringset/operations/operators/grey-operator.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { expect, it, onTestFinished } from 'vitest'
@@ -65,7 +66,7 @@ function traffic(callers: readonly Caller[], isKeyed: (caller: Caller) => boolea
   }
 }
 
-/** The rows of docs/build/handlers.md#repetitions, for each kind of caller and of instance. */
+/** The rows of docs/build/handlers.md#retries, for each kind of caller and of instance. */
 export function handlerTests(stageOf: () => Stage): void {
   it('handlers get verified requests, and their results and refusals reach the caller', async () => {
     const stage = stageOf()
@@ -77,10 +78,11 @@ export function handlerTests(stageOf: () => Stage): void {
     }
     const { secret: key } = await keys.create({ name: 'short', tenant: 'short', ...rights })
     const callers = await callersOf(stage, [`${shortPrefix}ann`, `${shortPrefix}bob`])
+    const caFile = join(stage.cluster.directory, 'pki/ca.pem')
     const outsider = await sdkCaller(stage, 'outsider')
 
     await inEachLanguage(async language => {
-      const instance = await started(stage, language, { name: 'a', key })
+      const instance = await started(stage, language, { name: 'a', key, caFile })
       const name = `${language}.run`
       const foreign = outsider.request(name, dataWith())
       for (const { uid, deviceId, request } of callers) {
@@ -101,10 +103,16 @@ export function handlerTests(stageOf: () => Stage): void {
         expect((await deep(31)).code).toBe('REQUEST_TOO_LARGE')
         expect((await deep(29, { wraps: true })).result).toEqual([[nested(29)]])
         expect((await deep(30, { wraps: true })).code).toBe('HANDLER_FAILED')
+        expect((await request(name, dataWith({ inexact: true }))).code).toBe('HANDLER_FAILED')
         const failed = await request(name, dataWith({ fail: true }))
         expect(failed.code).toBe('HANDLER_FAILED')
         expect(failed.text).not.toContain('secret')
       }
+      const { request } = callers[0]!
+      const refusalOf = async (echo: unknown) => (await request(name, dataWith({ echo }))).code
+      expect(await refusalOf(new Map())).toBe('INVALID_ARGUMENT')
+      expect(await refusalOf(Array(6_000).fill(0))).toBe('REQUEST_TOO_LARGE')
+      expect(await request(name, dataWith({ declines: true, echo: 1 }), 'd')).toEqual({ result: 1 })
       // Both users choose the same key and the same data, each on two devices at once.
       const data = { sku: 'x', id: 'twice', lines: [{ qty: 1, price: 2.5 }] }
       const answers = await Promise.all(callers.map(({ request }) => request(name, data, 'k')))
@@ -144,6 +152,27 @@ export function handlerTests(stageOf: () => Stage): void {
     })
   })
 
+  it('handlers may block their instance, and one that crashes ends two of three', async () => {
+    const stage = stageOf()
+    const [ann, , , bobByHttp] = await callersOf(stage, ['ann', 'bob'])
+    await inEachLanguage(async language => {
+      const name = `${language}.run`
+      const all = await Promise.all(
+        ['a', 'b', 'c'].map(one => started(stage, language, { name: one }))
+      )
+      const runsOf = (id: string) => all.flatMap(({ ran }) => ran).filter(one => one === id).length
+      const slow = await ann!.request(name, { id: 'slow', blocksMs: 2_500, echo: 1 }, 'slow')
+      expect([slow, runsOf('slow')]).toEqual([{ result: 1 }, 1])
+      for (let i = 0; i < 2; i++) {
+        const { code } = await bobByHttp!.request(name, { id: 'bad', crashes: true }, 'bad')
+        expect(code).toBe('HANDLER_CRASHED')
+      }
+      expect((await ann!.request(name, dataWith({ echo: 1 }), 'next')).result).toBe(1)
+      const codes = await Promise.all(all.map(one => one.stop('SIGTERM')))
+      expect([codes.toSorted(), runsOf('bad')]).toEqual([[0, 1, 1], 2])
+    })
+  })
+
   it('handlers start, are released to some users, drain and die under traffic', async () => {
     const stage = stageOf()
     const grey = new GreyOperator(stage.cluster.cluster.control)
@@ -168,14 +197,11 @@ export function handlerTests(stageOf: () => Stage): void {
     const first = await startAll({ name: 'a' })
     await places('name')
     const running = traffic(callers)
-    const [second, newer] = await Promise.all([
-      startAll({ name: 'b' }),
-      startAll({ name: 'c', version: '2' })
-    ])
+    const newer = await startAll({ name: 'c', version: '0.9' })
     expect(await places('name')).toEqual(everywhere(() => 'a'))
     const listed = async () =>
       (await stage.cluster.status()).handlers?.map(one => `${one.instance}${one.linked.length}`)
-    await expect.poll(listed, soon).toEqual(['a4', 'a4', 'b4', 'b4', 'c4', 'c4'])
+    await expect.poll(listed, soon).toEqual(['a4', 'a4', 'c4', 'c4'])
 
     const chosen = [uids[0]!, uids[5]!]
     const keyed = (key: string) =>
@@ -183,8 +209,8 @@ export function handlerTests(stageOf: () => Stage): void {
         async one => (await callers[0]!.request(`${one}.run`, { id: key }, key)).result.name
       )
     expect(await keyed('before')).toEqual(['a', 'a'])
-    await grey.set({ version: '2', percent: 0, uids: chosen, prefixes: [] })
-    const released = everywhere(uid => (chosen.includes(uid) ? '2' : '1'))
+    await grey.set({ version: '0.9', percent: 0, uids: chosen, prefixes: [] })
+    const released = everywhere(uid => (chosen.includes(uid) ? '0.9' : '1'))
     await expect.poll(() => places('version'), soon).toEqual(released)
     expect([...(await keyed('before')), ...(await keyed('during'))]).toEqual(['a', 'a', 'c', 'c'])
     await grey.undo('')
@@ -192,10 +218,15 @@ export function handlerTests(stageOf: () => Stage): void {
     expect(await keyed('during')).toEqual(['c', 'c'])
 
     // These handlers use their client while it drains.
-    const slow = dataWith({ delayMs: 300, send: 'drained' })
+    const slow = dataWith({ waits: true, send: 'drained' })
     const drained = inEachLanguage(one => callers[0]!.request(`${one}.run`, slow))
     await eventually('both run', patienceMs, () => first.every(({ ran }) => ran.includes(slow.id)))
-    expect(await Promise.all(first.map(one => one.stop('SIGTERM')))).toEqual([0, 0])
+    const second = await startAll({ name: 'b' })
+    expect(await keyed('before')).toEqual(['a', 'a'])
+    const stopped = Promise.all(first.map(one => one.stop('SIGTERM')))
+    await expect.poll(() => places('name'), soon).toEqual(everywhere(() => 'b'))
+    for (const one of first) one.release()
+    expect(await stopped).toEqual([0, 0])
     expect((await drained).map(({ code }) => code)).toEqual([undefined, undefined])
     expect(await places('name')).toEqual(everywhere(() => 'b'))
     await running.stop([...first, ...second, ...newer])
@@ -239,7 +270,7 @@ export function handlerTests(stageOf: () => Stage): void {
   })
 }
 
-/** The row of docs/build/handlers.md#repetitions that needs three zones. */
+/** The row of docs/build/handlers.md#retries that needs three zones. */
 export function handlerZoneTest(stageOf: () => Stage): void {
   it('handlers lose no request while each zone is drained', async () => {
     const stage = stageOf()

@@ -1,20 +1,26 @@
 """An instance in Python, for handlers.ts: see node-instance.mjs.
 
-Version 2 has a plain function in place of the coroutine.
+Version 0.9 has a plain function in place of the coroutine.
 """
 
 import asyncio
+import ctypes
 import json
 import logging
+import os
 import signal
 import sys
 from typing import Any
 
-from ringset import HandlerError, HandlerRequest, LogicClient, RingsetError, p2p_session
+from ringset import HandlerError, HandlerRequest, LogicClient, RingsetError, TryAgain, p2p_session
 
 given = json.loads(sys.argv[1])
 name, version = given["name"], given["version"]
-logic = LogicClient(given["addresses"], given["credentialFile"], name=name, timeout_s=60)
+proof = {"credential_file": given["credentialFile"]}
+if "caFile" in given:
+    proof = {"key": given["key"], "ca_file": given["caFile"]}
+logic = LogicClient(given["addresses"], **proof, name=name, timeout_s=60)
+tried: set[str] = set()
 released = asyncio.Event()
 logging.disable()
 
@@ -41,6 +47,16 @@ async def run(request: HandlerRequest) -> Any:
     if "waits" in data:
         await released.wait()
         report(ran="released")
+    if "crashes" in data:
+        os._exit(1)
+    if "blocksMs" in data:
+        # This call keeps the interpreter lock, so it stops all threads.
+        ctypes.PyDLL(None).usleep(data["blocksMs"] * 1000)
+    if "declines" in data and data["id"] not in tried:
+        tried.add(data["id"])
+        raise TryAgain(0.2)
+    if "inexact" in data:
+        return 1234567890123456789
     if "wraps" in data:
         return [[data["echo"]]]
     if "send" in data:
@@ -58,7 +74,7 @@ async def main() -> None:
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
     asyncio.get_running_loop().add_signal_handler(signal.SIGUSR2, released.set)
     concurrency = given.get("concurrency", 100)
-    handlers = {f"{given['prefix']}.run": run_in_thread if version == "2" else run}
+    handlers = {f"{given['prefix']}.run": run_in_thread if version == "0.9" else run}
     async with logic:
         try:
             await logic.serve(

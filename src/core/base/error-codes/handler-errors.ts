@@ -25,5 +25,12 @@ export const handlerErrors = {
     true,
     'The connection to the handler was lost, and the result of the request is unknown.',
     'Give requests a key. They are then repeated, if necessary at another instance.'
+  ),
+  HANDLER_CRASHED: entry(
+    954,
+    'unknown',
+    false,
+    'Instances were lost repeatedly while they ran this request, so it is not retried.',
+    'Search the logs of the gateways for `handler_request_stopped`, and read those of the instances.'
   )
 } as const

@@ -1,7 +1,19 @@
-import { blob, bool, id48, list, oneOf, struct, text, uint } from '#base/fields.ts'
+import {
+  added,
+  blob,
+  bool,
+  id48,
+  list,
+  oneOf,
+  optional,
+  record,
+  struct,
+  text,
+  uint
+} from '#base/fields.ts'
 import { kind } from '../packets/kind.ts'
 import { deviceId, name, uid } from '../packets/layouts.ts'
-import { admitJson } from '../work/json-shape.ts'
+import { stableChanges, stableChangesMax } from '../table/handlers/stable-changes.ts'
 
 export const handlerLimits = {
   nameBytes: 64,
@@ -14,23 +26,17 @@ export const handlerLimits = {
   resultBytes: 256 * 1024,
   /** Their levels of lists and objects. The body of a call by HTTP has one more. */
   depth: 31,
+  /** The values in the data of a request. An empty list or object counts twice. */
+  values: 6_000,
   /** The code and the text of a handler's refusal. */
   reasonBytes: 64,
   textBytes: 1_000,
   timeoutMs: 60_000,
+  /** An instance keeps the results of a user for this time after the last request. */
+  keepMs: 600_000,
   /** The price of a request in the budget of its user, in addition to its data and its result. */
   priceBytes: 4 * 1024
 } as const
-
-/** Whether the JSON of a request or of a result has too many levels. */
-export function isTooDeep(json: string): boolean {
-  try {
-    admitJson(json, { values: Number.POSITIVE_INFINITY, depth: handlerLimits.depth })
-    return false
-  } catch {
-    return true
-  }
-}
 
 /** Words with dots between them, such as `orders.cancel`. */
 export const isHandlerName = (given: string): boolean =>
@@ -56,11 +62,11 @@ const acceptances = ['any', 'knownUser', 'knownRequest'] as const
 
 /**
  * - `done`, `refused`, `failed`: the handler has returned, refused, or thrown another error.
- * - `busy`: the instance runs its largest number of requests, in total or of this user.
+ * - `busy`: nothing was done, for one of the `causes`.
  * - `stranger`: it declines, and has not served the user recently.
  * - `forgotten`: it does not know the request, and may not begin it.
  * - `reused`: the key belongs to a request with other data.
- * - `malformed`: the data is not JSON, or has too many levels.
+ * - `malformed`: the data is not JSON, exceeds its limits, or would change when it is parsed.
  */
 const outcomes = [
   'done',
@@ -72,6 +78,31 @@ const outcomes = [
   'reused',
   'malformed'
 ] as const
+
+/**
+ * The cause of an outcome. An older gateway reads only the outcome.
+ * - `user`, with `busy`: the user has as many running handlers as one user may have.
+ * - `full`, with `busy`: the instance has no room. Another one may take the request.
+ * - `later`, with `busy`: the handler has said that it has done nothing.
+ * - `lost`, with `forgotten`: the connection to an HTTP endpoint has ended during the request.
+ */
+const causes = ['user', 'full', 'later', 'lost'] as const
+
+/** What an instance says about itself in each offer. Instances of version 2.1 omit it. */
+const report = record({
+  /** False: its users need not stay at one instance. */
+  hasAffinity: bool(),
+  concurrency: uint(),
+  /** Handlers that have not returned, also those whose deadline has passed. */
+  running: uint(),
+  /** Runs since its start, and those among them that failed or missed their deadline. */
+  requests: uint(),
+  failures: uint(),
+  /** Runs of requests with `isGuest`. It returns to 0 when their results are forgotten. */
+  guests: uint(),
+  /** The highest `peers` among the last answers of its gateways. */
+  peers: uint()
+})
 
 const handlerName = text(handlerLimits.nameBytes)
 const request = {
@@ -95,9 +126,27 @@ export const handlerKinds = {
    */
   HANDLE: kind(
     40,
-    struct({ uid, deviceId, tenant: name, accepts: oneOf(acceptances), ...request })
+    struct({
+      uid,
+      deviceId,
+      tenant: name,
+      accepts: oneOf(acceptances),
+      ...request,
+      /** The request has a key, and its retry would usually go to another instance. */
+      isGuest: added(bool(), false)
+    })
   ),
-  HANDLE_OK: kind(41, struct({ outcome: oneOf(outcomes, 'failed'), ...result })),
+  HANDLE_OK: kind(
+    41,
+    struct({
+      outcome: oneOf(outcomes, 'failed'),
+      ...result,
+      detail: added(
+        optional(record({ cause: oneOf(causes, 'user'), retryAfterMs: uint() })),
+        undefined
+      )
+    })
+  ),
   /**
    * From an instance to each gateway of its sets, repeatedly. `key`: an API key; only the holder
    * of an operator's certificate may leave it empty. `startedAtMs`: wall clock.
@@ -111,9 +160,18 @@ export const handlerKinds = {
       version: text(handlerLimits.versionBytes),
       names: list(handlerName, handlerLimits.names),
       key: text(1_024),
-      isStopping: bool()
+      isStopping: bool(),
+      report: added(optional(report), undefined)
     })
   ),
-  /** After the answer to an offer with `isStopping`, each HANDLE has `knownRequest`. */
-  OFFER_OK: kind(43, struct({}))
+  /**
+   * After the answer to an offer with `isStopping`, each HANDLE has `knownRequest`. `peers`: the
+   * instances that serve the first name of the offer at this gateway.
+   */
+  OFFER_OK: kind(43, struct({ peers: added(uint(), 0) })),
+  /** From a gateway to the arbiters, repeatedly: the changes of stable versions that it needs. */
+  STABLE_REPORT: kind(156, struct({ changes: stableChanges })),
+  /** From the leading arbiter to each gateway: whether the version `from` of each has ended. */
+  STABLE_CHECK: kind(158, struct({ changes: stableChanges })),
+  STABLE_CHECK_OK: kind(159, struct({ hasEnded: list(bool(), stableChangesMax) }))
 } as const

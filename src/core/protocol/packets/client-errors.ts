@@ -61,6 +61,8 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'NO_HANDLER',
   'HANDLER_FAILED',
   'HANDLER_LOST',
+  'HANDLER_CRASHED',
+  'REQUEST_TOO_LARGE',
   'IDEMPOTENCY_KEY_REUSED',
   ...(Object.keys(conversationErrors) as ErrorCode[])
 ])

@@ -52,7 +52,9 @@ export const featureLevels = {
   /** Outdated sets are fenced, and a recovery reads the copies of all sets. */
   fencing: 7,
   /** CONVERSATIONS reads given sessions, and routers accept the signals of users from services. */
-  syncStates: 7
+  syncStates: 7,
+  /** The routing table has the stable version of each handler. */
+  stableVersions: 7
 } as const
 
 /** The highest feature level that this program knows. */

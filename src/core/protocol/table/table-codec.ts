@@ -193,6 +193,12 @@ export const drainedZoneField = struct({
 
 const recoveryField = optional(struct({ era: uint(), epoch: uint() }))
 
+function stableVersionsFieldOf(pool: StringPool) {
+  const id = pool.text(tableLimits.idBytes)
+  const entry = struct({ tenant: id, name: id, version: pool.text(tableLimits.versionBytes) })
+  return optional(list(entry, tableLimits.stableVersions)) as Field<RoutingTable['stableVersions']>
+}
+
 /** A section after the lists of a table. It exists only if the table has splits or placements. */
 function additionsLayoutOf(pool: StringPool) {
   const id = pool.text(tableLimits.idBytes)
@@ -307,6 +313,8 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.level >= featureLevels.splits)
     optional(additionsLayoutOf(pool)).write(writer, additions)
   if (table.level >= featureLevels.fencing) recoveryField.write(writer, table.recovery)
+  if (table.level >= featureLevels.stableVersions)
+    stableVersionsFieldOf(pool).write(writer, table.stableVersions)
   return writer
 }
 
@@ -326,7 +334,9 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
     level < featureLevels.splits ? undefined : optional(additionsLayoutOf(pool)).read(reader)
   const table = additions === undefined ? original : joinAdditions(original, additions)
   const recovery = level < featureLevels.fencing ? undefined : recoveryField.read(reader)
-  return recovery === undefined ? table : { ...table, recovery }
+  const stableVersions =
+    level < featureLevels.stableVersions ? undefined : stableVersionsFieldOf(pool).read(reader)
+  return { ...table, ...(recovery && { recovery }), ...(stableVersions && { stableVersions }) }
 }
 
 /**

@@ -10,6 +10,7 @@ import type {
   RoutingTable,
   SetEntry,
   Settings,
+  StableVersion,
   Tenant,
   TransferEntry
 } from './table.ts'
@@ -46,6 +47,8 @@ export const tableLimits = {
   greyRules: 16,
   /** Users and prefixes of one rule, together. */
   greyNames: 256,
+  /** Handlers whose stable version is stored. */
+  stableVersions: 4_096,
   /** Names and values of all cluster-wide settings together. */
   settingsBytes: 32 * 1024,
   arbiters: 255,
@@ -109,6 +112,7 @@ export function tableFault(table: RoutingTable, valid?: RoutingTable): string | 
     apiKeysFault(table) ??
     lineageFault(table) ??
     drainedZonesFault(table) ??
+    stableVersionsFault(table) ??
     greyFault(table)
   )
 }
@@ -292,6 +296,31 @@ function greyFault({ grey }: RoutingTable): string | undefined {
   if (grey.length > tableLimits.greyRules) return 'too many rules of grey releases'
   if (!ascending(grey, rule => rule.version)) return 'rules are not sorted by version'
   return grey.every(validGreyRule) ? undefined : 'a rule of a grey release is malformed'
+}
+
+function stableVersionsFault({ stableVersions, level }: RoutingTable): string | undefined {
+  if (stableVersions === undefined) return undefined
+  const isValid =
+    level >= featureLevels.stableVersions &&
+    whole(stableVersions.length, 1, tableLimits.stableVersions) &&
+    ascending(stableVersions, poolIdOf) &&
+    stableVersions.every(validStableVersion)
+  return isValid ? undefined : 'a stable version is malformed'
+}
+
+/** Identifies the instances that offer one handler to one tenant, or to all users. */
+export const poolIdOf = ({ tenant, name }: Omit<StableVersion, 'version'>): string =>
+  `${tenant} ${name}`
+
+/** Whether each field of a stable version is within its bounds. */
+export function validStableVersion({ tenant, name, version }: StableVersion): boolean {
+  return (
+    (tenant === '' || validId(tenant)) &&
+    name.length <= tableLimits.idBytes &&
+    /^[\w.-]+$/.test(name) &&
+    version !== '' &&
+    validText(version, tableLimits.versionBytes)
+  )
 }
 
 function lineageFault({ lineage, clusterId, epoch }: RoutingTable): string | undefined {

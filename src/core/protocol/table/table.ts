@@ -48,6 +48,16 @@ export interface RoutingTable {
   readonly drainedZones?: readonly DrainedZone[] | undefined
   /** Missing until a set is given up at `featureLevels.fencing`. */
   readonly recovery?: LastRecovery | undefined
+  /** Sorted by tenant and name. Missing if there are none. */
+  readonly stableVersions?: readonly StableVersion[] | undefined
+}
+
+/** The version of a handler that serves the users whom no grey rule selects: see ADR 332. */
+export interface StableVersion {
+  /** Empty for the instances that serve all users. */
+  readonly tenant: string
+  readonly name: string
+  readonly version: string
 }
 
 /** The recovery of lost sets: see ADR 321. */

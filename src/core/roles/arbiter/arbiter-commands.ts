@@ -15,6 +15,7 @@ import {
 } from '#base/fields.ts'
 import { apiKeyField, apiKeyLimits } from '#protocol/table/api-keys.ts'
 import { featureLevels } from '#protocol/table/feature-level.ts'
+import { stableChanges } from '#protocol/table/handlers/stable-changes.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
 import { orderField } from './orders.ts'
@@ -101,7 +102,8 @@ const layouts = {
   keyScopes: struct({ hash: text(64), scopes: list(text(64), apiKeyLimits.scopes) }),
   zone: struct({ change: zoneChange }),
   /** A set has committed an entry of its own log. The table does not change. */
-  mark: struct({ setId: text(idBytes), mark: setMark })
+  mark: struct({ setId: text(idBytes), mark: setMark }),
+  stable: struct({ changes: stableChanges })
 }
 const numbers = {
   settings: 40,
@@ -111,7 +113,8 @@ const numbers = {
   takeOver: 50,
   replaced: 51,
   zone: 68,
-  mark: 72
+  mark: 72,
+  stable: 80
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
@@ -120,7 +123,8 @@ export type ArbiterCommand = ValueOf<typeof commands>[number]
 /** The feature levels of the commands that version 1.1.0 does not know. */
 export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
   zone: featureLevels.drains,
-  mark: featureLevels.fencing
+  mark: featureLevels.fencing,
+  stable: featureLevels.stableVersions
 }
 
 /** First byte of every entry. */

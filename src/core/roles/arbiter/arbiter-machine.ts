@@ -1,6 +1,7 @@
 import { assert } from '#base/errors.ts'
 import { id48, list, u8 } from '#base/fields.ts'
 import { highestLevel, levelFault } from '#protocol/table/feature-level.ts'
+import { withStableChanges } from '#protocol/table/handlers/stable-versions.ts'
 import { withReplacement, withTakeover } from '#protocol/table/lineage.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
@@ -172,6 +173,7 @@ function applyCommand(
   if (command.type === 'revokeKey') return withoutKey(table, command.hash)
   if (command.type === 'keyScopes') return withScopes(table, command)
   if (command.type === 'zone') return withZoneChange(table, command.change)
+  if (command.type === 'stable') return withStableChanges(table, command.changes)
   if (command.type === 'takeOver') return withTakeover(table, epoch)
   if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
   if (command.type === 'mark') {

@@ -35,6 +35,7 @@ import {
   refused
 } from './callers.ts'
 import { type BootstrapPlan, firstTable } from './first-table.ts'
+import { StablePoll } from './handlers/stable-poll.ts'
 import { IndirectProbes } from './indirect-probes.ts'
 import { LevelPoll } from './level-poll.ts'
 import { Liveness } from './liveness.ts'
@@ -104,6 +105,7 @@ export class Arbiter implements Role {
   readonly #liveness: Liveness
   readonly #probes: IndirectProbes
   readonly #levelPoll: LevelPoll
+  readonly #stablePoll: StablePoll
   readonly #lostState: LostState
   readonly #announcer: Announcer
   /** Changes that operators and routers request, apart from announcements. */
@@ -161,6 +163,7 @@ export class Arbiter implements Role {
         return this.#enqueue(change)
       }
     })
+    this.#stablePoll = new StablePoll(env, this.changes)
     this.#replica = options.replica(
       message => this.#sendRaft(message),
       this.#machine,
@@ -216,6 +219,10 @@ export class Arbiter implements Role {
         break
       case 'ZONE_REPORT':
         this.changes.onZoneReport(from, packet.payload.zone)
+        break
+      case 'STABLE_REPORT':
+      case 'STABLE_CHECK_OK':
+        if (this.#replica.leading()) this.#stablePoll.onPacket(from, packet)
         break
       case 'WITNESS':
         this.#onWitness(from, packet)

@@ -4,6 +4,8 @@ import { isFrom } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { ApiKey } from '#protocol/table/api-keys.ts'
 import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
+import type { StableChange } from '#protocol/table/handlers/stable-changes.ts'
+import { withStableChanges } from '#protocol/table/handlers/stable-versions.ts'
 import { withReplacement } from '#protocol/table/lineage.ts'
 import { ownersOf } from '#protocol/table/runs.ts'
 import {
@@ -76,6 +78,16 @@ export class OperatorChanges {
     const command = { type: 'order', order } as const
     const change = { endpoint: `order/${subjectOf(order)}`, command, caller: done }
     this.#apply(change, table => withOrder(table, order, table.epoch + 1))
+  }
+
+  /**
+   * Stores or removes the stable versions of handlers.
+   * @param origin a later change of the same origin replaces this one while it waits.
+   */
+  changeStable(changes: readonly StableChange[], origin: string, done: Done): void {
+    const command: Change['command'] = { type: 'stable', changes: [...changes] }
+    const change = { endpoint: `stable/${origin}`, command, caller: done }
+    this.#apply(change, table => withStableChanges(table, changes))
   }
 
   /** Adds the next version of the cluster-wide settings. */

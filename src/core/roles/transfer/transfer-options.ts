@@ -58,6 +58,16 @@ export interface TransferTimes {
   readonly drainMs: number
 }
 
+/** See the section `handlers` of the configuration. */
+export interface HandlerSettings {
+  /** An instance that is silent for this time is lost. */
+  readonly silenceMs: number
+  /** How often a request with a key may run again after the loss of its instance. */
+  readonly retries: number
+}
+
+export const defaultHandlerSettings: HandlerSettings = { silenceMs: 5_000, retries: 1 }
+
 export interface TransferOptions {
   readonly id: string
   readonly setId: string
@@ -73,6 +83,8 @@ export interface TransferOptions {
   readonly arbiters: readonly EndpointId[]
   readonly limits: TransferLimits
   readonly times: TransferTimes
+  /** It may change in place. Default: `defaultHandlerSettings`. */
+  readonly handlers?: HandlerSettings
   /** Returns the hash that the routing table has of an API key. */
   readonly hashApiKey: (key: string) => string
   /** Gets each finished request to a handler. */

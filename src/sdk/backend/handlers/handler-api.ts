@@ -18,11 +18,14 @@ export interface HandlerRequest<Data = any> {
   readonly signal: AbortSignal
 }
 
-/** Returns a value with a JSON form of at most 256 KiB, or throws a `HandlerError`. */
+/** Returns a JSON value of at most 256 KiB, or throws a `HandlerError` or `TryAgain`. */
 export type Handler = (request: HandlerRequest) => unknown
 
 export interface ServeOptions {
-  /** An API key with the scope `handlers` or `handlers:NAME`. An `admin` credential needs none. */
+  /**
+   * An API key with the scope `handlers` or `handlers:NAME`. Default: the key of the client. An
+   * `admin` credential needs none.
+   */
   readonly key?: string | undefined
   /** The version of the handlers, for `ringset grey set`. Default: `0`. */
   readonly version?: string | undefined
@@ -30,9 +33,11 @@ export interface ServeOptions {
   readonly sets?: readonly string[] | undefined
   /**
    * The largest number of handlers that run at the same time. Default: 1,000. One user gets a
-   * quarter of them, and at most 32.
+   * quarter of the free places, and at most 32.
    */
   readonly concurrency?: number | undefined
+  /** False: each request goes to the instance with the least load. Default: true. */
+  readonly affinity?: boolean | undefined
 }
 
 /**
@@ -54,5 +59,20 @@ export class HandlerError extends Error {
     rules.text(handlerLimits.textBytes)(text, 'HandlerError.text')
     this.name = 'HandlerError'
     this.reason = reason
+  }
+}
+
+/**
+ * A handler throws this if it has done nothing, and the request should be tried again. The instance
+ * keeps no result. The client retries the request until its deadline, and then gets OVERLOADED.
+ */
+export class TryAgain extends Error {
+  readonly afterMs: number
+
+  /** @param afterMs the pause before the next attempt, from 200 to 60,000. */
+  constructor(afterMs = 1_000) {
+    super('the handler has done nothing')
+    this.name = 'TryAgain'
+    this.afterMs = rules.integer(200, handlerLimits.timeoutMs)(afterMs, 'TryAgain.afterMs')
   }
 }

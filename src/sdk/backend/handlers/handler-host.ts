@@ -5,6 +5,7 @@ import { waitUntil } from '@ringset/core/base/wait.ts'
 import * as rules from '@ringset/core/protocol/arguments.ts'
 import { type EndpointId, isFrom, transferEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
+import { type HandlerRuns, offerMs } from '@ringset/core/protocol/handlers/handler-runs.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { answer, type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { RouteEnv } from '@ringset/core/roles/route/route-types.ts'
@@ -12,9 +13,10 @@ import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import { handlerName } from '../../client/connection/handler-requests.ts'
 import { freshId48 } from '../fresh-ids.ts'
 import type { Handler, ServeOptions } from './handler-api.ts'
-import { HandlerRunner } from './handler-runner.ts'
+import { createRuns, runHandler } from './handler-runner.ts'
 
-const offerMs = 1_000
+/** An instance warns when its event loop was blocked for this time. */
+const blockedMs = 1_000
 /** A start and a stop wait this long for a gateway that does not answer. */
 const gatewayWaitMs = 2_000
 /** A stop waits this long for the running handlers, whatever their deadlines are. */
@@ -27,12 +29,15 @@ const optionFields = rules.fields({
   key: rules.optional(rules.text(1_024), ''),
   version: rules.optional(rules.text(handlerLimits.versionBytes), '0'),
   sets: rules.optional(rules.list(rules.text(128), 1, 1_000)),
-  concurrency: rules.optional(rules.integer(1, 100_000), 1_000)
+  concurrency: rules.optional(rules.integer(1, 100_000), 1_000),
+  affinity: rules.optional(rules.flag, true)
 })
 
 /** What an instance uses of its logic client. */
 export interface HostPorts {
   readonly name: string
+  /** The API key of the client, if it has no certificate. */
+  readonly key: string | undefined
   readonly env: RouteEnv
   readonly network: Pick<PeerNetwork, 'learn' | 'forget'>
   readonly log: Log
@@ -43,6 +48,8 @@ interface Gateway {
   isExpected: boolean
   /** Its last answer on the present link. */
   state: keyof typeof offerSequences | RingsetError | undefined
+  /** From its last answer, also on an earlier link. */
+  peers: number
 }
 
 /** Throws INVALID_ARGUMENT. */
@@ -67,12 +74,15 @@ const standardError: Log = {
 export class HandlerHost {
   readonly #ports: HostPorts
   readonly #log: Log
-  readonly #runner: HandlerRunner
+  readonly #runner: HandlerRuns
+  readonly #hasAffinity: boolean
   readonly #sets: readonly string[] | undefined
   readonly #gateways = new Map<EndpointId, Gateway>()
   #offer: PayloadOf<'OFFER'>
   #offerAtMs = 0
+  #tickAtMs: number | undefined
   #isStarted = false
+  #areLinksRefused = false
 
   /** Throws INVALID_ARGUMENT. */
   constructor(
@@ -80,14 +90,23 @@ export class HandlerHost {
     handlers: Readonly<Record<string, Handler>>,
     options: ServeOptions
   ) {
-    const { key, version, sets, concurrency } = optionFields(options, 'serve.options')
+    const { key, version, sets, concurrency, affinity } = optionFields(options, 'serve.options')
     const checked = checkedHandlers(handlers)
     this.#ports = ports
     this.#log = ports.log === silentLog ? standardError : ports.log
     this.#sets = sets
-    this.#runner = new HandlerRunner(checked, concurrency, this.#log)
+    this.#hasAffinity = affinity
+    this.#runner = createRuns(concurrency, (request, data) =>
+      runHandler(checked.get(request.name)!, request, data, this.#log)
+    )
     const identity = { instance: ports.name, instanceId: freshId48(), startedAtMs: Date.now() }
-    this.#offer = { ...identity, version, names: [...checked.keys()], key, isStopping: false }
+    this.#offer = {
+      ...identity,
+      version,
+      names: [...checked.keys()],
+      key: key || (ports.key ?? ''),
+      isStopping: false
+    }
   }
 
   /** Resolves when the gateways have accepted the instance. The client must have a table. */
@@ -124,10 +143,12 @@ export class HandlerHost {
   }
 
   tick(nowMs: number): void {
+    const forMs = Math.round(nowMs - (this.#tickAtMs ?? nowMs))
+    this.#tickAtMs = nowMs
+    if (forMs >= blockedMs) this.#log.warn('event_loop_blocked', { forMs })
     if (nowMs < this.#offerAtMs) return
     this.#offerAtMs = nowMs + offerMs
     this.#offerToAll()
-    this.#runner.sweep(nowMs)
   }
 
   /** A gateway that is down in the table is included, because the arbiters may be down too. */
@@ -140,10 +161,14 @@ export class HandlerHost {
         if (address === '') continue
         const endpoint = transferEndpoint(id)
         network.learn(endpoint, address, nodeId)
-        const gateway = this.#gateways.get(endpoint) ?? { isExpected: false, state: undefined }
+        const gateway = this.#gateways.get(endpoint) ?? {
+          isExpected: false,
+          state: undefined,
+          peers: 0
+        }
         gateway.isExpected = state === 'up'
         this.#gateways.set(endpoint, gateway)
-        if (!gone.delete(endpoint)) this.#offerTo(endpoint)
+        if (!gone.delete(endpoint)) this.#offerTo([endpoint])
       }
     }
     for (const endpoint of gone) {
@@ -155,8 +180,15 @@ export class HandlerHost {
   onPeer(peer: EndpointId, up: boolean): void {
     const gateway = this.#gateways.get(peer)
     if (gateway === undefined) return
-    if (up) this.#offerTo(peer)
+    if (up) this.#offerTo([peer])
     else gateway.state = undefined
+  }
+
+  /** @param refusal why no node accepts the client, such as the end of its key. */
+  onLinksRefused(refusal: RingsetError | undefined): void {
+    if (refusal && !this.#areLinksRefused)
+      this.#log.warn('handlers_refused', { code: refusal.code })
+    this.#areLinksRefused = refusal !== undefined
   }
 
   /** False if the packet is not from a gateway. */
@@ -166,9 +198,12 @@ export class HandlerHost {
     if (received.kind === 'HANDLE') {
       const reply = (result: PayloadOf<'HANDLE_OK'>): void =>
         void this.#ports.env.send(from, answer(received, 'HANDLE_OK', result))
+      const { guests } = this.#runner
       this.#runner.take(received.payload, reply)
+      if (this.#runner.guests > guests) this.#offerAtMs = 0
     } else if (gateway !== undefined && received.kind === 'OFFER_OK') {
       gateway.state = received.sequence === offerSequences.stopping ? 'stopping' : 'serving'
+      gateway.peers = received.payload.peers
     } else if (gateway !== undefined && received.kind === 'ERROR') {
       const refusal = refusalOf(received.payload)
       if (this.#isStarted && !(gateway.state instanceof RingsetError)) {
@@ -180,13 +215,16 @@ export class HandlerHost {
   }
 
   #offerToAll(): void {
-    for (const endpoint of this.#gateways.keys()) this.#offerTo(endpoint)
+    this.#offerTo(this.#gateways.keys())
   }
 
-  #offerTo(gateway: EndpointId): void {
+  #offerTo(gateways: Iterable<EndpointId>): void {
     const { env } = this.#ports
     const sequence = offerSequences[this.#offer.isStopping ? 'stopping' : 'serving']
-    env.send(gateway, packet('OFFER', this.#offer, { bootId: this.#offer.instanceId, sequence }))
+    const peers = Math.max(0, ...[...this.#gateways.values()].map(({ peers }) => peers))
+    const report = { ...this.#runner.report(), hasAffinity: this.#hasAffinity, peers }
+    const header = { bootId: this.#offer.instanceId, sequence }
+    for (const to of gateways) env.send(to, packet('OFFER', { ...this.#offer, report }, header))
   }
 }
 

@@ -2,12 +2,15 @@ import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import * as rules from '@ringset/core/protocol/arguments.ts'
+import { handlerLimits, isHandlerName } from '@ringset/core/protocol/handlers/handler-kinds.ts'
 import {
-  handlerLimits,
-  isHandlerName,
-  isTooDeep
-} from '@ringset/core/protocol/handlers/handler-kinds.ts'
+  dataShape,
+  exactJson,
+  exactValue,
+  resultShape
+} from '@ringset/core/protocol/handlers/handler-values.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { admitJson } from '@ringset/core/protocol/work/json-shape.ts'
 import type { HandlerRequestOptions, HttpMethod } from '../api.ts'
 import { aborted } from '../client-ended.ts'
 
@@ -40,39 +43,72 @@ const optionFields = rules.fields({
 
 /** Throws INVALID_ARGUMENT, BODY_TOO_LARGE and REQUEST_TOO_LARGE. */
 function encoded(data: unknown): Buffer {
-  let json: string | undefined
+  let json: string
   try {
-    json = JSON.stringify(data ?? null)
+    json = exactJson(data)
   } catch (cause) {
-    throw rules.invalid('request.data', 'a value with a JSON form', undefined, cause)
+    const text = `request.data must be a JSON value: ${(cause as Error).message}`
+    throw new RingsetError('INVALID_ARGUMENT', text, { argument: 'request.data' }, cause)
   }
   const bytes = rules.body(json, 'request.data')
-  if (isTooDeep(json)) {
-    const text = `the data has more than ${handlerLimits.depth} levels`
-    throw new RingsetError('REQUEST_TOO_LARGE', text)
+  if (bytes.length > handlerLimits.dataBytes) {
+    const text = `the data has more than ${handlerLimits.dataBytes} bytes`
+    throw new RingsetError('BODY_TOO_LARGE', text)
   }
-  if (bytes.length <= handlerLimits.dataBytes) return bytes
-  throw new RingsetError(
-    'BODY_TOO_LARGE',
-    `the data has more than ${handlerLimits.dataBytes} bytes`
-  )
+  admitJson(json, dataShape)
+  return bytes
 }
 
 /** Throws HANDLER_REFUSED and HANDLER_FAILED. */
 function decoded({ reason, data }: PayloadOf<'REQUEST_OK'>): unknown {
-  const text = platformBytes.decode(data, 0, data.length)
-  if (reason !== '') throw new RingsetError('HANDLER_REFUSED', text || reason, { reason })
+  if (reason !== '') {
+    const text = platformBytes.decode(data, 0, data.length)
+    throw new RingsetError('HANDLER_REFUSED', text || reason, { reason })
+  }
   try {
-    return JSON.parse(text)
+    return exactValue(data, resultShape)
   } catch (cause) {
-    throw new RingsetError('HANDLER_FAILED', 'the result is not JSON', {}, cause)
+    throw new RingsetError('HANDLER_FAILED', 'the result would not arrive unchanged', {}, cause)
   }
 }
 
 /**
- * Requests the result of a handler, and repeats the request where that is safe (ADR 290). After an
- * attempt that may have arrived, a request without a key only asks for the result of that attempt.
+ * Decides whether a request is retried (ADR 290). After an attempt that may have arrived, a request
+ * without a key only asks for the result of that attempt. The gateway limits the retries of a key.
  */
+export class Retries {
+  readonly #hasKey: boolean
+  #losses = 0
+
+  constructor(hasKey: boolean) {
+    this.#hasKey = hasKey
+  }
+
+  /** Of the next attempt. */
+  get mode(): PayloadOf<'REQUEST'>['mode'] {
+    return this.#hasKey ? 'keyed' : this.#losses > 0 ? 'recover' : 'once'
+  }
+
+  /** The pause in milliseconds before the next attempt, or the error that ends the request. */
+  after(error: RingsetError, leftMs: number): number | RingsetError {
+    const { code, outcome, facts } = error
+    if (code === 'HANDLER_LOST') this.#losses++
+    const waitMs = Number(facts.retryAfterMs) || retryMs
+    const isPassing = errorCodes[code].retry || code === 'NOT_CONNECTED'
+    const isOver =
+      code === 'TIMEOUT' ||
+      code === 'CANCELLED' ||
+      (code === 'NO_HANDLER' && (this.#losses === 0 || !this.#hasKey)) ||
+      // Otherwise only the way to the gateway was lost, and the instance may have the result.
+      (code === 'HANDLER_LOST' && !this.#hasKey && !facts.isRecoverable)
+    if (!isOver && isPassing && waitMs < leftMs) return waitMs
+    const hidesDoubt =
+      this.#losses > 0 && outcome === 'not-done' && code !== 'IDEMPOTENCY_KEY_REUSED'
+    return hidesDoubt ? new RingsetError('HANDLER_LOST', '', {}, error) : error
+  }
+}
+
+/** Requests the result of a handler, and retries the request where that is safe. */
 export async function requestHandler(
   attempt: Attempt,
   name: string,
@@ -84,28 +120,16 @@ export async function requestHandler(
   const request = { name: handlerName(name, 'request.name'), id, data: encoded(data) }
   const deadlineAtMs = performance.now() + timeoutMs
   const leftMs = (): number => Math.ceil(deadlineAtMs - performance.now())
-  let losses = 0
+  const retries = new Retries(key !== undefined)
   for (;;) {
     if (signal?.aborted) throw aborted(signal)
-    const mode = key !== undefined ? 'keyed' : losses > 0 ? 'recover' : 'once'
+    const { mode } = retries
     const result = await attempt({ ...request, mode, timeoutMs: Math.max(leftMs(), 1) }).catch(
       error => (error instanceof RingsetError ? error : Promise.reject(error))
     )
     if (!(result instanceof RingsetError)) return decoded(result)
-    const { code, outcome, facts } = result
-    if (code === 'HANDLER_LOST') losses++
-    const waitMs = Number(facts.retryAfterMs) || retryMs
-    const isPassing = errorCodes[code].retry || code === 'NOT_CONNECTED'
-    const isOver =
-      code === 'TIMEOUT' ||
-      code === 'CANCELLED' ||
-      (code === 'NO_HANDLER' && (losses === 0 || key === undefined)) ||
-      // Otherwise only the way to the gateway was lost, and the instance may have the result.
-      (code === 'HANDLER_LOST' && key === undefined && !facts.isRecoverable)
-    if (isOver || !isPassing || waitMs >= leftMs()) {
-      const hidesDoubt = losses > 0 && outcome === 'not-done' && code !== 'IDEMPOTENCY_KEY_REUSED'
-      throw hidesDoubt ? new RingsetError('HANDLER_LOST', '', {}, result) : result
-    }
+    const waitMs = retries.after(result, leftMs())
+    if (waitMs instanceof RingsetError) throw waitMs
     await new Promise(resolve => setTimeout(resolve, waitMs))
   }
 }

@@ -3,7 +3,7 @@
 from .calls import Sent
 from .client import BlockingLogicClient, LogicClient
 from .errors import RingsetError
-from .handlers import HandlerError, HandlerRequest
+from .handlers import HandlerError, HandlerRequest, TryAgain
 from .packets import Device
 from .routing import Counters, Route
 from .sessions import group_session, p2p_session
@@ -18,6 +18,7 @@ __all__ = [
     "RingsetError",
     "Route",
     "Sent",
+    "TryAgain",
     "group_session",
     "p2p_session",
 ]

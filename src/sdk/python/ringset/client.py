@@ -25,8 +25,10 @@ class _Client:
     def __init__(
         self,
         addresses: Sequence[str],
-        credential_file: str | PathLike[str],
+        credential_file: str | PathLike[str] | None = None,
         *,
+        key: str | None = None,
+        ca_file: str | PathLike[str] | None = None,
         name: str = "python",
         timeout_s: float = 10,
     ) -> None:
@@ -36,7 +38,10 @@ class _Client:
             raise RingsetError("INVALID_ARGUMENT", "timeout_s must be above 0, and at most a day")
         for address in addresses:
             split_address(address)
-        credential = Credential(os.path.abspath(credential_file))
+        path = credential_file if key is None else ca_file
+        if path is None or (credential_file is None) == (ca_file is None):
+            raise RingsetError("INVALID_ARGUMENT", "give credential_file, or key and ca_file")
+        credential = Credential(os.path.abspath(path), None if key is None else checked(key, 1024))
         self._settings = Settings(tuple(addresses), credential, checked(name, 120), timeout_s)
         self._threads: dict[tuple[int, int], IoThread] = {}
         self._is_closed = False
@@ -45,7 +50,7 @@ class _Client:
         """`pickle` and `copy` make a new client with the same arguments, and so with other ids."""
         settings = self._settings
         arguments = settings.addresses, settings.credential.path, settings.name, settings.timeout_s
-        return _rebuild, (type(self), *arguments)
+        return _rebuild, (type(self), *arguments, settings.credential.key)
 
     @property
     def counters(self) -> Counters:
@@ -71,8 +76,15 @@ class _Client:
 
 
 def _rebuild(
-    kind: type[_Client], addresses: Sequence[str], path: str, name: str, timeout_s: float
+    kind: type[_Client],
+    addresses: Sequence[str],
+    path: str,
+    name: str,
+    timeout_s: float,
+    key: str | None = None,
 ) -> _Client:
+    if key is not None:
+        return kind(addresses, key=key, ca_file=path, name=name, timeout_s=timeout_s)
     return kind(addresses, path, name=name, timeout_s=timeout_s)
 
 
@@ -84,6 +96,9 @@ class LogicClient(_Client):
 
     `addresses` are the peer ports of some nodes, as HOST:PORT. `credential_file` is written by
     `ringset pki issue backend NAME`. `timeout_s` limits each call, with all its retries.
+
+    A client that only serves handlers needs no credential: give it an API `key`, and the public
+    file pki/ca.pem as `ca_file`. Its other calls raise FORBIDDEN.
     """
 
     async def __aenter__(self) -> Self:
@@ -109,13 +124,15 @@ class LogicClient(_Client):
         version: str = "0",
         sets: Sequence[str] | None = None,
         concurrency: int = 100,
+        affinity: bool = True,
     ) -> None:
         """Runs handlers for the requests of users until `close`: see docs/build/handlers.md.
 
         Returns when the gateways have accepted them. An `async def` runs in the present event
         loop, any other function in a thread of its own.
         """
-        options = Options(key, version, sets, concurrency)
+        key = key or self._settings.credential.key
+        options = Options(key, version, sets, concurrency, affinity)
         await self._thread().run(Calls.serve, Handlers(handlers, asyncio.get_running_loop()), options)
 
     async def close(self) -> None:
@@ -181,12 +198,14 @@ class BlockingLogicClient(_Client):
         version: str = "0",
         sets: Sequence[str] | None = None,
         concurrency: int = 100,
+        affinity: bool = True,
     ) -> None:
         """Runs handlers for the requests of users until `close`: see docs/build/handlers.md.
 
         Returns when the gateways have accepted them. Each request gets a thread of its own.
         """
-        options = Options(key, version, sets, concurrency)
+        key = key or self._settings.credential.key
+        options = Options(key, version, sets, concurrency, affinity)
         self._thread().run_blocking(Calls.serve, Handlers(handlers, None), options)
 
     def close(self) -> None:

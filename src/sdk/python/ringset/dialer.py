@@ -31,15 +31,17 @@ def split_address(address: str) -> tuple[str, int]:
 
 
 class Credential:
-    """The TLS context of a credential file. Raises BAD_CREDENTIAL."""
+    """The TLS context of a credential file, or with a `key` of a CA. Raises BAD_CREDENTIAL."""
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, key: str | None = None) -> None:
         self.path = path
+        self.key = key
         self._changed_ns = 0
         try:
             self._read()
         except OSError as error:
-            raise RingsetError("BAD_CREDENTIAL", f"{path}: {error}; {_CREDENTIAL_ADVICE}") from error
+            advice = _CREDENTIAL_ADVICE if key is None else "give the file pki/ca.pem"
+            raise RingsetError("BAD_CREDENTIAL", f"{path}: {error}; {advice}") from error
 
     def context(self) -> ssl.SSLContext:
         """Reads a changed file again. A worker that may not read it keeps the old content."""
@@ -54,8 +56,9 @@ class Credential:
         context.minimum_version = ssl.TLSVersion.TLSv1_3
         # `Link` compares the role and the name of the node instead.
         context.check_hostname = False
-        context.set_alpn_protocols(["ringset"])
-        context.load_cert_chain(self.path)
+        context.set_alpn_protocols(["ringset" if self.key is None else "ringset-key"])
+        if self.key is None:
+            context.load_cert_chain(self.path)
         context.load_verify_locations(self.path)
         self._context = context
         self._changed_ns = changed_ns
@@ -63,6 +66,7 @@ class Credential:
 
 class Dialer:
     def __init__(self, credential: Credential) -> None:
+        self.key = credential.key
         self._credential = credential
         self._sockets = WeakSet[socket.socket]()
         self._known: dict[str, list[_Address]] = {}

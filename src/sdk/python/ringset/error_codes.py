@@ -133,6 +133,7 @@ CODES: dict[str, tuple[int, bool, bool, str, str]] = {
     "HANDLER_REFUSED": (951, False, False, "The handler has refused the request.", "The application defines the `reason` and the text of this error."),
     "HANDLER_FAILED": (952, True, False, "The handler has ended with an unexpected error.", "The log of its instance has the cause."),
     "HANDLER_LOST": (953, True, True, "The connection to the handler was lost, and the result of the request is unknown.", "Give requests a key. They are then repeated, if necessary at another instance."),
+    "HANDLER_CRASHED": (954, True, False, "Instances were lost repeatedly while they ran this request, so it is not retried.", "Search the logs of the gateways for `handler_request_stopped`, and read those of the instances."),
     "UNAUTHENTICATED": (42, False, False, "One side of a connection does not accept the certificate of the other.", "Use a current credential of this cluster. `ringset pki show` lists authorities and expiry dates."),
     "WRONG_NODE": (45, False, True, "The process at this address is not the expected node.", "Check the address: the node may have moved, and another node may have its address now."),
     "NO_LEADER": (61, False, True, "The group has no leader at the moment.", "Retry after a short time. If the error persists, the group has lost its majority."),

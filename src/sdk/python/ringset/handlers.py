@@ -2,7 +2,6 @@
 
 import asyncio
 import inspect
-import json
 import logging
 import re
 import time
@@ -10,8 +9,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from . import values
 from .errors import RingsetError
-from .packets import Outcome, Result
+from .packets import Cause, Outcome, Result
 from .waiting import native, task_wait
 
 _NAME = re.compile(r"[\w-]+(\.[\w-]+)*", re.ASCII)
@@ -20,7 +20,6 @@ _HTTP_METHODS = {"GET", "POST", "PUT", "PATCH", "DELETE"}
 _NAMES = 256
 _TEXT_BYTES = 1000
 _RESULT_BYTES = 256 * 1024
-_DEPTH = 31
 
 log = logging.getLogger("ringset")
 
@@ -46,7 +45,7 @@ class HandlerRequest:
 
 
 Handler = Callable[[HandlerRequest], Any]
-"""Returns a value with a JSON form of at most 256 KiB, or raises `HandlerError`."""
+"""Returns a JSON value of at most 256 KiB, or raises `HandlerError` or `TryAgain`."""
 
 
 class HandlerError(Exception):
@@ -59,6 +58,20 @@ class HandlerError(Exception):
         super().__init__(reason, text)
         self.reason = reason
         self.text = text
+
+
+class TryAgain(Exception):
+    """A handler raises this if it has done nothing, and the request should be tried again.
+
+    The instance keeps no result. The client retries the request after `after_s`, from 0.2 to 60,
+    until its deadline, and then gets OVERLOADED.
+    """
+
+    def __init__(self, after_s: float = 1) -> None:
+        if not isinstance(after_s, (int, float)) or not 0.2 <= after_s <= 60:
+            raise RingsetError("INVALID_ARGUMENT", "after_s must be from 0.2 to 60")
+        super().__init__(after_s)
+        self.after_s = after_s
 
 
 class Handlers:
@@ -80,21 +93,21 @@ class Handlers:
                 raise RingsetError("INVALID_ARGUMENT", f"{name} is async: use LogicClient")
         self.names = list(handlers)
         self._handlers = dict(handlers)
-        self._loop = loop
+        self.loop = loop
 
     async def run(self, request: HandlerRequest) -> Result:
         handler = self._handlers[request.name]
         try:
             is_async = inspect.iscoroutinefunction(handler)
             value = handler(request) if is_async else await _in_thread(handler, request)
-            if self._loop and inspect.iscoroutine(value):
-                value = await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(value, self._loop))
-            text = json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
-            data = text.encode(errors="backslashreplace")
+            if self.loop and inspect.iscoroutine(value):
+                value = await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(value, self.loop))
+            data = values.encode(value)
             if len(data) > _RESULT_BYTES:
                 raise ValueError(f"the result has more than {_RESULT_BYTES} bytes")
-            check_depth(value)
             return Result(Outcome.DONE, data=data)
+        except TryAgain as error:
+            return Result(Outcome.BUSY, cause=Cause.LATER, retry_after_ms=int(error.after_s * 1000))
         except HandlerError as error:
             return Result(Outcome.REFUSED, error.reason, error.text.encode())
         except (Exception, asyncio.CancelledError):
@@ -102,27 +115,14 @@ class Handlers:
             return Result(Outcome.FAILED)
 
 
-def check_depth(value: Any) -> None:
-    """Raises ValueError if the data of a request or a result has too many levels."""
-    level = [value]
-    for _ in range(_DEPTH + 1):
-        nested = [each for each in level if isinstance(each, (dict, list, tuple))]
-        if not nested:
-            return
-        level = [
-            item for each in nested for item in (each.values() if isinstance(each, dict) else each)
-        ]
-    raise ValueError(f"the value has more than {_DEPTH} levels")
-
-
 async def _in_thread(handler: Handler, request: HandlerRequest) -> Any:
     wake, woken = task_wait()
-    values: list[Any] = []
+    results: list[Any] = []
     errors: list[Exception] = []
 
     def run() -> None:
         try:
-            values.append(handler(request))
+            results.append(handler(request))
         except Exception as error:
             errors.append(error)
         finally:
@@ -130,6 +130,6 @@ async def _in_thread(handler: Handler, request: HandlerRequest) -> Any:
 
     native("_thread", "start_new_thread")(run, ())
     await woken
-    if not values:
+    if not results:
         raise errors[0] if errors else RuntimeError("the handler has ended its thread")
-    return values[0]
+    return results[0]

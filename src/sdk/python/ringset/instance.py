@@ -3,20 +3,20 @@
 import asyncio
 import hashlib
 import json
-import math
 import secrets
 import time
 from collections import Counter, deque
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from . import packets
+from . import packets, values
 from .errors import RingsetError
-from .handlers import HandlerRequest, Handlers, check_depth, log
+from .handlers import HandlerRequest, Handlers, log
 from .link import Link
-from .packets import Accepts, Handle, Kind, Mode, Outcome, Result
+from .packets import Accepts, Cause, Handle, Kind, Mode, Outcome, Report, Result
 from .routing import Routing
 from .served_users import Kept, ServedUsers
 from .sessions import checked
@@ -29,7 +29,14 @@ _GATEWAY_WAIT_S = 2.0
 _DRAIN_S = 60.0
 """A stop waits this long for the running handlers, whatever their deadlines are."""
 _USER_RUNS, _USER_SHARE = 32, 1 / 4
-"""The handlers of one user that run at once: their number, and their share of `concurrency`."""
+"""The handlers of one user that run at once: their number, and their share of the free places."""
+_FULL_SHARE = 3 / 4
+"""With this share of its places taken, an instance lets another one take a refused request."""
+_GUESTS_S = 660
+"""After this time, the result of a guest is forgotten."""
+_GUEST_OFFER_S = 0.01
+_BLOCKED_S = 1.0
+"""An instance warns when an event loop was blocked for this time."""
 _POLL_S = 0.01
 _REPLIES = 32
 _SERVING, _STOPPING = 1, 2
@@ -45,6 +52,7 @@ class Options:
     version: str
     sets: Sequence[str] | None
     concurrency: int
+    affinity: bool
 
     def __post_init__(self) -> None:
         checked(self.version, 32)
@@ -62,6 +70,7 @@ class _Running:
     deadline: float
     replies: deque[_Reply] = field(default_factory=lambda: deque(maxlen=_REPLIES))
     task: asyncio.Task[None] | None = None
+    has_failed: bool = False
 
 
 class Instance:
@@ -80,7 +89,12 @@ class Instance:
         self._users = ServedUsers()
         self._running: dict[tuple[str, bool, str], _Running] = {}
         self._running_of_users = Counter[str]()
-        self._concurrency_of_user = min(math.ceil(options.concurrency * _USER_SHARE), _USER_RUNS)
+        self._requests = self._failures = self._guests = 0
+        self._guest_at = 0.0
+        self._has_new_guest = asyncio.Event()
+        self._peers: dict[str, int] = {}
+        """From the last answer of each node, also on an earlier link."""
+        self._is_probing = False
         self._is_started = False
         self._offers = asyncio.create_task(self._repeat_offers())
 
@@ -120,7 +134,7 @@ class Instance:
 
     def on_open(self) -> None:
         """Offers the handlers to all gateways, and begins to connect to those without a link."""
-        payload = self._offer + bytes([self._sequence == _STOPPING])
+        payload = self._offer + packets.offer_end(self._sequence == _STOPPING, self._report())
         for gateway in self._gateways():
             link = self._routing.link_to(gateway.node_id, gateway.address)
             to = link.endpoints.get(f"transfer/{gateway.id}")
@@ -144,6 +158,23 @@ class Instance:
             if self._is_started and isinstance(state, RingsetError) and not was_refused:
                 log.warning("the gateway on %s refuses the handlers: %s", link.node_id, state)
             states[frame.sender] = state
+            if frame.kind == Kind.OFFER_OK:
+                self._peers[link.node_id] = packets.read_offer_ok(Reader(frame.payload))
+
+    def _report(self) -> Report:
+        now = time.monotonic()
+        if now - self._guest_at > _GUESTS_S:
+            self._guests = 0
+        for running in self._running.values():
+            if now >= running.deadline:
+                self._count_failure(running)
+        peers = max((self._peers.get(each.node_id, 0) for each in self._gateways()), default=0)
+        counts = len(self._running), self._requests, self._failures, self._guests
+        return Report(self._options.affinity, self._options.concurrency, *counts, peers)
+
+    def _count_failure(self, running: _Running) -> None:
+        self._failures += not running.has_failed
+        running.has_failed = True
 
     def _gateways(self) -> list[Gateway]:
         """A gateway that is down in the table is included, because the arbiters may be down too."""
@@ -159,43 +190,80 @@ class Instance:
         return self._states.get(link, {}).get(link.endpoints.get(f"transfer/{gateway.id}", -1))
 
     async def _repeat_offers(self) -> None:
+        was_refused = False
         while True:
+            if (refusal := self._routing.final_refusal()) and not was_refused:
+                log.warning("the nodes refuse this instance: %s", refusal)
+            was_refused = refusal is not None
             self.on_open()
             self._users.sweep()
-            await asyncio.sleep(_OFFER_S)
+            self._probe_loop()
+            due = time.monotonic() + _OFFER_S
+            self._has_new_guest.clear()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_OFFER_S):
+                    await self._has_new_guest.wait()
+                await asyncio.sleep(_GUEST_OFFER_S)
+            # A handler in a thread blocks this loop too while it holds the interpreter lock.
+            _warn_if_blocked(due)
+
+    def _probe_loop(self) -> None:
+        """Measures the delay of the application's event loop, one probe at a time."""
+        loop, sent = self._handlers.loop, time.monotonic()
+        if loop is None or self._is_probing:
+            return
+
+        def arrive() -> None:
+            self._is_probing = False
+            _warn_if_blocked(sent)
+
+        self._is_probing = True
+        with suppress(RuntimeError):
+            loop.call_soon_threadsafe(arrive)
 
     def _take(self, handle: Handle, reply: _Reply) -> None:
-        runs_of_user = self._running_of_users[handle.uid]
-        if handle.accepts != Accepts.ANY and not runs_of_user and handle.uid not in self._users:
+        """The data is parsed last, so that a refusal is cheap."""
+        is_known = self._running_of_users[handle.uid] > 0 or handle.uid in self._users
+        if handle.accepts != Accepts.ANY and not is_known:
             return reply(Result(Outcome.STRANGER))
         run_id = handle.uid, handle.mode == Mode.KEYED, f"{handle.name} {handle.id}"
         earlier = self._running.get(run_id) or self._users.find(*run_id)
-        if not earlier and handle.accepts == Accepts.KNOWN_REQUEST:
-            return reply(Result(Outcome.FORGOTTEN))
-        self._users.touch(handle.uid)
+        if not earlier and (refusal := self._refusal_of(handle)):
+            return reply(refusal)
         try:
-            data = json.loads(handle.data.decode(), parse_constant=_refuse_constant)
-            check_depth(data)
+            data = values.decode(handle.data)
             digest = _digest(handle)
         except (ValueError, RecursionError):
             return reply(Result(Outcome.MALFORMED))
-        is_full = len(self._running) >= self._options.concurrency
+        self._users.touch(handle.uid)
         if earlier and earlier.digest != digest:
             reply(Result(Outcome.REUSED))
         elif isinstance(earlier, Kept):
             reply(earlier.result)
         elif earlier:
             earlier.replies.append(reply)
-        elif handle.mode == Mode.RECOVER:
-            reply(Result(Outcome.FORGOTTEN))
-        elif is_full or runs_of_user >= self._concurrency_of_user:
-            reply(Result(Outcome.BUSY))
         else:
             running = _Running(digest, time.monotonic() + handle.timeout_ms / 1000)
             running.replies.append(reply)
             running.task = asyncio.create_task(self._run(handle, data, run_id))
             self._running[run_id] = running
             self._running_of_users[handle.uid] += 1
+            self._requests += 1
+            if handle.is_guest:
+                self._guests += 1
+                self._guest_at = time.monotonic()
+                self._has_new_guest.set()
+
+    def _refusal_of(self, handle: Handle) -> Result | None:
+        """Why a request that the instance does not know may not begin."""
+        if handle.accepts == Accepts.KNOWN_REQUEST or handle.mode == Mode.RECOVER:
+            return Result(Outcome.FORGOTTEN)
+        concurrency, running = self._options.concurrency, len(self._running)
+        share = (concurrency - running) * _USER_SHARE
+        if self._running_of_users[handle.uid] < min(share, _USER_RUNS):
+            return None
+        is_full = running >= concurrency * _FULL_SHARE
+        return Result(Outcome.BUSY, cause=Cause.FULL if is_full else Cause.USER)
 
     async def _run(self, handle: Handle, data: Any, run_id: tuple[str, bool, str]) -> None:
         running = self._running[run_id]
@@ -206,9 +274,19 @@ class Instance:
         self._running_of_users[handle.uid] -= 1
         if not self._running_of_users[handle.uid]:
             del self._running_of_users[handle.uid]
-        self._users.keep(*run_id, Kept(running.digest, result))
+        is_answer = result.outcome in (Outcome.DONE, Outcome.REFUSED)
+        if not is_answer or time.monotonic() >= running.deadline:
+            self._count_failure(running)
+        # A result with a cause says that the request may run again.
+        if result.cause is None:
+            self._users.keep(*run_id, Kept(running.digest, result))
         for reply in running.replies:
             reply(result)
+
+
+def _warn_if_blocked(due: float) -> None:
+    if (late_s := time.monotonic() - due) >= _BLOCKED_S:
+        log.warning("the event loop was blocked for %.1f s", late_s)
 
 
 def _digest(handle: Handle) -> bytes:
@@ -223,11 +301,6 @@ def _number(text: str) -> float:
     """1.0 and 1 are the same number in JSON."""
     value = float(text)
     return int(value) if value.is_integer() and abs(value) <= 2**53 else value
-
-
-def _refuse_constant(name: str) -> None:
-    """Python would accept NaN, which passes a check such as `not amount < 0`."""
-    raise ValueError(f"{name} is not JSON")
 
 
 def _refusal(frame: Frame) -> RingsetError:

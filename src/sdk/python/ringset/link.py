@@ -13,7 +13,11 @@ from .table import Table
 from .wire import FRAME_BYTES, Frame, Reader, decode_frame, encode_frame
 
 _PING_S = 0.5
-_SILENCE_S = 1.5
+_SILENT_PINGS = 3
+"""A link is dead after this many pings in a row without a frame.
+
+A timeout would also end the link when this process itself has stalled.
+"""
 
 
 class LinkOwner(Protocol):
@@ -45,6 +49,7 @@ class Link:
         self._owner = owner
         self._writer: asyncio.StreamWriter | None = None
         self._ping: asyncio.TimerHandle | None = None
+        self._silent_pings = 0
         self.task = asyncio.create_task(self._run(dialer, hello))
 
     @property
@@ -63,6 +68,8 @@ class Link:
             reader, self._writer = await dialer.connect(self.address)
             async with asyncio.timeout(HANDSHAKE_S):
                 self.node_id = _node_of(self._writer.get_extra_info("peercert"))
+                if dialer.key is not None:
+                    self._writer.write(f"{dialer.key}\n".encode())
                 self.send(Frame(Kind.HELLO, hello))
                 while not self.is_open:
                     self._handle(await _read_frame(reader))
@@ -87,6 +94,7 @@ class Link:
             self._owner.on_close(self)
 
     def _handle(self, frame: Frame) -> None:
+        self._silent_pings = 0
         self._owner.on_frame(self, frame)
         if frame.kind == Kind.WELCOME:
             welcome = packets.read_welcome(Reader(frame.payload))
@@ -103,16 +111,18 @@ class Link:
             raise packets.read_error(Reader(frame.payload)).error
 
     def _keep_alive(self) -> None:
+        if self._silent_pings >= _SILENT_PINGS and self._writer:
+            return self._writer.transport.abort()
+        self._silent_pings += 1
         self.send(Frame(Kind.LINK_PING))
         self._ping = asyncio.get_running_loop().call_later(_PING_S, self._keep_alive)
 
 
 async def _read_frame(reader: asyncio.StreamReader) -> Frame:
-    async with asyncio.timeout(_SILENCE_S):
-        length = int.from_bytes(await reader.readexactly(4), "big")
-        if length > FRAME_BYTES:
-            raise RingsetError("FRAME_TOO_LARGE", f"{length} bytes")
-        return decode_frame(await reader.readexactly(length))
+    length = int.from_bytes(await reader.readexactly(4), "big")
+    if length > FRAME_BYTES:
+        raise RingsetError("FRAME_TOO_LARGE", f"{length} bytes")
+    return decode_frame(await reader.readexactly(length))
 
 
 def _node_of(certificate: Any) -> str:

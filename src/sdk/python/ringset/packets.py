@@ -1,7 +1,7 @@
 """The payloads that a logic client sends and reads."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from enum import IntEnum
 
 from .errors import RingsetError, code_of
@@ -51,6 +51,12 @@ class Outcome(IntEnum):
     FORGOTTEN = 5
     REUSED = 6
     MALFORMED = 7
+
+
+class Cause(IntEnum):
+    USER = 0
+    FULL = 1
+    LATER = 2
 
 
 OWN_ENDPOINT = 0
@@ -109,6 +115,7 @@ class Handle:
     mode: int
     timeout_ms: int
     data: bytes
+    is_guest: bool = False
 
 
 @dataclass(frozen=True)
@@ -116,6 +123,21 @@ class Result:
     outcome: Outcome
     reason: str = ""
     data: bytes = b""
+    cause: Cause | None = None
+    retry_after_ms: int = 0
+
+
+@dataclass(frozen=True)
+class Report:
+    """What an instance says about itself in each offer."""
+
+    has_affinity: bool
+    concurrency: int
+    running: int
+    requests: int
+    failures: int
+    guests: int
+    peers: int
 
 
 def hello(name: str, boot_id: int) -> bytes:
@@ -145,19 +167,30 @@ def sequence(name: str, count: int) -> bytes:
 def offer(
     name: str, instance_id: int, started_at_ms: int, version: str, names: Sequence[str], key: str
 ) -> bytes:
-    """Without its last field, `isStopping`."""
+    """Without the fields that change: see `offer_end`."""
     identity = text(name) + u48(instance_id) + uint(started_at_ms)
     return identity + text(version) + texts(names) + text(key)
 
 
+def offer_end(is_stopping: bool, report: Report) -> bytes:
+    return bytes([is_stopping, 1]) + sized(b"".join(map(uint, astuple(report))))
+
+
 def handle_ok(result: Result) -> bytes:
-    return bytes([result.outcome]) + text(result.reason) + sized(result.data)
+    detail = b"\0"
+    if result.cause is not None:
+        detail = b"\1" + sized(bytes([result.cause]) + uint(result.retry_after_ms))
+    return bytes([result.outcome]) + text(result.reason) + sized(result.data) + detail
+
+
+def read_offer_ok(reader: Reader) -> int:
+    return 0 if reader.is_over else reader.uint()
 
 
 def read_handle(reader: Reader) -> Handle:
     who = reader.text(), reader.text(), reader.text(), reader.u8()
     what = reader.text(), reader.text(), reader.u8(), reader.uint()
-    return Handle(*who, *what, reader.take(reader.uint()))
+    return Handle(*who, *what, reader.take(reader.uint()), not reader.is_over and reader.u8() == 1)
 
 
 def read_welcome(reader: Reader) -> Welcome:

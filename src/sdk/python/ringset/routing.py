@@ -120,7 +120,12 @@ class Routing:
             raise RingsetError("NO_TABLE")
         return self.table
 
+    def _require_certificate(self) -> None:
+        if self._dialer.key is not None:
+            raise RingsetError("FORBIDDEN", "a client with only an API key can only serve handlers")
+
     def route(self, table: Table, key: str) -> Route:
+        self._require_certificate()
         slot = table.slot_of(key)
         owner = table.owners[slot]
         leader = self._leader(owner.set_id).replica_id
@@ -128,6 +133,7 @@ class Routing:
         return Route(table.epoch, slot, owner.slot_epoch, owner.set_id, next(nodes, None))
 
     async def call(self, key: str, kind: Kind, payload: bytes, deadline: float) -> Reader:
+        self._require_certificate()
         table = await self.ready(deadline)
         request = Request(key, kind, payload, deadline, sequence=next(self._sequences))
         self.counters.requests += 1
@@ -201,13 +207,13 @@ class Routing:
         self._notify_of_links()
         if link.error and (self.table is None or link.address in self._seeds):
             self._failures[link.address] = link.error
-            if self._final_refusal():
+            if self.final_refusal():
                 self._decided.set()
         for request in self._pending.values():
             if request.link is link:
                 request.woken.set()
 
-    def _final_refusal(self) -> RingsetError | None:
+    def final_refusal(self) -> RingsetError | None:
         """The reason why all given addresses refuse this client, as they do after a restore."""
         errors = [self._failures.get(seed) for seed in self._seeds]
         is_linked = any(link.is_open for link in self._links.values())
@@ -218,7 +224,7 @@ class Routing:
         """Makes one attempt, and pauses unless there is a better destination."""
         if self._is_closed:
             raise RingsetError("CLIENT_CLOSED", in_doubt=request.in_doubt)
-        if final := self._final_refusal():
+        if final := self.final_refusal():
             raise RingsetError(final.code, final.text, request.in_doubt)
         set_id = table.owners[table.slot_of(request.key)].set_id
         leader = self._leader(set_id)

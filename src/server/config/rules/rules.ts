@@ -196,6 +196,16 @@ const rules: Readonly<Record<string, Rule>> = {
     if (module !== undefined) report(['hook'], 'must not have both `url` and `module`')
     else if (secretFile === undefined) report(['hook'], 'must have `secretFile` with `url`')
   },
+  'handler-endpoints-complete': ({ handlers: { endpoints } }, report) => {
+    for (const [i, { url, secretFile, names }] of endpoints.entries()) {
+      if (url !== undefined && secretFile !== undefined && names.length > 0) continue
+      report(['handlers', 'endpoints', i], 'must have `url`, `secretFile` and `names`')
+    }
+    unique(
+      endpoints.map(({ id }, i) => [id, ['handlers', 'endpoints', i, 'id']]),
+      report
+    )
+  },
   'host-names-one-machine': ({ nodes }, report) => {
     nodes.forEach((node, i) => {
       if (!isUnspecified(node.host)) return

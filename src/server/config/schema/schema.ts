@@ -8,6 +8,7 @@ import { entry } from './entry-schema.ts'
 import { events } from './events-schema.ts'
 import { settable } from './fields.ts'
 import { files } from './files-schema.ts'
+import { handlers } from './handlers-schema.ts'
 import { hook } from './hook-schema.ts'
 import { linkPreviews, mail, outbound, sms } from './outbound-schema.ts'
 import { push } from './push-schema.ts'
@@ -40,6 +41,7 @@ export const configSchema = z.strictObject({
   api: settable(api).prefault({}),
   directory: settable(directory).prefault({}),
   hook: hook.prefault({}),
+  handlers: handlers.prefault({}),
   events: events.prefault({}),
   push: push.prefault({}),
   calls: calls.prefault({}),

@@ -36,6 +36,8 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   changeTenant: ({ change, tenant, sets }) =>
     `${capital(change)} tenant ${tenant}${sets.length > 0 ? ` in ${sets.join(', ')}` : ''}`,
   setGrey: ({ version }) => `Give version ${version} to some users`,
+  setStableVersions: ({ versions: [first] }) =>
+    first?.version ? `Make ${first.version} the stable version of handlers` : 'Forget handlers',
   undoGrey: ({ version }) => `End the grey release of ${version || 'all versions'}`,
   changeSettings: ({ set, unset, restoreVersion }) =>
     restoreVersion === undefined

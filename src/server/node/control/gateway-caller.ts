@@ -48,7 +48,14 @@ export class GatewayCaller {
       if (this.#pending.size >= pendingMax) throw new RingsetError('OVERLOADED')
       const gateway = this.#gatewayOf(uid)
       const sequence = ++this.#sequence
-      const handle = { ...request, uid, deviceId, tenant: '', accepts: 'any' } as const
+      const handle = {
+        ...request,
+        uid,
+        deviceId,
+        tenant: '',
+        accepts: 'any',
+        isGuest: false
+      } as const
       const sent = packet('HANDLE', handle, { bootId: this.#env.bootId, sequence })
       if (!this.#env.send(gateway, sent)) {
         this.#avoidedAtMs.set(gateway, this.#env.nowMs())

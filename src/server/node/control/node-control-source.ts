@@ -104,6 +104,7 @@ export function nodeControlSource(
       return await visitTenant(await context(), request)
     },
     setGrey: order => changes.pins.setGrey(order),
+    setStableVersions: request => changes.setStableVersions(request),
     undoGrey: ({ version }) => changes.pins.undoGrey(version),
     getSettings: async () => changes.settings.get(),
     getSettingsHistory: async () => changes.settings.history(),

@@ -6,6 +6,7 @@ import type { ReplicaApi } from '@ringset/core/raft/replica/replica-api.ts'
 import { clientPorts, entriesOf, relayAddresses } from '#config/node-ports.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
 import type { NodeSight, NodeStatus } from '#services/control/control-source.ts'
+import { handlerStatus } from '../monitor/handler-metrics.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { ProcessMeter } from '../observe/process-meter.ts'
 import type { NodeRoles } from '../roles.ts'
@@ -129,12 +130,7 @@ export class NodeReport {
         recentRequests: counts.value('transfer_recent_requests'),
         recentUnserved: counts.value('transfer_recent_unserved_requests'),
         moved: role.departure.moved ?? 0,
-        handlers: role.handlers.instances.all().map(({ key, ...one }) => {
-          const { instanceId: id, instance, version, names, pending, requests, failures } = one
-          const rights = { key: key?.name ?? '', tenant: key?.tenant ?? '' }
-          const use = { stopping: one.isStopping, pending, requests, failures }
-          return { id, instance, version, names, ...rights, ...use }
-        }),
+        ...handlerStatus(role.handlers, this.#parts.clock.nowMs()),
         relays: this.#parts.config.cluster.relays.map(relay => ({
           id: relay.id,
           addresses: relayAddresses(relay),

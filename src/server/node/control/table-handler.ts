@@ -1,9 +1,11 @@
 import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type ApiKey, validApiKey } from '@ringset/core/protocol/table/api-keys.ts'
+import { stableChangesMax } from '@ringset/core/protocol/table/handlers/stable-changes.ts'
 import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { validStableVersion } from '@ringset/core/protocol/table/table-rules.ts'
 import type { Arbiter } from '@ringset/core/roles/arbiter/arbiter.ts'
 import type { PlacedReplica, SetChange } from '@ringset/core/roles/arbiter/arbiter-commands.ts'
 import { skippedEpochs } from '@ringset/core/roles/arbiter/recovery.ts'
@@ -61,6 +63,26 @@ export class TableHandler {
       (one, done) => changes.place(one, done),
       refusal => placeText(refusal, router)
     )
+  }
+
+  async setStableVersions({
+    versions
+  }: RequestOf<'setStableVersions'>): Promise<{ epoch: number }> {
+    const { changes } = this.#leading()
+    const isValid = versions.every(one =>
+      validStableVersion({ ...one, version: one.version || '0' })
+    )
+    if (!isValid || versions.length > stableChangesMax) {
+      const text = `give at most ${stableChangesMax} handlers, with valid names and versions`
+      throw new RingsetError('USAGE', text)
+    }
+    const wanted = versions.map(({ tenant, name, version }) => ({ tenant, name, to: version }))
+    await this.#changed(
+      [wanted],
+      (all, done) => changes.changeStable(all, `operator/${all[0]?.name}`, done),
+      () => undefined
+    )
+    return { epoch: this.#parts.keeper.view().epoch }
   }
 
   /** Returns the epoch of the first table of the recovered group. */

@@ -9,6 +9,7 @@ import type { MetricValues } from '../observe/metrics.ts'
 import type { NodeRoles } from '../roles.ts'
 import type { EventExports } from '../services/event-exports.ts'
 import { arbiterGroup, routerGroup } from '../sole-groups.ts'
+import { addHandlers } from './handler-metrics.ts'
 import { metricHelp } from './metric-help.ts'
 
 /**
@@ -36,6 +37,9 @@ export function nodeMetrics(
   addShortages(out, parts)
   if (roles !== undefined) addPromises(out, parts)
   if (roles !== undefined) addRoles(out, roles, table)
+  for (const { config: gateway, role } of roles?.transfers ?? []) {
+    addHandlers(out, role.handlers, { set: gateway.set, id: gateway.id }, clock.nowMs())
+  }
   for (const [sink, { events, failures }] of exports?.records ?? []) {
     out.counter('sink_delivered_events_total', events, { sink })
     out.counter('sink_failed_attempts_total', failures, { sink })

@@ -1,5 +1,5 @@
+import type { Buckets } from '@ringset/core/base/collections/buckets.ts'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
-import type { Buckets } from './buckets.ts'
 
 export type Labels = Readonly<Record<string, string | number>>
 export type MetricType = 'counter' | 'gauge' | 'histogram'
@@ -47,16 +47,16 @@ export class Exposition {
     this.#add(name, 'gauge', '', Number(value) / divisorOf(name), labels)
   }
 
-  histogram(name: string, buckets: Buckets): void {
+  histogram(name: string, buckets: Buckets, labels: Labels = {}): void {
     const divisor = divisorOf(name)
     const { lowest, highest } = divisor === 1 ? otherBounds : durationBoundsMs
     for (const { bound, count } of buckets.cumulative()) {
       if (bound < lowest || bound > highest) continue
-      this.#add(name, 'histogram', '_bucket', count, { le: bound / divisor })
+      this.#add(name, 'histogram', '_bucket', count, { ...labels, le: bound / divisor })
     }
-    this.#add(name, 'histogram', '_bucket', buckets.count, { le: '+Inf' })
-    this.#add(name, 'histogram', '_sum', buckets.sum / divisor, {})
-    this.#add(name, 'histogram', '_count', buckets.count, {})
+    this.#add(name, 'histogram', '_bucket', buckets.count, { ...labels, le: '+Inf' })
+    this.#add(name, 'histogram', '_sum', buckets.sum / divisor, labels)
+    this.#add(name, 'histogram', '_count', buckets.count, labels)
   }
 
   text(): string {

@@ -17,8 +17,8 @@ import type {
   ReplicaStatus,
   RouterStatus
 } from './control-source.ts'
-import { handlerViews } from './handler-views.ts'
-import type { HandlerView, RelayView, SinkView } from './service-views.ts'
+import { handlerFigureViews, handlerViews } from './handler-views.ts'
+import type { HandlerFigureView, HandlerView, RelayView, SinkView } from './service-views.ts'
 
 export interface GroupView {
   /** Node id of the leader; null while there is none. */
@@ -189,6 +189,8 @@ export interface ClusterStatus {
   readonly relays?: readonly RelayView[]
   /** Present if instances run handlers. */
   readonly handlers?: readonly HandlerView[]
+  /** Present if handlers are stored, run, or have had requests. */
+  readonly handlerFigures?: readonly HandlerFigureView[]
   /** Entry points of the nodes that respond. */
   readonly entries: readonly EntryView[]
   /** The address for users, if one is configured. */
@@ -203,6 +205,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
   const zones = zonesOf(sample)
   const relays = relayViews(sample)
   const handlers = handlerViews(sample)
+  const handlerFigures = handlerFigureViews(sample)
   const mode = modeOf(table ?? {})
   const listed = table && withoutRetired(table, sample)
   const setIds = new Set<string>(table?.sets.map(set => set.id))
@@ -227,6 +230,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     sinks: sinkViews(answered, mode),
     ...(relays.length > 0 && { relays }),
     ...(handlers.length > 0 && { handlers }),
+    ...(handlerFigures.length > 0 && { handlerFigures }),
     entries: answered.flatMap(({ nodeId: node, entries }) =>
       entries.map(({ id, url, console }) => ({ id, node, url, console }))
     ),

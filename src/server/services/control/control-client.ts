@@ -45,6 +45,7 @@ const tableChanges: ReadonlySet<CallName> = new Set([
   'changeTenant',
   'setGrey',
   'undoGrey',
+  'setStableVersions',
   'addApiKey',
   'setApiKeyScopes',
   'revokeApiKey',

@@ -1,10 +1,24 @@
+import { Buckets } from '@ringset/core/base/collections/buckets.ts'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { InstanceChoice } from '@ringset/core/protocol/table/handlers/instance-choice.ts'
+import type { StableVersion } from '@ringset/core/protocol/table/table.ts'
+import { poolIdOf } from '@ringset/core/protocol/table/table-rules.ts'
 import type { ClusterSample } from './cluster-control.ts'
-import type { HandlerView } from './service-views.ts'
+import type { NodeStatus } from './control-source.ts'
+import type { HandlerFigureView, HandlerView } from './service-views.ts'
+
+type Sample = Pick<ClusterSample, 'nodes' | 'table'>
+type Gateway = NodeStatus['transfers'][number]
+
+const gatewaysOf = ({ nodes }: Pick<Sample, 'nodes'>): Gateway[] =>
+  nodes.flatMap(({ status }) => status?.transfers ?? [])
+
+/** The worst first. An instance has the worst state that a gateway sees. */
+const badStates = ['silent', 'full', 'ejected'] as const
 
 /** The instances that run handlers, sorted by their names. */
-export function handlerViews({ nodes }: Pick<ClusterSample, 'nodes'>): HandlerView[] {
-  const gateways = nodes.flatMap(({ status }) => status?.transfers ?? [])
+export function handlerViews(sample: Pick<Sample, 'nodes'>): HandlerView[] {
+  const gateways = gatewaysOf(sample)
   const uses = gateways.flatMap(({ id: gateway, set, handlers }) =>
     handlers.map(use => ({ gateway, set, ...use }))
   )
@@ -12,11 +26,16 @@ export function handlerViews({ nodes }: Pick<ClusterSample, 'nodes'>): HandlerVi
   for (const use of uses) getOrInsert(byInstance, `${use.key} ${use.id}`, () => []).push(use)
   const views = [...byInstance.values()].map((own): HandlerView => {
     const { instance, version, names, key, tenant } = own[0]!
-    const sum = (field: 'pending' | 'requests' | 'failures'): number =>
-      own.reduce((total, use) => total + use[field], 0)
+    // An instance tells all gateways the same counts. Otherwise each gateway has its own.
+    const reported = own.filter(({ hasOwnCounts }) => hasOwnCounts)
+    const count = (field: 'pending' | 'requests' | 'failures' | 'concurrency'): number =>
+      reported.length > 0
+        ? Math.max(...reported.map(use => use[field] ?? 0))
+        : own.reduce((total, use) => total + (use[field] ?? 0), 0)
     const sets = [...new Set(own.map(({ set }) => set))].sort()
     const linked = own.map(({ gateway }) => gateway)
     const others = gateways.filter(({ id, set }) => sets.includes(set) && !linked.includes(id))
+    const state = badStates.find(bad => own.some(use => use.state === bad)) ?? 'up'
     return {
       instance,
       version,
@@ -25,12 +44,88 @@ export function handlerViews({ nodes }: Pick<ClusterSample, 'nodes'>): HandlerVi
       tenant,
       sets,
       linked,
-      state: own.some(({ stopping }) => stopping) ? 'draining' : 'up',
+      state: own.some(({ stopping }) => stopping) ? 'draining' : state,
       unlinked: others.map(({ id }) => id),
-      pending: sum('pending'),
-      requests: sum('requests'),
-      failures: sum('failures')
+      pending: count('pending'),
+      concurrency: count('concurrency'),
+      requests: count('requests'),
+      failures: count('failures')
     }
   })
   return views.sort((a, b) => a.instance.localeCompare(b.instance))
+}
+
+interface Sums extends StableVersion {
+  readonly instances: Set<number>
+  readonly outcomes: Record<string, number>
+  readonly latencyMs: Buckets
+  isUsual: boolean
+  perSecond: number
+}
+
+/** Each version of each handler that is stored, runs or had requests, in alphabetical order. */
+export function handlerFigureViews(sample: Sample): HandlerFigureView[] {
+  const all = new Map<string, Sums>()
+  const idOf = (one: StableVersion): string => `${one.name} ${one.tenant} ${one.version}`
+  const sumsOf = ({ tenant, name, version }: StableVersion): Sums =>
+    getOrInsert(all, idOf({ tenant, name, version }), () => {
+      const empty = { instances: new Set<number>(), outcomes: {}, latencyMs: new Buckets() }
+      return { tenant, name, version, ...empty, isUsual: false, perSecond: 0 }
+    })
+  const stored = new Set((sample.table?.stableVersions ?? []).map(sumsOf))
+  for (const { handlers, handlerFigures } of gatewaysOf(sample)) {
+    for (const use of handlers.filter(({ stopping }) => !stopping)) {
+      for (const name of use.names) sumsOf({ ...use, name }).instances.add(use.id)
+      for (const name of use.usualNames) sumsOf({ ...use, name }).isUsual = true
+    }
+    for (const figures of handlerFigures) {
+      const sums = sumsOf(figures)
+      sums.latencyMs.add(figures.latencies)
+      for (const [outcome, count] of Object.entries(figures.outcomes)) {
+        sums.outcomes[outcome] = (sums.outcomes[outcome] ?? 0) + count
+        sums.perSecond += (1_000 * count) / Math.max(figures.forMs, 1_000)
+      }
+    }
+  }
+  return [...all.keys()].sort().map(id => {
+    const sums = all.get(id)!
+    const { instances, latencyMs, ...rest } = sums
+    const { p50: p50Ms, p99: p99Ms } = latencyMs.summary()
+    return { ...rest, instances: instances.size, isStable: stored.has(sums), p50Ms, p99Ms }
+  })
+}
+
+/** Which instance gets the requests of a user to one handler while all instances are healthy. */
+export interface HandlerRoute {
+  readonly name: string
+  readonly version: string
+  /** Empty for a service without affinity. */
+  readonly instance: string
+  /** The part of the grey rule that selects the user; empty if none does. */
+  readonly rule: string
+}
+
+/** As a gateway of the user's set chooses them. @param tenant empty for a user without one. */
+export function handlerRoutes(
+  sample: Sample,
+  { uid, set, tenant }: { readonly uid: string; readonly set: string; readonly tenant: string }
+): HandlerRoute[] {
+  const [gateway] = gatewaysOf(sample)
+    .filter(one => one.set === set)
+    .sort((a, b) => b.handlers.length - a.handlers.length)
+  const pools = new Map<string, Gateway['handlers'][number][]>()
+  for (const use of gateway?.handlers.filter(({ stopping }) => !stopping) ?? []) {
+    for (const name of use.names) getOrInsert(pools, poolIdOf({ ...use, name }), () => []).push(use)
+  }
+  const names = [...new Set(gateway?.handlers.flatMap(use => use.names))].sort()
+  return names.flatMap(name => {
+    const pool = pools.get(poolIdOf({ tenant, name })) ?? pools.get(poolIdOf({ tenant: '', name }))
+    const usual = pool?.find(({ usualNames }) => usualNames.includes(name))
+    if (pool === undefined || usual === undefined) return []
+    const candidates = pool.map(use => ({ ...use, instanceId: use.id, startedAtMs: 0 }))
+    const choice = new InstanceChoice(candidates, sample.table?.grey ?? [], usual.version)
+    const { version, instance } = choice.ranked(uid)[0]!
+    const isAny = pool.every(({ hasNoAffinity }) => hasNoAffinity)
+    return [{ name, version, instance: isAny ? '' : instance, rule: choice.ruleOf(uid)?.by ?? '' }]
+  })
 }

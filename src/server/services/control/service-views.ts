@@ -17,7 +17,8 @@ export interface HandlerView {
   readonly instance: string
   readonly version: string
   readonly names: readonly string[]
-  readonly state: 'up' | 'draining'
+  /** `full`, `ejected`, `silent`: a gateway prefers the other instances. */
+  readonly state: 'up' | 'draining' | 'full' | 'ejected' | 'silent'
   /** The name of its API key, and the tenant of that key. Each may be empty. */
   readonly key: string
   readonly tenant: string
@@ -25,10 +26,32 @@ export interface HandlerView {
   /** Ids of the gateways of these sets that it reaches, and of the others. */
   readonly linked: readonly string[]
   readonly unlinked: readonly string[]
+  /** The handlers that have not returned, and how many may run at once; 0 if that is unknown. */
   readonly pending: number
-  /** Since it has connected to each gateway. `failures`: errors and missed deadlines. */
+  readonly concurrency: number
+  /** Its runs since its start. `failures`: errors and missed deadlines. */
   readonly requests: number
   readonly failures: number
+}
+
+/** One version of one handler, with the requests of all gateways in the last 20 to 30 s. */
+export interface HandlerFigureView {
+  /** Empty for all names that no instance has offered. */
+  readonly name: string
+  readonly tenant: string
+  /** Empty for the requests that no instance has got. */
+  readonly version: string
+  /** Whether the routing table has this version as the stable one. */
+  readonly isStable: boolean
+  /** Whether it gets the users whom no rule selects. */
+  readonly isUsual: boolean
+  readonly instances: number
+  readonly perSecond: number
+  /** The numbers of the requests, by the outcomes of docs/build/handlers.md. */
+  readonly outcomes: Readonly<Record<string, number>>
+  /** Upper bounds, which are too high by a factor of at most two. 0 without requests. */
+  readonly p50Ms: number
+  readonly p99Ms: number
 }
 
 /** A sink of events, over all sets that have a leader. */

@@ -57,6 +57,8 @@ export interface FaultScheduleOptions {
   readonly signal: AbortSignal
   /** A fault or operation began or ended, as text. */
   readonly onEvent: (event: string) => void
+  /** Each fault waits for it. Undefined: it need not wait. */
+  readonly beforeFault?: (signal: AbortSignal) => Promise<void> | undefined
 }
 
 /** Faults after which no new leader is expected. */
@@ -81,6 +83,8 @@ export class FaultSchedule {
   readonly outcomes: OperationOutcome[] = []
   /** Faults that could not be injected or undone as planned. */
   readonly failures: string[] = []
+  /** By how much `beforeFault` has delayed the last fault. */
+  delayMs = 0
   readonly #options: FaultScheduleOptions
   readonly #cluster: DrillCluster
   readonly #injector: FaultInjector | RemoteInjector
@@ -168,7 +172,13 @@ export class FaultSchedule {
     const { signal } = this.#ended
     const wait = (s: number) => pause(s * 1_000, signal)
     await wait(quiet + (at ?? every ?? 0))
+    let delayMs = 0
     for (let repetition = 0; repetition < times && !signal.aborted; repetition++) {
+      const dueMs = performance.now()
+      await this.#options.beforeFault?.(signal)
+      if (signal.aborted) return
+      delayMs += performance.now() - dueMs
+      this.delayMs = Math.max(this.delayMs, delayMs)
       const work = fault.alone
         ? this.#injectAlone(fault, selection)
         : this.#inject(fault, selection)

@@ -40,6 +40,29 @@ export function exitCheck(ending: Ending): ReportCheck {
   return { name, ok: 'unknown', detail: `${detail} before the first fault`, examples: [] }
 }
 
+/** A time in which the program was ready and not blocked, by `performance.now`. */
+export interface Life {
+  readonly fromMs: number
+  toMs: number
+}
+
+/** A fault has met the program if that has run from its beginning for this time. */
+export const meetingMs = 1_000
+
+/** A program that was not running says nothing about a fault. @param faultsMs their beginnings. */
+export function meetingCheck(lives: readonly Life[], faultsMs: readonly number[]): ReportCheck {
+  const met = faultsMs.filter(atMs =>
+    lives.some(({ fromMs, toMs }) => fromMs <= atMs && atMs + meetingMs <= toMs)
+  ).length
+  const detail = `the program was running at ${met} of ${counted(faultsMs.length, 'fault')} of the cluster`
+  return {
+    name: 'program-faults',
+    ok: 2 * met >= faultsMs.length || 'unknown',
+    detail,
+    examples: []
+  }
+}
+
 /** The messages that a crashed program has left unfinished are not late: they are undecided. */
 export function afterCrash(check: ReportCheck): ReportCheck {
   if (!check.timeLimit) return check

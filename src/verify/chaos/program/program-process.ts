@@ -90,6 +90,11 @@ export class ProgramProcess {
     this.#pipe.block()
   }
 
+  /** Stops it with SIGSTOP, or lets it continue. */
+  freeze(isFrozen: boolean): void {
+    this.#signal(isFrozen ? 'SIGSTOP' : 'SIGCONT')
+  }
+
   /** Ends it with SIGKILL. A line that it has written in part is dropped. */
   async crash(): Promise<void> {
     this.#ended ??= this.#release().then(() => true)

@@ -8,7 +8,7 @@ import { Prng } from '@ringset/core/base/prng.ts'
 import { waitUntil } from '@ringset/core/base/wait.ts'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { FaultyNetwork } from './faulty-network.ts'
-import { exitCheck, historyChecks } from './program-checks.ts'
+import { exitCheck, historyChecks, meetingCheck } from './program-checks.ts'
 import { ProgramProcess } from './program-process.ts'
 import { UserLines } from './user-lines.ts'
 
@@ -248,4 +248,10 @@ describe('the network of a program', () => {
     const own = await network.proxy(gateway)
     expect(JSON.parse(await post())).toEqual([own])
   })
+})
+
+it('is undecided if most faults of the cluster have met no running program', () => {
+  const lives = [0, 10_000].map(fromMs => ({ fromMs, toMs: fromMs + 3_000 }))
+  expect(meetingCheck(lives, [1_000, 5_000, 12_500]).ok).toBe('unknown')
+  expect(meetingCheck(lives, [1_000, 5_000, 11_000]).ok).toBe(true)
 })

@@ -18,7 +18,15 @@ import { failureText } from '../failure-text.ts'
 import type { ReportCheck } from '../report/report-checks.ts'
 import { programFiles } from '../report/report-folder.ts'
 import { FaultyNetwork } from './faulty-network.ts'
-import { afterCrash, exitCheck, historyChecks, unjudgedProgram } from './program-checks.ts'
+import {
+  afterCrash,
+  exitCheck,
+  historyChecks,
+  type Life,
+  meetingCheck,
+  meetingMs,
+  unjudgedProgram
+} from './program-checks.ts'
 import type { ProgramFault } from './program-faults.ts'
 import { ProgramProcess } from './program-process.ts'
 import { type StoredMessage, UserLines } from './user-lines.ts'
@@ -46,6 +54,8 @@ const overlappingSends = 3
 const lifeMs = 3_000
 const blockedMs = 1_000
 const programStartMs = 15_000
+/** A fault of the cluster waits at most this long for a restart of the program. */
+const restartMs = 30_000
 const programEndMs = 20_000
 /** Of the shell: the command is not executable, or was not found. */
 const notExecutedCodes: readonly unknown[] = [126, 127]
@@ -66,6 +76,10 @@ export class Program {
   readonly #loaded = new AbortController()
   #killing: Promise<void> | undefined
   #kills = 0
+  readonly #lives: Life[] = []
+  #spawnedAtMs = 0
+  /** The last fault of the cluster that has waited in `beforeFault`. */
+  #faultAtMs = Number.NEGATIVE_INFINITY
   #hasPrinted = false
   #isEnding = false
 
@@ -111,7 +125,16 @@ export class Program {
     throw new RingsetError('USAGE', `--with cannot be run: ${reason}`)
   }
 
+  /** Resolves when a fault of the cluster would meet a running program, or cannot wait longer. */
+  async beforeFault(signal: AbortSignal): Promise<void> {
+    const isRunning = (): boolean =>
+      this.#lives.at(-1)?.toMs === Number.POSITIVE_INFINITY || this.#lines!.mode === undefined
+    await waitUntil(isRunning, { timeoutMs: restartMs, intervalMs: 20, signal })
+    this.#faultAtMs = performance.now()
+  }
+
   #spawn(): ProgramProcess {
+    this.#spawnedAtMs = performance.now()
     this.#process = new ProgramProcess({
       command: this.#options.command,
       env: this.#env,
@@ -119,7 +142,10 @@ export class Program {
       pipeFile: join(this.#folder, 'output'),
       onLine: line => {
         this.#hasPrinted = true
+        const wasReady = this.#lines!.isReady
         this.#lines!.take(line)
+        if (wasReady || !this.#lines!.isReady) return
+        this.#lives.push({ fromMs: performance.now(), toMs: Number.POSITIVE_INFINITY })
       }
     })
     return this.#process
@@ -134,8 +160,12 @@ export class Program {
       const isOver = (): boolean => this.#lines!.isReady || hasExited() || this.#isEnding
       await waitUntil(isOver, { intervalMs: stepMs })
       if (this.#lines!.isReady) {
-        await pause(lifeMs, signal)
+        const life = this.#lives.at(-1)!
+        await pause(Math.max(lifeMs, 2 * (life.fromMs - this.#spawnedAtMs)), signal)
+        const isFaultOver = (): boolean => performance.now() - this.#faultAtMs > 1.5 * meetingMs
+        await waitUntil(isFaultOver, { timeoutMs: lifeMs, intervalMs: 20, signal })
         if (signal.aborted || hasExited() || existsSync(this.#files.history)) return
+        life.toMs = performance.now()
         this.#process!.blockOutput()
         await pause(blockedMs, signal)
         this.#kills++
@@ -185,14 +215,18 @@ export class Program {
     if (!signal.aborted) await this.#end(programEndMs)
   }
 
-  /** Call after `finish`. */
-  async checks(firstFaultMs: number | undefined): Promise<ReportCheck[]> {
+  /** Call after `finish`. @param faultsMs the beginnings of the faults of the cluster. */
+  async checks(faultsMs: readonly number[]): Promise<ReportCheck[]> {
+    const [firstFaultMs] = faultsMs
     const hasEnded = await this.#end(0)
     const { exit, lastErrors, uncaught } = this.#process!
     const ofExit = exitCheck({ exit: exit!, hasEnded, lastErrors, uncaught, firstFaultMs })
     const others = [
       ...(this.#lines!.isUsed ? [await this.#usersCheck(this.#lines!)] : []),
-      ...historyChecks(this.#files.history)
+      ...historyChecks(this.#files.history),
+      ...(this.#lives.length > 0 && faultsMs.length > 0
+        ? [meetingCheck(this.#lives, faultsMs)]
+        : [])
     ]
     const hasCrashed = ofExit.ok === false && hasEnded
     if (hasCrashed) return [ofExit, ...others.map(afterCrash)]

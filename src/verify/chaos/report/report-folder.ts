@@ -37,6 +37,9 @@ export function programFiles(directory: string): { log: string; history: string 
   return { log: join(directory, 'program.log'), history: join(directory, `program-${history}`) }
 }
 
+/** Path of the output of the instances of handlers. */
+export const handlersLog = (directory: string): string => join(directory, 'handlers.log')
+
 export function writeReport(directory: string, report: ChaosReport, isSafetyOnly = false): void {
   mkdirSync(directory, { recursive: true })
   writeFileSync(join(directory, facts), `${JSON.stringify(report, null, 2)}\n`)
@@ -57,7 +60,7 @@ export function writeError(directory: string, name: string, reason: string): voi
 export function clearReport(directory: string): void {
   const files = [page, facts, history].map(name => join(directory, name))
   if (!files.some(existsSync)) return
-  for (const file of [...files, ...Object.values(programFiles(directory))])
+  for (const file of [...files, ...Object.values(programFiles(directory)), handlersLog(directory)])
     rmSync(file, { force: true })
   const logs = logFolder(directory)
   const names = existsSync(logs) ? readdirSync(logs).filter(name => name.endsWith('.log')) : []

@@ -22,6 +22,7 @@ const ofHistory: Readonly<Record<JudgeName, string>> = {
   groups: 'members of groups got wrong messages or counts',
   presence: 'users were wrongly shown as online or offline',
   sequences: 'the same sequence number was used twice',
+  handlers: 'a request to a handler ran twice',
   ownership: 'two sets accepted messages for the same users',
   epochs: 'nodes used contradicting routing tables',
   terms: 'a replica returned to an earlier state',
@@ -36,6 +37,7 @@ const others: Readonly<Record<string, string>> = {
   program: 'your program failed',
   'program-users': 'your program mishandled messages',
   'program-history': 'the history of your program is not correct',
+  'program-handlers': 'handlers failed, or did not serve their users at the end',
   sink: 'events did not reach a sink',
   processes: 'servers stopped unexpectedly'
 }
@@ -157,7 +159,7 @@ function machineText({ processors }: ChaosReport): string {
 
 /** What the reader should do next. Empty if the verdict says it. */
 export function adviceText(report: ChaosReport): string {
-  const ofProgram = report.checks.filter(({ name }) => name.startsWith('program'))
+  const ofProgram = report.checks.filter(({ name }) => /^program(?!-handlers)/.test(name))
   const [only] = ofProgram.length === 1 ? ofProgram : []
   if (only?.ok === 'unknown' && report.verdict === 'inconclusive') {
     return 'Your program must run until its standard input is closed.'

@@ -124,6 +124,11 @@ export class SimDevice implements ClientEnd {
     return this.#unfinished
   }
 
+  /** Undefined while the application does not run. */
+  get core(): ClientCore | undefined {
+    return this.#core
+  }
+
   get state(): string {
     return this.#core?.state ?? 'off'
   }

@@ -159,8 +159,7 @@ it('an instance cannot keep a request in a loop, or send a malformed refusal', (
   const connId = h.online()
   h.offer(1)
   h.request(connId)
-  for (let i = 0; i < 2; i++)
-    h.reply(h.take('HANDLE')[0]!, 'HANDLE_OK', { ...done, outcome: 'stranger' })
+  h.reply(h.take('HANDLE')[0]!, 'HANDLE_OK', { ...done, outcome: 'stranger' })
   h.request(connId)
   h.reply(h.take('HANDLE')[0]!, 'HANDLE_OK', { ...done, outcome: 'refused', reason: 'a\nb' })
   expect(h.errors(connId)).toEqual(['HANDLER_FAILED', 'HANDLER_FAILED'])
@@ -184,10 +183,10 @@ it.for([
   const [lookUp, usual] = ['client/1 knownRequest', 'client/2 any']
   h.request(connId)
   expect(asked(h, 'done')).toBe(usual)
-  for (const mode of ['keyed', 'recover'] as const) {
-    h.request(connId, { mode })
-    expect(asked(h, 'done')).toBe(lookUp)
-  }
+  h.request(connId, { mode: 'keyed' })
+  expect(asked(h, 'done')).toBe(lookUp)
+  h.request(connId, { mode: 'recover' })
+  expect([asked(h, 'forgotten'), asked(h, 'done')]).toEqual(['client/2 knownRequest', lookUp])
   for (const outcome of ['forgotten', 'stranger'] as const) {
     h.request(connId, { mode: 'keyed' })
     expect([asked(h, outcome), asked(h, 'done')]).toEqual([lookUp, usual])
@@ -209,4 +208,106 @@ it('the only instance answers repetitions while it stops, and its end fails no n
   h.offer(2)
   expect(asked(h, 'done')).toBe('client/2 any')
   expect(h.links.take(connId, 'REQUEST_OK')).toHaveLength(2)
+})
+
+const report = {
+  hasAffinity: true,
+  concurrency: 8,
+  running: 0,
+  requests: 0,
+  failures: 0,
+  guests: 0,
+  peers: 0
+}
+
+/** Answers the look-ups as instances that do not know the request, and returns the next HANDLE. */
+function placed(h: Harness) {
+  for (;;) {
+    const handle = h.take('HANDLE')[0]!
+    if (handle.packet.payload.accepts === 'any') return handle
+    h.reply(handle, 'HANDLE_OK', { ...done, outcome: 'forgotten' })
+  }
+}
+
+function withInstances(change: Partial<typeof report> = {}) {
+  const h = new Harness()
+  for (const id of [1, 2, 3]) h.offer(id, { report: { ...report, ...change } })
+  return { h, connId: h.online() }
+}
+
+it.for([
+  ['keyed', ['HANDLER_LOST', 'HANDLER_CRASHED', 'HANDLER_CRASHED']],
+  ['once', ['HANDLER_LOST', 'HANDLER_LOST', 'RATE_LIMITED']]
+] as const)('%s requests that crash their instances end two of three', ([mode, errors]) => {
+  const { h, connId } = withInstances()
+  for (let i = 0; i < 3; i++) {
+    h.request(connId, { mode, id: 'poison' })
+    if (i < 2) h.transfer.onPeer(placed(h).to, false)
+    h.pass(100)
+  }
+  expect(h.errors(connId)).toEqual(errors)
+  expect(h.take('HANDLE')).toEqual([])
+})
+
+it('a request overflows from a full instance, and its retry finds the result', () => {
+  const { h, connId } = withInstances()
+  h.request(connId, { mode: 'keyed' })
+  const home = placed(h)
+  const busy = { ...done, outcome: 'busy' } as const
+  h.reply(home, 'HANDLE_OK', { ...busy, detail: { cause: 'full', retryAfterMs: 0 } })
+  const host = placed(h)
+  expect([host.to === home.to, host.packet.payload.isGuest]).toEqual([false, true])
+  h.reply(host, 'HANDLE_OK', done)
+  h.pass(100)
+  h.request(connId, { mode: 'keyed', id: host.packet.payload.id })
+  expect(asked(h, 'done')).toBe(`${host.to} knownRequest`)
+  // The limit of one user does not let that user fill the other instances.
+  h.request(connId)
+  h.reply(placed(h), 'HANDLE_OK', { ...busy, detail: { cause: 'user', retryAfterMs: 0 } })
+  expect(h.errors(connId)).toEqual(['OVERLOADED'])
+})
+
+it('failures of several users eject an instance, and those of one user do not', () => {
+  const h = new Harness()
+  h.offer(1, { report })
+  const uids = Array.from({ length: 40 }, (_, i) => `u${i}`).filter(
+    uid => h.view.owner(h.view.slotOf(uid))?.setId === 's1'
+  )
+  const states = uids.slice(0, 3).map(uid => {
+    const connId = h.online(uid)
+    for (let i = 0; i < 6; i++) {
+      h.request(connId)
+      asked(h, 'failed')
+    }
+    return h.transfer.handlers.instances.all()[0]!.stateAt(h.env.now)
+  })
+  expect(states).toEqual(['up', 'up', 'ejected'])
+  h.offer(2, { report })
+  for (const uid of uids.slice(3)) {
+    h.request(h.online(uid))
+    expect(asked(h, 'done')).toBe('client/2 any')
+  }
+})
+
+it('a returning gateway places no request until it has all instances again', () => {
+  const h = new Harness()
+  const connId = h.online()
+  h.offer(1, { report: { ...report, peers: 2 } })
+  h.request(connId, { mode: 'keyed' })
+  h.pass(1_000)
+  expect(h.take('HANDLE')).toEqual([])
+  h.offer(2, { report: { ...report, peers: 2 } })
+  expect(h.take('HANDLE')).toHaveLength(1)
+})
+
+it('without affinity, the requests of one user go where the load is least', () => {
+  const { h, connId } = withInstances({ hasAffinity: false })
+  for (let i = 0; i < 3; i++) h.request(connId)
+  expect(new Set(h.take('HANDLE').map(({ to }) => to)).size).toBe(3)
+})
+
+it('data with too many values reaches no instance', () => {
+  const { h, connId } = withInstances()
+  h.request(connId, { data: Buffer.from(JSON.stringify(Array(20_000).fill([]))) })
+  expect(h.errors(connId)).toEqual(['REQUEST_TOO_LARGE'])
 })

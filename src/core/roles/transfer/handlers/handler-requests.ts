@@ -6,14 +6,23 @@ import { TimerWheel, type WheelEntry } from '#base/timer-wheel.ts'
 import type { ClientLinks } from '#protocol/client-links.ts'
 import { type EndpointId, isFrom } from '#protocol/endpoint.ts'
 import { handlerLimits, isHandlerName, isHandlerReason } from '#protocol/handlers/handler-kinds.ts'
+import type { HandlerOutcome } from '#protocol/handlers/handler-outcomes.ts'
+import { dataShape } from '#protocol/handlers/handler-values.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { answer, errorPayload, type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { tenantOf } from '#protocol/table/slot-of.ts'
+import { poolIdOf } from '#protocol/table/table-rules.ts'
+import { admitJson } from '#protocol/work/json-shape.ts'
+import { prices } from '#protocol/work/work.ts'
 import type { Connection } from '../connections/connection.ts'
 import { WorkQueue } from '../requests/work-queue.ts'
-import type { TransferOptions } from '../transfer-options.ts'
-import { type HandlerInstance, Instances } from './instances.ts'
+import { defaultHandlerSettings, type TransferOptions } from '../transfer-options.ts'
+import { CrashGuard } from './crash-guard.ts'
+import { HandlerFigures } from './handler-figures.ts'
+import type { HandlerInstance, SentRequest } from './handler-instance.ts'
+import { Instances } from './instances.ts'
+import type { Pool } from './pool.ts'
 
 /** Limits of unanswered requests: of one user, at one instance, and of the whole gateway. */
 const pendingMax = {
@@ -26,6 +35,14 @@ const pendingMax = {
 /** A request waits this long for an instance, for example after the start of the gateway. */
 const instanceWaitMs = 2_000
 const busyRetryMs = 200
+/** A request is refused when this many instances have had no room for it. */
+const overflowsMax = 3
+/** A user chooses the deadline, so a shorter one says nothing about the health of an instance. */
+const fairDeadlineMs = 1_000
+/** An instance that has stopped has not begun what was sent this long after its last packet. */
+const unreadAfterMs = 1_100
+/** A longer time between two ticks is a stall of this process. */
+const stallMs = 1_000
 
 /** What the caller gets for the outcomes without a result. */
 const errorsOfOutcomes = {
@@ -36,46 +53,65 @@ const errorsOfOutcomes = {
   malformed: 'BAD_PACKET'
 } as const satisfies Record<string, ErrorCode>
 
+const outcomesOfErrors: Partial<Record<ErrorCode, HandlerOutcome>> = {
+  RATE_LIMITED: 'limited',
+  HANDLER_FAILED: 'failed',
+  TIMEOUT: 'timeout',
+  HANDLER_LOST: 'lost',
+  HANDLER_CRASHED: 'lost',
+  OVERLOADED: 'overloaded',
+  NO_HANDLER: 'unavailable'
+}
+
 interface Asker {
   readonly uid: string
   readonly deviceId: string
   reply(sent: Packet): void
 }
 
-interface Pending extends WheelEntry {
+interface Pending extends WheelEntry, SentRequest {
   readonly asker: Asker
   readonly request: Packet<'REQUEST' | 'HANDLE'>
   readonly sequence: number
   readonly tenant: string
   readonly startedAtMs: number
   readonly deadlineAtMs: number
+  /** What the request costs without its result. */
+  priceBytes: number
   /** The budget of the user has let it begin. */
   isCharged: boolean
-  /** The instances that have declined it. */
-  readonly strangers: HandlerInstance[]
-  /** The instance that has it. */
+  /** The instances that do not know it, and those among them that had no room. */
+  readonly asked: HandlerInstance[]
+  readonly full: HandlerInstance[]
+  /** The instance that has it, and since when. */
   instance: HandlerInstance | undefined
+  sentAtMs: number
   /** That instance only looks for an earlier attempt. */
   isLookUp: boolean
 }
 
-type HandlerPacket = Packet<'OFFER' | 'HANDLE' | 'HANDLE_OK'>
+type HandlerPacket = Packet<'OFFER' | 'HANDLE' | 'HANDLE_OK' | 'STABLE_CHECK'>
 
 export const isForHandlers = (received: Packet): received is HandlerPacket =>
-  received.kind === 'OFFER' || received.kind === 'HANDLE' || received.kind === 'HANDLE_OK'
+  received.kind === 'OFFER' ||
+  received.kind === 'HANDLE' ||
+  received.kind === 'HANDLE_OK' ||
+  received.kind === 'STABLE_CHECK'
 
 type Result = PayloadOf<'REQUEST_OK'> | RingsetError
 
 /**
  * Passes the requests of clients to the instances that run the operator's handlers (ADR 288). It
- * shares no queue and no counter with messages. It never repeats a request that an instance may
+ * shares no queue and no counter with messages. It never retries a request that an instance may
  * have begun: only the client knows whether that is allowed.
  */
 export class HandlerRequests implements Ticking {
   readonly instances: Instances
+  readonly figures = new HandlerFigures()
   readonly #env: RoleEnv
   readonly #links: ClientLinks
   readonly #options: TransferOptions
+  readonly #guard: CrashGuard
   readonly #budgets: WorkQueue<Pending>
   readonly #pending = new Map<number, Pending>()
   /** Those for which there is no instance yet. */
@@ -84,14 +120,22 @@ export class HandlerRequests implements Ticking {
   readonly #wheel: TimerWheel<Pending>
   #pendingBytes = 0
   #sequence = 0
-  #sweepAtMs = 0
+  #tickAtMs: number
 
   constructor(env: RoleEnv, links: ClientLinks, options: TransferOptions) {
+    const { handlers: settings = defaultHandlerSettings } = options
     this.#env = env
     this.#links = links
     this.#options = options
+    this.#tickAtMs = env.nowMs()
     this.#wheel = new TimerWheel(env.nowMs())
-    this.instances = new Instances(env, options.hashApiKey, instance => this.#lost(instance))
+    this.#guard = new CrashGuard(env, settings)
+    this.instances = new Instances(env, {
+      settings,
+      hashKey: options.hashApiKey,
+      onAdmitted: instance => this.#admitted(instance),
+      onRemoved: instance => this.#lost(instance)
+    })
     this.#budgets = new WorkQueue('handlerWork', env, options, pendingMax.ofUser, pending =>
       this.#begin(pending)
     )
@@ -114,8 +158,15 @@ export class HandlerRequests implements Ticking {
   onPacket(from: EndpointId, received: HandlerPacket, isStopping: boolean): void {
     const reply = (sent: Packet): void => void this.#env.send(from, sent)
     if (received.kind === 'HANDLE_OK') this.#answered(from, received)
-    else if (received.kind === 'OFFER') reply(this.#offered(from, received))
-    else if (!isFrom(from, 'control')) reply(refusalOf(received, new RingsetError('FORBIDDEN')))
+    else if (received.kind === 'OFFER') {
+      const peers = this.offer(from, received.payload)
+      if (peers instanceof RingsetError) reply(refusalOf(received, peers))
+      else reply(answer(received, 'OFFER_OK', { peers }))
+    } else if (received.kind === 'STABLE_CHECK') {
+      const { stable, pools } = this.instances
+      const hasEnded = received.payload.changes.map(change => stable.hasEnded(change, pools))
+      reply(answer(received, 'STABLE_CHECK_OK', { hasEnded }))
+    } else if (!isFrom(from, 'control')) reply(refusalOf(received, new RingsetError('FORBIDDEN')))
     else if (isStopping) reply(refusalOf(received, new RingsetError('UNREACHABLE')))
     else {
       const { uid, deviceId } = received.payload
@@ -123,45 +174,64 @@ export class HandlerRequests implements Ticking {
     }
   }
 
+  /**
+   * Adds or renews an instance. Returns `peers` of OFFER_OK, or the reason of a refusal.
+   * @param tenant of an HTTP endpoint. That of another instance comes from its key.
+   */
+  offer(from: EndpointId, offer: PayloadOf<'OFFER'>, tenant = ''): number | RingsetError {
+    const instance = this.instances.offer(from, offer, tenant)
+    if (instance instanceof RingsetError) return instance
+    this.#guard.returned(instance.instanceId)
+    for (const pending of [...this.#unplaced]) {
+      if (instance.names.includes(pending.name)) this.#place(pending)
+    }
+    const id = poolIdOf({ tenant: instance.tenant, name: instance.names[0] ?? '' })
+    return this.instances.pools.get(id)?.members.serving.length ?? 0
+  }
+
   tick(nowMs: number): number {
+    const passedMs = nowMs - this.#tickAtMs
+    this.#tickAtMs = nowMs
+    this.instances.tick(nowMs, passedMs > stallMs ? passedMs : 0)
     this.#budgets.tick()
     this.#wheel.advance(nowMs, this.#expire)
-    if (nowMs >= this.#sweepAtMs) {
-      this.#sweepAtMs = nowMs + 1_000
-      this.instances.sweep(nowMs)
-    }
     return this.#pending.size > 0 ? 0 : restMs
   }
 
-  #offered(from: EndpointId, offer: Packet<'OFFER'>): Packet {
-    const refusal = this.instances.offer(from, offer.payload)
-    if (refusal !== undefined) return refusalOf(offer, refusal)
-    for (const pending of this.#unplaced) {
-      if (offer.payload.names.includes(pending.request.payload.name)) this.#place(pending)
+  /** A rate in Prometheus needs a sample before the first request. */
+  #admitted({ tenant, names, version }: HandlerInstance): void {
+    for (const name of names) {
+      for (const one of [version, ''])
+        this.figures.of({ tenant, name, version: one }, this.#env.nowMs())
     }
-    return answer(offer, 'OFFER_OK', {})
   }
 
   #accept(asker: Asker, request: Pending['request']): void {
     const { uid } = asker
-    const { data, timeoutMs } = request.payload
+    const { name, id, mode, data, timeoutMs } = request.payload
     const nowMs = this.#env.nowMs()
     const pending: Pending = {
       asker,
       request,
+      uid,
+      name,
+      key: mode === 'keyed' ? id : undefined,
       sequence: ++this.#sequence,
       tenant: tenantOf(uid, this.#env.table().table?.tenants ?? [])?.id ?? '',
       startedAtMs: nowMs,
       deadlineAtMs: nowMs + Math.min(timeoutMs, handlerLimits.timeoutMs),
+      priceBytes: handlerLimits.priceBytes + data.length,
       isCharged: false,
-      strangers: [],
+      asked: [],
+      full: [],
       instance: undefined,
+      sentAtMs: 0,
       isLookUp: false,
       wakeAtMs: 0,
       wakeTick: -1
     }
     this.#env.metrics.count('handler_requests_total')
-    const refusal = this.#refusalOf(pending)
+    const refusal = this.#refusalOf(pending) ?? this.#admit(pending)
     if (refusal !== undefined) {
       this.#reply(pending, refusal)
       return
@@ -170,17 +240,29 @@ export class HandlerRequests implements Ticking {
     this.#ofUsers.add(uid, 1)
     this.#pendingBytes += data.length
     this.#wheel.schedule(pending, pending.deadlineAtMs)
-    this.#budgets.run(uid, pending, priceOf(pending))
+    this.#budgets.run(uid, pending, pending.priceBytes)
   }
 
   #refusalOf(pending: Pending): RingsetError | undefined {
-    const { uid } = pending.asker
-    const { name, id, timeoutMs } = pending.request.payload
+    const { name, id, mode, timeoutMs } = pending.request.payload
     if (!isHandlerName(name) || id === '' || timeoutMs === 0) return new RingsetError('BAD_PACKET')
+    if (this.#ofUsers.get(pending.uid) >= pendingMax.ofUser) return busy({ isOfUser: true })
     const isFull =
       this.#pending.size >= pendingMax.ofGateway || this.#pendingBytes >= pendingMax.bytesOfGateway
-    if (isFull || this.#ofUsers.get(uid) >= pendingMax.ofUser) return busy()
-    const retryAfterMs = this.#budgets.admit(uid, priceOf(pending))
+    if (isFull) return busy()
+    if (mode === 'recover') return undefined
+    return this.#guard.stopOf(pending) ?? this.#guard.pauseOf(pending)
+  }
+
+  /** The instance parses the data, so the user pays for each value of it. */
+  #admit(pending: Pending): RingsetError | undefined {
+    try {
+      const values = admitJson(pending.request.payload.data.toString('latin1'), dataShape)
+      pending.priceBytes += values * prices.requestValue
+    } catch (error) {
+      return error as RingsetError
+    }
+    const retryAfterMs = this.#budgets.admit(pending.uid, pending.priceBytes)
     return retryAfterMs > 0 ? new RingsetError('RATE_LIMITED', '', { retryAfterMs }) : undefined
   }
 
@@ -192,105 +274,155 @@ export class HandlerRequests implements Ticking {
   }
 
   /**
-   * Sends the request to the first instance that has not declined it. If it can be a repetition,
-   * the former instances of the user precede the candidates.
+   * Sends the request to the best instance that has room (ADR 331). If it can be a retry, it first
+   * goes as a look-up to each other instance that may know it.
    */
   #place(pending: Pending): void {
-    const { asker, tenant, deadlineAtMs, strangers } = pending
-    const { name, mode } = pending.request.payload
-    for (const former of mode === 'once' ? [] : this.instances.former(name, tenant, asker.uid)) {
-      if (!strangers.includes(former) && this.#send(pending, former, 'knownRequest')) return
-    }
-    const candidates = this.instances.candidates(name, tenant, asker.uid)
-    const last = candidates.at(-1)
-    if (last === undefined) {
-      if (this.#unplaced.has(pending)) return
-      this.#unplaced.add(pending)
-      const nowMs = this.#env.nowMs()
-      // The caller must learn before its deadline that the request had no effect.
-      this.#wheel.schedule(pending, nowMs + Math.min(instanceWaitMs, (deadlineAtMs - nowMs) / 2))
+    const nowMs = this.#env.nowMs()
+    const pools = this.instances.poolsOf(pending.name, pending.tenant)
+    const pool = pools.find(({ isServing }) => isServing)
+    if (pool?.isLearning(nowMs)) {
+      this.#wait(pending)
       return
     }
-    const instance = candidates.find(one => !strangers.includes(one)) ?? last
-    if (!this.#send(pending, instance, instance === last ? 'any' : 'knownUser')) {
-      this.#end(pending, busy())
-    }
+    const isRecovery = pending.request.payload.mode === 'recover'
+    const ranked = pool?.ranked(pending) ?? []
+    const candidates = isRecovery ? [] : (pool?.candidates(pending, ranked, nowMs) ?? [])
+    const target = candidates.find(one => !pending.full.includes(one) && hasRoom(one))
+    const holder = this.#holdersOf(pending, pools, ranked).find(
+      one => one !== target && !pending.asked.includes(one)
+    )
+    if (holder !== undefined) this.#send(pending, holder, 'knownRequest', false)
+    else if (pool === undefined) this.#wait(pending)
+    else if (isRecovery) this.#end(pending, new RingsetError('HANDLER_LOST'))
+    else if (target === undefined || pending.full.length >= overflowsMax) this.#end(pending, busy())
+    else this.#send(pending, target, 'any', pending.key !== undefined && target !== ranked[0])
   }
 
-  /** False if the instance has no room, or the deadline has passed. */
+  /** No instance reports the requests without a key that it has run, so all are asked for one. */
+  #holdersOf(pending: Pending, pools: Pool[], ranked: HandlerInstance[]): HandlerInstance[] {
+    const { mode } = pending.request.payload
+    if (mode === 'once') return []
+    if (mode === 'keyed') return [...ranked.slice(0, 1), ...this.instances.holders(pools, pending)]
+    return [...ranked, ...pools.flatMap(({ members }) => [...members.stopping, ...members.serving])]
+  }
+
+  #wait(pending: Pending): void {
+    if (this.#unplaced.has(pending)) return
+    this.#unplaced.add(pending)
+    const nowMs = this.#env.nowMs()
+    // The caller must learn before its deadline that the request had no effect.
+    const waitMs = Math.min(instanceWaitMs, (pending.deadlineAtMs - nowMs) / 2)
+    this.#wheel.schedule(pending, nowMs + waitMs)
+  }
+
+  /** Ends the request if the link has no room, or the deadline has passed. */
   #send(
     pending: Pending,
     instance: HandlerInstance,
-    accepts: PayloadOf<'HANDLE'>['accepts']
-  ): boolean {
+    accepts: PayloadOf<'HANDLE'>['accepts'],
+    isGuest: boolean
+  ): void {
     const { asker, tenant, sequence, deadlineAtMs } = pending
     const { uid, deviceId } = asker
     const { name, id, mode, data } = pending.request.payload
-    const timeoutMs = Math.floor(deadlineAtMs - this.#env.nowMs())
-    const handle = { uid, deviceId, tenant, accepts, name, id, mode, timeoutMs, data }
-    const isTaken =
-      timeoutMs > 0 &&
-      instance.pending < pendingMax.ofInstance &&
-      instance.pendingBytes < pendingMax.bytesOfInstance &&
-      this.#env.send(
-        instance.endpoint,
-        packet('HANDLE', handle, { bootId: this.#env.bootId, sequence })
-      )
-    if (!isTaken) return false
+    const nowMs = this.#env.nowMs()
+    const timeoutMs = Math.floor(deadlineAtMs - nowMs)
+    const handle = { uid, deviceId, tenant, accepts, name, id, mode, timeoutMs, data, isGuest }
+    const sent = packet('HANDLE', handle, { bootId: this.#env.bootId, sequence })
+    if (timeoutMs <= 0 || !this.#env.send(instance.endpoint, sent)) {
+      this.#end(pending, busy())
+      return
+    }
     if (this.#unplaced.delete(pending)) this.#wheel.schedule(pending, deadlineAtMs)
+    if (isGuest) instance.tookGuest()
     pending.instance = instance
+    pending.sentAtMs = nowMs
     pending.isLookUp = accepts === 'knownRequest'
     this.#count(pending, 1)
-    return true
   }
 
-  #count({ instance, request }: Pending, sign: 1 | -1): void {
+  #count({ instance, uid, request }: Pending, sign: 1 | -1): void {
     if (instance === undefined) return
     instance.pending += sign
     instance.pendingBytes += sign * request.payload.data.length
+    instance.pendingOfUsers.add(uid, sign)
   }
 
   /** Only the instance that has a request can answer it. */
   #answered(from: EndpointId, { bootId, sequence, payload }: Packet<'HANDLE_OK'>): void {
+    this.instances.at(from)?.heard(this.#env.nowMs())
     const pending = bootId === this.#env.bootId ? this.#pending.get(sequence) : undefined
     const instance = pending?.instance
     if (pending === undefined || instance?.endpoint !== from) return
-    const { strangers, isLookUp, asker } = pending
-    const { name } = pending.request.payload
-    const isStranger = payload.outcome === 'stranger'
-    if (isLookUp && isStranger) this.instances.notFound(name, asker.uid, instance)
-    const isDeclined = isStranger || (isLookUp && payload.outcome === 'forgotten')
-    if (isDeclined && !strangers.includes(instance)) {
+    const { outcome, detail } = payload
+    const { uid, name, tenant, isLookUp } = pending
+    if (detail?.cause === 'lost') {
+      this.#guard.lost([pending], instance.pending)
+      this.#judge(pending, false)
+      this.#endLost(pending)
+    } else if (isLookUp && (outcome === 'stranger' || outcome === 'forgotten')) {
+      const pools = this.instances.poolsOf(name, tenant)
+      if (outcome === 'stranger') this.instances.notFound(pools, uid, instance)
       this.#passOn(pending, instance)
-      return
+    } else if (detail?.cause === 'full') {
+      pending.full.push(instance)
+      this.#passOn(pending, instance)
+    } else {
+      if (outcome === 'done' || outcome === 'refused') this.#judge(pending, true)
+      else if (outcome === 'failed' || detail?.cause === 'later') this.#judge(pending, false)
+      this.#end(pending, resultOf(payload))
     }
-    if (!isLookUp && strangers.length > 0) this.instances.found(name, asker.uid, instance)
-    this.#end(pending, resultOf(payload))
+  }
+
+  /** Counts a result for the health of its instance. A look-up finds only an older one. */
+  #judge({ instance, uid, isLookUp }: Pending, isSuccess: boolean): void {
+    if (instance === undefined || isLookUp) return
+    if (isSuccess) instance.succeeded()
+    else if (instance.failed(uid, this.#env.nowMs())) {
+      this.#env.log.warn('handler_instance_ejected', { instance: instance.instance })
+    }
   }
 
   #passOn(pending: Pending, instance: HandlerInstance): void {
     this.#count(pending, -1)
     pending.instance = undefined
-    pending.strangers.push(instance)
+    pending.asked.push(instance)
     this.#place(pending)
   }
 
   #lost(instance: HandlerInstance): void {
-    if (instance.pending === 0) return
-    for (const pending of this.#pending.values()) {
-      if (pending.instance !== instance) continue
+    if (instance.pending + instance.overdue.length === 0) return
+    const own = [...this.#pending.values()].filter(pending => pending.instance === instance)
+    const begun = [...instance.overdue, ...own.filter(({ isLookUp }) => !isLookUp)].filter(
+      ({ sentAtMs }) => sentAtMs <= instance.heardAtMs + unreadAfterMs
+    )
+    this.#guard.lost(begun, instance.report?.running ?? 0, instance.instanceId)
+    for (const pending of own) {
       if (pending.isLookUp) this.#passOn(pending, instance)
-      else this.#end(pending, new RingsetError('HANDLER_LOST'))
+      else this.#endLost(pending)
     }
   }
 
+  #endLost(pending: Pending): void {
+    this.#end(pending, this.#guard.stopOf(pending) ?? new RingsetError('HANDLER_LOST'))
+  }
+
   readonly #expire = (pending: Pending): void => {
-    const unsent = this.#unplaced.has(pending) ? 'NO_HANDLER' : 'RATE_LIMITED'
-    this.#end(pending, new RingsetError(pending.instance === undefined ? unsent : 'TIMEOUT'))
+    const { instance, uid, name, key, tenant, sentAtMs, deadlineAtMs, isLookUp } = pending
+    if (instance !== undefined) {
+      if (!isLookUp) instance.missedDeadline({ uid, name, key, sentAtMs })
+      if (deadlineAtMs - sentAtMs >= fairDeadlineMs) this.#judge(pending, false)
+      this.#end(pending, new RingsetError('TIMEOUT'))
+    } else if (!this.#unplaced.has(pending)) this.#end(pending, new RingsetError('RATE_LIMITED'))
+    else {
+      const isLearning = this.instances.poolsOf(name, tenant).some(({ isServing }) => isServing)
+      this.#end(pending, isLearning ? busy() : new RingsetError('NO_HANDLER'))
+    }
   }
 
   #end(pending: Pending, result: Result): void {
-    const { uid } = pending.asker
+    const { uid, priceBytes } = pending
     this.#pending.delete(pending.sequence)
     this.#unplaced.delete(pending)
     this.#wheel.cancel(pending)
@@ -299,14 +431,13 @@ export class HandlerRequests implements Ticking {
     this.#count(pending, -1)
     this.#reply(pending, result)
     if (!pending.isCharged) return
-    const priceBytes = priceOf(pending)
     const resultBytes = result instanceof RingsetError ? 0 : result.data.length
     this.#budgets.finished(uid, priceBytes, priceBytes + resultBytes)
   }
 
-  #reply({ asker, request, tenant, instance, startedAtMs }: Pending, result: Result): void {
+  #reply(pending: Pending, result: Result): void {
+    const { asker, request, name, tenant, instance, startedAtMs } = pending
     const { metrics } = this.#env
-    const { name } = request.payload
     const isError = result instanceof RingsetError
     const hasFailed = isError && result.outcome === 'unknown'
     const durationMs = this.#env.nowMs() - startedAtMs
@@ -317,6 +448,8 @@ export class HandlerRequests implements Ticking {
       instance.requests++
       if (hasFailed) instance.failures++
     }
+    const hasRun = instance !== undefined && (!isError || hasFailed)
+    this.#addToFigures(pending, outcomeOf(result), hasRun ? durationMs : undefined)
     const reason = isError ? undefined : result.reason || undefined
     this.#options.recordRequest?.({
       type: 'request.handler',
@@ -331,16 +464,41 @@ export class HandlerRequests implements Ticking {
       version: instance?.version
     })
   }
+
+  /** Users can send any name, so all names that no instance has offered share one series. */
+  #addToFigures(pending: Pending, outcome: HandlerOutcome, latencyMs: number | undefined): void {
+    const { name } = pending
+    const nowMs = this.#env.nowMs()
+    const { stored } = this.instances.stable
+    const instance = pending.instance ?? pending.full[0]
+    const labels = instance
+      ? { tenant: instance.tenant, name, version: instance.version }
+      : [pending.tenant, '']
+          .map(tenant => ({ tenant, name, version: '' }))
+          .find(known => this.figures.has(known) || stored.has(poolIdOf(known)))
+    const series = this.figures.of(labels ?? { tenant: '', name: '', version: '' }, nowMs)
+    series.add(outcome, latencyMs, nowMs)
+  }
 }
 
-const priceOf = ({ request }: Pending): number =>
-  handlerLimits.priceBytes + request.payload.data.length
+const hasRoom = ({ pending, pendingBytes }: HandlerInstance): boolean =>
+  pending < pendingMax.ofInstance && pendingBytes < pendingMax.bytesOfInstance
 
-const busy = (): RingsetError => new RingsetError('OVERLOADED', '', { retryAfterMs: busyRetryMs })
+const busy = (facts: { isOfUser?: boolean; retryAfterMs?: number } = {}): RingsetError =>
+  new RingsetError('OVERLOADED', '', { retryAfterMs: busyRetryMs, ...facts })
 
-function resultOf({ outcome, reason, data }: PayloadOf<'HANDLE_OK'>): Result {
+function outcomeOf(result: Result): HandlerOutcome {
+  if (!(result instanceof RingsetError)) return result.reason === '' ? 'ok' : 'refused'
+  return result.facts.isOfUser ? 'limited' : (outcomesOfErrors[result.code] ?? 'refused')
+}
+
+function resultOf({ outcome, reason, data, detail }: PayloadOf<'HANDLE_OK'>): Result {
   if (outcome === 'done') return { reason: '', data }
-  if (outcome === 'busy') return busy()
+  if (outcome === 'busy') {
+    const wantedMs = Math.min(detail?.retryAfterMs ?? 0, handlerLimits.timeoutMs)
+    const retryAfterMs = Math.max(wantedMs, busyRetryMs)
+    return busy({ isOfUser: detail?.cause === 'user', retryAfterMs })
+  }
   if (outcome !== 'refused') return new RingsetError(errorsOfOutcomes[outcome])
   const isValid = isHandlerReason(reason) && data.length <= handlerLimits.textBytes
   return isValid ? { reason, data } : new RingsetError('HANDLER_FAILED')

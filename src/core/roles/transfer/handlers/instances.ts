@@ -5,43 +5,25 @@ import { isHandlerName } from '#protocol/handlers/handler-kinds.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import { type ApiKey, mayHandle } from '#protocol/table/api-keys.ts'
-import { InstanceChoice } from './instance-choice.ts'
+import { poolIdOf } from '#protocol/table/table-rules.ts'
+import type { HandlerSettings } from '../transfer-options.ts'
+import { HandlerInstance } from './handler-instance.ts'
+import { Pool, type Routed } from './pool.ts'
+import { StableWatch } from './stable-watch.ts'
 
-/** An instance that has not repeated its offer for this time is removed. */
-const offerLeaseMs = 5_000
 /** Instances with the same API key at one gateway. */
 const instancesPerKey = 256
-/** Above this number, the gateway forgets where it has found users, and asks again. */
+/** Above this number of users, the gateway forgets which instances do not know them. */
 const placesMax = 100_000
+/** The stable versions are checked at this interval, and after each change. */
+const checkMs = 1_000
 
-/** A logic client that runs handlers, as one gateway knows it. */
-export interface HandlerInstance extends Omit<PayloadOf<'OFFER'>, 'key'> {
-  readonly endpoint: EndpointId
-  /** Undefined for the holder of an operator's certificate. */
-  readonly key: ApiKey | undefined
-  isStopping: boolean
-  offeredAtMs: number
-  /** Requests without an answer, and the size of their data. */
-  pending: number
-  pendingBytes: number
-  /** Since its first offer. `failures`: requests whose outcome is unknown. */
-  requests: number
-  failures: number
-}
-
-/** The instances that offer one handler to one tenant, or to all users. */
-interface Pool {
-  /** Undefined if all are stopping. */
-  readonly choice: InstanceChoice<HandlerInstance> | undefined
-  readonly stopping: readonly HandlerInstance[]
-}
-
-/** What the instances have answered about a user since their last change. */
-interface Place {
-  /** It has taken the last request. */
-  instance?: HandlerInstance
-  /** The `former` instances that do not know the user. */
-  readonly strangers: HandlerInstance[]
+export interface InstancePorts {
+  readonly settings: HandlerSettings
+  /** Returns the hash that the routing table has of an API key. */
+  hashKey(key: string): string
+  onAdmitted(instance: HandlerInstance): void
+  onRemoved(instance: HandlerInstance): void
 }
 
 /**
@@ -49,38 +31,53 @@ interface Place {
  * instance repeats its offer, and so a restarted gateway learns them again.
  */
 export class Instances {
+  readonly stable: StableWatch
   readonly #env: RoleEnv
-  readonly #hashKey: (key: string) => string
-  readonly #onRemoved: (instance: HandlerInstance) => void
+  readonly #ports: InstancePorts
   readonly #byEndpoint = new Map<EndpointId, HandlerInstance>()
-  /** By tenant and name. Undefined after a change. */
-  #pools: Map<string, Pool> | undefined
-  /** By name and uid. */
-  readonly #places = new Map<string, Place>()
+  #pools = new Map<string, Pool>()
+  #isIndexed = true
+  #serial = 0
+  #checkAtMs = 0
+  /** By pool and uid: the instances that did not know the user, each with its `guestEpoch` then. */
+  readonly #strangers = new Map<string, Map<HandlerInstance, number>>()
 
-  /** @param hashKey returns the hash that the routing table has of an API key. */
-  constructor(
-    env: RoleEnv,
-    hashKey: (key: string) => string,
-    onRemoved: (instance: HandlerInstance) => void
-  ) {
+  constructor(env: RoleEnv, ports: InstancePorts) {
     this.#env = env
-    this.#hashKey = hashKey
-    this.#onRemoved = onRemoved
+    this.#ports = ports
+    this.stable = new StableWatch(env)
   }
 
   all(): HandlerInstance[] {
     return [...this.#byEndpoint.values()]
   }
 
-  /** Adds an instance, or renews it. Returns the reason if it is refused. */
-  offer(endpoint: EndpointId, offer: PayloadOf<'OFFER'>): RingsetError | undefined {
+  at(endpoint: EndpointId): HandlerInstance | undefined {
+    return this.#byEndpoint.get(endpoint)
+  }
+
+  /** By `poolIdOf`. */
+  get pools(): ReadonlyMap<string, Pool> {
+    if (!this.#isIndexed) this.#index()
+    return this.#pools
+  }
+
+  /**
+   * Adds an instance, or renews it. Returns it, or the reason why it is refused.
+   * @param tenant of an instance without a key.
+   */
+  offer(
+    endpoint: EndpointId,
+    offer: PayloadOf<'OFFER'>,
+    tenant: string
+  ): HandlerInstance | RingsetError {
+    const nowMs = this.#env.nowMs()
     const known = this.#byEndpoint.get(endpoint)
     if (known?.instanceId === offer.instanceId) {
-      known.offeredAtMs = this.#env.nowMs()
-      if (offer.isStopping && !known.isStopping) this.#changed()
-      known.isStopping ||= offer.isStopping
-      return undefined
+      const isLeaving = offer.isStopping && !known.isStopping
+      known.renew(offer, nowMs)
+      if (isLeaving) this.#changed(known)
+      return known
     }
     // A client whose start has failed can begin again on the same link.
     this.remove(endpoint)
@@ -92,12 +89,13 @@ export class Instances {
     if (earlier === undefined && ofKey.length >= instancesPerKey) {
       return new RingsetError('OVERLOADED', `${instancesPerKey} instances have this key`)
     }
-    const counts = { pending: 0, pendingBytes: 0, requests: 0, failures: 0 }
-    const offeredAtMs = this.#env.nowMs()
-    this.#byEndpoint.set(endpoint, { ...offer, ...counts, endpoint, key, offeredAtMs })
-    this.#changed()
+    const admission = { endpoint, key, tenant: key?.tenant ?? tenant, nowMs }
+    const instance = new HandlerInstance(offer, admission)
+    this.#byEndpoint.set(endpoint, instance)
+    this.#changed(instance)
+    this.#ports.onAdmitted(instance)
     if (earlier !== undefined) this.remove(earlier.endpoint)
-    return undefined
+    return instance
   }
 
   /** The link has checked that only an operator offers without a key. */
@@ -105,7 +103,7 @@ export class Instances {
     if (this.#env.table().table === undefined) return new RingsetError('NO_TABLE')
     if (!names.every(isHandlerName)) return new RingsetError('BAD_PACKET', 'a name is malformed')
     if (secret === '') return undefined
-    return this.#keyFor(this.#hashKey(secret), names)
+    return this.#keyFor(this.#ports.hashKey(secret), names)
   }
 
   /** The key of the present table, or the reason why it may not offer these handlers. */
@@ -128,89 +126,102 @@ export class Instances {
     if (instance === undefined) return
     this.#byEndpoint.delete(endpoint)
     this.#changed()
-    this.#onRemoved(instance)
+    this.#ports.onRemoved(instance)
   }
 
-  /** Removes the instances that are silent, or whose keys have expired. */
-  sweep(nowMs: number): void {
-    for (const { endpoint, offeredAtMs, key } of this.#byEndpoint.values()) {
-      if (nowMs - offeredAtMs > offerLeaseMs || (key && this.#isExpired(key))) this.remove(endpoint)
+  /**
+   * Removes the instances that are silent, or whose keys have expired.
+   * @param stallMs the time for which this process has not read their packets.
+   */
+  tick(nowMs: number, stallMs: number): void {
+    if (stallMs > 0) {
+      for (const one of this.all()) one.heardAtMs = Math.min(one.heardAtMs + stallMs, nowMs)
     }
+    if (nowMs < this.#checkAtMs) return
+    const { silenceMs } = this.#ports.settings
+    for (const { endpoint, heardAtMs, key } of this.#byEndpoint.values()) {
+      if (nowMs - heardAtMs > silenceMs || (key && this.#isExpired(key))) this.remove(endpoint)
+    }
+    this.#checkAtMs = nowMs + checkMs
+    this.stable.check(this.pools)
   }
 
-  /** Removes the instances whose keys would be refused now, and applies the new grey rules. */
+  /** Removes the instances whose keys would be refused now, and applies the new versions. */
   onTable(): void {
+    this.stable.onTable()
+    this.#changed()
     for (const { endpoint, key, names } of this.#byEndpoint.values()) {
       if (key && this.#keyFor(key.hash, names) instanceof RingsetError) this.remove(endpoint)
     }
-    this.#changed()
   }
 
   /**
-   * See `InstanceChoice.of`. The instances of the user's tenant precede those for all users.
+   * The pool of the tenant and that for all users, as far as they exist. The first one that serves
+   * gets the new requests.
    * @param tenant empty for a user without one.
    */
-  candidates(name: string, tenant: string, uid: string): HandlerInstance[] {
-    const place = this.#places.get(`${name} ${uid}`)?.instance
-    const found = this.#poolsOf(name, tenant).at(-1)?.choice?.of(uid) ?? []
-    return place === undefined ? found : found.slice(Math.max(found.indexOf(place), 0))
+  poolsOf(name: string, tenant: string): Pool[] {
+    const { pools } = this
+    const own = tenant === '' ? undefined : pools.get(poolIdOf({ tenant, name }))
+    return [own, pools.get(poolIdOf({ tenant: '', name }))].filter(pool => pool !== undefined)
   }
 
-  /**
-   * The instances that get no new request of the user, but may have an earlier one: those that are
-   * stopping, and those of other versions.
-   */
-  former(name: string, tenant: string, uid: string): HandlerInstance[] {
-    const strangers = this.#places.get(`${name} ${uid}`)?.strangers ?? []
-    return this.#poolsOf(name, tenant)
-      .flatMap(({ stopping, choice }) => [...stopping, ...(choice?.formerOf(uid) ?? [])])
-      .filter(instance => !strangers.includes(instance))
+  /** The instances besides its home that may know a request with a key. */
+  holders(pools: readonly Pool[], request: Routed): HandlerInstance[] {
+    const nowMs = this.#env.nowMs()
+    const isNew = pools.map(pool => pool.isNew(nowMs))
+    const isOwn = pools[0]?.isServing === true && !isNew[0]
+    const strangers = this.#strangers.get(placeOf(pools, request.uid))
+    return pools
+      .slice(0, isOwn ? 1 : undefined)
+      .flatMap(pool => pool.holders(request, isNew.includes(true)))
+      .filter(one => strangers?.get(one) !== one.guestEpoch)
   }
 
-  /** The next request of the user can omit the candidates before this instance. */
-  found(name: string, uid: string, instance: HandlerInstance): void {
-    this.#placeOf(name, uid).instance = instance
+  /** The instance does not know the user, so `holders` omits it until that may have changed. */
+  notFound(pools: readonly Pool[], uid: string, instance: HandlerInstance): void {
+    if (this.#strangers.size >= placesMax) this.#strangers.clear()
+    const strangers = getOrInsert(this.#strangers, placeOf(pools, uid), () => new Map())
+    strangers.set(instance, instance.guestEpoch)
   }
 
-  /** The next request of the user can omit this one of the `former` instances. */
-  notFound(name: string, uid: string, instance: HandlerInstance): void {
-    const { strangers } = this.#placeOf(name, uid)
-    if (!strangers.includes(instance)) strangers.push(instance)
+  #changed(instance?: HandlerInstance): void {
+    if (instance?.isStopping) this.stable.stopping(instance)
+    this.#isIndexed = false
+    this.#checkAtMs = 0
   }
 
-  #placeOf(name: string, uid: string): Place {
-    if (this.#places.size >= placesMax) this.#places.clear()
-    return getOrInsert(this.#places, `${name} ${uid}`, () => ({ strangers: [] }))
-  }
-
-  #changed(): void {
-    this.#pools = undefined
-    this.#places.clear()
-  }
-
-  /** The pool of the tenant, and that for all users unless an instance of the tenant serves. */
-  #poolsOf(name: string, tenant: string): Pool[] {
-    this.#pools ??= this.#index()
-    const own = tenant === '' ? undefined : this.#pools.get(`${tenant} ${name}`)
-    const common = own?.choice === undefined ? this.#pools.get(` ${name}`) : undefined
-    return [own, common].filter(pool => pool !== undefined)
-  }
-
-  #index(): Map<string, Pool> {
-    const lists = new Map<string, HandlerInstance[]>()
+  /** A pool without a change stays, with what is known about its users. */
+  #index(): void {
+    const lists = new Map<string, { name: string; all: HandlerInstance[] }>()
     for (const instance of this.#byEndpoint.values()) {
       for (const name of instance.names) {
-        getOrInsert(lists, `${instance.key?.tenant ?? ''} ${name}`, () => []).push(instance)
+        const id = poolIdOf({ tenant: instance.tenant, name })
+        getOrInsert(lists, id, () => ({ name, all: [] })).all.push(instance)
       }
     }
-    const grey = this.#env.table().table?.grey ?? []
-    const poolOf = (list: HandlerInstance[]): Pool => {
-      const serving = list.filter(({ isStopping }) => !isStopping)
-      return {
-        choice: serving.length > 0 ? new InstanceChoice(serving, grey) : undefined,
-        stopping: list.filter(({ isStopping }) => isStopping)
+    const rules = this.#env.table().table?.grey ?? []
+    const before = this.#pools
+    this.#pools = new Map()
+    for (const [id, { name, all }] of lists) {
+      const known = before.get(id)
+      const serving = all.filter(({ isStopping }) => !isStopping)
+      // The first instance that returns to a gateway says nothing about the version in service.
+      const present = known?.isLearning(this.#env.nowMs()) ? '' : known?.members.version
+      const members = {
+        tenant: all[0]!.tenant,
+        name,
+        serving,
+        stopping: all.filter(({ isStopping }) => isStopping),
+        grey: rules.filter(rule => serving.some(({ version }) => version === rule.version)),
+        version: this.stable.versionOf(id, serving, present)
       }
+      const isSame = known?.equals(members) === true
+      this.#pools.set(id, isSame ? known! : new Pool(members, ++this.#serial, this.#env.nowMs()))
     }
-    return new Map([...lists].map(([id, list]) => [id, poolOf(list)]))
+    this.#isIndexed = true
   }
 }
+
+const placeOf = (pools: readonly Pool[], uid: string): string =>
+  `${pools.map(({ serial }) => serial)} ${uid}`

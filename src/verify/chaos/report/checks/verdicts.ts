@@ -63,6 +63,7 @@ const final = [
   'session-log',
   'reads',
   'sequences',
+  'handlers',
   'ownership',
   'epochs',
   'terms',

@@ -106,7 +106,15 @@ function Handlers({ now: { handlers } }: { readonly now: Overview }) {
     <Card title="Handlers">
       <Table
         label="instances of handlers"
-        columns={['Instance', 'Version', 'Gateways reached', 'Serves', '#Requests', '#Failed']}
+        columns={[
+          'Instance',
+          'Version',
+          'Gateways reached',
+          'Serves',
+          '#Running',
+          '#Requests',
+          '#Failed'
+        ]}
         empty=""
         rows={handlers.map(({ linked, unlinked, state, sets, tenant, ...one }) => [
           <strong key="id">{one.instance}</strong>,
@@ -115,6 +123,7 @@ function Handlers({ now: { handlers } }: { readonly now: Overview }) {
             {state === 'up' ? `${linked.length} of ${linked.length + unlinked.length}` : state}
           </Badge>,
           `${one.names.join(', ')} in ${sets.join(', ')}${tenant && ` for ${tenant}`}`,
+          number(one.pending),
           number(one.requests),
           number(one.failures)
         ])}

@@ -1,7 +1,6 @@
-import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import type { PayloadOf } from '../packets/kinds.ts'
+import { handlerLimits } from './handler-kinds.ts'
 
-/** An instance keeps a user, with the user's results, for this time after the last request. */
-const idleMs = 600_000
 /** The newest results of one user: of requests with a key, and separately of those without. */
 const resultsOfUser = { count: 100, sizeBytes: 1024 * 1024 } as const
 /** Above this estimate of the memory of all users, the least recent ones are forgotten. */
@@ -74,7 +73,7 @@ export class ServedUsers {
   /** Forgets the users who are idle, or for whom there is no memory. */
   sweep(nowMs: number): void {
     for (const [uid, user] of this.#users) {
-      if (nowMs - user.atMs < idleMs && this.#sizeBytes <= memoryBytes) break
+      if (nowMs - user.atMs < handlerLimits.keepMs && this.#sizeBytes <= memoryBytes) break
       this.#users.delete(uid)
       this.#sizeBytes -= sizeOfUser(user)
     }

@@ -28,6 +28,23 @@ export class Buckets {
     if (value > this.#max) this.#max = value
   }
 
+  /** The number of values in each bucket, for `add`. */
+  counts(): number[] {
+    return [...this.#counts]
+  }
+
+  /** Adds the `counts` of other buckets. Each of their values counts as its upper bound. */
+  add(counts: readonly number[]): void {
+    for (const [i, count] of counts.slice(0, this.#counts.length).entries()) {
+      if (count === 0) continue
+      const bound = bounds[i] ?? bounds.at(-1)!
+      this.#counts[i]! += count
+      this.#count += count
+      this.#sum += count * bound
+      this.#max = Math.max(this.#max, bound)
+    }
+  }
+
   get count(): number {
     return this.#count
   }

@@ -1,0 +1,44 @@
+import type {
+  HandlerFigureView,
+  HandlerView
+} from '@ringset/server/services/control/service-views.ts'
+import { clean, paint, tableLines } from '../terminal.ts'
+
+const errorOutcomes = ['failed', 'timeout', 'lost', 'overloaded', 'unavailable']
+
+/** The handlers that an instance runs now, and how many it may run. */
+export const runningText = ({ pending, concurrency }: HandlerView): string =>
+  concurrency === 0 ? `${pending}` : `${pending} of ${concurrency}`
+
+/**
+ * A table with the rate, the errors and the latency of each handler and version in the last 30 s.
+ * @param whomOf the text of a further column, which says whom a version serves.
+ */
+export function figureLines(
+  figures: readonly HandlerFigureView[],
+  whomOf?: (row: HandlerFigureView) => string
+): string[] {
+  const head = ['handler', 'version', ...(whomOf ? ['serves'] : []), 'instances', 'req/s']
+  const rows = figures.map(row => {
+    const { name, tenant, version, isStable, instances, perSecond, p50Ms, p99Ms } = row
+    return [
+      (name || '(unknown names)') + (tenant && ` of ${tenant}`),
+      clean(version || '-') + (isStable ? ' (stable)' : ''),
+      ...(whomOf ? [version === '' ? '-' : whomOf(row)] : []),
+      version === '' ? '-' : instances,
+      perSecond.toFixed(1),
+      errorsText(row),
+      ...[p50Ms, p99Ms].map(ms => (ms === 0 ? '-' : `≤ ${Math.ceil(ms)} ms`))
+    ]
+  })
+  return tableLines([...head, 'errors', 'p50', 'p99'], rows)
+}
+
+function errorsText({ outcomes }: HandlerFigureView): string {
+  const total = (names: readonly string[]) =>
+    names.reduce((sum, one) => sum + (outcomes[one] ?? 0), 0)
+  const errors = total(errorOutcomes)
+  if (errors === 0) return '0'
+  const share = Math.ceil((100 * errors) / total([...errorOutcomes, 'ok', 'refused']))
+  return paint(`${share} % ${errorOutcomes.filter(name => outcomes[name]).join(', ')}`, 'yellow')
+}

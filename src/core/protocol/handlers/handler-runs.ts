@@ -1,0 +1,165 @@
+import { Tally } from '#base/collections/tally.ts'
+import { withSortedKeys } from '#base/parse-json.ts'
+import type { PayloadOf } from '../packets/kinds.ts'
+import { handlerLimits } from './handler-kinds.ts'
+import { dataShape, exactValue } from './handler-values.ts'
+import { ServedUsers } from './served-users.ts'
+
+export type Handle = PayloadOf<'HANDLE'>
+export type RunResult = PayloadOf<'HANDLE_OK'>
+export type InstanceReport = NonNullable<PayloadOf<'OFFER'>['report']>
+type Reply = (result: RunResult) => void
+
+/** An instance repeats its offer at this interval. */
+export const offerMs = 500
+
+/** Attempts that wait for one run of a handler. The oldest ones have usually been given up. */
+const repliesMax = 32
+/**
+ * The handlers of one user that run at once, also after their deadlines. The share is one of the
+ * free places, so that a few users cannot take all (dynamic thresholds; Choudhury and Hahne, 1998).
+ */
+const userRunsMax = { count: 32, shareOfFree: 1 / 4 } as const
+/** With this share of its places taken, an instance lets another one take a refused request. */
+const fullShare = 3 / 4
+
+export interface RunPorts {
+  /** The largest number of handlers that run at the same time. */
+  readonly concurrency: number
+  nowMs(): number
+  /** A short text that differs for different contents. */
+  digestOf(content: string | Buffer): string
+  /** Runs the handler. It must call `finish` once, and never before it returns. */
+  run(request: Handle, data: unknown, finish: Reply): void
+}
+
+interface Running {
+  readonly digest: string
+  readonly replies: Reply[]
+  readonly deadlineAtMs: number
+  hasFailed: boolean
+}
+
+/** A result without data. */
+export function plainResult(
+  outcome: RunResult['outcome'],
+  cause?: NonNullable<RunResult['detail']>['cause'],
+  retryAfterMs = 0
+): RunResult {
+  return { outcome, reason: '', data: Buffer.alloc(0), detail: cause && { cause, retryAfterMs } }
+}
+
+/**
+ * Decides which requests an instance runs: each one at most once while its result is kept
+ * (ADR 290). It does no I/O, so the SDK, HTTP endpoints and the simulation share it.
+ */
+export class HandlerRuns {
+  readonly #ports: RunPorts
+  readonly #users = new ServedUsers()
+  readonly #running = new Map<string, Running>()
+  readonly #runningOfUsers = new Tally()
+  #requests = 0
+  #failures = 0
+  #guests = 0
+  #guestAtMs = 0
+
+  constructor(ports: RunPorts) {
+    this.#ports = ports
+  }
+
+  /** The handlers that have not returned, also those whose deadline has passed. */
+  get running(): number {
+    return this.#running.size
+  }
+
+  /** When this number rises, the gateways need an offer at once. */
+  get guests(): number {
+    return this.#guests
+  }
+
+  /** Forgets old results, and returns the figures for an offer. */
+  report(): Omit<InstanceReport, 'hasAffinity' | 'peers'> {
+    const { concurrency } = this.#ports
+    const nowMs = this.#ports.nowMs()
+    this.#users.sweep(nowMs)
+    if (nowMs - this.#guestAtMs > handlerLimits.keepMs + handlerLimits.timeoutMs) this.#guests = 0
+    for (const run of this.#running.values()) if (nowMs >= run.deadlineAtMs) this.#failed(run)
+    const counts = { requests: this.#requests, failures: this.#failures, guests: this.#guests }
+    return { concurrency, running: this.running, ...counts }
+  }
+
+  /** Calls `reply` at most once. */
+  take(request: Handle, reply: Reply): void {
+    const result = this.#take(request, reply)
+    if (result !== undefined) reply(result)
+  }
+
+  /** Returns the result if no handler has to run for it. The data is parsed last. */
+  #take(request: Handle, reply: Reply): RunResult | undefined {
+    const { uid, name, mode, accepts } = request
+    const isKnown = this.#runningOfUsers.get(uid) > 0 || this.#users.has(uid)
+    if (accepts !== 'any' && !isKnown) return plainResult('stranger')
+    const isKeyed = mode === 'keyed'
+    const id = `${name} ${request.id}`
+    const runId = JSON.stringify([uid, isKeyed, id])
+    const earlier = this.#running.get(runId) ?? this.#users.find(uid, isKeyed, id)
+    const refusal = earlier === undefined ? this.#refusalOf(request) : undefined
+    if (refusal !== undefined) return refusal
+    const data = parsed(request.data)
+    if (data === undefined) return plainResult('malformed')
+    const nowMs = this.#ports.nowMs()
+    this.#users.touch(uid, nowMs)
+    // An application that retries a request may encode the same value in another way.
+    const content = isKeyed ? JSON.stringify(withSortedKeys(data)) : request.data
+    const digest = this.#ports.digestOf(content)
+    if (earlier !== undefined) {
+      if (earlier.digest !== digest) return plainResult('reused')
+      if ('result' in earlier) return earlier.result
+      if (earlier.replies.push(reply) > repliesMax) earlier.replies.shift()
+      return undefined
+    }
+    const deadlineAtMs = nowMs + request.timeoutMs
+    const run = { digest, replies: [reply], deadlineAtMs, hasFailed: false }
+    this.#running.set(runId, run)
+    this.#runningOfUsers.add(uid, 1)
+    this.#requests++
+    if (request.isGuest) {
+      this.#guests++
+      this.#guestAtMs = nowMs
+    }
+    this.#ports.run(request, data, result => {
+      this.#running.delete(runId)
+      this.#runningOfUsers.add(uid, -1)
+      const endMs = this.#ports.nowMs()
+      const isAnswer = result.outcome === 'done' || result.outcome === 'refused'
+      if (!isAnswer || endMs >= deadlineAtMs) this.#failed(run)
+      // A result with a cause says that the request may run again.
+      if (result.detail === undefined) this.#users.keep(uid, isKeyed, id, { digest, result }, endMs)
+      for (const waiting of run.replies) waiting(result)
+    })
+    return undefined
+  }
+
+  /** Why a request that the instance does not know may not begin. */
+  #refusalOf({ uid, mode, accepts }: Handle): RunResult | undefined {
+    if (accepts === 'knownRequest' || mode === 'recover') return plainResult('forgotten')
+    const { concurrency } = this.#ports
+    const share = (concurrency - this.running) * userRunsMax.shareOfFree
+    if (this.#runningOfUsers.get(uid) < Math.min(share, userRunsMax.count)) return undefined
+    return plainResult('busy', this.running >= concurrency * fullShare ? 'full' : 'user')
+  }
+
+  #failed(run: Running): void {
+    if (!run.hasFailed) this.#failures++
+    run.hasFailed = true
+  }
+}
+
+/** Undefined if the data would not arrive unchanged, or exceeds its limits. */
+function parsed(data: Buffer): unknown {
+  try {
+    return exactValue(data, dataShape)
+  } catch {
+    return undefined
+  }
+}

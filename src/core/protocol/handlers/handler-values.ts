@@ -1,0 +1,47 @@
+import { parseExactJson } from '#base/parse-json.ts'
+import { platformBytes } from '#base/platform-bytes.ts'
+import { admitJson, type ShapeLimits } from '../work/json-shape.ts'
+import { handlerLimits } from './handler-kinds.ts'
+
+/* The data of a request and the result of a handler arrive unchanged, or are refused. */
+
+/** Users choose the data, so its values are limited. A result comes from the operator's code. */
+export const dataShape: ShapeLimits = { values: handlerLimits.values, depth: handlerLimits.depth }
+export const resultShape: ShapeLimits = { ...dataShape, values: Number.POSITIVE_INFINITY }
+
+/**
+ * The JSON of a value; `null` for undefined. A property whose value is undefined is omitted.
+ * Throws a TypeError for a value that JSON would change, such as a Map, a Date or NaN.
+ */
+export function exactJson(value: unknown): string {
+  return JSON.stringify(value ?? null, function (this: Record<string, unknown>, key, converted) {
+    const given = this[key]
+    const isOmitted = given === undefined && !Array.isArray(this)
+    if (isOmitted || (given === converted && isJsonValue(given))) return converted
+    const type = typeof given === 'object' ? given?.constructor?.name : typeof given
+    const what = typeof given === 'number' ? given : `a value of the type ${type}`
+    throw new TypeError(`${what}${key && ` at ${JSON.stringify(key)}`} is not JSON`)
+  })
+}
+
+function isJsonValue(value: unknown): boolean {
+  if (typeof value !== 'object') {
+    return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)
+  }
+  if (value === null || Array.isArray(value)) return true
+  const prototype = Object.getPrototypeOf(value)
+  return prototype === null || Object.getPrototypeOf(prototype) === null
+}
+
+/**
+ * The value of JSON in UTF-8. Throws REQUEST_TOO_LARGE, and a SyntaxError for bytes that are not
+ * JSON or whose value would change: see `parseExactJson`.
+ */
+export function exactValue(bytes: Buffer, shape: ShapeLimits): unknown {
+  const text = platformBytes.decode(bytes, 0, bytes.length)
+  if (text.includes('\ufffd') && !platformBytes.isUtf8(bytes)) {
+    throw new SyntaxError('the text is not UTF-8')
+  }
+  admitJson(text, shape)
+  return parseExactJson(text)
+}

@@ -1,0 +1,82 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
+import { type GreyMatch, GreyRules } from '../grey-rules.ts'
+import type { GreyRule } from '../table.ts'
+
+/** What the choice depends on. All gateways know the same values of an instance. */
+export interface Candidate {
+  readonly instanceId: number
+  readonly startedAtMs: number
+  readonly version: string
+}
+
+/** For `sort`: the oldest instance first. */
+export const byAge = (a: Candidate, b: Candidate): number =>
+  a.startedAtMs - b.startedAtMs || a.instanceId - b.instanceId
+
+/** Chooses among the instances that offer one handler to one tenant (ADR 331). */
+export class InstanceChoice<T extends Candidate> {
+  /** The version for the users whom no rule selects. */
+  readonly usualVersion: string
+  /** Each list has the oldest instance first. */
+  readonly #byVersion = new Map<string, { readonly instance: T; readonly salt: number }[]>()
+  readonly #rules: GreyRules
+
+  /** @param usualVersion that of at least one of the instances. */
+  constructor(instances: readonly T[], grey: readonly GreyRule[], usualVersion: string) {
+    for (const instance of instances.toSorted(byAge)) {
+      const salt = extendHash(emptyHash, `${instance.instanceId}/`)
+      getOrInsert(this.#byVersion, instance.version, () => []).push({ instance, salt })
+    }
+    // A rule for the version of another service must not hide the rules for this one.
+    this.#rules = new GreyRules(grey.filter(({ version }) => this.#byVersion.has(version)))
+    this.usualVersion = usualVersion
+  }
+
+  /** The rule that selects the user for one of these versions. */
+  ruleOf(uid: string): GreyMatch | undefined {
+    return this.#rules.of(uid)
+  }
+
+  /**
+   * The instances of the user's version, by their hashes with the key (rendezvous hashing; Thaler
+   * and Ravishankar, 1998). The first one is the home of the key.
+   */
+  ranked(uid: string, key = uid): T[] {
+    return ranking(this.#hashed(this.ruleOf(uid)?.version ?? this.usualVersion, key))
+  }
+
+  /**
+   * The instances of all versions that may have been the home of a key before the last changes.
+   *
+   * A home had a higher hash than all older instances, and about ln n of n instances have this
+   * property. The second of a ranking was the home while the first one was cut off.
+   */
+  formerHomes(key: string): T[] {
+    return [...this.#byVersion.keys()].flatMap(version => {
+      const hashed = this.#hashed(version, key)
+      const found = new Set(ranking(hashed).slice(0, 2))
+      let highest = -1
+      for (const { instance, hash } of hashed) {
+        if (hash > highest) found.add(instance)
+        highest = Math.max(highest, hash)
+      }
+      return [...found]
+    })
+  }
+
+  #hashed(version: string, key: string): Hashed<T>[] {
+    return this.#byVersion
+      .get(version)!
+      .map(({ instance, salt }) => ({ instance, hash: hashValue(extendHash(salt, key)) }))
+  }
+}
+
+interface Hashed<T> {
+  readonly instance: T
+  readonly hash: number
+}
+
+function ranking<T>(hashed: readonly Hashed<T>[]): T[] {
+  return hashed.toSorted((a, b) => b.hash - a.hash).map(({ instance }) => instance)
+}

@@ -1,0 +1,90 @@
+import { Buckets } from '#base/collections/buckets.ts'
+import { type HandlerOutcome, handlerOutcomes } from '#protocol/handlers/handler-outcomes.ts'
+import type { StableVersion } from '#protocol/table/table.ts'
+import { poolIdOf } from '#protocol/table/table-rules.ts'
+
+/** The recent figures are those of the present period, and of the ones before it. */
+const recent = { periodMs: 10_000, periods: 3 } as const
+/** Combinations of tenant, handler and version. Above it, the least recently used one ends. */
+const seriesMax = 2_000
+
+/** Requests by their outcomes, and the latency of those that a handler has got. */
+export class Counts {
+  readonly outcomes = Object.fromEntries(handlerOutcomes.map(name => [name, 0])) as Record<
+    HandlerOutcome,
+    number
+  >
+  readonly latencyMs = new Buckets()
+}
+
+/** The requests to one version of one handler. Those that no instance has got have no version. */
+export class Series {
+  readonly labels: StableVersion
+  /** Since the start of the gateway. */
+  readonly total = new Counts()
+  usedAtMs: number
+  readonly #sinceMs: number
+  #periods: { readonly number: number; readonly counts: Counts }[] = []
+
+  constructor(labels: StableVersion, nowMs: number) {
+    this.labels = labels
+    this.usedAtMs = nowMs
+    this.#sinceMs = nowMs
+  }
+
+  add(outcome: HandlerOutcome, latencyMs: number | undefined, nowMs: number): void {
+    const number = Math.floor(nowMs / recent.periodMs)
+    if (this.#periods.at(-1)?.number !== number) {
+      this.#periods = [...this.#periods, { number, counts: new Counts() }].slice(-recent.periods)
+    }
+    for (const counts of [this.total, this.#periods.at(-1)!.counts]) {
+      counts.outcomes[outcome]++
+      if (latencyMs !== undefined) counts.latencyMs.observe(latencyMs)
+    }
+  }
+
+  /** The counts of the last 20 to 30 s, and the exact length of that time. */
+  recent(nowMs: number): { readonly counts: Counts; readonly forMs: number } {
+    const first = Math.floor(nowMs / recent.periodMs) - recent.periods + 1
+    const sum = new Counts()
+    for (const { number, counts } of this.#periods) {
+      if (number < first) continue
+      for (const name of handlerOutcomes) sum.outcomes[name] += counts.outcomes[name]
+      sum.latencyMs.add(counts.latencyMs.counts())
+    }
+    return { counts: sum, forMs: nowMs - Math.max(first * recent.periodMs, this.#sinceMs) }
+  }
+}
+
+/** The figures of a gateway. They do not depend on the connections of instances. */
+export class HandlerFigures {
+  readonly #series = new Map<string, Series>()
+
+  all(): Series[] {
+    return [...this.#series.values()]
+  }
+
+  has(labels: StableVersion): boolean {
+    return this.#series.has(idOf(labels))
+  }
+
+  /** Creates the series if necessary. */
+  of({ tenant, name, version }: StableVersion, nowMs: number): Series {
+    const labels = { tenant, name, version }
+    let series = this.#series.get(idOf(labels))
+    if (series === undefined) {
+      if (this.#series.size >= seriesMax) this.#removeOldest()
+      series = new Series(labels, nowMs)
+      this.#series.set(idOf(labels), series)
+    }
+    series.usedAtMs = nowMs
+    return series
+  }
+
+  #removeOldest(): void {
+    const oldest = this.all().reduce((a, b) => (b.usedAtMs < a.usedAtMs ? b : a))
+    this.#series.delete(idOf(oldest.labels))
+  }
+}
+
+const idOf = (labels: StableVersion): string => `${poolIdOf(labels)} ${labels.version}`

@@ -1,0 +1,157 @@
+import { Tally } from '#base/collections/tally.ts'
+import type { EndpointId } from '#protocol/endpoint.ts'
+import type { InstanceReport } from '#protocol/handlers/handler-runs.ts'
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import type { ApiKey } from '#protocol/table/api-keys.ts'
+
+/** After this time without a packet, new requests avoid an instance. */
+const quietMs = 2_000
+/**
+ * An instance is ejected after this many failures in a row, if they are of this many users. Each
+ * further ejection without a success in between lasts twice as long (Envoy's outlier detection).
+ */
+const ejection = { failures: 5, users: 3, firstMs: 10_000, longestMs: 80_000 } as const
+/** Requests of one instance that are remembered after their deadlines. */
+const overdueMax = 64
+
+/** From the best to the worst. An instance gets a request only if no better one has room. */
+export const instanceStates = ['up', 'full', 'ejected', 'silent'] as const
+
+/** A request that an instance has got. */
+export interface SentRequest {
+  readonly uid: string
+  readonly name: string
+  /** Undefined for a request without a key. */
+  readonly key: string | undefined
+  readonly sentAtMs: number
+}
+
+interface Admission {
+  readonly endpoint: EndpointId
+  /** Undefined for the holder of an operator's certificate, and for an HTTP endpoint. */
+  readonly key: ApiKey | undefined
+  readonly tenant: string
+  readonly nowMs: number
+}
+
+/** A process or an HTTP endpoint that runs handlers, as one gateway knows it. */
+export class HandlerInstance {
+  readonly endpoint: EndpointId
+  readonly key: ApiKey | undefined
+  /** Empty if it serves all users. */
+  readonly tenant: string
+  readonly instance: string
+  readonly instanceId: number
+  readonly startedAtMs: number
+  readonly version: string
+  readonly names: readonly string[]
+  readonly admittedAtMs: number
+  /** The instances of its service, as it knew them when it came to this gateway. */
+  readonly peers: number
+  isStopping: boolean
+  /** From its last offer. Undefined for an instance of version 2.1. */
+  report: InstanceReport | undefined
+  /** Rises when the instance may have got the result of a user whom it did not know. */
+  guestEpoch = 0
+  heardAtMs: number
+  /** Requests of this gateway without an answer, and the size of their data. */
+  pending = 0
+  pendingBytes = 0
+  readonly pendingOfUsers = new Tally()
+  /** Requests that have missed their deadlines since its last packet. One of them may block it. */
+  overdue: SentRequest[] = []
+  /** Of this gateway since the admission. `failures`: requests whose outcome is unknown. */
+  requests = 0
+  failures = 0
+  /** The next offer may have left before a guest arrived. */
+  #offersUntilGuest = 0
+  #failuresInRow = 0
+  readonly #failedUsers = new Set<string>()
+  #ejectedUntilMs = 0
+  #ejections = 0
+
+  constructor(offer: PayloadOf<'OFFER'>, { endpoint, key, tenant, nowMs }: Admission) {
+    this.endpoint = endpoint
+    this.key = key
+    this.tenant = tenant
+    this.instance = offer.instance
+    this.instanceId = offer.instanceId
+    this.startedAtMs = offer.startedAtMs
+    this.version = offer.version
+    this.names = [...new Set(offer.names)]
+    this.isStopping = offer.isStopping
+    this.report = offer.report
+    this.peers = offer.report?.peers ?? 0
+    this.admittedAtMs = nowMs
+    this.heardAtMs = nowMs
+  }
+
+  /** The handlers that it runs for all gateways, as far as this gateway knows. */
+  get running(): number {
+    return this.report?.running ?? this.pending
+  }
+
+  stateAt(nowMs: number): (typeof instanceStates)[number] {
+    if (nowMs - this.heardAtMs > quietMs) return 'silent'
+    if (nowMs < this.#ejectedUntilMs) return 'ejected'
+    return this.report !== undefined && this.running >= this.report.concurrency ? 'full' : 'up'
+  }
+
+  /** Takes what a repeated offer can change. */
+  renew({ isStopping, report }: PayloadOf<'OFFER'>, nowMs: number): void {
+    if (report?.guests !== this.report?.guests) this.guestEpoch++
+    if (this.#offersUntilGuest > 0) this.#offersUntilGuest--
+    this.isStopping ||= isStopping
+    this.report = report
+    this.heard(nowMs)
+  }
+
+  /** This gateway has sent it a guest, which its next offer will show. */
+  tookGuest(): void {
+    this.guestEpoch++
+    this.#offersUntilGuest = 2
+  }
+
+  /** Whether it may have the results of requests whose home is another instance. */
+  get hasGuests(): boolean {
+    return this.#offersUntilGuest > 0 || (this.report?.guests ?? 0) > 0
+  }
+
+  heard(nowMs: number): void {
+    this.heardAtMs = nowMs
+    if (this.overdue.length > 0) this.overdue = []
+  }
+
+  missedDeadline(request: SentRequest): void {
+    if (this.overdue.length < overdueMax) this.overdue.push(request)
+  }
+
+  /** Whether the instance has not answered a request of this user. */
+  owes(uid: string): boolean {
+    return this.pendingOfUsers.get(uid) > 0 || this.overdue.some(request => request.uid === uid)
+  }
+
+  succeeded(): void {
+    this.#ejections = 0
+    this.#endRow()
+  }
+
+  /** Returns true if this failure ejects the instance. */
+  failed(uid: string, nowMs: number): boolean {
+    if (nowMs < this.#ejectedUntilMs) return false
+    if (this.#failedUsers.size < ejection.users) this.#failedUsers.add(uid)
+    this.#failuresInRow++
+    if (this.#failuresInRow < ejection.failures || this.#failedUsers.size < ejection.users) {
+      return false
+    }
+    const forMs = Math.min(ejection.firstMs * 2 ** this.#ejections++, ejection.longestMs)
+    this.#ejectedUntilMs = nowMs + forMs
+    this.#endRow()
+    return true
+  }
+
+  #endRow(): void {
+    if (this.#failuresInRow > 0) this.#failedUsers.clear()
+    this.#failuresInRow = 0
+  }
+}

@@ -1,0 +1,116 @@
+import { handlerLimits } from '#protocol/handlers/handler-kinds.ts'
+import { InstanceChoice } from '#protocol/table/handlers/instance-choice.ts'
+import type { GreyRule } from '#protocol/table/table.ts'
+import { type HandlerInstance, instanceStates } from './handler-instance.ts'
+
+/** A gateway waits at most this long for the instances that return to it one by one. */
+const learningMs = 3_000
+
+export interface PoolMembers {
+  /** Empty for the instances that serve all users. */
+  readonly tenant: string
+  readonly name: string
+  readonly serving: readonly HandlerInstance[]
+  readonly stopping: readonly HandlerInstance[]
+  /** The rules for the versions of `serving`. */
+  readonly grey: readonly GreyRule[]
+  /** For the users whom no rule selects. Empty if no instance serves. */
+  readonly version: string
+}
+
+/** A request, as far as its instance depends on it. */
+export interface Routed {
+  readonly uid: string
+  /** Undefined for a request without a key. */
+  readonly key: string | undefined
+}
+
+/** The instances that offer one handler to one tenant, or to all users, until they change. */
+export class Pool {
+  readonly members: PoolMembers
+  /** Differs for all pools of a gateway. */
+  readonly serial: number
+  readonly #choice: InstanceChoice<HandlerInstance> | undefined
+  readonly #hasAffinity: boolean
+  readonly #changedAtMs: number
+  readonly #learnsUntilMs: number
+
+  constructor(members: PoolMembers, serial: number, nowMs: number) {
+    const { serving, stopping, grey, version } = members
+    this.members = members
+    this.serial = serial
+    this.#choice = serving.length > 0 ? new InstanceChoice(serving, grey, version) : undefined
+    this.#hasAffinity = serving.some(({ report }) => report?.hasAffinity !== false)
+    this.#changedAtMs = nowMs
+    const all = [...serving, ...stopping]
+    const isComplete = all.every(({ peers }) => peers <= all.length)
+    const firstAtMs = Math.min(...all.map(({ admittedAtMs }) => admittedAtMs))
+    this.#learnsUntilMs = isComplete ? Number.NEGATIVE_INFINITY : firstAtMs + learningMs
+  }
+
+  get isServing(): boolean {
+    return this.#choice !== undefined
+  }
+
+  /** Whether these members would give each request the same instance. */
+  equals({ serving, stopping, grey, version }: PoolMembers): boolean {
+    const own = this.members
+    const isSame = (a: readonly unknown[], b: readonly unknown[]): boolean =>
+      a.length === b.length && a.every((one, i) => one === b[i])
+    return (
+      isSame(own.serving, serving) &&
+      isSame(own.stopping, stopping) &&
+      own.version === version &&
+      JSON.stringify(own.grey) === JSON.stringify(grey)
+    )
+  }
+
+  /**
+   * Whether all its instances have just come to this gateway, and know of further ones. That
+   * happens after a start, a pause or a partition of the gateway.
+   */
+  isLearning(nowMs: number): boolean {
+    return nowMs < this.#learnsUntilMs
+  }
+
+  /** Whether a former home may still have results. */
+  isNew(nowMs: number): boolean {
+    return nowMs - this.#changedAtMs < handlerLimits.keepMs + handlerLimits.timeoutMs
+  }
+
+  /** The instances of the user's version, without regard to their health. The first is the home. */
+  ranked(request: Routed): HandlerInstance[] {
+    const ranked = this.#choice?.ranked(request.uid, this.#keyOf(request)) ?? []
+    if (this.#hasAffinity || request.key !== undefined) return ranked
+    // Among equally loaded instances, the one that has answered last is the last choice.
+    const loadOf = (one: HandlerInstance): number => Math.max(one.pending, one.running)
+    return ranked.sort((a, b) => loadOf(a) - loadOf(b) || a.heardAtMs - b.heardAtMs)
+  }
+
+  /** The `ranked` instances in the order in which they are tried. */
+  candidates(request: Routed, ranked: HandlerInstance[], nowMs: number): HandlerInstance[] {
+    // The request of this user may be the cause of the silence, and must not reach a second one.
+    const blocked = ranked.find(one => one.stateAt(nowMs) === 'silent' && one.owes(request.uid))
+    if (blocked !== undefined) return [blocked]
+    const rankOf = (one: HandlerInstance): number => instanceStates.indexOf(one.stateAt(nowMs))
+    // An instance of version 2.1 could not tell the gateways that it has the result of a guest.
+    return ranked
+      .filter((one, i) => i === 0 || request.key === undefined || one.report !== undefined)
+      .sort((a, b) => rankOf(a) - rankOf(b))
+  }
+
+  /**
+   * The instances besides the home that may know a request with a key.
+   * @param hasMoved whether the home may have changed recently.
+   */
+  holders(request: Routed, hasMoved: boolean): HandlerInstance[] {
+    const { serving, stopping } = this.members
+    const formerHomes = hasMoved ? this.#choice?.formerHomes(this.#keyOf(request)) : undefined
+    const hosts = serving.filter(({ hasGuests }) => hasGuests)
+    return [...stopping, ...(formerHomes ?? []), ...hosts]
+  }
+
+  #keyOf({ uid, key }: Routed): string {
+    return this.#hasAffinity ? uid : `${uid} ${key}`
+  }
+}

@@ -1,0 +1,117 @@
+import { arbitersOf } from '#protocol/announcer.ts'
+import { packet } from '#protocol/packets/packet.ts'
+import type { RoleEnv } from '#protocol/role.ts'
+import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
+import { byAge } from '#protocol/table/handlers/instance-choice.ts'
+import { type StableChange, stableChangesMax } from '#protocol/table/handlers/stable-changes.ts'
+import type { StableVersion } from '#protocol/table/table.ts'
+import { poolIdOf, validStableVersion } from '#protocol/table/table-rules.ts'
+import type { HandlerInstance } from './handler-instance.ts'
+import type { Pool } from './pool.ts'
+
+/** A stable version whose instances were lost has this time to return. */
+const returnMs = 60_000
+
+/** Numbers in a version are compared by their values: 1.9 precedes 1.10. */
+const sortable = (version: string): string =>
+  `${version.replaceAll(/\d+/g, digits => digits.padStart(32, '0'))} ${version}`
+
+/**
+ * Chooses the version for the users whom no rule selects, and tells the arbiters when the routing
+ * table lacks it (ADR 332). All maps have the ids of pools as keys.
+ */
+export class StableWatch {
+  readonly #env: RoleEnv
+  #stored = new Map<string, StableVersion>()
+  /** The stored versions of which no instance serves here, and since when. */
+  #absences = new Map<string, { readonly version: string; readonly sinceMs: number }>()
+  /** The stored versions whose last instance has begun to drain. */
+  readonly #drained = new Map<string, string>()
+
+  constructor(env: RoleEnv) {
+    this.#env = env
+    this.onTable()
+  }
+
+  get stored(): ReadonlyMap<string, StableVersion> {
+    return this.#stored
+  }
+
+  onTable(): void {
+    const entries = this.#env.table().table?.stableVersions ?? []
+    this.#stored = new Map(entries.map(entry => [poolIdOf(entry), entry]))
+  }
+
+  /** The instance has begun to drain. */
+  stopping({ tenant, names, version }: HandlerInstance): void {
+    for (const name of names) {
+      const id = poolIdOf({ tenant, name })
+      if (this.#stored.get(id)?.version === version) this.#drained.set(id, version)
+    }
+  }
+
+  /**
+   * The stored version if it runs. Otherwise the users stay at their version, or go to the oldest
+   * instance, but to the version of a rule only if no other runs. Empty without instances.
+   * @param present the last result for this pool.
+   */
+  versionOf(id: string, serving: readonly HandlerInstance[], present = ''): string {
+    const { table } = this.#env.table()
+    const versions = serving.toSorted(byAge).map(({ version }) => version)
+    const stored = this.#stored.get(id)?.version ?? ''
+    if (versions.includes(stored)) return stored
+    // Gateways of version 2.1 may still run, and they choose the lowest version.
+    if (!hasLevel(table, featureLevels.stableVersions)) {
+      versions.sort((a, b) => (sortable(a) < sortable(b) ? -1 : 1))
+    } else if (versions.includes(present)) versions.unshift(present)
+    return versions.find(version => !this.#hasRule(version)) ?? versions[0] ?? ''
+  }
+
+  /** Whether this gateway agrees that the version `from` is replaced. */
+  hasEnded(change: StableChange, pools: ReadonlyMap<string, Pool>): boolean {
+    const id = poolIdOf(change)
+    const absence = this.#absences.get(id)
+    if (absence === undefined || absence.version !== change.from) return false
+    if (pools.get(id)?.members.version === change.from) return false
+    return this.#drained.get(id) === change.from || this.#env.nowMs() - absence.sinceMs >= returnMs
+  }
+
+  /** Notes which stored versions do not run, and reports the changes that the table needs. */
+  check(pools: ReadonlyMap<string, Pool>): void {
+    const view = this.#env.table()
+    if (!hasLevel(view.table, featureLevels.stableVersions)) return
+    const nowMs = this.#env.nowMs()
+    this.#noteAbsences(pools, nowMs)
+    const changes: StableChange[] = []
+    for (const [id, pool] of pools) {
+      const { tenant, name, version } = pool.members
+      const from = this.#stored.get(id)?.version ?? ''
+      if (from === version || pool.isLearning(nowMs)) continue
+      const change = { tenant, name, from, to: version }
+      const isDue = from === '' ? !this.#hasRule(version) : this.hasEnded(change, pools)
+      if (isDue && validStableVersion(pool.members)) changes.push(change)
+    }
+    if (changes.length === 0) return
+    for (const arbiter of arbitersOf(view, [])) {
+      const report = { changes: changes.slice(0, stableChangesMax) }
+      this.#env.send(arbiter, packet('STABLE_REPORT', report))
+    }
+  }
+
+  #noteAbsences(pools: ReadonlyMap<string, Pool>, nowMs: number): void {
+    const before = this.#absences
+    this.#absences = new Map()
+    for (const [id, { version }] of this.#stored) {
+      if (pools.get(id)?.members.version === version) continue
+      const known = before.get(id)
+      this.#absences.set(id, known?.version === version ? known : { version, sinceMs: nowMs })
+    }
+    for (const [id, version] of this.#drained) {
+      if (this.#absences.get(id)?.version !== version) this.#drained.delete(id)
+    }
+  }
+
+  #hasRule(version: string): boolean {
+    return this.#env.table().table?.grey.some(rule => rule.version === version) === true
+  }
+}

@@ -1,0 +1,89 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import type { Clock } from '@ringset/core/base/ports.ts'
+import { handlersScope } from '@ringset/core/protocol/table/api-keys.ts'
+import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
+import { outlineOf } from '@ringset/core/protocol/table/handlers/outline.ts'
+import { encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
+import { hashOfApiKey } from '../clients/token.ts'
+import type { Principal } from '../tls/credential.ts'
+import type { PeerLink } from './peer-link.ts'
+import type { SendContext } from './peer-process.ts'
+
+/** The links of one key at a node, and the share of all accepted links that keys may have. */
+const keyLinksMax = { ofKey: 512, share: 1 / 2 } as const
+
+/** The links of the instances that have an API key instead of a certificate (ADR 334). */
+export class KeyLinks {
+  /** With it, a link carries the outline of the routing table instead of the table. */
+  readonly context: SendContext
+  readonly #network: SendContext
+  readonly #clock: Clock
+  readonly #links = new Set<PeerLink>()
+
+  constructor(network: SendContext, clock: Clock) {
+    const outlines = createTableKeeper()
+    this.#network = network
+    this.#clock = clock
+    const { limits, metrics, nodeId, bootId } = network
+    this.context = {
+      limits,
+      metrics,
+      nodeId,
+      bootId,
+      carry: 'stamp',
+      announced: () => network.announced(),
+      nowMs: () => network.nowMs(),
+      lagMs: () => network.lagMs(),
+      get keeper() {
+        const { table, epoch } = network.keeper.view()
+        if (table && epoch > outlines.view().epoch) outlines.adopt(encodeTable(outlineOf(table)))
+        return outlines
+      }
+    }
+  }
+
+  /** Throws API_KEY_INVALID, API_KEY_EXPIRED, SCOPE_MISSING, NO_TABLE and OVERLOADED. */
+  open(key: string, create: (peer: Principal) => PeerLink): PeerLink {
+    const hash = hashOfApiKey(key)
+    const refusal = this.#refusalOf(hash)
+    if (refusal !== undefined) throw refusal
+    const ofKey = [...this.#links].filter(({ peer }) => peer?.name === hash).length
+    const all = this.#network.limits.acceptedLinks * keyLinksMax.share
+    if (ofKey >= keyLinksMax.ofKey || this.#links.size >= all) {
+      throw new RingsetError('OVERLOADED', 'too many instances are connected')
+    }
+    const link = create({ role: 'instance', name: hash })
+    this.#links.add(link)
+    return link
+  }
+
+  closed(link: PeerLink): void {
+    this.#links.delete(link)
+  }
+
+  /** Closes the links whose keys would be refused now. */
+  sweep(): void {
+    const refusals = new Map<string, RingsetError | undefined>()
+    for (const link of this.#links) {
+      const hash = link.peer!.name
+      if (!refusals.has(hash)) refusals.set(hash, this.#refusalOf(hash))
+      const refusal = refusals.get(hash)
+      if (refusal !== undefined) link.fail(refusal.code)
+    }
+  }
+
+  #refusalOf(hash: string): RingsetError | undefined {
+    const { table } = this.#network.keeper.view()
+    if (table === undefined) return new RingsetError('NO_TABLE')
+    const key = table.apiKeys?.find(key => key.hash === hash)
+    if (key === undefined) return new RingsetError('API_KEY_INVALID')
+    if (key.expiresAtMs !== 0 && this.#clock.wallMs() >= key.expiresAtMs) {
+      return new RingsetError('API_KEY_EXPIRED')
+    }
+    if (key.scopes.some(scope => scope.split(':')[0] === handlersScope)) return undefined
+    return new RingsetError(
+      'SCOPE_MISSING',
+      'an instance needs the scope handlers or handlers:NAME'
+    )
+  }
+}

@@ -1,0 +1,99 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import type { HandlerOutcome } from '@ringset/core/protocol/handlers/handler-outcomes.ts'
+import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
+import { handlerFigureViews, handlerViews } from '@ringset/server/services/control/handler-views.ts'
+import type { HandlerFigureView } from '@ringset/server/services/control/service-views.ts'
+import { type Finding, fail, orOk, warn } from '../finding.ts'
+
+const check = 'handlers'
+/** A handler is impaired from this number and this share of its recent requests. */
+const errorsMin = { count: 5, share: 0.05 } as const
+const failures: readonly HandlerOutcome[] = ['failed', 'timeout', 'lost']
+
+export interface HandlerProblem {
+  readonly kind: 'gone' | 'failing' | 'saturated'
+  /** The handler, with its tenant and version if they matter. */
+  readonly subject: string
+  readonly text: string
+  /** False for a handler without instances that no user has called recently. */
+  readonly hasErrors: boolean
+}
+
+export const handlerRemedies = {
+  gone: 'start its instances. If the handler is retired: ringset grey forget NAME',
+  failing:
+    'read the logs of its instances. If a new version fails: ringset grey undo. The gateways log `handler_user_paused` for a user who crashes instances',
+  saturated: 'start more instances, raise their `concurrency`, or find what makes them slow'
+} as const
+
+const sum = (rows: readonly HandlerFigureView[], outcomes?: readonly string[]): number =>
+  rows
+    .flatMap(row => Object.entries(row.outcomes))
+    .reduce((total, [name, count]) => total + (outcomes?.includes(name) === false ? 0 : count), 0)
+
+/** The handlers that are gone, failing or saturated, by what the gateways have seen in 30 s. */
+export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
+  const all = handlerFigureViews(sample).filter(({ name }) => name !== '')
+  const serviceOf = ({ name, tenant }: HandlerFigureView) => `${tenant} ${name.split('.')[0]}`
+  const running = new Set(all.filter(({ instances }) => instances > 0).map(serviceOf))
+  const subjectOf = ({ name, tenant }: HandlerFigureView) => name + (tenant && ` of ${tenant}`)
+  return [...new Set(all.map(subjectOf))].flatMap((subject): HandlerProblem[] => {
+    const rows = all.filter(row => subjectOf(row) === subject)
+    const unserved = sum(rows, ['unavailable'])
+    if (rows.every(({ instances }) => instances === 0)) {
+      // A service that runs has only dropped this name, unless its users still call it.
+      const isMissed = rows.some(({ isStable }) => isStable) && !running.has(serviceOf(rows[0]!))
+      const refused = unserved > 0 ? `, and ${counted(unserved, 'request')} found none` : ''
+      const text = `handler ${subject} has no instance${refused}`
+      return isMissed || unserved > 0
+        ? [{ kind: 'gone', subject, text, hasErrors: unserved > 0 }]
+        : []
+    }
+    return [
+      ...impairment('gone', subject, rows, ['unavailable'], 'found no instance in their set'),
+      ...impairment('saturated', subject, rows, ['overloaded'], 'found no room'),
+      ...rows.flatMap(row => {
+        const what = 'failed, were lost or missed their deadline'
+        return impairment('failing', `${subject} ${row.version}`.trim(), [row], failures, what)
+      })
+    ]
+  })
+}
+
+function impairment(
+  kind: HandlerProblem['kind'],
+  subject: string,
+  rows: readonly HandlerFigureView[],
+  outcomes: readonly HandlerOutcome[],
+  what: string
+): HandlerProblem[] {
+  const errors = sum(rows, outcomes)
+  // A user above a limit can make any number of requests, which must not hide the errors.
+  const requests = sum(rows) - sum(rows, ['limited'])
+  if (errors < Math.max(errorsMin.count, requests * errorsMin.share)) return []
+  const text = `handler ${subject}: ${errors} of ${requests} requests in the last 30 s ${what}`
+  return [{ kind, subject, text, hasErrors: true }]
+}
+
+const instanceTexts = {
+  full: ['runs as many handlers as it may', 'look for handlers that hang, and restart it'],
+  ejected: ['is ejected, because its requests fail', 'read its log'],
+  silent: ['does not respond', 'look for a handler that blocks it, and for a frozen machine']
+} as const
+
+/** No finding in a cluster without handlers. */
+export function handlerChecks(sample: ClusterSample): Finding[] {
+  const instances = handlerViews(sample)
+  const found = [
+    ...handlerProblems(sample).map(({ kind, text, hasErrors }) =>
+      (hasErrors ? fail : warn)(check, text, handlerRemedies[kind])
+    ),
+    ...instances.flatMap(({ instance, state }) => {
+      if (state === 'up' || state === 'draining') return []
+      const [text, remedy] = instanceTexts[state]
+      return [warn(check, `instance ${instance} ${text}; others get its users`, remedy)]
+    })
+  ]
+  if (instances.length === 0) return found
+  return orOk(found, check, `${counted(instances.length, 'instance')}, all healthy`)
+}

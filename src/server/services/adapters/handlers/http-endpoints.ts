@@ -1,0 +1,105 @@
+import { createHash } from 'node:crypto'
+import type { Log } from '@ringset/core/base/ports.ts'
+import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
+import { type HandlerRuns, offerMs } from '@ringset/core/protocol/handlers/handler-runs.ts'
+import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
+import { answer, type Packet } from '@ringset/core/protocol/packets/packet.ts'
+import { HttpClient, PublicHttpClient } from '@ringset/net/http-client.ts'
+import { createRuns } from '@ringset/sdk/backend/handlers/handler-runner.ts'
+import type { HandlerEndpoint } from '#config/schema/handlers-schema.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import { HttpHandler } from './http-handler.ts'
+
+/** What the endpoints do to their gateway. Each call is an input of that role. */
+export interface GatewayPorts {
+  offer(from: EndpointId, offer: PayloadOf<'OFFER'>, tenant: string): void
+  deliver(from: EndpointId, sent: Packet): void
+  remove(from: EndpointId): void
+}
+
+interface Served {
+  readonly config: HandlerEndpoint
+  readonly instanceId: number
+  /** The order of the list stands for the age, and is the same at all gateways. */
+  readonly position: number
+  readonly handler: HttpHandler
+  readonly runs: HandlerRuns
+  isStopping: boolean
+}
+
+/** Makes each HTTP endpoint of the configuration an instance of one gateway (ADR 335). */
+export class HttpEndpoints {
+  readonly #config: ClusterConfig
+  readonly #trustedHosts: ReadonlySet<string>
+  readonly #gateway: GatewayPorts
+  readonly #log: Log
+  readonly #served = new Map<EndpointId, Served>()
+  readonly #timer: NodeJS.Timeout
+
+  /**
+   * @param config the configuration in force, which changes in place.
+   * @param file that of the file. Administrators of the console cannot change it.
+   */
+  constructor(config: ClusterConfig, file: ClusterConfig, gateway: GatewayPorts, log: Log) {
+    this.#config = config
+    this.#trustedHosts = new Set(file.handlers.endpoints.map(({ url }) => new URL(url!).hostname))
+    this.#gateway = gateway
+    this.#log = log
+    this.#timer = setInterval(() => this.#offer(), offerMs)
+  }
+
+  /** Takes a packet of the gateway. False if the endpoint does not exist. */
+  send(to: EndpointId, sent: Packet): boolean {
+    const served = this.#served.get(to)
+    if (served === undefined || sent.kind !== 'HANDLE') return false
+    // A role must not get an input while it sends.
+    queueMicrotask(() =>
+      served.runs.take(sent.payload, result =>
+        this.#gateway.deliver(to, answer(sent, 'HANDLE_OK', result))
+      )
+    )
+    return true
+  }
+
+  close(): void {
+    clearInterval(this.#timer)
+    for (const { handler } of this.#served.values()) handler.close()
+  }
+
+  /** An endpoint that is down, changed or removed stays an instance until its requests end. */
+  #offer(): void {
+    const listed = this.#config.handlers.endpoints.map((config, i) => this.#servedOf(config, i))
+    for (const [from, served] of this.#served) {
+      const { config, instanceId, position, handler, runs } = served
+      const wasStopping = served.isStopping
+      served.isStopping = !listed.includes(served)
+      if (!served.isStopping) handler.check()
+      const isOver = wasStopping && served.isStopping && runs.running === 0
+      const isBack = wasStopping && !served.isStopping
+      if (isOver || isBack || (!handler.isUp && runs.running === 0)) this.#gateway.remove(from)
+      else {
+        const { id: instance, version, names, affinity: hasAffinity, tenant = '' } = config
+        const report = { ...runs.report(), hasAffinity, peers: 0 }
+        const identity = { instance, instanceId, startedAtMs: position, version, names, key: '' }
+        this.#gateway.offer(from, { ...identity, isStopping: served.isStopping, report }, tenant)
+      }
+      if (!isOver) continue
+      handler.close()
+      this.#served.delete(from)
+    }
+  }
+
+  #servedOf(config: HandlerEndpoint, position: number): Served {
+    const instanceId = createHash('sha256').update(JSON.stringify(config)).digest().readUIntBE(0, 6)
+    const from = `endpoint/${instanceId}`
+    const known = this.#served.get(from)
+    if (known !== undefined) return known
+    const isTrusted = this.#trustedHosts.has(new URL(config.url!).hostname)
+    const client = isTrusted ? new HttpClient() : new PublicHttpClient(this.#config.outbound)
+    const handler = new HttpHandler(config, client, this.#log)
+    const runs = createRuns(config.concurrency, request => handler.run(request))
+    const served = { config, instanceId, position, handler, runs, isStopping: false }
+    this.#served.set(from, served)
+    return served
+  }
+}

@@ -1,0 +1,221 @@
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { counted } from '@ringset/core/base/counted.ts'
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { silentLog } from '@ringset/core/base/ports.ts'
+import { pause, waitUntil } from '@ringset/core/base/wait.ts'
+import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import { GreyOperator } from '@ringset/operations/operators/grey-operator.ts'
+import type { BasicClient } from '@ringset/sdk/client/api.ts'
+import { createClient } from '@ringset/sdk/client/node/node.ts'
+import { gatewayAddresses, routerAddresses } from '../../traffic/addresses.ts'
+import { closeAll, Driver } from '../../traffic/driver.ts'
+import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
+import { usersOfEachSet } from '../../traffic/user-names.ts'
+import type { Arena } from '../cluster/arena.ts'
+import { drillFolder } from '../cluster/dead-drills.ts'
+import { examplesMax, isTemporary, type ReportCheck } from '../report/report-checks.ts'
+import { handlersLog } from '../report/report-folder.ts'
+import type { ProgramFault } from './program-faults.ts'
+import { ProgramProcess } from './program-process.ts'
+import { sampleCommand } from './sample-instance.ts'
+
+interface HandlerDrillOptions {
+  /** Starts one instance. Default: the drill's own. */
+  readonly command: string | undefined
+  readonly perSecond: number
+  readonly faults: readonly ProgramFault[]
+  readonly onEvent: (event: string) => void
+  readonly history: HistoryRecorder
+  readonly arena: Arena
+  readonly reportDirectory: string | undefined
+  readonly signal: AbortSignal
+}
+
+interface Instance {
+  readonly process: ProgramProcess
+  isReady: boolean
+}
+
+const instanceCount = 3
+const usersPerSet = 8
+const startMs = 60_000
+/** The pause between two faults of instances. */
+const calmMs = 2_000
+/** One freeze is shorter than the default of `handlers.silenceMs`, and one is longer. */
+const plan = [
+  ['kill', 500],
+  ['freeze', 2_500],
+  ['freeze', 7_000]
+] as const
+const endMs = 20_000
+
+/** Instances of handlers in a drill, and requests to them: see docs/operate/your-program.md. */
+export class HandlerDrill {
+  readonly #options: HandlerDrillOptions
+  readonly #folder = drillFolder()
+  readonly #driver = new Driver()
+  readonly #instances: Instance[] = []
+  readonly #outcomes = new Map<string, number>()
+  readonly #wrong: string[] = []
+  #clients: BasicClient[] = []
+  /** From the first `ready` line. */
+  #handler: { readonly name: string; readonly data: object } | undefined
+  #faults: Promise<void> | undefined
+  #counts = { kill: 0, freeze: 0, starts: 0, requests: 0 }
+
+  constructor(options: HandlerDrillOptions) {
+    this.#options = options
+  }
+
+  /** Resolves when all instances are ready, and the requests have begun. Throws USAGE. */
+  async start(): Promise<void> {
+    const { arena, perSecond, reportDirectory, signal } = this.#options
+    writeFileSync(join(this.#folder, 'credential'), arena.credential, { mode: 0o600 })
+    mkdirSync(reportDirectory ?? this.#folder, { recursive: true })
+    writeFileSync(this.#logFile, '')
+    for (let i = 0; i < instanceCount; i++) this.#spawn(i)
+    const table = compileTable(await arena.cluster.control.any(node => node.table()))
+    const uids = usersOfEachSet(table, `${arena.prefix}caller-`, usersPerSet).flat()
+    arena.changes.begin(uids.map(id => ({ kind: 'user', id })))
+    const addresses = [...gatewayAddresses(arena.cluster.config).keys()]
+    this.#clients = uids.map(uid =>
+      createClient({ uid, token: arena.token(uid), addresses, log: silentLog })
+    )
+    await Promise.all(this.#clients.map(client => client.connect({ timeoutMs: startMs })))
+    const isOver = () => this.#isReady || this.#instances.some(({ process }) => process.exit)
+    await waitUntil(isOver, { timeoutMs: startMs, intervalMs: 50, signal })
+    const late = this.#instances.find(({ isReady }) => !isReady)?.process
+    if (late !== undefined && !signal.aborted) {
+      const reason = late.uncaught ?? late.lastErrors.at(-1) ?? 'it has not printed `ready NAME`'
+      throw new RingsetError('USAGE', `an instance of the handlers does not start: ${reason}`)
+    }
+    if (signal.aborted) return
+    this.#driver.pace(perSecond, () => this.#requestTwice())
+    this.#faults = this.#injectFaults()
+  }
+
+  /** Ends the faults and the load. Then the service must answer each user. */
+  async finish(): Promise<void> {
+    await Promise.all([this.#driver.end(), this.#faults])
+    const { signal } = this.#options
+    await waitUntil(() => this.#isReady, { timeoutMs: startMs, intervalMs: 50, signal })
+  }
+
+  /** Call it when the cluster has recovered. The history has the runs of the handlers. */
+  async checks(): Promise<ReportCheck[]> {
+    const { kill, freeze, requests } = this.#counts
+    const outcomes = [...this.#outcomes].map(([code, count]) => `${count} ${code}`).join(', ')
+    // A user may be paused for a minute after the loss of two instances.
+    const last = await Promise.all(this.#clients.map((one, i) => this.#request(one, `k-last${i}`)))
+    const unserved = last.filter(code => code !== 'ok' && code !== 'RATE_LIMITED')
+    const faults = `the instances had ${counted(kill, 'kill')} and ${counted(freeze, 'freeze')}`
+    const exits = this.#instances.flatMap(({ process: { exit, uncaught = '' } }) =>
+      exit ? [`an instance has ended by itself with ${exit.status} ${uncaught}`.trim()] : []
+    )
+    const wrong = [...exits, ...this.#wrong]
+    const late = unserved.map(code => `after the recovery, a request has ended with ${code}`)
+    return [
+      {
+        name: 'program-handlers',
+        ok: wrong.length + late.length === 0,
+        detail: `${counted(requests, 'request')} with their retries: ${outcomes}; ${faults}`,
+        examples: [...wrong, ...late].slice(0, examplesMax),
+        timeLimit: wrong.length === 0 && late.length > 0
+      }
+    ]
+  }
+
+  async close(): Promise<void> {
+    const { arena, command, signal } = this.#options
+    void this.#driver.end()
+    await Promise.all([closeAll(this.#clients), this.#faults])
+    await Promise.all(this.#instances.map(({ process }) => process.end(endMs, signal)))
+    rmSync(this.#folder, { recursive: true, force: true })
+    if (!arena.lasting || command !== undefined || this.#handler === undefined) return
+    // The cluster would report that the handler is gone. An older one has not stored it.
+    const entry = { tenant: '', name: this.#handler.name, version: '' }
+    await new GreyOperator(arena.cluster.control).setStable([entry]).catch(() => {})
+  }
+
+  get #isReady(): boolean {
+    return this.#instances.every(({ isReady }) => isReady)
+  }
+
+  get #logFile(): string {
+    return handlersLog(this.#options.reportDirectory ?? this.#folder)
+  }
+
+  #spawn(index: number): void {
+    const { arena, history, command = sampleCommand('ringset-drill.echo') } = this.#options
+    const name = `drill-${index + 1}`
+    const start = `${name}#${++this.#counts.starts}`
+    const env = {
+      ...process.env,
+      RINGSET_ROUTERS: routerAddresses(arena.cluster.config).join(','),
+      RINGSET_CREDENTIAL: join(this.#folder, 'credential'),
+      RINGSET_INSTANCE: name
+    }
+    const onLine = (line: string): void => {
+      const [, word, subject = '', rest = ''] = /^(ready|ran) (\S+) ?(.*)$/.exec(line) ?? []
+      if (word === 'ran')
+        history.add(start, 'ok', 'handler.run', subject, { hasKey: subject[0] === 'k' })
+      if (word !== 'ready') return
+      this.#handler ??= { name: subject, data: parseJson<object>(rest) ?? {} }
+      instance.isReady = true
+    }
+    const files = { logFile: this.#logFile, pipeFile: join(this.#folder, name) }
+    const instance = {
+      process: new ProgramProcess({ command, env, onLine, ...files }),
+      isReady: false
+    }
+    this.#instances[index] = instance
+  }
+
+  /** One instance at a time has a fault, so the faults of the cluster meet a running service. */
+  async #injectFaults(): Promise<void> {
+    const { faults, onEvent } = this.#options
+    const { signal } = this.#driver
+    const chosen = plan.filter(([fault]) => faults.includes(fault))
+    for (let turn = 0; chosen.length > 0; turn++) {
+      await waitUntil(() => this.#isReady, { intervalMs: 100, signal })
+      await pause(calmMs, signal)
+      const [fault, forMs] = chosen[turn % chosen.length]!
+      const index = turn % instanceCount
+      const { process } = this.#instances[index]!
+      if (signal.aborted || process.exit !== undefined) return
+      this.#counts[fault]++
+      onEvent(`${fault} instance drill-${index + 1} for ${forMs / 1_000} s`)
+      if (fault === 'kill') await process.crash()
+      else process.freeze(true)
+      await pause(forMs, signal)
+      if (fault === 'kill') this.#spawn(index)
+      else process.freeze(false)
+    }
+  }
+
+  /** Every second request has a key, which is sent again as after a crash of the application. */
+  async #requestTwice(): Promise<void> {
+    const number = ++this.#counts.requests
+    const client = this.#clients[(number >> 1) % this.#clients.length]!
+    const id = `${number % 2 === 0 ? 'k' : 'n'}${number}`
+    if ((await this.#request(client, id)) !== 'ok' || id[0] !== 'k') return
+    await pause(calmMs, this.#driver.signal)
+    await this.#request(client, id)
+  }
+
+  /** Resolves with `ok`, or the code of the error. A refusal is an answer of the service. */
+  async #request(client: BasicClient, id: string): Promise<string> {
+    const { name, data } = this.#handler!
+    const code = await client.request(name, { ...data, id }, id[0] === 'k' ? { key: id } : {}).then(
+      () => 'ok',
+      ({ code }: RingsetError) => (code === 'HANDLER_REFUSED' ? 'ok' : code)
+    )
+    this.#outcomes.set(code, (this.#outcomes.get(code) ?? 0) + 1)
+    if (!isTemporary(code) && code !== 'HANDLER_CRASHED' && this.#wrong.length < examplesMax) {
+      this.#wrong.push(`request ${id} of ${client.uid} has ended with ${code}`)
+    }
+    return code
+  }
+}
