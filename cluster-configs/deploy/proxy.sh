@@ -27,7 +27,7 @@ for name in {{names}}; do
   fi
   echo "the name $name is unknown" >&2
   [ -s "$last" ] && place="$(cat "$last"):\2" || place=127.0.0.1:1
-  sed -i -E "s#(server |proxy_pass https://)$(echo "$name" | sed 's/\./\\./g'):([0-9]+)#\1$place#" "$draft"
+  sed -i -E "s#(server )$(echo "$name" | sed 's/\./\\./g'):([0-9]+)#\1$place#" "$draft"
 done
 
 # With ACME, this certificate serves until the first one is issued.

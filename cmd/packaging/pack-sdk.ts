@@ -4,10 +4,11 @@
  */
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { build } from 'esbuild'
+import { build, type Plugin } from 'esbuild'
 import { listedLibraries, writeContents } from './contents/contents.ts'
 import { librariesOf, sourcesOf } from './contents/libraries.ts'
 
@@ -39,6 +40,33 @@ function declarations(path: string, found = new Set<string>()): Set<string> {
   return found
 }
 
+/**
+ * Turns each `require` that a library leaves in the bundle into an import. `createRequire` would
+ * need `import.meta.url`, which is empty when an application bundles the SDK as CommonJS.
+ */
+const withoutRequire: Plugin = {
+  name: 'without-require',
+  setup(plugin) {
+    plugin.onResolve({ filter: /^(bufferutil|utf-8-validate)$/ }, ({ path }) => {
+      return { path, namespace: 'optional' }
+    })
+    plugin.onResolve({ filter: /^[\w:/]+$/ }, ({ path, kind, namespace }) => {
+      if (kind !== 'require-call' || !isBuiltin(path)) return undefined
+      const name = path.replace(/^node:/, '')
+      return { path: name, namespace: namespace === 'required' ? 'imported' : 'required' }
+    })
+    const contents = {
+      // The library for WebSocket works without its native add-ons.
+      optional: (name: string) => `throw new Error('${name} is not part of the SDK')`,
+      required: (name: string) => `module.exports = require('${name}').default`,
+      imported: (name: string) => `export { default } from 'node:${name}'`
+    }
+    for (const [namespace, of] of Object.entries(contents)) {
+      plugin.onLoad({ filter: /./, namespace }, ({ path }) => ({ contents: of(path) }))
+    }
+  }
+}
+
 async function bundle(folder: string): Promise<void> {
   const common = {
     absWorkingDir: dist,
@@ -50,15 +78,12 @@ async function bundle(folder: string): Promise<void> {
   const [backend, client, browser, calls] = Object.values(entries).map(path => `./${path}.js`)
   // Both parts share the class of their errors.
   const node = { backend: backend!, client: client! }
-  // The library for WebSocket loads the modules of Node with `require`.
-  const js =
-    "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);"
   const forNode = await build({
     ...common,
     entryPoints: node,
     platform: 'node',
     splitting: true,
-    banner: { js }
+    plugins: [withoutRequire]
   })
   const forBrowsers = await build({
     ...common,

@@ -1,6 +1,6 @@
 import { type ClientRequest, Agent as HttpAgent, request as httpRequest } from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from 'node:https'
-import { isIP } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { hostPort, isLoopback } from '@ringset/core/base/host-port.ts'
@@ -49,7 +49,16 @@ function covers(entry: string, url: URL): boolean {
 export class HttpConnections {
   readonly #http = new HttpAgent(agentOptions)
   readonly #https = new HttpsAgent(agentOptions)
+  readonly #keepsProxy: boolean
   #tunnels: TunnelAgent | undefined
+
+  /**
+   * @param keepsProxy whether plain requests share their connections to the proxy. Some proxies
+   * close one after each answer and do not announce it, so the caller must be able to retry.
+   */
+  constructor(keepsProxy = false) {
+    this.#keepsProxy = keepsProxy
+  }
 
   /** @param address the proxy connects to this IP address, and does not look up the name. */
   request(url: URL, options: RequestOptions, address?: string): ClientRequest {
@@ -63,11 +72,10 @@ export class HttpConnections {
       return httpsRequest(target, { ...options, headers, agent: this.#tunnels })
     }
     const path = target.origin + url.pathname + url.search
-    // Some proxies close the connection after each answer, and do not announce it.
     const forwarded = {
       ...options,
       ...toProxy(proxy, headers),
-      agent: false,
+      ...(!this.#keepsProxy && { agent: false }),
       path,
       auth: userOf(url)
     }
@@ -111,15 +119,29 @@ export class TunnelAgent extends HttpsAgent {
     options: RequestOptions,
     done?: (error: Error | null, socket: Duplex) => void
   ): undefined {
-    const proxy = this.#proxy
-    const path = hostPort(options.host!, Number(options.port))
+    openTunnel(this.#proxy, options.host!, Number(options.port)).then(
+      socket => done!(null, connect({ ...(options as ConnectionOptions), socket })),
+      error => done!(error, undefined as never)
+    )
+  }
+}
+
+/** Connects through a proxy by CONNECT. Rejects with an error that names the proxy. */
+export function openTunnel(
+  proxy: URL,
+  host: string,
+  port: number,
+  timeoutMs = tunnelTimeoutMs
+): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    const path = hostPort(host, port)
     const send = proxy.protocol === 'https:' ? httpsRequest : httpRequest
     const tunnel = { ...toProxy(proxy, { host: path }), method: 'CONNECT', path, agent: false }
     const request = send(proxy.origin, tunnel)
-    const timer = setTimeout(() => request.destroy(new Error('no answer')), tunnelTimeoutMs)
+    const timer = setTimeout(() => request.destroy(new Error('no answer')), timeoutMs)
     const fail = (why: string): void => {
       clearTimeout(timer)
-      done!(new Error(`the proxy ${proxy.host} has failed: ${why}`), undefined as never)
+      reject(new Error(`the proxy ${proxy.host} has failed: ${why}`))
     }
     request.on('error', ({ message }) => fail(message))
     request.on('connect', ({ statusCode }, socket) => {
@@ -128,8 +150,8 @@ export class TunnelAgent extends HttpsAgent {
         return fail(`status ${statusCode}`)
       }
       clearTimeout(timer)
-      done!(null, connect({ ...(options as ConnectionOptions), socket }))
+      resolve(socket)
     })
     request.end()
-  }
+  })
 }

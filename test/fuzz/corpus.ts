@@ -23,6 +23,9 @@ interface PortCorpus {
 
 const gateway = { tls: 'optional', hasProxyProtocol: true } as const
 
+/** The `wsPort` of a second gateway. It forwards each request of long polling to the first. */
+export const forwardingPort = 'nodes[].roles[second transfer].wsPort'
+
 /** The exchanges of each port, by the field of the configuration that opens it. */
 export const corpus: Readonly<Record<string, PortCorpus>> = {
   'nodes[].peerPort': { tls: 'always', exchanges: peerExchanges },
@@ -30,6 +33,7 @@ export const corpus: Readonly<Record<string, PortCorpus>> = {
   'nodes[].monitorPort': { tls: 'never', exchanges: monitorExchanges },
   'nodes[].roles[transfer].tcpPort': { ...gateway, exchanges: gatewayExchanges.tcp },
   'nodes[].roles[transfer].wsPort': { ...gateway, exchanges: gatewayExchanges.ws },
+  [forwardingPort]: { ...gateway, exchanges: gatewayExchanges.forwarded },
   'nodes[].roles[transfer].mqttPort': { ...gateway, exchanges: mqttExchanges },
   'nodes[].roles[transfer].relayPort': { tls: 'always', exchanges: relayLinkExchanges },
   'nodes[].roles[api].httpPort': { tls: 'optional', exchanges: apiExchanges },

@@ -2,6 +2,7 @@ import { type DescMethod, fromJson, type JsonValue, toBinary } from '@bufbuild/p
 import { frameVersion } from '@ringset/core/protocol/packets/frame.ts'
 import { type KindName, kinds, requestsWith } from '@ringset/core/protocol/packets/kinds.ts'
 import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { linkCodes, linkFrame } from '@ringset/net/clients/polling-links.ts'
 import { encodeClient } from '@ringset/net/relay/link-protocol.ts'
 import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
@@ -9,6 +10,8 @@ import { grpcPathOf } from '@ringset/net/rpc/plain.ts'
 import { forwardProtocol, keyProtocol, protocols } from '@ringset/net/tls/tls-dial.ts'
 import {
   encodePollingRequest,
+  exchangeFields,
+  pollingHeader,
   pollingOperations
 } from '@ringset/net/transports/polling-protocol.ts'
 import { generate, type Packet as MqttPacket } from 'mqtt-packet'
@@ -97,7 +100,9 @@ function webSocketMessages({ mutator }: Scene, frames: readonly Message[]): Mess
   const path = mutator.or('/', ['/?compress=zlib', '/?refusal=frame', '/?%'])
   const messages = frames.map(bytes => {
     if (bytes instanceof RegExp) return bytes
-    const at = mutator.below(bytes.length)
+    // A placeholder is replaced only if it is in one fragment.
+    const tokenAt = bytes.indexOf(placeholders.token)
+    const at = mutator.below(tokenAt < 0 ? bytes.length : tokenAt)
     const control = webSocketFrame(mutator.or(9, [0, 1, 3, 8, 10]), mutator.noise(mutator.below(5)))
     if (mutator.chance(0.7)) return webSocketFrame(2, bytes)
     const first = webSocketFrame(2, bytes.subarray(0, at), false)
@@ -115,37 +120,68 @@ function overWebSocket(greet: Greeting): Exchanges {
   return { ...Object.fromEntries(wrapped), 'other requests': anyMethod(['/', '/a?b']) }
 }
 
-function poll(mutator: Mutator, name: keyof typeof pollingOperations, at = 0, data?: Buffer) {
+type PollingOperation = keyof typeof pollingOperations
+
+function poll(mutator: Mutator, name: PollingOperation, at = 0, ...data: Uint8Array[]): Buffer {
   const secret = Buffer.from(placeholders.polling)
   const head = { operation: pollingOperations[name], secret, offset: mutator.value(at, true) }
-  const body = Buffer.from(encodePollingRequest(head, data ? [data] : []))
-  return request(mutator, 'POST', '/', [], mutator.bytes(body, 0.5))
+  return mutator.bytes(Buffer.from(encodePollingRequest(head, data)), 0.5)
 }
+
+/** @param wrap puts the bytes of one request into the protocol of the port. */
+function pollingSession(
+  scene: Scene,
+  waiting: 'receive' | 'exchange',
+  wrap: (bytes: Buffer) => Buffer
+): Message[] {
+  const { mutator } = scene
+  let offset = 0
+  const wait = () => {
+    const fields = exchangeFields(mutator.value(offset, true), mutator.chance(0.5))
+    const rest = [fields, ...(mutator.mutates(3) ? [mutator.noise(40)] : [])]
+    return wrap(poll(mutator, waiting, 0, ...(waiting === 'exchange' ? rest : [])))
+  }
+  const sends = session(scene).flatMap(bytes => {
+    if (bytes instanceof RegExp) return [wait(), bytes]
+    offset += bytes.length
+    const operation = mutator.or<PollingOperation>('send', ['close', 'receive', 'exchange'])
+    return [wrap(poll(mutator, operation, offset - bytes.length, bytes))]
+  })
+  return [...sends, ...mutator.some(3, wait)]
+}
+
+const byPost = (mutator: Mutator) => (bytes: Buffer) => request(mutator, 'POST', '/', [], bytes)
+const byGet = (mutator: Mutator) => (bytes: Buffer) =>
+  request(mutator, 'GET', '/?poll=1', [`${pollingHeader}: ${bytes.toString('hex')}`])
 
 const polling: Exchanges = {
   'the start of long polling': {
-    messages: ({ mutator }) => [request(mutator, 'OPTIONS', '/'), poll(mutator, 'open')],
+    messages: ({ mutator }) => [
+      request(mutator, 'OPTIONS', '/'),
+      byPost(mutator)(poll(mutator, 'open'))
+    ],
     answer: ok
   },
   'a session by long polling': {
-    messages: scene => {
-      const { mutator } = scene
-      let offset = 0
-      const sends = session(scene).flatMap(bytes => {
-        if (bytes instanceof RegExp) return [poll(mutator, 'receive'), bytes]
-        offset += bytes.length
-        const operation = mutator.or('send', ['close', 'receive'] as const)
-        return [poll(mutator, operation, offset - bytes.length, bytes)]
-      })
-      return [...sends, ...mutator.some(3, () => poll(mutator, 'receive'))]
-    },
+    messages: scene => pollingSession(scene, 'receive', byPost(scene.mutator)),
     answer: frameOfKind('CONNECTED')
+  },
+  'a session by long polling with GET': {
+    messages: scene => pollingSession(scene, 'exchange', byGet(scene.mutator))
+  },
+  'an upgrade after long polling': {
+    messages: scene => [
+      request(scene.mutator, 'OPTIONS', '/'),
+      ok,
+      ...Object.values(overWebSocket(direct))[0]!.messages(scene)
+    ]
   }
 }
 
 export const gatewayExchanges = {
   tcp: overTcp(direct),
-  ws: { ...overWebSocket(direct), ...polling }
+  ws: { ...overWebSocket(direct), ...polling },
+  forwarded: polling
 }
 export const relayExchanges = { tcp: overTcp(relayed), ws: overWebSocket(relayed) }
 
@@ -339,6 +375,19 @@ export const peerExchanges: Exchanges = {
   'a forwarded client': {
     tls: { protocol: forwardProtocol, holder: 'backend' },
     messages: scene => [Buffer.from('client\tt1\n'), ...session(scene)]
+  },
+  'forwarded requests of long polling': {
+    tls: { protocol: forwardProtocol, holder: 'node' },
+    messages: scene => {
+      const { mutator } = scene
+      let id = 0
+      const inFrame = (bytes: Buffer) => {
+        const code = mutator.or<number>(linkCodes.request, [linkCodes.cancel, linkCodes.held, 200])
+        return linkFrame(mutator.or(++id, [1]), code, bytes)
+      }
+      return [Buffer.from('polling\tt1\n'), ...pollingSession(scene, 'receive', inFrame)]
+    },
+    answer: frameOfKind('CONNECTED')
   }
 }
 

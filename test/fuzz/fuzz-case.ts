@@ -3,7 +3,7 @@ import type { ConnectionOptions } from 'node:tls'
 import { HostileClient } from '../contract/hostile-client.ts'
 
 /** The certificate that a client shows at a port with mutual TLS. */
-export type Holder = 'admin' | 'backend' | 'relay'
+export type Holder = 'admin' | 'backend' | 'node' | 'relay'
 
 export interface TlsStart {
   readonly protocol?: string

@@ -32,6 +32,9 @@ const edges = ['edge', 'edge-1', 'edge-2', 'edge-3', 'edge-4']
 /** The name of the gateway for the clients of relays. It has no port that differs between runs. */
 const gatewayAddressOf = (isEncrypted: boolean) => `${isEncrypted ? 'tls' : 'tcp'}://a.invalid:1`
 
+/** A GET of long polling has its request in this form. */
+const inHex = (text: string) => Buffer.from(text, 'latin1').toString('hex')
+
 /** One node with all roles and all ports, and one relay. */
 function configOf(ports: ReadonlyMap<string, number>, isEncrypted: boolean): ClusterConfigInput {
   const fieldsOf = (prefix: string) => {
@@ -44,11 +47,15 @@ function configOf(ports: ReadonlyMap<string, number>, isEncrypted: boolean): Clu
     tcpAddress: gatewayAddressOf(isEncrypted),
     ...fieldsOf('nodes[].roles[transfer]')
   }
+  // With another scheme, a first gateway that is short of CPU time redirects no bystander to it.
+  const wsAddress = `${isEncrypted ? 'ws' : 'wss'}://a.invalid:2`
+  const second = { wsAddress, ...fieldsOf('nodes[].roles[second transfer]') }
   const roles = [
     { role: 'arbiter', replica: 1 },
     { role: 'router', set: 's1', replica: 1 },
     { role: 'logic', id: 'l1', set: 's1' },
     { role: 'transfer', id: 't1', set: 's1', ...gateway },
+    { role: 'transfer', id: 't2', set: 's1', ...second },
     { role: 'api', id: 'api1', ...fieldsOf('nodes[].roles[api]') },
     { role: 'entry', id: 'e1', ...fieldsOf('nodes[].roles[entry]') }
   ]
@@ -144,7 +151,7 @@ export class FuzzTarget implements Access, CorpusContext {
 
   async fill(text: string, uid: string): Promise<string> {
     const secrets = new Map(this.#secrets).set(placeholders.token, this.#token(uid))
-    if (text.includes(placeholders.polling)) {
+    if (text.includes(placeholders.polling) || text.includes(inHex(placeholders.polling))) {
       const open = Buffer.alloc(pollingHeadBytes).fill(1, 0, 1)
       const opened = await this.#fetch('nodes[].roles[transfer].wsPort', '/', open).catch(
         () => open
@@ -152,7 +159,9 @@ export class FuzzTarget implements Access, CorpusContext {
       secrets.set(placeholders.polling, opened.toString('latin1', 0, secretBytes))
     }
     let filled = text
-    for (const [mark, secret] of secrets) filled = filled.replaceAll(mark, () => secret)
+    for (const [mark, secret] of secrets) {
+      filled = filled.replaceAll(mark, () => secret).replaceAll(inHex(mark), inHex(secret))
+    }
     return filled
   }
 
@@ -212,6 +221,8 @@ export class FuzzTarget implements Access, CorpusContext {
       this.#contexts.set(name, createSecureContext({ cert: pem, key: pem }))
     this.#contexts.set(undefined, createSecureContext())
     add('admin', this.#cluster.credential)
+    const ofNode = await pki.issue({ role: 'node', name: 'n2', hosts: ['127.0.0.1'] }, 1)
+    add('node', readFileSync(ofNode.path, 'utf8'))
     for (const name of ['backend', ...edges]) {
       const { path } = await pki.issue({ role: name === 'backend' ? name : 'relay', name }, 1)
       add(name, readFileSync(path, 'utf8'))

@@ -141,7 +141,11 @@ it('ringset and nginx accept their configurations in the chart', () => {
   for (const { id, roles } of config!.nodes) {
     for (const role of roles.filter(role => role.role === 'transfer')) {
       const path = new URL(role.wsAddress!).pathname
-      expect(nginx).toContain(`location = ${path} { proxy_pass https://${id}:${role.wsPort}; }`)
+      const name = `gateway_${role.id}`
+      expect(nginx).toContain(`location = ${path} { proxy_pass https://${name}; }`)
+      expect(nginx).toContain(
+        `upstream ${name} {\n    server ${id}:${role.wsPort};\n    keepalive `
+      )
       expect(nginx).toContain(`server ${id}:${role.mqttPort};`)
       expect(role.mqttAddress).toBe('mqtts://chat.example.com:8883')
     }

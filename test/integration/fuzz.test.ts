@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { resolve } from 'node:path'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { expect, it } from 'vitest'
-import { corpus, randomCase } from '../fuzz/corpus.ts'
+import { corpus, forwardingPort, randomCase } from '../fuzz/corpus.ts'
 import { FuzzTarget } from '../fuzz/fuzz-target.ts'
 import { Fuzzer } from '../fuzz/fuzzer.ts'
 import { causeOfCrash, keep, readKept, regressions, repeated } from '../fuzz/kept-cases.ts'
@@ -21,7 +21,7 @@ const shortRounds = replayFile === undefined ? 4 : 0
 it('each port of the configuration has a corpus, with an exchange for the bystander', () => {
   const field = /(?<=^\| `)(nodes|cluster\.relays)\[\]\S*Port(?=`)/gm
   const configurable = readText('docs/reference/configuration.md').match(field)!
-  expect(Object.keys(corpus).sort()).toEqual(configurable.sort())
+  expect(Object.keys(corpus).sort()).toEqual([...configurable, forwardingPort].sort())
   for (const { exchanges } of Object.values(corpus)) {
     expect(Object.values(exchanges).some(({ answer }) => answer)).toBe(true)
   }

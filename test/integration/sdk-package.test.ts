@@ -1,10 +1,13 @@
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFile, execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { bundlers } from '../support/bundlers.ts'
+import { ClientPages } from '../support/client-page.ts'
 import { checkedContents, librariesNamedIn } from '../support/contents.ts'
 import { isLongRun } from '../support/sample.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -26,6 +29,34 @@ for await (const message of bob.messages()) {
 }
 const overWebSocket = await connect({ uid: 'bob', token, addresses: [web] })
 await Promise.all([bob.close(), overWebSocket.close(), logic.close()])
+`
+
+/** Sends a message by each transport, and resolves with what the client says about them. */
+const sendByEach = `
+import { connect } from 'ringset-sdk/client'
+
+async function sendByEach(token, ways) {
+  const used = []
+  for (const [address, polling] of ways) {
+    const ann = await connect({ uid: 'ann', token, addresses: [address], polling, store: false })
+    await ann.send({ to: 'cy' }, { text: 'hello' })
+    used.push(ann.isPolling ? 'polling' : ann.gateway.split(':')[0])
+    await ann.close()
+  }
+  return used
+}
+`
+
+const bundledBackEnd = `${sendByEach}
+import { LogicClient } from 'ringset-sdk'
+
+const { token, ways, ...options } = JSON.parse(process.argv.at(-1))
+sendByEach(token, ways).then(async used => {
+  const logic = new LogicClient(options)
+  await logic.append({ uid: 'shop', to: 'cy', body: 'hello' })
+  await logic.close()
+  console.log(used.join())
+})
 `
 
 /** What a developer writes, with the strictest settings. */
@@ -95,6 +126,55 @@ it('the package of the SDK needs no other package', async () => {
   })
   expect(done.stderr).toBe('')
   expect(done.stdout).toBe('shop hello true\n')
+})
+
+function waysOf(platform: 'node' | 'browser'): string[][] {
+  const [web] = cluster.gateways(undefined, true)
+  const byWeb = ['never', 'always'].map(polling => [web!, polling])
+  return platform === 'node' ? [[cluster.gateways()[0]!, 'never'], ...byWeb] : byWeb
+}
+
+const backEndJobs = [
+  ['esbuild', 'cjs'],
+  ['Vite', 'esm'],
+  ['webpack', 'cjs'],
+  ['esbuild', 'esm'],
+  ['Rollup', 'cjs']
+] as const
+
+it.for(backEndJobs.slice(0, isLongRun ? undefined : 3))(
+  'a back end that %s has bundled as %s uses each transport',
+  async ([tool, format]) => {
+    const output = `node-${tool}.${format === 'cjs' ? 'cjs' : 'mjs'}`
+    writeFileSync(join(folder, 'back-end.js'), bundledBackEnd)
+    await bundlers[tool]({ folder, source: 'back-end.js', output, platform: 'node', format })
+    expect(readFileSync(join(folder, output), 'utf8')).not.toMatch(/["']ringset-sdk(\/client)?["']/)
+    const { credentialFile } = dataFolder(cluster.directory)
+    const given = { token: cluster.token('ann'), ways: waysOf('node'), credentialFile }
+    const words = [output, JSON.stringify({ ...given, addresses: [cluster.peerAddress('s1-a')] })]
+    const done = await promisify(execFile)(process.execPath, words, {
+      cwd: folder,
+      timeout: 60_000
+    })
+    expect(done).toEqual({ stdout: 'tcp,ws,polling\n', stderr: '' })
+  }
+)
+
+it('a page that each tool has bundled uses each transport', async () => {
+  const pages = await ClientPages.start()
+  onTestFinished(() => pages.close())
+  const profile = await pages.profile()
+  writeFileSync(join(folder, 'page.js'), `${sendByEach}\nglobalThis.sendByEach = sendByEach`)
+  const tools = ['esbuild', 'Vite', 'Rollup', 'webpack'] as const
+  for (const tool of tools.slice(0, isLongRun ? undefined : 2)) {
+    const output = `page-${tool}.js`
+    await bundlers[tool]({ folder, source: 'page.js', output, platform: 'browser', format: 'esm' })
+    const page = await pages.open(profile)
+    await page.addScriptTag({ path: join(folder, output), type: 'module' })
+    await page.waitForFunction('globalThis.sendByEach !== undefined')
+    const given = JSON.stringify([cluster.token('ann'), waysOf('browser')])
+    expect(await page.evaluate(`sendByEach(...${given})`), tool).toEqual(['ws', 'polling'])
+  }
 })
 
 it('the package lists the libraries that it bundles, with their notices', async () => {

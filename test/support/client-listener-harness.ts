@@ -5,6 +5,7 @@ import { Certificate } from '@ringset/net/certificate.ts'
 import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
 import type { ClientLimits } from '@ringset/net/clients/client-limits.ts'
 import { ClientListener, type Translate } from '@ringset/net/clients/client-listener.ts'
+import type { PollingPeers } from '@ringset/net/clients/polling-links.ts'
 import type { LinkFaults } from '@ringset/net/faults/link-faults.ts'
 import { certificateFiles } from './certificates.ts'
 import { realClock } from './peer-network-harness.ts'
@@ -27,6 +28,7 @@ export interface ListenerTestOptions {
   readonly faults?: LinkFaults
   readonly clock?: Clock
   readonly pages?: AllowedPages
+  readonly peers?: PollingPeers
   readonly certificate?: Certificate
   /** Opens the ports for MQTT. */
   readonly translate?: Translate
@@ -46,6 +48,7 @@ export async function startListener(options: ListenerTestOptions = {}): Promise<
     limits: options.limits,
     faults: options.faults,
     pages: options.pages,
+    peers: options.peers,
     log: silentLog,
     metrics: {
       ...noMetrics,

@@ -12,6 +12,19 @@ import * as sdk from '/client.js'
 Object.assign(globalThis, { sdk })
 </script>`
 
+/** The bundle of `ringset/client`. As `iife`, it puts its exports into the global `sdk`. */
+export async function clientScript(format: 'esm' | 'iife' = 'iife'): Promise<string> {
+  const { outputFiles } = await build({
+    entryPoints: [entry],
+    bundle: true,
+    format,
+    ...(format === 'iife' && { globalName: 'sdk' }),
+    platform: 'browser',
+    write: false
+  })
+  return outputFiles[0]!.text
+}
+
 /** Chromium, and a server for an empty page with the client. */
 export class ClientPages {
   readonly #browser: Browser
@@ -25,17 +38,11 @@ export class ClientPages {
   }
 
   static async start(): Promise<ClientPages> {
-    const { outputFiles } = await build({
-      entryPoints: [entry],
-      bundle: true,
-      format: 'esm',
-      platform: 'browser',
-      write: false
-    })
+    const script = await clientScript('esm')
     const server = createServer(({ url }, response) => {
       const isScript = url === '/client.js'
       response.setHeader('content-type', isScript ? 'text/javascript' : 'text/html')
-      response.end(isScript ? outputFiles[0]!.text : html)
+      response.end(isScript ? script : html)
     })
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
     return new ClientPages(await launchBrowser(), server)

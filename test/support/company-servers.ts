@@ -1,8 +1,9 @@
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
+import { certificateFiles } from './certificates.ts'
 import { programPath } from './programs.ts'
 import { ServerProcess } from './receivers.ts'
 
@@ -33,6 +34,88 @@ export class Tinyproxy extends TcpServer {
     return spawn(programPath('Tinyproxy'), ['-d', '-c', this.file('conf', text)], {
       stdio: 'ignore'
     })
+  }
+}
+
+/** Debian's `squid`. Only it resolves `chat.test`, to loopback. */
+export class Squid extends TcpServer {
+  readonly #rules: (port: number) => string
+
+  /** @param rules with `http_port` and `http_access`. */
+  constructor(rules: (port: number) => string) {
+    super()
+    this.#rules = rules
+    // As root, Squid changes its user.
+    chmodSync(this.directory, 0o777)
+  }
+
+  get url(): string {
+    return `http://127.0.0.1:${this.port}`
+  }
+
+  /** The method, the URL and the status of each finished request. */
+  get log(): string {
+    return readFileSync(join(this.directory, 'log'), 'utf8')
+  }
+
+  protected spawn(): ChildProcess {
+    const text = `${this.#rules(this.port)}
+      hosts_file ${this.file('hosts', '127.0.0.1 chat.test\n')}
+      dns_nameservers 127.0.0.1
+      visible_hostname proxy.test
+      pid_filename none
+      cache_log /dev/null
+      logformat short %rm %ru %>Hs
+      access_log stdio:${this.directory}/log short
+      pinger_enable off
+      max_filedescriptors 4096
+      shutdown_lifetime 0 seconds\n`
+    // The name separates the shared memory of several instances.
+    const words = ['-N', '-n', `ringset${this.port}`, '-f', this.file('conf', text)]
+    return spawn(programPath('Squid'), words, { stdio: 'ignore', cwd: this.directory })
+  }
+
+  /** SIGKILL would leave its shared memory. */
+  override kill(): Promise<void> {
+    return super.kill('SIGTERM')
+  }
+}
+
+/** The nginx of `deploy init` for one machine, with the ports and the authority of a test. */
+export class DeployedNginx extends TcpServer {
+  /**
+   * @param program `dist/bin/ringset.js` of any build.
+   * @param ports the used port for each one of the deployment, also for 443.
+   */
+  constructor(program: string, ports: Readonly<Record<number, number>>, trustFile: string) {
+    super()
+    this.port = ports[443]!
+    const folder = join(this.directory, 'deploy')
+    const options = ['--hosts', '10.0.0.1', '--public-url', 'https://chat.example.com', '--no-mqtt']
+    execFileSync(process.execPath, [program, 'deploy', 'init', folder, ...options], {
+      stdio: 'pipe'
+    })
+    const { certificate, key } = certificateFiles('first')
+    const config = readFileSync(join(folder, 'machines/10.0.0.1/proxy/nginx.conf'), 'utf8')
+      .replace(/^include .*|^ *listen \[::\].*/gm, '')
+      .replace('listen 443', `listen 127.0.0.1:${this.port}`)
+      .replace(/worker_processes \w+/, 'worker_processes 2')
+      .replaceAll('/tmp/', `${this.directory}/`)
+      .replaceAll(/10\.0\.0\.1:(\d+)/g, (_, port) => `127.0.0.1:${ports[port] ?? 1}`)
+      .replace(' certificate.pem', ` ${certificate}`)
+      .replace(' key.pem', ` ${key}`)
+      .replace(' ca.pem', ` ${trustFile}`)
+    this.file('nginx.conf', (process.getuid?.() === 0 ? 'user root;\n' : '') + config)
+  }
+
+  protected spawn(): ChildProcess {
+    const words = ['-g', 'daemon off;', '-e', 'stderr', '-c', join(this.directory, 'nginx.conf')]
+    return spawn(programPath('nginx'), words, { stdio: 'ignore' })
+  }
+
+  /** SIGKILL would leave the workers. */
+  override kill(): Promise<void> {
+    return super.kill('SIGTERM')
   }
 }
 

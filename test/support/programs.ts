@@ -219,6 +219,13 @@ const programs = {
     aptPackage: 'tinyproxy-bin',
     macInstall: 'brew install tinyproxy'
   },
+  Squid: {
+    executables: ['squid'],
+    folders: ['/usr/sbin'],
+    variable: 'RINGSET_SQUID',
+    aptPackage: 'squid',
+    macInstall: 'brew install squid'
+  },
   aiosmtpd: {
     executables: ['aiosmtpd'],
     variable: 'RINGSET_AIOSMTPD',

@@ -2,6 +2,7 @@ import type { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Frame } from '@ringset/core/protocol/packets/frame.ts'
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
+import type { PollingTransport } from '../transports/polling-transport.ts'
 import type { Transport } from '../transports/transport.ts'
 import type { ClientOrigin } from './client-origins.ts'
 import type { PacedLink } from './client-pacer.ts'
@@ -34,6 +35,8 @@ export class ClientLink implements StreamOwner, PacedLink {
   sinceMs: number
   /** Undefined when the connection is closed, or was refused. */
   origin: ClientOrigin | undefined
+  /** Defined if the client uses long polling. Fault injection may wrap `stream.transport`. */
+  polling: PollingTransport | undefined
   /** When all invalid packets are forgiven. */
   #forgivenAtMs = 0
   readonly #host: ClientLinkHost

@@ -26,6 +26,7 @@ import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
 import { packetMetrics } from '../packet-metrics.ts'
 import { type TurnEnd, WriteTurn } from '../packet-stream.ts'
 import { Periodic } from '../periodic.ts'
+import { PollingTransport } from '../transports/polling-transport.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
 import type { Transport } from '../transports/transport.ts'
 import { WebSocketAcceptor } from '../transports/web-socket-acceptor.ts'
@@ -36,6 +37,7 @@ import { type ClientLimits, defaultClientLimits } from './client-limits.ts'
 import { ClientLink, type ClientLinkHost } from './client-link.ts'
 import { type ClientOrigin, ClientOrigins } from './client-origins.ts'
 import { ClientPacer } from './client-pacer.ts'
+import type { PollingPeers } from './polling-links.ts'
 import { PollingServer } from './polling-server.ts'
 import { ClientAddresses } from './proxy-protocol.ts'
 import { RelayShares } from './relay-shares.ts'
@@ -45,6 +47,8 @@ export interface ClientListenerOptions extends Instruments {
   /** Tag of the cluster id; 0 while it is not known. */
   clusterTag(): number
   readonly pages?: AllowedPages | undefined
+  /** The gateways to which requests of long polling are forwarded. */
+  readonly peers?: PollingPeers | undefined
   /** Default: an immediate of its own. */
   readonly turnEnd?: TurnEnd
   /** Injects faults into connections. */
@@ -127,6 +131,12 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       clock: options.clock,
       metrics: options.metrics,
       admit: ({ scheme, address }, open) => this.#admitFrom(address, scheme, open),
+      peers: options.peers,
+      upgrade: ({ scheme, address }, request, socket, head) => {
+        const open = () => this.#webSockets.transportOf(socket)
+        if (this.#admitFrom(address, scheme, open)) this.#webSockets.upgrade(request, socket, head)
+        else socket.destroy()
+      },
       refusalOf: request => this.#webSockets.refusalOf(request)
     })
     const schedule = options.turnEnd ?? turnEnd
@@ -184,6 +194,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       return false
     }
     metrics.count(packetMetrics.toClients[sent.kind])
+    if (link.polling !== undefined && !isPush(sent) && sent.kind !== 'NOTICE') link.polling.hurry()
     const queued = this.#send(link, sent)
     this.#backlogs.sent(link)
     if (sent.kind === 'ERROR') this.#refused(link, errorCodeOf(sent.payload.code))
@@ -225,6 +236,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   authenticated(connId: number, account: string): void {
     const link = this.#links.get(connId)
     if (link === undefined || link.state === 'closing') return
+    if (link.polling && link.origin && link.uid === undefined) link.origin.pollers++
     link.uid = account
     this.#pacer.charge(link, 'CONNECT', 0)
     if (link.state !== 'greeting') return
@@ -294,6 +306,11 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return true
   }
 
+  /** Takes a link on which another gateway forwards requests of long polling. */
+  adoptPollingLink(stream: Duplex): void {
+    this.#polling.acceptLink(stream)
+  }
+
   #accept(socket: Socket, at: ClientPort, address: string): void {
     if (!this.#isAccepting) {
       socket.destroy()
@@ -331,7 +348,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return this.#admitFrom(address, scheme, () => transport, relay)
   }
 
-  /** For a connection without a socket of its own. False if it exceeds a limit. */
+  /** For a connection that does not begin with a new socket. False if it exceeds a limit. */
   #admitFrom(address: string, scheme: ClientScheme, open: OpenTransport, relay?: string): boolean {
     if (!this.#isAccepting) return false
     const origin = this.#origins.enter(address)
@@ -367,6 +384,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       greetingFrameBytes
     )
     link.origin = origin
+    if (transport instanceof PollingTransport) link.polling = transport
     if (relay !== undefined) this.#relays.enter(relay, link)
     if (full) {
       metrics.count('client_connections_refused_total')
@@ -475,6 +493,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#closing.delete(link)
     this.#backlogs.closed(link)
     this.#relays.leave(link)
+    if (link.polling && link.origin && link.uid !== undefined) link.origin.pollers--
     if (link.origin !== undefined) this.#origins.leave(link.origin)
     link.origin = undefined
     this.#options.faults?.forget(link.stream)

@@ -9,12 +9,20 @@ export type OriginLimits = Pick<
   'connectionsPerAddress' | 'connectionsPerSecondPerAddress' | 'exemptNetworks'
 >
 
+/**
+ * Each signed-in client by long polling lets its address open this many more connections per
+ * second, because some proxies open one for each request.
+ */
+const openingsPerPoller = 5
+
 /** The open connections of one client address. */
 export interface ClientOrigin {
   readonly network: string
   /** The limits do not apply. */
   readonly exempt: boolean
   connections: number
+  /** The signed-in clients by long polling among them. */
+  pollers: number
 }
 
 /**
@@ -38,10 +46,12 @@ export class ClientOrigins {
   enter(address: string): ClientOrigin | undefined {
     const network = networkOf(address)
     const exempt = this.#exempt.some(block => block.contains(address))
-    const origin = this.#origins.get(network) ?? { network, exempt, connections: 0 }
+    const origin = this.#origins.get(network) ?? { network, exempt, connections: 0, pollers: 0 }
     if (!exempt) {
       if (origin.connections >= this.#limits.connectionsPerAddress) return undefined
-      if (this.#openings.of(network).tryTake() > 0) return undefined
+      const perSecond = this.#limits.connectionsPerSecondPerAddress
+      const raised = perSecond && perSecond + openingsPerPoller * origin.pollers
+      if (this.#openings.of(network, raised).tryTake() > 0) return undefined
     }
     origin.connections++
     this.#origins.set(network, origin)

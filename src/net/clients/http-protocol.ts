@@ -33,7 +33,7 @@ export interface HttpProtocolOptions {
   /** A connection was closed because too many of its requests were waiting. */
   onRefused(): void
   /**
-   * Takes over a connection whose first request asks for another protocol. `socket` is the one that
+   * Takes over an idle connection whose request asks for another protocol. `socket` is the one that
    * was passed to `serve`. Without this option, such a request is an ordinary one.
    */
   readonly onUpgrade?:
@@ -148,7 +148,6 @@ export class HttpConnection {
   readonly #activity: HttpActivity | undefined
   /** The first one is in progress. */
   readonly #exchanges: Exchange[] = []
-  #isUsed = false
   #deadline: NodeJS.Timeout | undefined
 
   constructor(socket: Socket, timeouts: HttpTimeouts, answer: string, activity?: HttpActivity) {
@@ -177,14 +176,13 @@ export class HttpConnection {
    */
   add(exchange: Exchange): boolean {
     if (this.#exchanges.length > pipelinedMax) return false
-    this.#isUsed = true
     if (this.#exchanges.push(exchange) === 1) this.#start(exchange)
     return true
   }
 
-  /** Ends the deadline before an upgrade. False if the connection has had other requests. */
+  /** Ends the deadline before an upgrade. False if another request is in progress. */
   detach(): boolean {
-    if (this.#isUsed || this.socket.destroyed) return false
+    if (!this.isIdle || !this.socket.writable) return false
     clearTimeout(this.#deadline)
     return true
   }

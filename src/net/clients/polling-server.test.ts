@@ -1,22 +1,29 @@
-import { request } from 'node:http'
+import { once } from 'node:events'
+import { Agent, request } from 'node:http'
 import { connect as connectTo, type Socket } from 'node:net'
+import { type Duplex, duplexPair } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { decodeFrame } from '@ringset/core/protocol/packets/frame.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import {
   type ListenerTestOptions,
   startListener
 } from '@ringset/test/support/client-listener-harness.ts'
 import { frameOf } from '@ringset/test/support/raw-peer.ts'
 import { until } from '@ringset/test/support/until.ts'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { WebSocket } from 'ws'
 import {
   encodePollingRequest,
+  exchangeFields,
   pollingDataBytes,
+  pollingHeader,
   pollingOperations,
+  readOffset,
   secretBytes
 } from '../transports/polling-protocol.ts'
+import { forwardedBytesMax, linkCodes, linkFrame } from './polling-links.ts'
 
 const connect = frameOf(
   packet('CONNECT', { token: 'ann', deviceId: 'd', class: 'web', sdkVersion: '1', connSeq: 1 })
@@ -35,11 +42,16 @@ async function start(options: ListenerTestOptions = {}) {
     const response = await fetch(url, { method: 'POST', body, ...init })
     return { status: response.status, body: Buffer.from(await response.arrayBuffer()) }
   }
+  const get = async (bytes: Uint8Array, init: RequestInit = {}) => {
+    const headers = { [pollingHeader]: Buffer.from(bytes).toString('hex') }
+    const response = await fetch(`${url}?poll=1`, { headers, ...init })
+    return { status: response.status, body: Buffer.from(await response.arrayBuffer()) }
+  }
   const open = async (init?: RequestInit) => {
     const none = { operation: pollingOperations.open, secret: new Uint8Array(16), offset: 0 }
     const { status, body } = await post(encodePollingRequest(none), init)
     const secret = body.subarray(0, secretBytes)
-    const bodyOf = (name: keyof typeof pollingOperations, offset: number, ...data: Buffer[]) =>
+    const bodyOf = (name: keyof typeof pollingOperations, offset: number, ...data: Uint8Array[]) =>
       encodePollingRequest({ operation: pollingOperations[name], secret, offset }, data)
     const call = (...given: Parameters<typeof bodyOf>) => post(bodyOf(...given))
     return { status, first: body.subarray(secretBytes), bodyOf, call, connId: under.opened.at(-1)! }
@@ -50,7 +62,7 @@ async function start(options: ListenerTestOptions = {}) {
     return opened
   }
   const kinds = () => under.received.map(({ packet }) => packet.kind)
-  return { ...under, url, post, open, signIn, kinds }
+  return { ...under, url, post, get, open, signIn, kinds }
 }
 
 const packetOf = (bytes: Buffer) => decodeFrame(bytes, 0, bytes.length).packet
@@ -105,7 +117,7 @@ describe('a gateway with clients by long polling', () => {
     expect(packetOf(body).payload).toMatchObject({ code: errorCodes.KICKED.number })
     expect((await call('receive', body.length)).status).toBe(410)
     await until('the close', () => closed.includes(connId))
-    expect((await call('receive', body.length)).status).toBe(404)
+    expect((await call('receive', body.length)).status).toBe(410)
   })
 
   it('delivers the data of `close` before the end', async () => {
@@ -200,6 +212,81 @@ describe('a gateway with clients by long polling', () => {
     sent.destroy()
   })
 
+  it('takes data and waits for data in one GET', async () => {
+    const { signIn, get, listener, kinds } = await start()
+    const { bodyOf, connId } = await signIn()
+    const waiting = get(bodyOf('exchange', 0, exchangeFields(connect.length, false), bye))
+    await until('the data', () => kinds().includes('BYE'))
+    listener.send(connId, packet('LINK_PING', {}))
+    const { body } = await waiting
+    expect([readOffset(body, 0), readOffset(body, 8)]).toEqual([connect.length + bye.length, 0])
+    expect(packetOf(body.subarray(16)).kind).toBe('LINK_PING')
+    const brief = bodyOf('exchange', body.length - 16, exchangeFields(connect.length, true), bye)
+    expect((await get(brief)).body).toHaveLength(16)
+    expect(kinds()).toEqual(['CONNECT', 'BYE'])
+    const invalid = [bodyOf('open', 0), bodyOf('exchange', 0), brief.subarray(0, 24)]
+    for (const bytes of invalid) expect((await get(bytes)).status).toBe(400)
+  })
+
+  it('collects frequent pushes, but not answers', async () => {
+    vi.useFakeTimers({ toFake: ['performance'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const { signIn, listener, counts } = await start({ limits: { closingMs: -1 } })
+    const { call, connId } = await signIn()
+    const push = packet('PUSH', { pages: [] })
+    let offset = 0
+    const receive = async (...later: Packet[]): Promise<number> => {
+      const before = counts.get('client_polling_requests_total')!
+      const waiting = call('receive', offset)
+      await until('the request', () => counts.get('client_polling_requests_total')! > before)
+      for (const sent of later) {
+        listener.send(connId, sent)
+        listener.flush()
+      }
+      const { length } = (await waiting).body
+      offset += length
+      return length
+    }
+    const pushBytes = await receive(push)
+    for (let i = 0; i < 3; i++) expect(await receive(push)).toBe(pushBytes)
+    expect(await receive(push, push, push)).toBe(3 * pushBytes)
+    expect(await receive(packet('LINK_PONG', {}), push)).toBe(
+      frameOf(packet('LINK_PONG', {})).length
+    )
+  })
+
+  it('upgrades a socket that a proxy has used for polling', async () => {
+    const { url, kinds } = await start()
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 })
+    const [answer] = await once(request(url, { method: 'OPTIONS', agent }).end(), 'response')
+    const { localPort } = answer.socket
+    await text(answer)
+    const webSocket = new WebSocket(url.replace('http', 'ws'), { agent })
+    onTestFinished(() => webSocket.terminate())
+    const [[upgrade]] = await Promise.all([once(webSocket, 'upgrade'), once(webSocket, 'open')])
+    webSocket.send(connect)
+    await until('the packet', () => kinds().includes('CONNECT'))
+    expect(upgrade.socket.localPort).toBe(localPort)
+  })
+
+  it('lets an address open more sockets for each of its signed-in clients', async () => {
+    let nowMs = 0
+    const clock = { nowMs: () => nowMs, wallMs: () => 0 }
+    const limits = { exemptNetworks: [], connectionsPerSecondPerAddress: 2, closingMs: -1 }
+    const { signIn, url } = await start({ clock, limits })
+    const passes = () =>
+      once(request(url, { method: 'OPTIONS', agent: false }).end(), 'response').then(
+        ([response]) => response.resume() && true,
+        () => false
+      )
+    await signIn()
+    await passes()
+    nowMs += 2_000
+    let count = 0
+    while (await passes()) count++
+    expect(count).toBe(2 * (2 + 5))
+  })
+
   it('ends the connection soon after its client has gone', async () => {
     const { signIn, post, closed, counts } = await start()
     const { bodyOf, connId } = await signIn()
@@ -209,5 +296,65 @@ describe('a gateway with clients by long polling', () => {
     controller.abort()
     await waiting
     await until('the close', () => closed.includes(connId))
+  })
+})
+
+describe('a gateway behind a load balancer', () => {
+  async function startTwo() {
+    const limits = { userBytesPerSecond: 0, greetingTimeoutMs: 60_000 }
+    const peers = { ownTag: 7, find: () => undefined, dial: async () => undefined }
+    const owner = await start({ limits, peers })
+    const links: Duplex[] = []
+    const dial = async () => {
+      const [own, other] = duplexPair()
+      own.once('close', () => other.destroy())
+      other.once('close', () => own.destroy())
+      owner.listener.adoptPollingLink(other)
+      links.push(own)
+      return own
+    }
+    const find = (tag: number) => (tag === 7 ? 'owner' : undefined)
+    const other = await start({ limits, peers: { ownTag: 8, find, dial } })
+    return { owner, other, links, dial, ...(await owner.signIn()) }
+  }
+
+  it('forwards the requests for another gateway on one link', async () => {
+    const { owner, other, links, bodyOf, connId } = await startTwo()
+    const waiting = other.post(bodyOf('receive', 0))
+    const many = Buffer.alloc(bye.length * 1_000, bye)
+    expect((await other.post(bodyOf('send', connect.length, many))).status).toBe(200)
+    expect((await other.get(bodyOf('send', connect.length + many.length, bye))).status).toBe(200)
+    owner.listener.send(connId, large)
+    expect(packetOf((await waiting).body).payload).toMatchObject({ reconnectMs: 1 })
+    expect([owner.kinds().length, links.length]).toEqual([1_002, 1])
+  })
+
+  it('tells a connection that has ended from a link that has failed', async () => {
+    const { owner, other, links, bodyOf, connId } = await startTwo()
+    const waiting = other.post(bodyOf('receive', 0))
+    await until('the link', () => links.length > 0)
+    links[0]!.destroy()
+    expect((await waiting).status).toBe(502)
+    const tooLarge = bodyOf('send', connect.length, Buffer.alloc(pollingDataBytes + 1))
+    expect((await other.post(tooLarge)).status).toBe(400)
+    expect((await other.post(bodyOf('close', connect.length))).status).toBe(200)
+    await until('the close', () => owner.closed.includes(connId))
+    expect((await other.post(bodyOf('receive', 0))).status).toBe(410)
+  })
+
+  it('tells the owner that a client has gone', async () => {
+    const { owner, other, links, bodyOf, connId } = await startTwo()
+    const controller = new AbortController()
+    const waiting = other.post(bodyOf('receive', 0), { signal: controller.signal }).catch(() => {})
+    await until('the link', () => links.length > 0)
+    controller.abort()
+    await waiting
+    await until('the close', () => owner.closed.includes(connId))
+  })
+
+  it('closes a link with a frame that is too large', async () => {
+    const link = await (await startTwo()).dial()
+    link.write(linkFrame(1, linkCodes.request, Buffer.alloc(forwardedBytesMax + 1)))
+    await until('the close', () => link.destroyed)
   })
 })

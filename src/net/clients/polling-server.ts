@@ -1,23 +1,25 @@
 import { randomBytes } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import { type Duplex, Readable } from 'node:stream'
 import type { RingsetError } from '@ringset/core/base/errors.ts'
 import type { ClientScheme } from '@ringset/core/base/host-port.ts'
 import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
 import {
   decodePollingHead,
-  type PollingHead,
   pollingHeadBytes,
+  pollingHeader,
   pollingOperations,
   pollingStatuses,
   pollingWaitMs,
   secretBytes
 } from '../transports/polling-protocol.ts'
-import { PollingTransport, respond } from '../transports/polling-transport.ts'
+import { HttpReply, type PollingReply } from '../transports/polling-reply.ts'
+import { PollingTransport } from '../transports/polling-transport.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
-import type { Transport } from '../transports/transport.ts'
 import type { ClientLimits } from './client-limits.ts'
 import { HttpServer } from './http-server.ts'
+import { forwardedBytesMax, PollingLinks, type PollingPeers } from './polling-links.ts'
 
 /** How a socket has reached the gateway. */
 export interface Arrival {
@@ -30,14 +32,20 @@ export interface PollingServerOptions {
   readonly limits: ClientLimits
   readonly clock: Clock
   readonly metrics: Metrics
+  /** Without it, a request for another gateway is refused. */
+  readonly peers?: PollingPeers | undefined
   /** Treats a new connection like a socket. Does not call `open` if it exceeds a limit. */
-  admit(arrival: Arrival, open: (charge: (sizeBytes: number) => void) => Transport): void
+  admit(arrival: Arrival, open: (charge: (sizeBytes: number) => void) => PollingTransport): void
+  /** Takes a socket back. A proxy uses its idle connections for requests of any kind. */
+  upgrade(arrival: Arrival, request: IncomingMessage, socket: Socket, head: Buffer): void
   /** ORIGIN_REFUSED, if the request comes from a page that may not connect. */
   refusalOf(request: IncomingMessage): RingsetError | undefined
 }
 
 /** A browser asks again for the permission to send requests after this time. */
 const preflightSeconds = 7_200
+
+const noPeers: PollingPeers = { ownTag: 0, find: () => undefined, dial: async () => undefined }
 
 /**
  * Answers the requests of clients that use long polling. It has no port: the gateway passes on the
@@ -46,15 +54,25 @@ const preflightSeconds = 7_200
 export class PollingServer {
   readonly #options: PollingServerOptions
   readonly #http: HttpServer
+  readonly #peers: PollingPeers
+  readonly #links: PollingLinks
   readonly #arrivals = new WeakMap<Socket, Arrival>()
   /** The key of a transport is its secret, in hexadecimal. */
   readonly #transports = new Map<string, PollingTransport>()
   readonly #heldSockets = new WeakMap<PollingTransport, Socket>()
+  /** A proxy uses one socket for many clients, so only the last of them may release it. */
+  readonly #holders = new WeakMap<Socket, PollingTransport>()
   #isStopping = false
 
   constructor(options: PollingServerOptions) {
     const { limits, clock, metrics } = options
     this.#options = options
+    this.#peers = options.peers ?? noPeers
+    this.#links = new PollingLinks(this.#peers, (request, reply) => {
+      const transport = this.#transports.get(keyOf(request))
+      if (transport === undefined) reply.send(pollingStatuses.ended)
+      else if (serve(transport, request, undefined, reply)) reply.hold()
+    })
     const httpLimits = {
       exemptNetworks: limits.exemptNetworks,
       requestMs: limits.greetingTimeoutMs,
@@ -67,13 +85,12 @@ export class PollingServer {
       get connectionsPerAddress() {
         return 2 * limits.connectionsPerAddress
       },
-      get connectionsPerSecondPerAddress() {
-        return limits.connectionsPerSecondPerAddress
-      }
+      /** The gateway has applied this limit when it accepted the socket. */
+      connectionsPerSecondPerAddress: 0
     }
     const onRefused = () => metrics.count('client_connections_refused_total')
-    // A proxy that has kept the socket then repeats the upgrade on a new one.
-    const onUpgrade = (_: IncomingMessage, socket: Socket) => socket.destroy()
+    const onUpgrade = (request: IncomingMessage, socket: Socket, head: Buffer) =>
+      options.upgrade(this.#arrivals.get(request.socket)!, request, socket, head)
     this.#http = new HttpServer(
       { limits: httpLimits, clock, metrics: options.metrics, onRefused, onUpgrade },
       (request, response) => this.#onRequest(request, response)
@@ -92,6 +109,11 @@ export class PollingServer {
     else this.#arrivals.set(parsed, arrival)
   }
 
+  /** Serves the requests that another gateway forwards on this link. */
+  acceptLink(stream: Duplex): void {
+    this.#links.accept(stream)
+  }
+
   /** Closes all sockets as soon as the owners have closed the connections of the clients. */
   stop(): void {
     this.#isStopping = true
@@ -99,59 +121,98 @@ export class PollingServer {
   }
 
   #closeIfDone(): void {
+    if (!this.#isStopping || this.connections > 0) return
     // The last responses are written in this turn.
-    if (this.#isStopping && this.connections === 0)
-      setImmediate(() => this.#http.closeConnections())
+    setImmediate(() => {
+      this.#http.closeConnections()
+      this.#links.close()
+    })
   }
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {
+    const reply = new HttpReply(response)
     request.on('error', ignoreError)
-    if (request.method === 'OPTIONS') {
-      response.setHeader('Access-Control-Allow-Headers', 'Content-Type')
-      response.setHeader('Access-Control-Max-Age', preflightSeconds)
-      respond(response, 200)
-    } else if (request.method !== 'POST') respond(response, pollingStatuses.invalid)
-    else {
+    if (request.method === 'GET') {
+      const header = request.headers[pollingHeader]
+      const bytes = Buffer.from(typeof header === 'string' ? header : '', 'hex')
+      // A proxy may repeat a GET, and each `open` would make a connection.
+      if (bytes.length < pollingHeadBytes || bytes[0] === pollingOperations.open) {
+        reply.send(pollingStatuses.invalid)
+      } else this.#route(response, reply, bytes, undefined)
+    } else if (request.method === 'POST') {
       readHead(request, head => {
-        if (head === undefined) respond(response, pollingStatuses.invalid)
-        else this.#serve(request, response, head)
+        if (head === undefined || head[0] === pollingOperations.exchange) {
+          reply.send(pollingStatuses.invalid)
+        } else this.#route(response, reply, head, request)
+      })
+    } else if (request.method === 'OPTIONS') {
+      response.setHeader('Access-Control-Allow-Headers', `Content-Type, ${pollingHeader}`)
+      response.setHeader('Access-Control-Max-Age', preflightSeconds)
+      reply.send(200)
+    } else reply.send(pollingStatuses.invalid)
+  }
+
+  /**
+   * @param bytes the head of the request; without `body`, also its data.
+   * @param body has the data.
+   */
+  #route(response: ServerResponse, reply: PollingReply, bytes: Buffer, body?: Readable): void {
+    const { req: request } = response
+    this.#options.metrics.count('client_polling_requests_total')
+    if (bytes[0] === pollingOperations.open) {
+      request.resume()
+      this.#open(request, reply)
+      return
+    }
+    const transport = this.#transports.get(keyOf(bytes))
+    const tag = bytes.readUInt32BE(1)
+    const isOwn = tag === this.#peers.ownTag
+    const owner = isOwn ? undefined : this.#peers.find(tag)
+    if (transport === undefined && owner === undefined) {
+      reply.send(isOwn ? pollingStatuses.ended : pollingStatuses.unknown)
+      return
+    }
+    // An upload may be on a slow link, or wait for the budget of its user.
+    if (isUpload(bytes[0]!)) this.#http.extend(request.socket)
+    if (transport !== undefined) {
+      if (serve(transport, bytes, body, reply)) this.#hold(transport, request.socket)
+    } else if (body === undefined) this.#forward(owner!, response, reply, bytes)
+    else {
+      readRest(bytes, body, whole => {
+        if (whole === undefined) reply.send(pollingStatuses.invalid)
+        else this.#forward(owner!, response, reply, whole)
       })
     }
   }
 
-  #serve(request: IncomingMessage, response: ServerResponse, head: PollingHead): void {
-    const { operation, secret, offset } = head
-    const transport = this.#transports.get(Buffer.from(secret).toString('hex'))
-    this.#options.metrics.count('client_polling_requests_total')
-    if (operation === pollingOperations.open) {
-      request.resume()
-      this.#open(request, response)
-    } else if (transport === undefined) respond(response, pollingStatuses.unknown)
-    else if (operation === pollingOperations.receive) {
-      request.resume()
-      transport.receive(response, offset)
-      if (transport.isAuthenticated && transport.writable) this.#hold(transport, request.socket)
-    } else if (operation === pollingOperations.send || operation === pollingOperations.close) {
-      // An upload may be on a slow link, or wait for the budget of its user.
-      this.#http.extend(request.socket)
-      transport.send(request, response, offset, operation === pollingOperations.close)
-    } else respond(response, pollingStatuses.invalid)
+  #forward(owner: string, response: ServerResponse, reply: PollingReply, bytes: Buffer): void {
+    const { socket } = response.req
+    if (socket.destroyed) return
+    this.#options.metrics.count('client_polling_forwarded_total')
+    // The owner ends the waiting request of a connection at the next one, which limits the holds.
+    this.#links.forward(owner, bytes, reply, () => {
+      this.#holders.delete(socket)
+      this.#http.hold(socket, pollingWaitMs)
+      response.prependOnceListener('close', () => this.#http.release(socket))
+    })
   }
 
   /** Each connection of a user has one socket that is not evicted for others. */
   #hold(transport: PollingTransport, socket: Socket): void {
     if (this.#heldSockets.get(transport) !== socket) this.#release(transport)
     this.#heldSockets.set(transport, socket)
+    this.#holders.set(socket, transport)
     this.#http.hold(socket, pollingWaitMs)
   }
 
   #release(transport: PollingTransport): void {
     const socket = this.#heldSockets.get(transport)
-    if (socket !== undefined) this.#http.release(socket)
+    if (socket !== undefined && this.#holders.get(socket) === transport) this.#http.release(socket)
   }
 
-  #open(request: IncomingMessage, response: ServerResponse): void {
+  #open(request: IncomingMessage, reply: PollingReply): void {
     const secret = randomBytes(secretBytes)
+    secret.writeUInt32BE(this.#peers.ownTag)
     const key = secret.toString('hex')
     const onClosed = (): void => {
       this.#release(this.#transports.get(key)!)
@@ -165,24 +226,82 @@ export class PollingServer {
     })
     const transport = this.#transports.get(key)
     if (transport === undefined) {
-      respond(response, 429)
+      reply.send(429)
       return
     }
     const refusal = this.#options.refusalOf(request)
     if (refusal !== undefined) transport.owner.failed(refusal)
-    transport.open(response, secret)
+    transport.open(reply, secret)
   }
 }
 
+function keyOf(request: Buffer): string {
+  return request.toString('hex', 1, 1 + secretBytes)
+}
+
+function isUpload(operation: number): boolean {
+  return operation === pollingOperations.send || operation === pollingOperations.close
+}
+
+/** Passes a request to its connection. Returns whether a signed-in user asks for data with it. */
+function serve(
+  transport: PollingTransport,
+  bytes: Buffer,
+  body: Readable | undefined,
+  reply: PollingReply
+): boolean {
+  const { operation, offset } = decodePollingHead(bytes)
+  const rest = bytes.subarray(pollingHeadBytes)
+  if (isUpload(operation)) {
+    transport.send(body ?? streamOf(rest), reply, offset, operation === pollingOperations.close)
+    return false
+  }
+  body?.resume()
+  if (operation === pollingOperations.exchange) transport.exchange(reply, offset, rest)
+  else if (operation === pollingOperations.receive) transport.receive(reply, offset)
+  else {
+    reply.send(pollingStatuses.invalid)
+    return false
+  }
+  return transport.isAuthenticated && transport.writable
+}
+
+function streamOf(data: Buffer): Readable {
+  const stream = new Readable({ read() {} })
+  stream.push(data)
+  stream.push(null)
+  return stream
+}
+
 /** Calls `onHead` once, unless the socket closes first; with undefined if the body is too short. */
-function readHead(request: IncomingMessage, onHead: (head: PollingHead | undefined) => void): void {
+function readHead(request: IncomingMessage, onHead: (head: Buffer | undefined) => void): void {
   const finish = (bytes?: Buffer): void => {
     request.off('readable', read).off('end', finish)
-    onHead(bytes?.length === pollingHeadBytes ? decodePollingHead(bytes) : undefined)
+    onHead(bytes?.length === pollingHeadBytes ? bytes : undefined)
   }
   const read = (): void => {
     const bytes: Buffer | null = request.read(pollingHeadBytes)
     if (bytes !== null) finish(bytes)
   }
   request.on('readable', read).on('end', finish)
+}
+
+/** Calls `onWhole` once, unless the socket closes first; with undefined if the body is too long. */
+function readRest(head: Buffer, body: Readable, onWhole: (whole?: Buffer) => void): void {
+  const pieces = [head]
+  let sizeBytes = head.length
+  const finish = (): void => {
+    body.off('readable', read).off('end', finish)
+    onWhole(sizeBytes > forwardedBytesMax ? undefined : Buffer.concat(pieces))
+  }
+  const read = (): void => {
+    for (let piece = body.read(); piece !== null; piece = body.read()) {
+      pieces.push(piece)
+      sizeBytes += piece.length
+      if (sizeBytes > forwardedBytesMax) break
+    }
+    if (sizeBytes > forwardedBytesMax) finish()
+  }
+  body.on('readable', read).on('end', finish)
+  read()
 }

@@ -4,16 +4,28 @@
  */
 
 export const pollingContentType = 'application/octet-stream'
+/**
+ * A GET has its request in this header, in hexadecimal. Proxies such as Squid keep their connection
+ * only for requests without a body, and they log URLs (ADR 340).
+ */
+export const pollingHeader = 'ringset-polling'
+/** The URL of a GET has this parameter, which distinguishes it from the upgrade to WebSocket. */
+export const pollingParameter = 'poll'
 
 /** The first byte of a request. */
-export const pollingOperations = { open: 1, receive: 2, send: 3, close: 4 } as const
+export const pollingOperations = { open: 1, receive: 2, send: 3, close: 4, exchange: 5 } as const
 
 /** Statuses of the gateway, apart from 200. */
-export const pollingStatuses = { invalid: 400, unknown: 404, ended: 410 } as const
+export const pollingStatuses = { invalid: 400, unknown: 404, ended: 410, unreachable: 502 } as const
 
 export const secretBytes = 16
-/** The operation, the secret of the connection, and an offset of 64 bits. */
-export const pollingHeadBytes = 1 + secretBytes + 8
+export const offsetBytes = 8
+/** The operation, the secret of the connection, and an offset. */
+export const pollingHeadBytes = 1 + secretBytes + offsetBytes
+/** After its head, `exchange` has the offset of its data, and 1 if it must wait only briefly. */
+export const exchangeFieldsBytes = offsetBytes + 1
+/** The limit of the data in a GET. Most proxies accept headers of 8 KiB. */
+export const pollingHeaderDataBytes = 1_024
 /**
  * Data in one request or response. A proxy passes it on only as a whole, which must not take so
  * long on a slow link that the connection seems to be lost.
@@ -21,11 +33,13 @@ export const pollingHeadBytes = 1 + secretBytes + 8
 export const pollingDataBytes = 65_536
 /** The gateway answers `receive` after this time at the latest. Many proxies wait for 30 s. */
 export const pollingWaitMs = 20_000
+/** The gateway answers after this time if the browser of the client is short of connections. */
+export const briefWaitMs = 250
 
 export interface PollingHead {
   readonly operation: number
   readonly secret: Uint8Array
-  /** `receive`: bytes that the client has received. Otherwise: bytes that it has sent before. */
+  /** The bytes that the client has received; for `send` and `close`, those it has sent before. */
   readonly offset: number
 }
 
@@ -35,11 +49,9 @@ export function encodePollingRequest(
   data: readonly Uint8Array[] = []
 ): Uint8Array<ArrayBuffer> {
   const body = new Uint8Array(data.reduce((sum, part) => sum + part.length, pollingHeadBytes))
-  const view = new DataView(body.buffer)
   body[0] = operation
   body.set(secret, 1)
-  view.setUint32(1 + secretBytes, Math.floor(offset / 2 ** 32))
-  view.setUint32(5 + secretBytes, offset % 2 ** 32)
+  writeOffset(body, 1 + secretBytes, offset)
   let at = pollingHeadBytes
   for (const part of data) {
     body.set(part, at)
@@ -50,9 +62,32 @@ export function encodePollingRequest(
 
 /** @param bytes at least `pollingHeadBytes`. */
 export function decodePollingHead(bytes: Uint8Array): PollingHead {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, pollingHeadBytes)
-  const offset = view.getUint32(1 + secretBytes) * 2 ** 32 + view.getUint32(5 + secretBytes)
+  const offset = readOffset(bytes, 1 + secretBytes)
   return { operation: bytes[0]!, secret: bytes.subarray(1, 1 + secretBytes), offset }
+}
+
+/** The part of `exchange` between its head and its data. */
+export function exchangeFields(sentBytes: number, isBrief: boolean): Uint8Array {
+  const fields = new Uint8Array(exchangeFieldsBytes)
+  writeOffset(fields, 0, sentBytes)
+  fields[offsetBytes] = Number(isBrief)
+  return fields
+}
+
+/** Writes 64 bits, big-endian. */
+export function writeOffset(bytes: Uint8Array, at: number, offset: number): void {
+  let rest = offset
+  for (let i = offsetBytes - 1; i >= 0; i--) {
+    bytes[at + i] = rest % 256
+    rest = Math.floor(rest / 256)
+  }
+}
+
+/** The caller must have checked that `bytes` has the 64 bits. */
+export function readOffset(bytes: Uint8Array, at: number): number {
+  let offset = 0
+  for (let i = 0; i < offsetBytes; i++) offset = offset * 256 + bytes[at + i]!
+  return offset
 }
 
 /** The first bytes of a list of buffers, without a copy. */

@@ -1,12 +1,17 @@
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Readable } from 'node:stream'
 import {
+  briefWaitMs,
   dropBytes,
+  exchangeFieldsBytes,
   firstBytes,
-  pollingContentType,
+  offsetBytes,
   pollingDataBytes,
   pollingStatuses,
-  pollingWaitMs
+  pollingWaitMs,
+  readOffset,
+  writeOffset
 } from './polling-protocol.ts'
+import type { PollingReply } from './polling-reply.ts'
 import type { Transport, TransportOwner } from './transport.ts'
 
 /** Time for the next `receive` after a response, which may still be on a slow link. */
@@ -15,6 +20,14 @@ const nextPollMs = 20_000
 const abortedPollMs = 3_000
 /** Cost of a request in the budget of the user, in addition to its frames. */
 const requestCostBytes = 1_024
+/**
+ * A client that only listens gets one response in this time, after a burst. A response costs much
+ * more than the messages in it, and a WebSocket acknowledges a busy group as often (ADR 340).
+ */
+const pushIntervalMs = 500
+const pushBurst = 4
+/** This amount of data is worth a response at any time. */
+const promptBytes = 16 * 1024
 
 export interface PollingPorts {
   /** Charges data that does not become a frame to the budget of the user. */
@@ -25,9 +38,18 @@ export interface PollingPorts {
 
 /** A request whose data is being read. */
 interface Upload {
-  readonly request: IncomingMessage
+  readonly body: Readable
+  readonly reply: PollingReply
   /** Of its next byte in the sequence of all bytes of the client. */
   offset: number
+}
+
+/** A request that waits for data. */
+interface Poll {
+  readonly reply: PollingReply
+  readonly isExchange: boolean
+  /** The data of an `exchange`, until the owner has read it. */
+  carried?: { readonly offset: number; readonly data: Buffer } | undefined
 }
 
 /**
@@ -48,8 +70,11 @@ export class PollingTransport implements Transport {
   #answeredBytes = 0
   #state: 'open' | 'ending' | 'closed' = 'open'
   #reading = true
-  /** The `receive` that waits for data. */
-  #poll: ServerResponse | undefined
+  #poll: Poll | undefined
+  /** The time at which the whole burst of responses is available again. */
+  #restedAtMs = 0
+  /** Whether `#timer` ends the waiting request as soon as the rate of responses allows it. */
+  #isDelaying = false
   #upload: Upload | undefined
   /** Ends the waiting `receive`, or else the connection. */
   #timer: NodeJS.Timeout | undefined
@@ -59,54 +84,55 @@ export class PollingTransport implements Transport {
   }
 
   /** Answers `open`. A refusal of the connection has been written by now. */
-  open(response: ServerResponse, secret: Buffer): void {
-    this.#answer(response, secret)
+  open(reply: PollingReply, secret: Buffer): void {
+    this.#answer(reply, secret)
   }
 
   /** Answers when there are bytes from `offset` on. It confirms those before. */
-  receive(response: ServerResponse, offset: number): void {
-    // A proxy may deliver a request that the client has given up and repeated.
-    if (offset < this.#confirmedBytes || offset > this.#answeredBytes) {
-      respond(response, pollingStatuses.invalid)
+  receive(reply: PollingReply, offset: number): void {
+    this.#await({ reply, isExchange: false }, offset, pollingWaitMs)
+  }
+
+  /**
+   * Like `receive`, and delivers the data of the client first.
+   * @param rest the request after its head.
+   */
+  exchange(reply: PollingReply, offset: number, rest: Buffer): void {
+    const sentBytes = rest.length < exchangeFieldsBytes ? Infinity : readOffset(rest, 0)
+    if (sentBytes > this.bytesRead) {
+      reply.send(pollingStatuses.invalid)
       return
     }
-    if (this.#poll !== undefined) respond(this.#poll, 200)
-    this.#poll = response
-    this.#after(pollingWaitMs, () => this.#endPoll())
-    response.once('close', () => {
-      if (this.#poll !== response) return
-      this.#poll = undefined
-      this.#after(abortedPollMs, () => this.destroy())
-    })
-    const wasFull = this.full
-    dropBytes(this.#unconfirmed, offset - this.#confirmedBytes)
-    this.pendingBytes -= offset - this.#confirmedBytes
-    this.#confirmedBytes = offset
-    this.#ports.charge(requestCostBytes + this.#answeredBytes - offset)
-    if (wasFull && !this.full) this.owner.drained()
-    this.#flush()
+    const carried = { offset: sentBytes, data: rest.subarray(exchangeFieldsBytes) }
+    const waitMs = rest[offsetBytes] === 1 ? briefWaitMs : pollingWaitMs
+    this.#await({ reply, isExchange: true, carried }, offset, waitMs)
   }
 
   /**
    * Delivers the rest of the body, without the bytes that have arrived before. Answers when the
    * owner has read all of it.
    */
-  send(request: IncomingMessage, response: ServerResponse, offset: number, isLast: boolean): void {
+  send(body: Readable, reply: PollingReply, offset: number, isLast: boolean): void {
     if (offset > this.bytesRead) {
-      respond(response, pollingStatuses.invalid)
+      reply.send(pollingStatuses.invalid)
       return
     }
-    this.#upload?.request.destroy()
-    const upload = { request, offset }
+    this.#abortUpload()
+    const upload = { body, reply, offset }
     this.#upload = upload
     this.#ports.charge(requestCostBytes)
-    request.on('readable', this.#read).once('end', () => {
+    body.on('readable', this.#read).once('end', () => {
       if (this.#upload !== upload) return
       this.#upload = undefined
-      respond(response, 200)
+      reply.send(200, this.#offsets().subarray(0, offsetBytes))
       if (isLast) this.destroy()
     })
     this.#read()
+  }
+
+  /** The next written bytes are an answer for which the client waits, so they are not delayed. */
+  hurry(): void {
+    this.#restedAtMs = 0
   }
 
   get reading(): boolean {
@@ -147,10 +173,9 @@ export class PollingTransport implements Transport {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     clearTimeout(this.#timer)
-    if (this.#poll !== undefined) respond(this.#poll, pollingStatuses.ended)
-    this.#upload?.request.destroy()
+    this.#poll?.reply.send(pollingStatuses.ended)
     this.#poll = undefined
-    this.#upload = undefined
+    this.#abortUpload()
     this.#unconfirmed.length = 0
     this.#ports.onClosed()
     // As with a socket, the owner is not called from its own call.
@@ -167,57 +192,106 @@ export class PollingTransport implements Transport {
   }
 
   readonly #read = (): void => {
+    const carried = this.#poll?.carried
+    if (carried !== undefined && this.#reading) {
+      this.#poll!.carried = undefined
+      this.#deliver(carried.data, carried.offset)
+    }
     while (this.#reading && this.#upload !== undefined) {
       const upload = this.#upload
-      const chunk: Buffer | null = upload.request.read()
+      const chunk: Buffer | null = upload.body.read()
       if (chunk === null) return
-      const fresh = chunk.subarray(this.bytesRead - upload.offset)
       upload.offset += chunk.length
-      this.bytesRead += fresh.length
-      if (fresh.length < chunk.length) this.#ports.charge(chunk.length - fresh.length)
-      if (fresh.length > 0) this.owner.received(fresh)
+      this.#deliver(chunk, upload.offset - chunk.length)
     }
+  }
+
+  #deliver(chunk: Buffer, offset: number): void {
+    const fresh = chunk.subarray(this.bytesRead - offset)
+    this.bytesRead += fresh.length
+    if (fresh.length < chunk.length) this.#ports.charge(chunk.length - fresh.length)
+    if (fresh.length > 0) this.owner.received(fresh)
+  }
+
+  #abortUpload(): void {
+    this.#upload?.reply.abort()
+    this.#upload?.body.destroy()
+    this.#upload = undefined
+  }
+
+  #await(poll: Poll, offset: number, waitMs: number): void {
+    // A proxy may deliver a request that the client has given up and repeated.
+    if (offset < this.#confirmedBytes || offset > this.#answeredBytes) {
+      poll.reply.send(pollingStatuses.invalid)
+      return
+    }
+    this.#poll?.reply.send(200, this.#poll.isExchange ? this.#offsets() : undefined)
+    this.#poll = poll
+    this.#after(waitMs, this.#endPoll)
+    poll.reply.onAborted = () => {
+      if (this.#poll !== poll) return
+      this.#poll = undefined
+      this.#after(abortedPollMs, this.#expire)
+    }
+    const wasFull = this.full
+    const repeatedBytes = this.#answeredBytes - offset
+    dropBytes(this.#unconfirmed, offset - this.#confirmedBytes)
+    this.pendingBytes -= offset - this.#confirmedBytes
+    this.#confirmedBytes = offset
+    this.#read()
+    this.#ports.charge(requestCostBytes + repeatedBytes)
+    if (wasFull && !this.full) this.owner.drained()
+    this.#flush()
   }
 
   #flush(): void {
     if (this.#poll === undefined) return
-    const isRepeated = this.#answeredBytes > this.#confirmedBytes
+    if (this.pendingBytes === 0) {
+      if (this.#state === 'ending') this.destroy()
+      return
+    }
     // A client without a budget must not download the same bytes again and again.
-    if (this.pendingBytes > 0 && (this.#reading || !isRepeated)) this.#endPoll()
-    else if (this.pendingBytes === 0 && this.#state === 'ending') this.destroy()
+    if (!this.#reading && this.#answeredBytes > this.#confirmedBytes) return
+    const delayMs = this.#restedAtMs - (pushBurst - 1) * pushIntervalMs - performance.now()
+    if (delayMs <= 0 || this.pendingBytes >= promptBytes || this.#state === 'ending') {
+      this.#endPoll()
+    } else if (!this.#isDelaying) {
+      this.#after(Math.ceil(delayMs), this.#endPoll)
+      this.#isDelaying = true
+    }
   }
 
-  #endPoll(): void {
-    const poll = this.#poll!
+  readonly #endPoll = (): void => {
+    const { reply, isExchange } = this.#poll!
     this.#poll = undefined
-    this.#answer(poll)
+    if (this.pendingBytes > 0) {
+      const nowMs = performance.now()
+      const restedAtMs = Math.max(this.#restedAtMs, nowMs) + pushIntervalMs
+      this.#restedAtMs = Math.min(restedAtMs, nowMs + pushBurst * pushIntervalMs)
+    }
+    this.#answer(reply, isExchange ? this.#offsets() : undefined)
   }
 
-  #answer(response: ServerResponse, ...prefix: Buffer[]): void {
+  readonly #expire = (): void => this.destroy()
+
+  #answer(reply: PollingReply, prefix: Buffer | undefined): void {
     this.#answeredBytes = this.#confirmedBytes + Math.min(this.pendingBytes, pollingDataBytes)
     const data = firstBytes(this.#unconfirmed, pollingDataBytes)
-    respond(response, 200, Buffer.concat([...prefix, ...data]))
-    if (this.#state !== 'closed') this.#after(nextPollMs, () => this.destroy())
+    reply.send(200, Buffer.concat(prefix === undefined ? data : [prefix, ...data]))
+    if (this.#state !== 'closed') this.#after(nextPollMs, this.#expire)
+  }
+
+  /** The bytes that the gateway has read, and the offset of the data that it sends next. */
+  #offsets(): Buffer {
+    const offsets = Buffer.allocUnsafe(2 * offsetBytes)
+    writeOffset(offsets, 0, this.bytesRead)
+    writeOffset(offsets, offsetBytes, this.#confirmedBytes)
+    return offsets
   }
 
   #after(delayMs: number, run: () => void): void {
     clearTimeout(this.#timer)
+    this.#isDelaying = false
     this.#timer = setTimeout(run, delayMs)
   }
-}
-
-/**
- * Any page may read the response, because the secret of a connection is not a cookie. A refusal
- * closes the socket: its request may be unread, and a load balancer may choose another gateway for
- * the next one.
- */
-export function respond(response: ServerResponse, status: number, body?: Buffer): void {
-  response.writeHead(status, {
-    'Access-Control-Allow-Origin': '*',
-    'Cache-Control': 'no-store',
-    'Content-Type': pollingContentType,
-    'Content-Length': body?.length ?? 0,
-    ...(status >= 400 && { Connection: 'close' })
-  })
-  response.end(body)
 }

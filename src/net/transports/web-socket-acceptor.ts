@@ -8,13 +8,15 @@ import type { ClientOrigin } from '../clients/client-origins.ts'
 import { HttpProtocol } from '../clients/http-protocol.ts'
 import { FailureLog } from '../failure-log.ts'
 import { MessageCompressor } from './message-compressor.ts'
+import { pollingParameter } from './polling-protocol.ts'
 import { WebSocketTransport } from './web-socket-transport.ts'
 
 /** Limit of the frames of one message: as many as it has pieces of this size, and some more. */
 const fragmentBytes = 16 * 1024
 const fragmentsMin = 16
-/** The first letters of POST and OPTIONS. An upgrade is a GET. */
-const pollingInitials = 'PO'
+/** Matches the start of POST, of OPTIONS, and of a GET that is not an upgrade. */
+const pollingStart = new RegExp(`^(?:[PO]|GET \\S*[?&]${pollingParameter}=)`)
+const requestLineBytes = 1_024
 /** The owner of a transport has its own timeout, and this one exceeds its largest setting. */
 const upgradeMs = 120_000
 
@@ -54,7 +56,7 @@ export class WebSocketAcceptor {
         timeouts: { requestMs: upgradeMs },
         metrics: options.metrics,
         onRefused() {},
-        onUpgrade: (request, socket, head) => this.#upgrade(request, socket, head)
+        onUpgrade: (request, socket, head) => this.upgrade(request, socket, head)
       },
       requireUpgrade
     )
@@ -67,18 +69,26 @@ export class WebSocketAcceptor {
    * then reported that it is closed.
    */
   accept(socket: Socket, origin: ClientOrigin, onPolling?: () => void): WebSocketTransport {
-    const transport = new WebSocketTransport(socket, this.#options.unauthenticatedBytes)
+    const transport = this.transportOf(socket)
     const read = (): void => {
       const first: Buffer | null = socket.read()
       if (first === null) return
       socket.off('readable', read).unshift(first)
-      if (onPolling !== undefined && pollingInitials.includes(first.toString('latin1', 0, 1))) {
+      if (
+        onPolling !== undefined &&
+        pollingStart.test(first.toString('latin1', 0, requestLineBytes))
+      ) {
         transport.release()
         onPolling()
       } else this.#http.serve(socket, origin)
     }
     socket.on('readable', read)
     return transport
+  }
+
+  /** For a socket whose requests the caller reads. `upgrade` must follow. */
+  transportOf(socket: Socket): WebSocketTransport {
+    return new WebSocketTransport(socket, this.#options.unauthenticatedBytes)
   }
 
   /** ORIGIN_REFUSED, if the request comes from a page that may not connect. */
@@ -92,7 +102,8 @@ export class WebSocketAcceptor {
     return error
   }
 
-  #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
+  /** Answers the request for a WebSocket. The transport of the socket must have its owner. */
+  upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     const query = new URLSearchParams(request.url!.split('?')[1])
     const transport = WebSocketTransport.of(socket)
     transport.origin = this.#options.pages === undefined ? request.headers.origin : undefined

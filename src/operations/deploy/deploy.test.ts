@@ -81,7 +81,7 @@ it('an update follows the configuration and keeps the secrets; a second init is 
   expect(read('machines', '10.0.0.4', 'compose.yaml')).toContain('- "/mnt/files:/mnt/files"')
   expect(read('machines', '10.0.0.4', 'ringset.service')).toContain('Paths="-/mnt/files"')
   expect(read('machines', '10.0.0.4', 'secrets', 'secret')).toBe(secret)
-  expect(read('machines', '10.0.0.1', 'proxy', 'nginx.conf')).toContain('https://10.0.0.4:7131')
+  expect(read('machines', '10.0.0.1', 'proxy', 'nginx.conf')).toContain('server 10.0.0.4:7131')
   expect(read('machines', '10.0.0.1', 'proxy', 'nginx.conf')).toContain('server 10.0.0.4:7251;')
 
   const withoutMqtt = clusterFile({ ...options, proxies: [], mqtt: false })

@@ -96,6 +96,7 @@ function nginxFile(
   const apis: string[] = []
   const syncs: string[] = []
   const gateways: string[] = []
+  const gatewayUpstreams: string[] = []
   const near = nodes.flatMap(({ zone, roles }) =>
     zone === site ? roles.map(({ role }) => role) : []
   )
@@ -115,8 +116,10 @@ function nginxFile(
         const text = `the \`wsAddress\` of gateway ${role.id} must be wss://${url.host}${path}`
         throw new RingsetError('CONFIG_INVALID', text)
       }
+      const name = `ringset_gateway_${role.id}`
       const target = hostPort(host, role.wsPort)
-      gateways.push(`      location = ${path} { proxy_pass https://${target}; }`)
+      gatewayUpstreams.push(render('nginx-gateway.conf', { name, target }))
+      gateways.push(`      location = ${path} { proxy_pass https://${name}; }`)
     }
   }
   const common = {
@@ -136,9 +139,10 @@ function nginxFile(
     apis: apis.join('\n') || noServer,
     syncs: syncs.join('\n') || noServer,
     gateways: gateways.join('\n'),
+    gatewayUpstreams: gatewayUpstreams.join(''),
     listen: options.behind
       ? render('behind/listen.conf', { innerPort }).trimEnd()
-      : listenLines(url.port || 443, ' ssl'),
+      : listenLines(url.port || 443, ' ssl http2'),
     serverName: url.hostname,
     idleSeconds: Math.ceil((2 * presence.heartbeatMaxMs) / 1_000) + 60
   })

@@ -305,6 +305,9 @@ export type ClientOptions = Credentials & ClientSettings
 
 export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
+/** The part of the standard `fetch` that the SDK uses. */
+export type Fetch = (url: string, init?: RequestInit) => Promise<Response>
+
 export type HttpSender = (
   url: string,
   authorization: string
@@ -344,6 +347,9 @@ export interface EntryClient {
 
   /** The URL of the entry point that is in use; undefined if the client has none. */
   readonly entry: string | undefined
+
+  /** In Node, a `fetch` through the proxy or the agent of this client. `Files` uses it. */
+  readonly fetch?: Fetch | undefined
 }
 
 /**

@@ -298,8 +298,9 @@ export class ClientCore {
       case 'PUSH':
         this.#inbox.highWaterMark.pushed(received.payload)
         this.#catchUp.pushed(now, this.#inbox.acceptAll(received.payload.pages))
-        // The next tick may be a minute away, and the sender waits for the receipt.
-        if (this.#ticksRarely) this.#acknowledge()
+        // The next tick may be a minute away, and the sender waits for the receipt. By long
+        // polling, the next request for data carries it, which saves a request.
+        if (this.#ticksRarely || this.#link?.isPolling) this.#acknowledge()
         break
       case 'PONG':
         this.#onPong(now, received)

@@ -109,6 +109,7 @@ const storeTimeoutMs = 200
 
 /** See `Client`. */
 export class MessengerClient extends ConversationClient implements api.BasicClient {
+  readonly fetch: api.Fetch | undefined
   protected readonly parts: ConversationParts
   readonly #options: CheckedOptions
   readonly #clock: Clock = { nowMs: () => performance.now(), wallMs: () => Date.now() }
@@ -164,10 +165,11 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     const saved =
       place.store && new SavedState(place.store, { clock, isOptional: isShared, onError })
     this.#saved = saved
-    this.#book = new AddressBook(options.addresses, this.#random)
+    this.#book = new AddressBook(options.addresses, this.#random, platform.selectAddresses)
     this.#relays = new RelayChoice(this.#book, options.relays, clock)
     const room = (): string | undefined => options.room ?? this.#rooms.first
-    const entryApi = entry === undefined ? undefined : new EntryApi(entry, platform.schemes, room)
+    this.fetch = platform.fetch
+    const entryApi = entry && new EntryApi(entry, platform.schemes, room, this.fetch)
     const claim = (id: string): void => this.#device.claim(id)
     this.#signIn = new SignIn({
       ...options,

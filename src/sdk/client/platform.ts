@@ -1,6 +1,6 @@
 import type { Log } from '@ringset/core/base/ports.ts'
 import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
-import type { PollingMode } from './api.ts'
+import type { Fetch, PollingMode } from './api.ts'
 import type { DialEvents, Route } from './core-env.ts'
 import type { ClientStore, StoredValues } from './store/store.ts'
 
@@ -17,6 +17,10 @@ export interface Platform {
   readonly pageUrl: string | undefined
   /** Schemes of the gateway addresses that it can connect to. */
   readonly schemes: readonly string[]
+  /** Of the gateway addresses from an entry point, those to use. Default: `preferringTcp`. */
+  readonly selectAddresses?: (addresses: readonly string[]) => readonly string[]
+  /** Default: the standard `fetch`. */
+  readonly fetch?: Fetch
   /** The form of an address, for error messages. */
   readonly addressForm: string
   /** Throws for an address of another form. */

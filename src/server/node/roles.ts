@@ -236,6 +236,10 @@ class RoleBuilder implements NodeRoles {
   #adopt(gatewayId: string, stream: Duplex, protocol: ForwardedProtocol): boolean {
     const { ports, listener } =
       this.#listeners.find(({ gateway }) => gateway.id === gatewayId) ?? {}
+    if (protocol === 'polling') {
+      listener?.adoptPollingLink(stream)
+      return listener !== undefined
+    }
     const port = ports?.find(({ scheme }) => isMqtt(scheme) === (protocol === 'mqtt'))
     if (protocol === 'client') {
       const translate = () => new StreamTransport(stream)
@@ -374,12 +378,8 @@ class RoleBuilder implements NodeRoles {
     const counts = gatewayMetrics(metrics)
     const connections = () => Math.min(limits.connectionsPerTransfer, descriptors.clients)
     if (connections() < limits.connectionsPerTransfer) {
-      const facts = {
-        transfer: config.id,
-        connections: connections(),
-        openFiles: descriptors.limit
-      }
-      log.warn('client_connections_lowered', facts)
+      const facts = { connections: connections(), openFiles: descriptors.limit }
+      log.warn('client_connections_lowered', { transfer: config.id, ...facts })
     }
     settings.watch(() => counts.gauge('transfer_connections_limit', connections()))
     const listener = new ClientListener({
@@ -390,6 +390,7 @@ class RoleBuilder implements NodeRoles {
       turnEnd: runner.turnEnd,
       pages: settings.derive(() => allowedPages(this.#parts.config)),
       faults: faults?.links,
+      peers: this.forwarder.pollingPeers(config.id),
       limits: settings.derive(() => ({
         frameBytes: limits.frameBytes,
         connections: connections(),

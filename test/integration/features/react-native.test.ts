@@ -1,7 +1,17 @@
 import { spawnSync } from 'node:child_process'
-import { expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { runInHermes } from '../../support/hermes.ts'
 import { AppState, loadReactNative, MemoryStorage } from '../../support/react-native.ts'
+import { isLongRun } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
+
+let test: TestCluster
+let entry: string
+beforeAll(async () => {
+  test = await TestCluster.startOnThree()
+  entry = (await test.status()).entries[0]!.url
+})
+afterAll(() => test?.close())
 
 it('Hermes compiles the bundle', () => {
   const system = process.platform === 'darwin' ? 'osx' : 'linux64'
@@ -11,11 +21,48 @@ it('Hermes compiles the bundle', () => {
   expect([status, `${stderr}`]).toEqual([0, ''])
 })
 
+// Babel takes most of its time.
+if (isLongRun)
+  it('an app in Hermes talks by both transports, and continues after a restart', async () => {
+    const result = await runInHermes(`async sdk => {
+    const values = new Map()
+    const storage = {
+      getItem: async key => values.get(key) ?? null,
+      setItem: async (key, value) => void values.set(key, value),
+      removeItem: async key => void values.delete(key)
+    }
+    const appState = { addEventListener: () => ({ remove() {} }) }
+    const options = { entry: '${entry}', storage, appState }
+    const cy = await sdk.connect({ ...options, user: 'cy' })
+    const dee = await sdk.connect({ ...options, user: 'dee', polling: 'always', startAt: 'oldest' })
+    const received = []
+    const all = new Promise(resolve => {
+      dee.on('message', ({ from, text }) => from === 'cy' && received.push(text) === 5 && resolve())
+    })
+    const to = { to: 'dee' }
+    await Promise.all(['1', '2', '上海 🙂'].map(text => cy.send(to, text)))
+    await cy.send(to, { text: 'structured' })
+    await dee.send({ to: 'cy' }, 'by polling')
+    cy.send(to, 'unsent').catch(() => {})
+    await cy.close()
+    const again = await sdk.connect({ ...options, user: 'cy' })
+    await all
+    const { messages } = await again.history(sdk.p2pSession('cy', 'dee'), { newest: 2 })
+    const isSameDevice = again.deviceId === cy.deviceId
+    const polls = [again.isPolling, dee.isPolling]
+    await Promise.all([again.close(), dee.close()])
+    return { received, history: messages.map(({ text }) => text), isSameDevice, polls }
+  }`)
+    expect(result).toEqual({
+      received: ['1', '2', '上海 🙂', 'structured', 'unsent'],
+      history: ['by polling', 'unsent'],
+      isSameDevice: true,
+      polls: [false, true]
+    })
+  })
+
 it('an app signs in, uses groups and files, and sends its unsent messages after a restart', async () => {
-  const test = await TestCluster.startOnThree()
-  onTestFinished(() => test.close())
   const { sdk } = await loadReactNative()
-  const entry = (await test.status()).entries[0]!.url
   const options = { entry, user: 'ann', storage: new MemoryStorage(), appState: new AppState() }
   const to = { group: 'team' }
   const first = await sdk.connect(options)

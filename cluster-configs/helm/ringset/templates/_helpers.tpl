@@ -174,7 +174,7 @@ http {
   {{ . }}_temp_path /tmp/{{ . }};
   {{- end }}
   limit_conn_zone $binary_remote_addr zone=addresses:16m;
-  map $http_upgrade $ringset_connection { default upgrade; "" close; }
+  map $http_upgrade $ringset_connection { default upgrade; "" ""; }
   upstream entry {
     {{- range until (int .Values.replicas) }}
     server {{ $.Release.Name }}-{{ . }}:7080; # node {{ $.Release.Name }}-{{ . }}
@@ -191,8 +191,19 @@ http {
     server {{ $.Release.Name }}-{{ . }}:7090; # node {{ $.Release.Name }}-{{ . }}
     {{- end }}
   }
+  {{- range $i := until (int .Values.replicas) }}
+  {{- range $s := until (int $.Values.sets) }}
+  upstream gateway_s{{ add1 $s }}-t{{ add1 $i }} {
+    server {{ $.Release.Name }}-{{ $i }}:{{ add 7131 $s }};
+    keepalive 1024;
+    keepalive_requests 100000;
+    keepalive_timeout 20s;
+  }
+  {{- end }}
+  {{- end }}
   server {
-    listen 8443 ssl;
+    listen 8443 ssl http2;
+    http2_max_concurrent_streams 256;
     ssl_certificate public/tls.crt;
     ssl_certificate_key public/tls.key;
     ssl_protocols TLSv1.2 TLSv1.3;
@@ -208,8 +219,6 @@ http {
     proxy_http_version 1.1;
     proxy_set_header Host $http_host;
     proxy_set_header X-Forwarded-For $remote_addr;
-    proxy_set_header Upgrade $http_upgrade;
-    proxy_set_header Connection $ringset_connection;
     location / {
       proxy_pass https://entry;
       proxy_read_timeout 20s;
@@ -218,6 +227,7 @@ http {
       proxy_pass https://entry;
       client_max_body_size 0;
       client_body_timeout 60s;
+      client_body_buffer_size 512k;
       proxy_request_buffering off;
       proxy_max_temp_file_size 0;
       proxy_read_timeout 120s;
@@ -253,9 +263,13 @@ http {
     }
     location /gateway/ {
       proxy_read_timeout {{ add 60 (div (dig "presence" "heartbeatMaxMs" 300000 .Values.config) 500) }}s;
+      proxy_set_header Host $http_host;
+      proxy_set_header X-Forwarded-For $remote_addr;
+      proxy_set_header Upgrade $http_upgrade;
+      proxy_set_header Connection $ringset_connection;
       {{- range $i := until (int .Values.replicas) }}
       {{- range $s := until (int $.Values.sets) }}
-      location = /gateway/s{{ add1 $s }}-t{{ add1 $i }} { proxy_pass https://{{ $.Release.Name }}-{{ $i }}:{{ add 7131 $s }}; }
+      location = /gateway/s{{ add1 $s }}-t{{ add1 $i }} { proxy_pass https://gateway_s{{ add1 $s }}-t{{ add1 $i }}; }
       {{- end }}
       {{- end }}
       return 404;

@@ -1,5 +1,5 @@
 import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { CallOptions, EntryClient } from '../api.ts'
+import type { CallOptions, EntryClient, Fetch } from '../api.ts'
 import { EntryApi, passwordTimeoutMs } from '../connection/entry-api.ts'
 
 /** A device on which the user is signed in. Times are ms since 1970. */
@@ -115,9 +115,12 @@ export interface BegunSignIn {
 export class Onboarding {
   readonly #entry: EntryApi
 
-  /** @param entry absolute URLs of entry points. */
-  constructor(entry: string | readonly string[]) {
-    this.#entry = new EntryApi(entry, [])
+  /**
+   * @param entry absolute URLs of entry points.
+   * @param ownFetch replaces the standard `fetch`.
+   */
+  constructor(entry: string | readonly string[], ownFetch?: Fetch) {
+    this.#entry = new EntryApi(entry, [], undefined, ownFetch)
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { RingsetError } from '@ringset/core/base/errors.ts'
-import type { CallOptions } from '../api.ts'
+import type { CallOptions, Fetch } from '../api.ts'
 import { EntryApi } from '../connection/entry-api.ts'
 import { type BegunSignIn, type Factor, randomSecret } from './accounts.ts'
 
@@ -40,9 +40,12 @@ export class SecondFactor {
   /** The call that may have used its code or passkey up without an answer. */
   #unanswered: 'prove' | 'add' | undefined
 
-  /** @param ticket `facts.ticket` of SECOND_FACTOR_REQUIRED, or from `Account.factorTicket`. */
-  constructor(entry: string | readonly string[], ticket: string) {
-    this.#entry = new EntryApi(entry, [])
+  /**
+   * @param ticket `facts.ticket` of SECOND_FACTOR_REQUIRED, or from `Account.factorTicket`.
+   * @param ownFetch replaces the standard `fetch`.
+   */
+  constructor(entry: string | readonly string[], ticket: string, ownFetch?: Fetch) {
+    this.#entry = new EntryApi(entry, [], undefined, ownFetch)
     this.#ticket = ticket
   }
 

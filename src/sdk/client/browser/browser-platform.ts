@@ -1,8 +1,9 @@
-import { fetchPost } from '../connection/long-polling.ts'
+import { sendByFetch } from '../connection/long-polling.ts'
 import { webSocketAddresses, webSocketDialer } from '../connection/web-socket-dialer.ts'
 import type { DeviceEnv, Platform } from '../platform.ts'
 import { warningLog } from '../safe-log.ts'
 import { IndexedDbStore } from './indexed-db-store.ts'
+import { placeAmongTabs } from './polling-places.ts'
 import { openChannel, TabNetwork } from './tab-network.ts'
 import { TabStore } from './tab-store.ts'
 
@@ -17,7 +18,8 @@ export const browserPlatform: Platform = {
   schemes: globalThis.location?.origin.startsWith('https:') ? ['wss'] : ['ws', 'wss'],
   ...webSocketAddresses,
   open(store, user, onSignOut, polling): DeviceEnv {
-    const dial = webSocketDialer(url => new WebSocket(url), fetchPost(), polling)
+    const http = { send: sendByFetch(), placeAt: placeAmongTabs }
+    const dial = webSocketDialer(url => new WebSocket(url), http, polling)
     const name = `ringset ${typeof store === 'string' ? store : user}`
     // Independent of the connection and of the store, so that it reaches every tab.
     const signOutName = `${name} sign-out`

@@ -16,8 +16,11 @@ export class AddressBook {
   #startIndex: number
   /** Failed attempts since the last success. */
   #failures = 0
+  readonly #select: typeof preferringTcp
 
-  constructor(configured: readonly string[], random: Random) {
+  /** @param select chooses among the addresses that the entry point assigns. */
+  constructor(configured: readonly string[], random: Random, select = preferringTcp) {
+    this.#select = select
     this.#configuredAddresses = configured
     // Larger than both lists: with the length of one list as the limit, all clients would start at
     // the same address of the other.
@@ -54,8 +57,8 @@ export class AddressBook {
     relays: readonly string[] = []
   ): void {
     this.relays = relays
-    this.learn(preferringTcp(gateways))
-    if (fallbacks.length > 0) this.#configuredAddresses = preferringTcp(fallbacks)
+    this.learn(this.#select(gateways))
+    if (fallbacks.length > 0) this.#configuredAddresses = this.#select(fallbacks)
     this.#startIndex = -1
   }
 

@@ -2,7 +2,7 @@ import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { parseJson } from '@ringset/core/base/parse-json.ts'
 import pRetry, { AbortError } from 'p-retry'
-import type { HttpMethod, HttpSender, RequestOptions } from '../api.ts'
+import type { Fetch, HttpMethod, HttpSender, RequestOptions } from '../api.ts'
 import { aborted } from '../client-ended.ts'
 
 /** The answer of the entry point to a sign-in. */
@@ -49,18 +49,22 @@ export class EntryApi {
   readonly #urls: readonly string[]
   readonly #schemes: string
   readonly #room: () => string | undefined
+  readonly #fetch: Fetch | undefined
   #position = 0
 
   /**
    * @param urls of the entry points of one cluster.
    * @param schemes of the gateway addresses that this client can use.
    * @param room that the client listens to, for the choice of its gateway.
+   * @param ownFetch replaces the standard `fetch`.
    */
   constructor(
     urls: string | readonly string[],
     schemes: readonly string[],
-    room = (): string | undefined => undefined
+    room = (): string | undefined => undefined,
+    ownFetch?: Fetch
   ) {
+    this.#fetch = ownFetch
     this.#room = room
     this.#urls = [urls].flat().map(url => url.replace(/\/+$/, ''))
     this.#schemes = schemes.join(',')
@@ -124,7 +128,7 @@ export class EntryApi {
         if (position === this.#position) this.#position = (position + 1) % this.#urls.length
       }
       try {
-        const answer = (await send(method, url, options, token)) as T
+        const answer = (await send(method, url, options, token, this.#fetch)) as T
         if (isDrained?.(answer)) leave()
         return answer
       } catch (thrown) {
@@ -153,11 +157,13 @@ async function send(
   method: HttpMethod,
   url: string,
   options: RequestOptions,
-  token: string | undefined
+  token: string | undefined,
+  request: Fetch = fetch
 ): Promise<unknown> {
   const { signal } = options
   const authorization = token === undefined ? '' : `Bearer ${token}`
-  const sent = options.send?.(url, authorization) ?? fetchText(method, url, options, authorization)
+  const sent =
+    options.send?.(url, authorization) ?? fetchText(method, url, options, authorization, request)
   const { status, text } = await sent.catch(cause => {
     throw signal?.aborted ? aborted(signal) : noAnswer(url, cause)
   })
@@ -171,11 +177,12 @@ async function fetchText(
   method: HttpMethod,
   url: string,
   { body, signal, timeoutMs = 10_000, keepalive = false }: RequestOptions,
-  authorization: string
+  authorization: string,
+  request: Fetch
 ): ReturnType<HttpSender> {
   const isJson = body !== undefined && !(body instanceof Blob)
   const timeout = AbortSignal.timeout(timeoutMs)
-  const response = await fetch(url, {
+  const response = await request(url, {
     method,
     keepalive,
     headers: {

@@ -13,11 +13,13 @@ const probedRoutesMax = 3
 /**
  * Connects by the first route that responds. If that gateway freezes, `events` gets a REDIRECT to
  * one that works.
+ * @param onStall called before such a REDIRECT, which does not come from the gateway.
  */
 export function connectFirst(
   transports: ClientTransports,
   routes: readonly Route[],
-  events: DialEvents
+  events: DialEvents,
+  onStall = (): void => {}
 ): void {
   let watch: StallWatch | undefined
   race(transports, routes, {
@@ -27,7 +29,10 @@ export function connectFirst(
         send,
         compare: (gateways, onAnswer) =>
           probe(transports, relay ? [{ relay, gateways }, ...gateways] : gateways, onAnswer),
-        move: to => events.onPacket(packet('REDIRECT', { addresses: [to] })),
+        move: to => {
+          onStall()
+          events.onPacket(packet('REDIRECT', { addresses: [to] }))
+        },
         giveUp: () => {
           watch!.stop()
           events.onClose(new RingsetError('IDLE_TIMEOUT', 'the gateway does not respond'))

@@ -1,19 +1,29 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
+import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
+import type { WriteTurn } from '@ringset/net/packet-stream.ts'
 import {
   dropBytes,
   encodePollingRequest,
+  exchangeFields,
   firstBytes,
+  offsetBytes,
   pollingContentType,
   pollingDataBytes,
+  pollingHeader,
+  pollingHeaderDataBytes,
   pollingOperations,
+  pollingParameter,
   pollingStatuses,
+  readOffset,
   secretBytes
 } from '@ringset/net/transports/polling-protocol.ts'
 import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
 
 export interface PollingRequest {
-  readonly body: Uint8Array<ArrayBuffer>
+  readonly method: 'GET' | 'POST'
+  readonly headers: Readonly<Record<string, string>>
+  readonly body?: Uint8Array<ArrayBuffer>
   readonly signal: AbortSignal
   /** The request should outlive the page. */
   readonly keepalive: boolean
@@ -25,29 +35,42 @@ export interface PollingResponse {
   readonly body: Uint8Array
 }
 
-/** Sends a POST. Rejects if there is no whole response. */
-export type Post = (url: string, request: PollingRequest) => Promise<PollingResponse>
+/** The share of one connection in the sockets that a browser opens to one server. */
+export interface PollingPlace {
+  /** Whether a request may keep a socket for long. Called for each request for data. */
+  mayWait(): boolean
+  leave(): void
+}
+
+/** How a platform sends the requests of long polling. */
+export interface PollingHttp {
+  /** Rejects if there is no whole response. */
+  send(url: string, request: PollingRequest): Promise<PollingResponse>
+  /** Undefined if the sockets to this server are not limited. */
+  placeAt?(url: string): PollingPlace | undefined
+}
 
 const openTimeoutMs = 5_000
 /** More than `pollingWaitMs`, and the time for the data on a slow link. */
 const requestTimeoutMs = 45_000
 /** Delays before a failed request is repeated. The connection ends after the last attempt. */
 const retryDelaysMs = [0, 100, 400]
-/** Attempts of a request that a load balancer passes to other gateways. */
+/** Attempts of a request that reaches other gateways, which are too old to forward it. */
 const misdirectedMax = 24
+const misdirectedDelaysMs = [10, 200] as const
 /** A request that fails after this time was ended by a proxy, and does not count as a failure. */
 const cutByProxyMs = 2_000
 /** Browsers limit the size of the requests that outlive a page. */
 const keepaliveBytes = 8_192
+/** A connection that may not keep a socket pauses for this time after an empty response. */
+const briefPauseMs = 750
 
-/** `Post` by the standard `fetch`. */
-export function fetchPost(headers: Readonly<Record<string, string>> = {}): Post {
+/** `PollingHttp.send` by the standard `fetch`. */
+export function sendByFetch(headers: Readonly<Record<string, string>> = {}): PollingHttp['send'] {
   return async (url, request) => {
-    const response = await fetch(url, {
-      ...request,
-      method: 'POST',
-      headers: { ...headers, 'content-type': pollingContentType }
-    })
+    // With a cache, a browser would let the second GET of a URL wait for the first one.
+    const init = { ...request, headers: { ...headers, ...request.headers }, cache: 'no-store' }
+    const response = await fetch(url, init as RequestInit)
     const contentType = response.headers.get('content-type') ?? undefined
     const body = new Uint8Array(await response.arrayBuffer())
     return { status: response.status, contentType, body }
@@ -57,20 +80,25 @@ export function fetchPost(headers: Readonly<Record<string, string>> = {}): Post 
 /**
  * Connects by HTTP long polling to the gateway with this `ws://` or `wss://` address. Rejects with
  * UNREACHABLE.
+ * @param turn of the owner of the transport.
  */
-export async function openPolling(post: Post, address: string): Promise<Transport> {
+export async function openPolling(
+  http: PollingHttp,
+  turn: WriteTurn,
+  address: string
+): Promise<Transport> {
   const url = address.replace(/^ws/, 'http')
   const head = { operation: pollingOperations.open, secret: new Uint8Array(secretBytes), offset: 0 }
   const signal = AbortSignal.timeout(openTimeoutMs)
   const fail = (reason: unknown, cause?: unknown): never => {
     throw new RingsetError('UNREACHABLE', `cannot connect to ${url}: ${reason}`, { address }, cause)
   }
-  const request = { body: encodePollingRequest(head), signal, keepalive: false }
-  const response = await post(url, request).catch(cause => fail(cause, cause))
+  const request = { ...byPost(encodePollingRequest(head)), signal }
+  const response = await http.send(url, request).catch(cause => fail(cause, cause))
   if (!isSuccess(response) || response.body.length < secretBytes) {
     fail(`the response with status ${response.status} does not open a connection`)
   }
-  return new PollingClientTransport(request => post(url, request), response.body)
+  return new PollingClientTransport(http, turn, url, response.body)
 }
 
 /** The sign-in page of a network may also have the status 200. */
@@ -78,7 +106,26 @@ function isSuccess({ status, contentType }: PollingResponse): boolean {
   return status === 200 && contentType === pollingContentType
 }
 
-/** At any time it has one `receive`, and at most one `send`. */
+type Prepared = Omit<PollingRequest, 'signal'>
+
+function byPost(body: Uint8Array<ArrayBuffer>, keepalive = false): Prepared {
+  return { method: 'POST', headers: { 'content-type': pollingContentType }, body, keepalive }
+}
+
+function byGet(request: Uint8Array): Prepared {
+  let digits = ''
+  for (const byte of request) digits += (256 + byte).toString(16).slice(1)
+  return { method: 'GET', headers: { [pollingHeader]: digits }, keepalive: false }
+}
+
+/** One attempt of a request. */
+interface Attempt {
+  readonly request: Prepared
+  /** Returns the data of a successful response; undefined if it is that of another request. */
+  read(body: Uint8Array): Uint8Array | undefined
+}
+
+/** At any time it has one request for data, and at most one `send`. */
 class PollingClientTransport implements Transport {
   owner!: TransportOwner
   /** As with a WebSocket, reading cannot be stopped. */
@@ -87,18 +134,31 @@ class PollingClientTransport implements Transport {
   readonly error = null
   bytesRead = 0
   pendingBytes = 0
-  readonly #post: (request: PollingRequest) => Promise<PollingResponse>
+  readonly #http: PollingHttp
+  readonly #turn: WriteTurn
+  readonly #urls: Readonly<Record<PollingRequest['method'], string>>
+  readonly #place: PollingPlace | undefined
   readonly #secret: Uint8Array
   /** Written bytes that the gateway has not confirmed. */
   readonly #unsent: Uint8Array[] = []
   #sentBytes = 0
+  /** The offset up to which the waiting request for data carries the written bytes. */
+  #carriedBytes = 0
   #isSending = false
+  /** An older gateway or a proxy may refuse GET. The connection then uses only POST. */
+  #get: 'untried' | 'works' | 'refused' = 'untried'
+  #endPause = (): void => {}
   #state: 'open' | 'ending' | 'closed' = 'open'
   readonly #requests = new Set<AbortController>()
 
   /** @param opened the body of the response to `open`. */
-  constructor(post: (request: PollingRequest) => Promise<PollingResponse>, opened: Uint8Array) {
-    this.#post = post
+  constructor(http: PollingHttp, turn: WriteTurn, url: string, opened: Uint8Array) {
+    this.#http = http
+    this.#turn = turn
+    // Each connection has its own URL, so that no cache can give it the response of another one.
+    const query = `${pollingParameter}=${crypto.getRandomValues(new Uint32Array(2)).join('')}`
+    this.#urls = { POST: url, GET: `${url}${url.includes('?') ? '&' : '?'}${query}` }
+    this.#place = http.placeAt?.(url)
     this.#secret = opened.slice(0, secretBytes)
     // The owner is set after `openPolling` has resolved.
     setTimeout(() => void this.#receiveAll(opened.subarray(secretBytes)))
@@ -111,19 +171,22 @@ class PollingClientTransport implements Transport {
   write(bytes: Buffer): void {
     this.#unsent.push(bytes)
     this.pendingBytes += bytes.length
-    if (!this.#isSending) void this.#sendAll()
+    this.#endPause()
+    this.#startSending()
   }
 
   end(): void {
     if (this.#state !== 'open') return
     this.#state = 'ending'
-    if (!this.#isSending) void this.#sendAll()
+    this.#startSending()
   }
 
   destroy(): void {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     for (const request of this.#requests) request.abort()
+    this.#endPause()
+    this.#place?.leave()
     this.owner.closed()
   }
 
@@ -131,56 +194,134 @@ class PollingClientTransport implements Transport {
     this.destroy()
   }
 
+  get #isOpenOrEnding(): boolean {
+    return this.#state !== 'closed'
+  }
+
   async #receiveAll(first: Uint8Array): Promise<void> {
     let data: Uint8Array | undefined = first
-    while (data !== undefined && this.#state !== 'closed') {
+    while (data !== undefined && this.#isOpenOrEnding) {
       this.bytesRead += data.length
       if (data.length > 0) this.owner.received(platformBytes.view(data))
-      data = await this.#call(pollingOperations.receive, this.bytesRead)
+      if (!this.#isOpenOrEnding) return
+      const isBrief = this.#place?.mayWait() === false
+      if (isBrief && data !== first && data.length + this.pendingBytes === 0) await this.#pause()
+      // The next request then carries the acknowledgement of the data.
+      this.#turn.flush()
+      data = await this.#call(() => this.#receiveAttempt(isBrief), true)
     }
     this.destroy()
   }
 
+  #pause(): Promise<void> {
+    return new Promise(resolve => {
+      const timer = setTimeout(resolve, briefPauseMs)
+      this.#endPause = () => {
+        clearTimeout(timer)
+        resolve()
+      }
+    })
+  }
+
+  #receiveAttempt(isBrief: boolean): Attempt {
+    const offset = this.bytesRead
+    const usesGet = this.#get !== 'refused'
+    const sizeBytes = usesGet && this.pendingBytes <= pollingHeaderDataBytes ? this.pendingBytes : 0
+    this.#carriedBytes = this.#sentBytes + sizeBytes
+    this.#startSending()
+    if (!usesGet) {
+      return { request: byPost(this.#encode(pollingOperations.receive, offset)), read: all => all }
+    }
+    const rest = [exchangeFields(this.#sentBytes, isBrief), ...firstBytes(this.#unsent, sizeBytes)]
+    return {
+      request: byGet(this.#encode(pollingOperations.exchange, offset, rest)),
+      read: body => {
+        const dataAt = 2 * offsetBytes
+        if (body.length < dataAt || readOffset(body, offsetBytes) !== offset) return undefined
+        this.#confirm(readOffset(body, 0))
+        return body.subarray(dataAt)
+      }
+    }
+  }
+
+  get #mustSend(): boolean {
+    const isCarried = this.#sentBytes + this.pendingBytes <= this.#carriedBytes
+    return (
+      this.#state === 'ending' || (this.#state === 'open' && this.pendingBytes > 0 && !isCarried)
+    )
+  }
+
+  #startSending(): void {
+    if (!this.#isSending && this.#mustSend) void this.#sendAll()
+  }
+
   async #sendAll(): Promise<void> {
     this.#isSending = true
-    // A call of `end` in this turn then shares the request.
+    // A call of `end` in this turn then shares the request, or a request for data takes the bytes.
     await Promise.resolve()
-    while (this.pendingBytes > 0 || this.#state === 'ending') {
+    while (this.#mustSend) {
+      const offset = this.#sentBytes
       const sizeBytes = Math.min(this.pendingBytes, pollingDataBytes)
       const isLast = this.#state === 'ending' && sizeBytes === this.pendingBytes
       const operation = isLast ? pollingOperations.close : pollingOperations.send
-      const response = await this.#call(operation, this.#sentBytes, sizeBytes)
-      if (response === undefined || isLast) {
-        this.destroy()
-        return
-      }
-      dropBytes(this.#unsent, sizeBytes)
-      this.#sentBytes += sizeBytes
-      this.pendingBytes -= sizeBytes
+      const bytes = this.#encode(operation, offset, firstBytes(this.#unsent, sizeBytes))
+      const response = await this.#call(() => {
+        if (isLast || sizeBytes > pollingHeaderDataBytes || this.#get === 'refused') {
+          return { request: byPost(bytes, isLast && sizeBytes <= keepaliveBytes), read: all => all }
+        }
+        const isRead = (body: Uint8Array) =>
+          body.length === offsetBytes && readOffset(body, 0) >= offset + sizeBytes
+        return { request: byGet(bytes), read: body => (isRead(body) ? body : undefined) }
+      }, false)
+      if (response === undefined || isLast) this.destroy()
+      else this.#confirm(offset + sizeBytes)
     }
     this.#isSending = false
   }
 
-  /** Repeats a request until it succeeds. Resolves with undefined if the connection is lost. */
-  async #call(operation: number, offset: number, sizeBytes = 0): Promise<Uint8Array | undefined> {
-    const head = { operation, secret: this.#secret, offset }
-    const body = encodePollingRequest(head, firstBytes(this.#unsent, sizeBytes))
-    const keepalive = operation === pollingOperations.close && sizeBytes <= keepaliveBytes
+  /** The gateway has read the written bytes up to this offset. */
+  #confirm(offset: number): void {
+    const sizeBytes = Math.min(offset - this.#sentBytes, this.pendingBytes)
+    if (sizeBytes <= 0) return
+    dropBytes(this.#unsent, sizeBytes)
+    this.#sentBytes += sizeBytes
+    this.pendingBytes -= sizeBytes
+  }
+
+  #encode(operation: number, offset: number, data?: readonly Uint8Array[]) {
+    return encodePollingRequest({ operation, secret: this.#secret, offset }, data)
+  }
+
+  /**
+   * Repeats a request until it succeeds. Resolves with undefined if the connection is lost.
+   * @param waits whether the gateway delays the response until it has data.
+   */
+  async #call(prepare: () => Attempt, waits: boolean): Promise<Uint8Array | undefined> {
     let failures = 0
     let misdirected = 0
     while (this.#state !== 'closed') {
       const startMs = performance.now()
-      const response = await this.#attempt(body, keepalive)
-      if (response !== undefined && isSuccess(response)) return response.body
-      if (response?.status === pollingStatuses.ended) return undefined
-      if (response?.status === pollingStatuses.unknown) {
-        if (++misdirected === misdirectedMax) return undefined
-        continue
+      const { request, read } = prepare()
+      const response = await this.#attempt(request)
+      const data = response && isSuccess(response) ? read(response.body) : undefined
+      const status = response?.status ?? 0
+      if (data !== undefined) {
+        if (request.method === 'GET' && this.#get === 'untried') this.#get = 'works'
+        return data
       }
-      if (operation === pollingOperations.receive && performance.now() > startMs + cutByProxyMs) {
-        failures = 0
+      if (status === pollingStatuses.ended) return undefined
+      const wasCut = waits && performance.now() > startMs + cutByProxyMs
+      let delayMs: number | undefined
+      if (status === pollingStatuses.unknown) {
+        if (misdirected + 1 === misdirectedMax) return undefined
+        delayMs = withJitter(backoffMs(misdirected++, ...misdirectedDelaysMs), Math.random())
+      } else if (request.method === 'GET' && !wasCut && this.#isRefusalOfGet(status)) {
+        this.#get = 'refused'
+        delayMs = 0
+      } else {
+        if (wasCut) failures = 0
+        delayMs = retryDelaysMs[failures++]
       }
-      const delayMs = retryDelaysMs[failures++]
       if (delayMs === undefined) return undefined
       // A hidden tab may run a timer a minute late.
       if (delayMs > 0) await new Promise(resolve => setTimeout(resolve, delayMs))
@@ -188,15 +329,18 @@ class PollingClientTransport implements Transport {
     return undefined
   }
 
-  async #attempt(
-    body: Uint8Array<ArrayBuffer>,
-    keepalive: boolean
-  ): Promise<PollingResponse | undefined> {
+  /** @param status of a failed GET; 0 without a response, as when a browser forbids the header. */
+  #isRefusalOfGet(status: number): boolean {
+    return this.#get !== 'works' || (status > 0 && status < 500)
+  }
+
+  async #attempt(request: Prepared): Promise<PollingResponse | undefined> {
     const controller = new AbortController()
     const timer = setTimeout(() => controller.abort(), requestTimeoutMs)
     this.#requests.add(controller)
     try {
-      return await this.#post({ body, signal: controller.signal, keepalive })
+      const url = this.#urls[request.method]
+      return await this.#http.send(url, { ...request, signal: controller.signal })
     } catch {
       return undefined
     } finally {

@@ -2,21 +2,25 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
+import type { Transport } from '@ringset/net/transports/transport.ts'
 import { startListener } from '@ringset/test/support/client-listener-harness.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { PollingMode } from '../api.ts'
 import type { ClientLink } from '../core-env.ts'
-import { nodePost } from '../node/node-polling.ts'
+import { nodePolling } from '../node/node-polling.ts'
 import { webSockets } from '../node/node-web-sockets.ts'
-import { fetchPost, type Post } from './long-polling.ts'
+import { type PollingHttp, sendByFetch } from './long-polling.ts'
 import { type FallbackTimes, PollingFallback } from './polling-fallback.ts'
 
+type Send = PollingHttp['send']
+
+const binary = 'application/octet-stream'
 const never = 2 ** 30
 const connect = { token: 'ann', deviceId: 'd', class: 'web', sdkVersion: '1', connSeq: 1 } as const
 
 /** A gateway that returns each packet, behind a proxy whose treatment of WebSocket can change. */
-async function start(times: Partial<FallbackTimes>, post = nodePost(), mode?: PollingMode) {
+async function start(times: Partial<FallbackTimes>, post = nodePolling().send, mode?: PollingMode) {
   const { listener, ports } = await startListener({
     limits: { userBytesPerSecond: 0, greetingTimeoutMs: 60_000, closingMs: 5_000 },
     onPacket: (listener, connId, received) => listener.send(connId, received)
@@ -28,6 +32,7 @@ async function start(times: Partial<FallbackTimes>, post = nodePost(), mode?: Po
   })
   const proxy = { upgrades: 'pass' as 'pass' | 'refuse' | 'hang' | 'swallow', posts: 0 }
   const real = webSockets()
+  const opened: Transport[] = []
   const sockets: ClientTransports = {
     turn: real.turn,
     open: async address => {
@@ -36,15 +41,17 @@ async function start(times: Partial<FallbackTimes>, post = nodePost(), mode?: Po
       if (upgrades === 'hang') return await new Promise(() => {})
       const transport = await real.open(address)
       if (upgrades === 'swallow') transport.write = () => transport.destroy()
+      opened.push(transport)
       return transport
     }
   }
-  const counted: Post = (...given) => {
+  const counted: Send = (...given) => {
     proxy.posts++
     return post(...given)
   }
-  const all = { otherAfterMs: never, firstProbeMs: never, longestProbeMs: never, ...times }
-  const fallback = new PollingFallback(sockets, counted, mode ?? 'fallback', all)
+  const probes = { firstProbeMs: never, longestProbeMs: never, longestPauseMs: never }
+  const all = { otherAfterMs: never, stableMs: never, firstPauseMs: never, ...probes, ...times }
+  const fallback = new PollingFallback(sockets, { send: counted }, mode ?? 'fallback', all)
   const address = `ws://127.0.0.1:${ports.ws}`
 
   /** Resolves at the first packet, or with the error. */
@@ -65,7 +72,8 @@ async function start(times: Partial<FallbackTimes>, post = nodePost(), mode?: Po
         onClose: error => resolve({ packets, error })
       })
     })
-  return { proxy, dial, address }
+  const cut = (): void => opened.at(-1)!.destroy()
+  return { proxy, dial, address, cut, opened }
 }
 
 describe('a client', () => {
@@ -109,8 +117,66 @@ describe('a client', () => {
     expect((await dial()).link?.isPolling).toBe(false)
   })
 
+  it('polls after two WebSockets that were cut, and does not trust a probe then', async () => {
+    const { dial, cut, opened } = await start({ firstProbeMs: 1, longestProbeMs: 1 })
+    for (let i = 0; i < 2; i++) {
+      expect((await dial()).link?.isPolling).toBe(false)
+      cut()
+    }
+    const { link, packets } = await dial()
+    for (let i = 1; i <= 20; i++) {
+      link!.send(packet('HURRY', {}))
+      await until('the echo', () => packets.length > i)
+    }
+    expect([link!.isPolling, opened.length]).toEqual([true, 2])
+  })
+
+  it('that has returned after cuts polls again after one more', async () => {
+    const { dial, cut } = await start({ firstProbeMs: 1, firstPauseMs: 10 })
+    for (let i = 0; i < 2; i++) await dial().then(cut)
+    const { link, packets } = await dial()
+    await until('the redirection', () => packets.length > 1)
+    link!.close()
+    expect((await dial()).link?.isPolling).toBe(false)
+    cut()
+    expect((await dial()).link?.isPolling).toBe(true)
+  })
+
+  it('keeps WebSocket if its connections were stable', async () => {
+    const { dial, cut } = await start({ stableMs: 0 })
+    for (let i = 0; i < 3; i++) await dial().then(cut)
+    expect((await dial()).link?.isPolling).toBe(false)
+  })
+
+  it('keeps WebSocket if the gateway has announced the ends, or has failed', async () => {
+    const { dial, cut, proxy } = await start({})
+    for (let i = 0; i < 3; i++) {
+      const { link, packets } = await dial()
+      link!.send(packet('RECONNECT', { withinMs: 1, addresses: [] }))
+      await until('the echo', () => packets.length > 1)
+      cut()
+    }
+    for (let i = 0; i < 3; i++) {
+      await dial().then(cut)
+      proxy.upgrades = 'refuse'
+      await dial()
+      proxy.upgrades = 'pass'
+    }
+    expect((await dial()).link?.isPolling).toBe(false)
+  })
+
+  it.for([
+    ['refuses GET', { status: 426, contentType: undefined, body: Buffer.alloc(0) }],
+    ['answers from a cache', { status: 200, contentType: binary, body: Buffer.alloc(12, 255) }]
+  ] as const)('polls by POST if a gateway or a proxy %s', async ([, response]) => {
+    const { send } = nodePolling()
+    const picky: Send = async (url, sent) => (sent.method === 'GET' ? response : send(url, sent))
+    const { packets } = await (await start({}, picky, 'always')).dial()
+    expect(packets).toMatchObject([{ kind: 'CONNECT' }])
+  })
+
   it('reports the error of the WebSocket if a sign-in page answers its requests', async () => {
-    const page: Post = async () => ({
+    const page: Send = async () => ({
       status: 200,
       contentType: 'text/html',
       body: Buffer.alloc(99)
@@ -121,8 +187,8 @@ describe('a client', () => {
   })
 
   it('follows its option', async () => {
-    expect((await (await start({}, fetchPost(), 'always')).dial()).link?.isPolling).toBe(true)
-    const { proxy, dial } = await start({}, fetchPost(), 'never')
+    expect((await (await start({}, sendByFetch(), 'always')).dial()).link?.isPolling).toBe(true)
+    const { proxy, dial } = await start({}, sendByFetch(), 'never')
     proxy.upgrades = 'refuse'
     expect((await dial()).error).toMatchObject({ message: 'no upgrade' })
   })
@@ -130,12 +196,13 @@ describe('a client', () => {
 
 it('long polling carries each packet once and in order, whichever requests are lost', async () => {
   const random = new Prng(1)
-  const real = nodePost()
-  const failed = new WeakSet<Uint8Array>()
-  const lossy: Post = async (url, request) => {
-    const isOpen = request.body[0] === 1
-    const fault = isOpen || failed.has(request.body) ? -1 : random.below(5)
-    failed.add(request.body)
+  const real = nodePolling().send
+  /** By the operation. A request does not fail twice in a row, and the first ones pass. */
+  const passes = new Map<unknown, boolean>()
+  const lossy: Send = async (url, request) => {
+    const operation = request.body?.[0] ?? Number(request.headers['ringset-polling']![1])
+    const fault = (passes.get(operation) ?? true) ? -1 : random.below(5)
+    passes.set(operation, fault >= 0 && fault <= 2)
     if (fault === 0) throw new Error('the request is lost')
     if (fault === 1) return { status: 404, contentType: undefined, body: Buffer.alloc(0) }
     const response = await real(url, request)

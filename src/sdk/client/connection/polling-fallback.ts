@@ -1,11 +1,11 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isWebSocket } from '@ringset/core/base/host-port.ts'
-import { packet } from '@ringset/core/protocol/packets/packet.ts'
+import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import type { PollingMode } from '../api.ts'
 import type { DialEvents, Route } from '../core-env.ts'
 import { connectFirst, probe } from './gateway-race.ts'
-import { openPolling, type Post } from './long-polling.ts'
+import { openPolling, type PollingHttp } from './long-polling.ts'
 
 export interface FallbackTimes {
   /** The other transport is tried if the first has neither opened nor failed in this time. */
@@ -13,24 +13,36 @@ export interface FallbackTimes {
   /** Time from a connection by polling to the first probe of a WebSocket. It doubles. */
   readonly firstProbeMs: number
   readonly longestProbeMs: number
+  /** A connection that has delivered packets for this time shows that its transport works. */
+  readonly stableMs: number
+  /** Time without probes after WebSockets were cut, which no probe can show. It grows. */
+  readonly firstPauseMs: number
+  readonly longestPauseMs: number
 }
 
 const defaultTimes: FallbackTimes = {
   otherAfterMs: 3_000,
   firstProbeMs: 5_000,
-  longestProbeMs: 60_000
+  longestProbeMs: 60_000,
+  stableMs: 60_000,
+  firstPauseMs: 120_000,
+  longestPauseMs: 3_600_000
 }
 /**
  * Failed attempts after which a client that has used a WebSocket also tries polling. The cause is
  * mostly a gateway, and a crowd that returns must not open twice as many connections.
  */
 const failuresBeforePolling = 2
-/** Some proxies open a WebSocket and drop its data. After this number, polling is first. */
-const silentOpensMax = 2
+/**
+ * Some proxies open a connection, and then drop its data or cut it. After this number of such
+ * connections in a row, the other transport is first.
+ */
+const earlyEndsMax = 2
+const pauseGrowth = 4
 
 /**
  * Selects between WebSocket and long polling for the connections of one client, and returns to
- * WebSocket when that works again (ADR 299).
+ * WebSocket when that works again (ADR 299, ADR 342).
  */
 export class PollingFallback {
   readonly #sockets: ClientTransports
@@ -39,18 +51,28 @@ export class PollingFallback {
   readonly #times: FallbackTimes
   /** The transport that has last delivered a packet. */
   #proven: ClientTransports | undefined
-  /** Attempts since then, and those among them whose WebSocket has opened. */
+  /** Attempts since then. */
   #failures = 0
-  #silentOpens = 0
+  /** The connections of each transport that have ended early since its last stable one. */
+  readonly #earlyEnds = new Map<ClientTransports, number>()
+  #pauseMs: number
+  #probesFromMs = 0
   /** Grows across connections: a WebSocket may pass the probe and still fail in use. */
   #probeMs: number
 
-  constructor(sockets: ClientTransports, post: Post, mode: PollingMode, times = defaultTimes) {
+  constructor(
+    sockets: ClientTransports,
+    http: PollingHttp,
+    mode: PollingMode,
+    times = defaultTimes
+  ) {
     this.#sockets = sockets
-    this.#polling = { turn: sockets.turn, open: address => openPolling(post, address) }
+    const { turn } = sockets
+    this.#polling = { turn, open: address => openPolling(http, turn, address) }
     this.#mode = mode
     this.#times = times
     this.#probeMs = times.firstProbeMs
+    this.#pauseMs = times.firstPauseMs
   }
 
   /** See `Network.dial`. Reports the error of the WebSocket if both transports fail. */
@@ -69,7 +91,7 @@ export class PollingFallback {
       if (transports === undefined) return
       if (untried.length > 0) timer = setTimeout(tryNext, this.#times.otherAfterMs)
       const observed = this.#observe(transports, events)
-      connectFirst(transports, transports === this.#polling ? polled : routes, {
+      const raced: DialEvents = {
         onOpen: link => {
           clearTimeout(timer)
           winner ??= transports
@@ -82,9 +104,14 @@ export class PollingFallback {
           if (winner !== undefined) return
           errors.set(transports, error)
           if (errors.size < count) tryNext()
-          else events.onClose(errors.get(this.#sockets) ?? error ?? new RingsetError('UNREACHABLE'))
+          else {
+            this.#onOutage()
+            events.onClose(errors.get(this.#sockets) ?? error ?? new RingsetError('UNREACHABLE'))
+          }
         }
-      })
+      }
+      const used = transports === this.#polling ? polled : routes
+      connectFirst(transports, used, raced, observed.onStall)
     }
     tryNext()
   }
@@ -93,21 +120,41 @@ export class PollingFallback {
     const sockets = this.#sockets
     const polling = this.#polling
     if (this.#mode !== 'fallback') return [this.#mode === 'always' ? polling : sockets]
-    if (this.#proven === polling || this.#silentOpens >= silentOpensMax) return [polling, sockets]
+    const ofSockets = this.#earlyEndsOf(sockets)
+    const ofPolling = this.#earlyEndsOf(polling)
+    if (Math.max(ofSockets, ofPolling) >= earlyEndsMax) {
+      return ofSockets > ofPolling ? [polling, sockets] : [sockets, polling]
+    }
+    if (this.#proven === polling) return [polling, sockets]
     const isTrusted = this.#proven === sockets && this.#failures < failuresBeforePolling
     return isTrusted ? [sockets] : [sockets, polling]
   }
 
   /** The same events, from which it learns whether a transport works. */
-  #observe(transports: ClientTransports, events: DialEvents): DialEvents {
+  #observe(transports: ClientTransports, events: DialEvents): DialEvents & { onStall(): void } {
     const isPolling = transports === this.#polling
-    let isProven = false
-    let onEnd = (): void => {}
+    let openedAtMs = 0
+    let lastPacketAtMs: number | undefined
+    let isExplained = false
+    let hasEnded = false
+    let stopProbes = (): void => {}
+    const onEnd = (): void => {
+      if (hasEnded) return
+      hasEnded = true
+      stopProbes()
+      const livedMs = lastPacketAtMs === undefined ? undefined : lastPacketAtMs - openedAtMs
+      if (livedMs !== undefined && livedMs >= this.#times.stableMs) this.#onStable(transports)
+      else if (!isExplained) this.#onEarlyEnd(transports, livedMs !== undefined)
+    }
     return {
       onOpen: link => {
-        if (!isPolling) this.#silentOpens++
-        if (!isPolling) onEnd = this.#watchLifetime()
-        else if (this.#mode === 'fallback') onEnd = this.#probeUntilOpen(link.address!, events)
+        openedAtMs = performance.now()
+        if (isPolling && this.#mode === 'fallback') {
+          stopProbes = this.#probeUntilOpen(link.address!, redirection => {
+            isExplained = true
+            events.onPacket(redirection)
+          })
+        }
         const close = (): void => {
           onEnd()
           link.close()
@@ -115,46 +162,69 @@ export class PollingFallback {
         events.onOpen({ ...link, isPolling, close })
       },
       onPacket: received => {
-        if (!isProven) this.#prove(transports)
-        isProven = true
+        if (lastPacketAtMs === undefined) this.#prove(transports)
+        lastPacketAtMs = performance.now()
+        isExplained ||= announcesEnd(received)
         events.onPacket(received)
       },
       onClose: error => {
         onEnd()
         events.onClose(error)
-      }
+      },
+      onStall: onEnd
     }
   }
 
   #prove(transports: ClientTransports): void {
     this.#proven = transports
     this.#failures = 0
-    this.#silentOpens = 0
   }
 
-  /** Returns the function for the end of a WebSocket. */
-  #watchLifetime(): () => void {
-    const { firstProbeMs, longestProbeMs } = this.#times
-    const stableAtMs = performance.now() + longestProbeMs
-    return () => {
-      if (performance.now() > stableAtMs) this.#probeMs = firstProbeMs
-    }
+  #earlyEndsOf(transports: ClientTransports): number {
+    return this.#earlyEnds.get(transports) ?? 0
+  }
+
+  #onStable(transports: ClientTransports): void {
+    this.#earlyEnds.delete(transports)
+    if (transports !== this.#sockets) return
+    this.#probeMs = this.#times.firstProbeMs
+    this.#pauseMs = this.#times.firstPauseMs
+  }
+
+  /** @param hasDelivered whether a probe would have passed. */
+  #onEarlyEnd(transports: ClientTransports, hasDelivered: boolean): void {
+    const count = this.#earlyEndsOf(transports) + 1
+    this.#earlyEnds.set(transports, count)
+    if (transports !== this.#sockets || !hasDelivered || count < earlyEndsMax) return
+    this.#probesFromMs = performance.now() + this.#pauseMs
+    this.#pauseMs = Math.min(pauseGrowth * this.#pauseMs, this.#times.longestPauseMs)
+  }
+
+  /** No connection has opened, so an outage has ended the last one. */
+  #onOutage(): void {
+    const last = this.#proven
+    if (last === undefined || this.#failures !== 1 || this.#earlyEndsOf(last) === 0) return
+    this.#earlyEnds.set(last, this.#earlyEndsOf(last) - 1)
   }
 
   /** Redirects the client when a WebSocket carries a packet. Returns a function that stops this. */
-  #probeUntilOpen(address: string, events: DialEvents): () => void {
+  #probeUntilOpen(address: string, redirect: (redirection: Packet) => void): () => void {
     let timer: ReturnType<typeof setTimeout> | undefined
     let endProbe = (): void => {}
     const onAnswer = (): void => {
       this.#prove(this.#sockets)
-      events.onPacket(packet('REDIRECT', { addresses: [address] }))
+      // One more early end is then enough to return to polling.
+      this.#earlyEnds.set(this.#sockets, Math.min(this.#earlyEndsOf(this.#sockets), 1))
+      redirect(packet('REDIRECT', { addresses: [address] }))
     }
     const schedule = (): void => {
       // The clients behind one proxy must not return together.
-      timer = setTimeout(run, this.#probeMs * (1 - Math.random() / 3))
+      const delayMs = Math.max(this.#probeMs, this.#probesFromMs - performance.now())
+      timer = setTimeout(run, delayMs * (1 - Math.random() / 3))
     }
     const run = (): void => {
       this.#probeMs = Math.min(2 * this.#probeMs, this.#times.longestProbeMs)
+      this.#probesFromMs = 0
       endProbe()
       endProbe = probe(this.#sockets, [address], onAnswer)
       schedule()
@@ -165,4 +235,9 @@ export class PollingFallback {
       endProbe()
     }
   }
+}
+
+/** Whether the gateway tells with this packet why the connection is going to end. */
+function announcesEnd({ kind, bootId }: Packet): boolean {
+  return kind === 'ERROR' ? bootId === 0 : ['REDIRECT', 'RECONNECT', 'KICK'].includes(kind)
 }

@@ -2,7 +2,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { WriteTurn } from '@ringset/net/packet-stream.ts'
 import type { PollingMode } from '../api.ts'
 import type { Network, Platform } from '../platform.ts'
-import type { Post } from './long-polling.ts'
+import type { PollingHttp } from './long-polling.ts'
 import { PollingFallback } from './polling-fallback.ts'
 import { type CreateWebSocket, openWebSocket } from './web-sockets.ts'
 
@@ -17,10 +17,10 @@ export const webSocketAddresses: Pick<Platform, 'addressForm' | 'checkAddress'> 
 /** `Network.dial` for these platforms. */
 export function webSocketDialer(
   create: CreateWebSocket,
-  post: Post,
+  http: PollingHttp,
   polling: PollingMode
 ): Network['dial'] {
   const turn = new WriteTurn(run => queueMicrotask(run))
   const sockets = { turn, open: (address: string) => openWebSocket(create, address) }
-  return new PollingFallback(sockets, post, polling).dial
+  return new PollingFallback(sockets, http, polling).dial
 }

@@ -12,7 +12,7 @@ import {
 import type { Attachment } from '@ringset/core/protocol/content/content-types.ts'
 import { fileLimits } from '@ringset/core/protocol/files.ts'
 import pRetry, { AbortError } from 'p-retry'
-import type { BasicClient, HttpSender } from '../api.ts'
+import type { BasicClient, Fetch, HttpSender } from '../api.ts'
 import { callOptions, sessionOf } from '../client-arguments.ts'
 import type { CallOptions, ConversationId } from '../message-api.ts'
 import { copyFiles } from './copy-files.ts'
@@ -67,14 +67,14 @@ interface Part {
  * and TIMEOUT.
  */
 export class Files {
-  readonly #client: Pick<BasicClient, 'uid' | 'request' | 'entry'>
+  readonly #client: Pick<BasicClient, 'uid' | 'request' | 'entry' | 'fetch'>
   /** The oldest is first. */
   readonly #addresses = new Map<string, FileAddress & { readonly reuseUntilMs: number }>()
 
   /** The running uploads, then the waiting ones, each by the function that starts it. */
   readonly #uploads: (() => void)[] = []
 
-  constructor(client: Pick<BasicClient, 'uid' | 'request' | 'entry'>) {
+  constructor(client: Pick<BasicClient, 'uid' | 'request' | 'entry' | 'fetch'>) {
     this.#client = client
   }
 
@@ -176,7 +176,7 @@ export class Files {
     return await repeated(signalOf(checked), async () => {
       const { url } = await this.address(place, file, checked)
       try {
-        return await fetchFile(url, checked.signal)
+        return await fetchFile(url, checked.signal, this.#client.fetch)
       } catch (error) {
         // The next address may name another entry point.
         if (isTemporary(error as RingsetError)) this.#forget(url)
@@ -225,7 +225,7 @@ export class Files {
         id = (await this.#client.request<FileRef>('POST', 'files', { body, signal })).id
         const send: HttpSender = (url, authorization) => {
           const headers = { authorization, 'content-type': anyType }
-          return putBlob({ url, headers, data, signal, onProgress: report })
+          return putBlob({ url, headers, data, signal, onProgress: report }, this.#client.fetch)
         }
         const query = { session: part.session }
         await this.#client.request('PUT', `files/${id}`, { query, send, signal, idempotent: false })
@@ -253,8 +253,12 @@ function signalOf({ signal, timeoutMs }: CallOptions): AbortSignal {
   return AbortSignal.any([...timeouts, ...(signal ? [signal] : [])])
 }
 
-async function fetchFile(url: string, signal: AbortSignal | null = null): Promise<Response> {
-  const response = await fetch(url, { signal }).catch(cause => {
+async function fetchFile(
+  url: string,
+  signal: AbortSignal | null = null,
+  request: Fetch = fetch
+): Promise<Response> {
+  const response = await request(url, { signal }).catch(cause => {
     throw new RingsetError(signal?.aborted ? 'CANCELLED' : 'UNREACHABLE', undefined, {}, cause)
   })
   if (response.ok) return response

@@ -1,3 +1,5 @@
+import type { Fetch } from '../api.ts'
+
 /** One HTTP request with a file as its body. */
 export interface BlobRequest {
   readonly url: string
@@ -25,11 +27,11 @@ interface BrowserRequest {
 }
 
 /** Sends a PUT without reading the whole file into memory. Rejects if there is no answer. */
-export function putBlob(request: BlobRequest): Promise<TextAnswer> {
+export function putBlob(request: BlobRequest, send: Fetch = fetch): Promise<TextAnswer> {
   const scope = globalThis as unknown as { XMLHttpRequest?: new () => BrowserRequest }
   return scope.XMLHttpRequest
     ? putInBrowser(new scope.XMLHttpRequest(), request)
-    : putStream(request)
+    : putStream(request, send)
 }
 
 /** `fetch` reports no progress in browsers, and streams a body only over HTTP/2. */
@@ -51,7 +53,7 @@ function putInBrowser(http: BrowserRequest, request: BlobRequest): Promise<TextA
   })
 }
 
-async function putStream(request: BlobRequest): Promise<TextAnswer> {
+async function putStream(request: BlobRequest, send: Fetch): Promise<TextAnswer> {
   const { url, headers, data, signal, onProgress } = request
   let sentBytes = 0
   const counter = new TransformStream<Uint8Array, Uint8Array>({
@@ -61,7 +63,7 @@ async function putStream(request: BlobRequest): Promise<TextAnswer> {
       onProgress(sentBytes)
     }
   })
-  const response = await fetch(url, {
+  const response = await send(url, {
     method: 'PUT',
     headers: { ...headers, 'content-length': `${data.size}` },
     body: data.stream().pipeThrough(counter),

@@ -4,7 +4,7 @@ import type { Transport } from '@ringset/net/transports/transport.ts'
 import type { BasicClient, ClientOptions } from '../api.ts'
 import { MessengerClient } from '../client.ts'
 import { nodePlatform, nodeTransports } from './node-platform.ts'
-import { nodePost } from './node-polling.ts'
+import { nodePolling } from './node-polling.ts'
 
 /** A client, and the network between it and the gateways. For drills. Not part of the SDK. */
 export class MeteredClient {
@@ -28,7 +28,7 @@ export class MeteredClient {
       }
     }
     // Polling would avoid the faults.
-    const platform = nodePlatform(metered, nodePost())
+    const platform = nodePlatform(metered, nodePolling())
     this.client = new MessengerClient({ ...options, polling: 'never' }, platform)
   }
 

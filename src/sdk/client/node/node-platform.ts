@@ -2,28 +2,30 @@ import { isWebSocket } from '@ringset/core/base/host-port.ts'
 import { parseAddress } from '@ringset/net/address.ts'
 import type { ClientTransports } from '@ringset/net/clients/client-connection.ts'
 import { gatewaySockets } from '@ringset/net/clients/gateway-sockets.ts'
-import type { Post } from '../connection/long-polling.ts'
+import { SocketTransport } from '@ringset/net/transports/socket-transport.ts'
+import type { PollingHttp } from '../connection/long-polling.ts'
 import { PollingFallback } from '../connection/polling-fallback.ts'
 import type { Platform } from '../platform.ts'
 import { FileStore } from './file-store.ts'
+import { Outbound } from './outbound.ts'
 import { processWarnings } from './process-warnings.ts'
 
-/**
- * Connects to addresses of all schemes. The library for WebSocket is loaded when it is needed.
- * @param ca PEM certificates of further authorities to trust.
- */
-export function nodeTransports(ca?: string): ClientTransports {
-  const sockets = gatewaySockets(ca)
+/** Connects to addresses of all schemes. The library for WebSocket is loaded when it is needed. */
+export function nodeTransports(outbound = new Outbound()): ClientTransports {
+  const sockets = gatewaySockets(outbound.ca)
   const openWeb = async (address: string) =>
-    (await import('./node-web-sockets.ts')).webSockets(undefined, ca).open(address)
+    (await import('./node-web-sockets.ts')).webSockets(undefined, outbound).open(address)
+  const openTcp = async (address: string) => {
+    const tunnel = await outbound.tunnelTo(address)
+    return tunnel === undefined ? await sockets.open(address) : new SocketTransport(tunnel)
+  }
   return {
     turn: sockets.turn,
-    open: address => (isWebSocket(address) ? openWeb(address) : sockets.open(address))
+    open: address => (isWebSocket(address) ? openWeb(address) : openTcp(address))
   }
 }
 
-/** @param post for long polling. */
-export function nodePlatform(sockets: ClientTransports, post: Post): Platform {
+export function nodePlatform(sockets: ClientTransports, http: PollingHttp): Platform {
   return {
     class: 'bot',
     startAt: 'oldest',
@@ -41,7 +43,7 @@ export function nodePlatform(sockets: ClientTransports, post: Post): Platform {
       store: typeof store === 'string' ? new FileStore(store) : store || undefined,
       network: {
         primary: true,
-        dial: new PollingFallback(sockets, post, polling).dial,
+        dial: new PollingFallback(sockets, http, polling).dial,
         start: () => {},
         close: () => {}
       }

@@ -1,37 +1,46 @@
-import { once } from 'node:events'
-import { Agent, type IncomingMessage, request } from 'node:http'
-import { Agent as SecureAgent } from 'node:https'
-import { contextTrusting } from '@ringset/net/clients/gateway-sockets.ts'
-import { pollingContentType, pollingDataBytes } from '@ringset/net/transports/polling-protocol.ts'
-import type { Post } from '../connection/long-polling.ts'
+import type { IncomingMessage } from 'node:http'
+import { pollingDataBytes } from '@ringset/net/transports/polling-protocol.ts'
+import type { PollingHttp, PollingResponse } from '../connection/long-polling.ts'
 import type { OriginFor } from './node-web-sockets.ts'
+import { Outbound } from './outbound.ts'
 
-/**
- * Sends the requests of long polling in Node, whose `fetch` cannot trust further authorities.
- * @param ca PEM certificates of further authorities to trust.
- */
-export function nodePost(originFor: OriginFor = () => undefined, ca?: string): Post {
-  let agents: Record<string, Agent> | undefined
-  return async (address, { body, signal }) => {
-    agents ??= {
-      'http:': new Agent({ keepAlive: true }),
-      'https:': new SecureAgent({ keepAlive: true, secureContext: contextTrusting(ca) })
-    }
-    const url = new URL(address)
-    const origin = originFor(new URL(address.replace(/^http/, 'ws')))
-    const headers = { 'content-type': pollingContentType, ...(origin && { origin }) }
-    const sent = request(url, { method: 'POST', agent: agents[url.protocol], headers, signal })
-    // An error after the head of the response also ends the loop below.
-    sent.on('error', () => {}).end(body)
-    const [response] = (await once(sent, 'response')) as [IncomingMessage]
-    const chunks: Buffer[] = []
-    let sizeBytes = 0
-    for await (const chunk of response) {
-      chunks.push(chunk)
-      sizeBytes += chunk.length
-      if (sizeBytes > 2 * pollingDataBytes) throw new RangeError('the response is too large')
-    }
-    const contentType = response.headers['content-type']
-    return { status: response.statusCode!, contentType, body: Buffer.concat(chunks) }
+/** Sends the requests of long polling in Node, whose `fetch` cannot trust further authorities. */
+export function nodePolling(
+  originFor: OriginFor = () => undefined,
+  outbound = new Outbound()
+): PollingHttp {
+  const send: PollingHttp['send'] = (address, request) =>
+    new Promise((resolve, reject) => {
+      const { method, body, signal } = request
+      const origin = originFor(new URL(address.replace(/^http/, 'ws')))
+      const headers = { ...request.headers, ...(origin && { origin }) }
+      const sent = outbound.requestGateway(new URL(address), { method, headers, signal })
+      let hasResponse = false
+      // A request that waits for its tunnel reports no error.
+      signal.addEventListener('abort', () => reject(signal.reason))
+      sent.on('response', response => {
+        hasResponse = true
+        resolve(read(response))
+      })
+      sent.on('error', error => {
+        if (hasResponse) return
+        // The server or a proxy had closed the idle connection.
+        if (sent.reusedSocket && !signal.aborted) resolve(send(address, request))
+        else reject(error)
+      })
+      sent.end(body)
+    })
+  return { send }
+}
+
+async function read(response: IncomingMessage): Promise<PollingResponse> {
+  const chunks: Buffer[] = []
+  let sizeBytes = 0
+  for await (const chunk of response) {
+    chunks.push(chunk)
+    sizeBytes += chunk.length
+    if (sizeBytes > 2 * pollingDataBytes) throw new RangeError('the response is too large')
   }
+  const contentType = response.headers['content-type']
+  return { status: response.statusCode!, contentType, body: Buffer.concat(chunks) }
 }

@@ -1,9 +1,12 @@
 /** `ringset/client` in Node. */
+import { Onboarding as PlainOnboarding } from '../accounts/accounts.ts'
+import { SecondFactor as PlainSecondFactor } from '../accounts/second-factor.ts'
 import type { BasicClient, CallOptions, ClientOptions } from '../api.ts'
 import { connectOn, MessengerClient } from '../client.ts'
 import type { Platform } from '../platform.ts'
 import { nodePlatform, nodeTransports } from './node-platform.ts'
-import { nodePost } from './node-polling.ts'
+import { nodePolling } from './node-polling.ts'
+import { Outbound } from './outbound.ts'
 
 export * from '../sdk.ts'
 
@@ -14,6 +17,32 @@ export interface NodeSettings {
    * NODE_EXTRA_CA_CERTS.
    */
   readonly ca?: string | undefined
+  /**
+   * An `Agent` of `node:http` for all HTTP requests and WebSockets, such as one of `proxy-agent`.
+   * False: connect directly. By default, the client uses the proxy that `HTTPS_PROXY`, `HTTP_PROXY`
+   * and `NO_PROXY` select.
+   */
+  readonly agent?: object | false | undefined
+}
+
+/** The sign-ins that take more than one request. Calls also reject with NO_ENTRY_POINT. */
+export class Onboarding extends PlainOnboarding {
+  /** @param entry absolute URLs of entry points. */
+  constructor(entry: string | readonly string[], settings?: Pick<NodeSettings, 'agent'>) {
+    super(entry, new Outbound(settings).fetch)
+  }
+}
+
+/** Proves and changes the second factors of a built-in account. See its base class. */
+export class SecondFactor extends PlainSecondFactor {
+  /** @param ticket `facts.ticket` of SECOND_FACTOR_REQUIRED, or from `Account.factorTicket`. */
+  constructor(
+    entry: string | readonly string[],
+    ticket: string,
+    settings?: Pick<NodeSettings, 'agent'>
+  ) {
+    super(entry, ticket, new Outbound(settings).fetch)
+  }
 }
 
 /**
@@ -28,8 +57,8 @@ export interface NodeSettings {
  * ```
  */
 export function connect(options: ClientOptions & CallOptions & NodeSettings): Promise<BasicClient> {
-  const { ca, ...given } = options ?? {}
-  return connectOn(platformOf(ca), given as ClientOptions & CallOptions)
+  const { ca, agent, ...given } = options ?? {}
+  return connectOn(platformOf({ ca, agent }), given as ClientOptions & CallOptions)
 }
 
 /**
@@ -37,10 +66,13 @@ export function connect(options: ClientOptions & CallOptions & NodeSettings): Pr
  * accept new ones before `connect` resolves. Throws INVALID_ARGUMENT.
  */
 export function createClient(options: ClientOptions & NodeSettings): BasicClient {
-  const { ca, ...given } = options ?? {}
-  return new MessengerClient(given as ClientOptions, platformOf(ca))
+  const { ca, agent, ...given } = options ?? {}
+  return new MessengerClient(given as ClientOptions, platformOf({ ca, agent }))
 }
 
-function platformOf(ca: string | undefined): Platform {
-  return nodePlatform(nodeTransports(ca), nodePost(undefined, ca))
+function platformOf(settings: NodeSettings): Platform {
+  const outbound = new Outbound(settings)
+  const { fetch, selectAddresses } = outbound
+  const platform = nodePlatform(nodeTransports(outbound), nodePolling(undefined, outbound))
+  return { ...platform, fetch, selectAddresses }
 }

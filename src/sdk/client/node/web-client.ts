@@ -2,12 +2,12 @@ import type { BasicClient, ClientOptions } from '../api.ts'
 import { MessengerClient } from '../client.ts'
 import type { Platform } from '../platform.ts'
 import { nodePlatform } from './node-platform.ts'
-import { nodePost } from './node-polling.ts'
+import { nodePolling } from './node-polling.ts'
 import { type OriginFor, webSockets } from './node-web-sockets.ts'
 
 function webPlatform(originFor: OriginFor): Platform {
   return {
-    ...nodePlatform(webSockets(originFor), nodePost(originFor)),
+    ...nodePlatform(webSockets(originFor), nodePolling(originFor)),
     schemes: ['ws', 'wss'],
     addressForm: 'ws://host:port or wss://host:port',
     checkAddress: address => void new URL(address)

@@ -3,7 +3,7 @@ import './globals.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { BasicClient, CallOptions, ClientOptions, PollingMode } from '../api.ts'
 import { connectOn, MessengerClient } from '../client.ts'
-import { fetchPost } from '../connection/long-polling.ts'
+import { sendByFetch } from '../connection/long-polling.ts'
 import { webSocketAddresses, webSocketDialer } from '../connection/web-socket-dialer.ts'
 import type { StandardWebSocket } from '../connection/web-sockets.ts'
 import type { Network, Platform } from '../platform.ts'
@@ -77,7 +77,7 @@ function networkOf({ appState, entry }: Options, polling: PollingMode): Network 
     primary: true,
     dial: webSocketDialer(
       url => new WebSocket(url, undefined, { headers }),
-      fetchPost(headers),
+      { send: sendByFetch(headers) },
       polling
     ),
     start({ wake, ticksRarely, setVisible }) {

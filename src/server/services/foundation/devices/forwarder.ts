@@ -6,6 +6,7 @@ import { gatewayRank } from '@ringset/core/limits/gateway-rank.ts'
 import type { TransferEntry } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { parseAddress } from '@ringset/net/address.ts'
+import { gatewayTag, type PollingPeers } from '@ringset/net/clients/polling-links.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import type { Credential } from '@ringset/net/tls/credential.ts'
 import { dialOptions, forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
@@ -19,11 +20,11 @@ const attemptsMax = 3
 /** Detects a machine that has failed without closing its connections. */
 const keepAliveMs = 30_000
 
-/** `client`: the frames of the client protocol. */
-export type ForwardedProtocol = 'mqtt' | 'client'
+/** `client`: the frames of the client protocol. `polling`: the requests of many clients. */
+export type ForwardedProtocol = 'mqtt' | 'client' | 'polling'
 
-/** Precedes the id of the gateway. That of MQTT is alone, as in version 1.1.0. */
-const clientPrefix = 'client\t'
+/** These and a tab precede the id of the gateway. That of MQTT is alone, as in version 1.1.0. */
+const namedProtocols = ['client', 'polling'] as const
 
 export interface ForwarderOptions {
   readonly nodeId: string
@@ -43,6 +44,8 @@ export class Forwarder {
   readonly #options: ForwarderOptions
   #dials = 0
   readonly #waiting: (() => void)[] = []
+  /** The gateways of a table, by their tags. */
+  #tagged: { readonly view: TableView; readonly gateways: Map<number, TransferEntry> } | undefined
 
   constructor(options: ForwarderOptions) {
     this.#options = options
@@ -53,19 +56,23 @@ export class Forwarder {
    * @param isWanted false when the client has left.
    */
   async open(uid: string, protocol: ForwardedProtocol, isWanted: () => boolean): Promise<Duplex> {
-    const { nodeId, adopt } = this.#options
     for (const gateway of this.#gatewaysOf(uid, protocol).slice(0, attemptsMax)) {
-      if (gateway.nodeId === nodeId) {
-        const [own, other] = linkedPair()
-        if (adopt(gateway.id, other, protocol)) return own
-        continue
-      }
-      await this.#takeTurn()
-      const socket = isWanted() ? await this.#dial(gateway, protocol) : undefined
-      this.#passTurn()
-      if (socket !== undefined) return socket
+      const stream = await this.#connect(gateway, protocol, isWanted)
+      if (stream !== undefined) return stream
     }
     throw new RingsetError('SET_UNAVAILABLE', "no gateway of the user's set is reachable")
+  }
+
+  /** Lets a gateway of this node forward requests of long polling (ADR 341). */
+  pollingPeers(ownId: string): PollingPeers {
+    return {
+      ownTag: gatewayTag(ownId),
+      find: tag => this.#gatewayWith(tag)?.id,
+      dial: async id => {
+        const gateway = this.#gatewayWith(gatewayTag(id))
+        return gateway && this.#connect(gateway, 'polling', () => true).catch(() => undefined)
+      }
+    }
   }
 
   /** A connection from another node. Its first bytes name the gateway. */
@@ -76,10 +83,36 @@ export class Forwarder {
       const end = first.indexOf('\n')
       socket.pause().unshift(first.subarray(end + 1))
       const line = first.toString('utf8', 0, end)
-      const protocol = line.startsWith(clientPrefix) ? 'client' : 'mqtt'
-      const gatewayId = protocol === 'client' ? line.slice(clientPrefix.length) : line
+      const protocol = namedProtocols.find(name => line.startsWith(`${name}\t`)) ?? 'mqtt'
+      const gatewayId = protocol === 'mqtt' ? line : line.slice(protocol.length + 1)
       if (end < 0 || !this.#options.adopt(gatewayId, socket, protocol)) socket.destroy()
     })
+  }
+
+  #gatewayWith(tag: number): TransferEntry | undefined {
+    const view = this.#options.table()
+    if (this.#tagged?.view !== view) {
+      const all = view.table?.sets.flatMap(({ transfers }) => transfers) ?? []
+      this.#tagged = { view, gateways: new Map(all.map(one => [gatewayTag(one.id), one])) }
+    }
+    return this.#tagged.gateways.get(tag)
+  }
+
+  /** Resolves with undefined if the gateway is not reachable. Rejects with OVERLOADED. */
+  async #connect(
+    gateway: TransferEntry,
+    protocol: ForwardedProtocol,
+    isWanted: () => boolean
+  ): Promise<Duplex | undefined> {
+    const { nodeId, adopt } = this.#options
+    if (gateway.nodeId === nodeId) {
+      const [own, other] = linkedPair()
+      return adopt(gateway.id, other, protocol) ? own : undefined
+    }
+    await this.#takeTurn()
+    const socket = isWanted() ? await this.#dial(gateway, protocol) : undefined
+    this.#passTurn()
+    return socket
   }
 
   /** Among equals, those on this node come first, and the others in random order. */
@@ -117,7 +150,7 @@ export class Forwarder {
       }
       socket.on('error', () => socket.destroy()).once('close', () => done())
       socket.once('secureConnect', () => {
-        const line = protocol === 'client' ? clientPrefix + id : id
+        const line = protocol === 'mqtt' ? id : `${protocol}\t${id}`
         socket.setNoDelay().setKeepAlive(true, keepAliveMs).write(`${line}\n`)
         done(socket)
       })

@@ -1,0 +1,57 @@
+import type { ServerResponse } from 'node:http'
+import { pollingContentType, pollingHeader } from './polling-protocol.ts'
+
+/** The way back to the client of one request of long polling, possibly through another gateway. */
+export interface PollingReply {
+  /** Called if the client or a proxy gives the request up before its response. */
+  onAborted: (() => void) | undefined
+  /** Has no effect after the first response, or after `abort`. */
+  send(status: number, body?: Buffer): void
+  /** Ends the request without a response of the protocol. */
+  abort(): void
+}
+
+/** Answers a request that has arrived at this gateway. */
+export class HttpReply implements PollingReply {
+  onAborted: (() => void) | undefined
+  readonly #response: ServerResponse
+  #isOver = false
+
+  constructor(response: ServerResponse) {
+    this.#response = response
+    response.on('close', () => {
+      if (this.#isOver) return
+      this.#isOver = true
+      this.onAborted?.()
+    })
+  }
+
+  /**
+   * Any page may read the response, because the secret of a connection is not a cookie. A refusal
+   * closes the socket, because its request may be unread.
+   */
+  send(status: number, body?: Buffer): void {
+    if (this.#isOver) return
+    this.#isOver = true
+    const headers = [
+      'Access-Control-Allow-Origin',
+      '*',
+      'Cache-Control',
+      'no-store',
+      'Vary',
+      pollingHeader,
+      'Content-Type',
+      pollingContentType,
+      'Content-Length',
+      `${body?.length ?? 0}`
+    ]
+    if (status >= 400) headers.push('Connection', 'close')
+    this.#response.writeHead(status, headers).end(body)
+  }
+
+  abort(): void {
+    if (this.#isOver) return
+    this.#isOver = true
+    this.#response.destroy()
+  }
+}

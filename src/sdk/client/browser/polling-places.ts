@@ -1,0 +1,59 @@
+import type { PollingPlace } from '../connection/long-polling.ts'
+import { openChannel } from './tab-network.ts'
+
+/** By HTTP/1.1, all tabs share six sockets to a server. The others are for short requests. */
+const waitingMax = 3
+/** The time in which the other tabs answer a new connection. */
+const settleMs = 500
+const announceMs = 5_000
+/** A connection that waits announces itself at least each 25 s. */
+const forgetMs = 45_000
+
+interface Announcement {
+  /** The ids of older connections sort first. */
+  readonly id: string
+  readonly hasLeft?: boolean
+}
+
+/**
+ * Lets only the oldest connections of all tabs keep a request waiting (ADR 342). Tabs have their
+ * own connections if they have different users, or no Web Locks. Returns undefined if the browser
+ * has no such limit for this URL, or no way to reach the other tabs.
+ */
+export function placeAmongTabs(url: string): PollingPlace | undefined {
+  const { origin } = new URL(url)
+  const [page] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[]
+  if (origin === location.origin && /^h[23]/.test(page?.nextHopProtocol ?? '')) return undefined
+  const channel = openChannel(`ringset polling ${origin}`)
+  if (channel === undefined) return undefined
+  const id = `${Date.now()} ${Math.random()}`
+  const startMs = performance.now()
+  /** When each other connection has last announced itself. */
+  const others = new Map<string, number>()
+  let announcedMs = 0
+  const announce = (): void => {
+    announcedMs = performance.now()
+    channel.postMessage({ id } satisfies Announcement)
+  }
+  channel.onmessage = ({ data }: MessageEvent<Announcement>) => {
+    if (data.hasLeft) others.delete(data.id)
+    else {
+      if (!others.has(data.id)) announce()
+      others.set(data.id, performance.now())
+    }
+  }
+  announce()
+  return {
+    mayWait: () => {
+      const nowMs = performance.now()
+      if (nowMs > announcedMs + announceMs) announce()
+      for (const [other, atMs] of others) if (nowMs > atMs + forgetMs) others.delete(other)
+      const older = [...others.keys()].filter(other => other < id)
+      return nowMs > startMs + settleMs && older.length < waitingMax
+    },
+    leave: () => {
+      channel.postMessage({ id, hasLeft: true } satisfies Announcement)
+      channel.close()
+    }
+  }
+}
