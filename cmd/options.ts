@@ -1,7 +1,7 @@
 import { accessSync, constants } from 'node:fs'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { parseQuantity, timeUnits } from '@ringset/core/base/units/units.ts'
-import { movesAtOnce, slotsAtOnce } from '@ringset/operations/operators/slot-operator.ts'
+import { batchesAtOnce, slotsAtOnce } from '@ringset/operations/operators/slot-operator.ts'
 import {
   dataFolder,
   defaultDataDirectory,
@@ -222,7 +222,10 @@ function perSecond(text: string): number {
  * `--at-once` and `--per-second`, for commands that move slots.
  * @param initial text of the default of `--at-once`.
  */
-export function withPace(command: Command, initial = `${movesAtOnce}`): void {
+export function withPace(
+  command: Command,
+  initial = `${batchesAtOnce} large slots, or more small ones`
+): void {
   const about = `slots that move at the same time; fewer disturb users less but take longer (default: ${initial})`
   command.option('--at-once <n>', about, wholeNumber(1, slotsAtOnce))
   const rate = 'limit of moves started per second, such as 3 or 0.5, for a busy cluster'

@@ -1,6 +1,8 @@
+import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
+import { bytesOf, type PlannedMove, usualMs } from '@ringset/operations/operators/move-sizes.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
-import type { MoveProgress, PlannedMove } from '@ringset/operations/operators/slot-operator.ts'
-import { clean, tableLines } from './terminal.ts'
+import type { MoveProgress } from '@ringset/operations/operators/slot-operator.ts'
+import { bytesText, clean, tableLines } from './terminal.ts'
 
 export const nothingToMove = 'nothing to move: every slot is in its target set'
 
@@ -13,7 +15,7 @@ export function planLines(plan: readonly PlannedMove[]): string[] {
   const ways = new Map<string, PlannedMove[]>()
   for (const move of plan) {
     const way = `${move.from} ${move.to}`
-    ways.set(way, [...(ways.get(way) ?? []), move])
+    getOrInsert(ways, way, () => []).push(move)
   }
   const rows = [...ways.values()].map(moves => [
     moves[0]!.from,
@@ -21,12 +23,26 @@ export function planLines(plan: readonly PlannedMove[]): string[] {
     moves.length,
     slotsText(moves.map(({ slot }) => slot)).replace(longList, '$1,... (all with --json)')
   ])
-  return tableLines(['from', 'to', 'slots', 'which'], rows)
+  const lines = tableLines(['from', 'to', 'slots', 'which'], rows)
+  if (plan.some(({ sizeBytes }) => sizeBytes === undefined)) return lines
+  return [
+    ...lines,
+    `these slots hold about ${bytesText(bytesOf(plan))}; moving them takes roughly ${timeText(usualMs(plan))}`
+  ]
 }
 
 /** The progress of moves, and the reasons why they wait. */
-export function progressText({ moved, aborted, total, waits }: MoveProgress): string {
+export function progressText(progress: MoveProgress): string {
+  const { moved, aborted, total, movedBytes, totalBytes, remainingMs, waits } = progress
+  const bytes = totalBytes === 0 ? '' : `, ${bytesText(movedBytes)} of ${bytesText(totalBytes)}`
+  const left = remainingMs ? `, about ${timeText(remainingMs)} left` : ''
   const stay = aborted === 0 ? '' : `, ${aborted} aborted`
   const why = waits.length === 0 ? '' : `; ${clean(waits.join(', '))}`
-  return `${moved} of ${total} slots moved${stay}${why}`
+  return `${moved} of ${total} slots moved${stay}${bytes}${left}${why}`
+}
+
+/** An estimated duration, rounded up. */
+function timeText(ms: number): string {
+  if (ms <= 90_000) return `${Math.ceil(ms / 1_000)} s`
+  return ms <= 90 * 60_000 ? `${Math.ceil(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`
 }

@@ -566,6 +566,25 @@ routerScript.push(
   step('fence', { witness: 's2', lost: mark })
 )
 
+const batch = [20, 21]
+const batchRow = { key: eraKey(20), value: encodeEra(1) }
+routerScript.push(
+  step('endDivisions', {
+    families: [
+      { original: 20, changedIndex: splitIndex },
+      { original: 21, changedIndex: splitIndex }
+    ]
+  }),
+  step('slotSteps', { step: 'seal', slots: batch, move: 80, epoch: 0 }),
+  step('slotSteps', { step: 'leave', slots: batch, move: 80, epoch: 81 }),
+  step('slotSteps', { step: 'rescue', slots: batch, move: 82, epoch: 0 }),
+  step('importSlots', { move: 82, rows: [batchRow] }),
+  step('slotSteps', { step: 'drop', slots: batch, move: 82, epoch: 0 }),
+  slotStep('drop', rescued.move, 0, rescued.slot),
+  step('slotSteps', { step: 'drop', slots: [63, 63 + slotCount], move: 36, epoch: 0 }),
+  step('forgetSlots', { slots: batch, epoch: 82, keys: [batchRow.key] })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,
@@ -579,6 +598,9 @@ const gateway = {
 const newSet = { setId: 's3', epoch: 20, zone: 'z', weight: 150 }
 const routers = [{ replicaId: 2, ...node }]
 
+const ofSecondSet = [...Array(slotCount).keys()]
+  .filter(slot => table.owner(slot)?.setId === 's2')
+  .slice(0, 2)
 const inFirstSet = { sets: ['s1'], isExclusive: false }
 const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'bootstrap', table: encodeTable({ ...table.table!, level: oldestLevel }) },
@@ -650,7 +672,9 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'order', order: { type: 'removeTenant', id: 'acme' } },
   { type: 'level', level: 7 },
   { type: 'mark', setId: 's1', mark },
-  { type: 'stable', changes: [{ tenant: '', name: 'orders.get', from: '', to: '1.0' }] }
+  { type: 'stable', changes: [{ tenant: '', name: 'orders.get', from: '', to: '1.0' }] },
+  { type: 'moves', slots: ofSecondSet, to: 's1' },
+  { type: 'endMoves', moves: ofSecondSet.map(slot => ({ slot, epoch: 1_000_033 })), done: true }
 ]
 
 /**

@@ -25,6 +25,14 @@ describe('the model of slot moves', { timeout }, () => {
     expect([...replay.seen]).toEqual(expect.arrayContaining(['split', 'inherit', 'take', 'leave']))
   })
 
+  it('holds with batches of two slots, and the code makes each of its transitions', async () => {
+    const replay = new SlotMoveReplay(2)
+    const { isViolated } = await search('slot-move', 'EPOCHS=3 SLOTS=2', replay.take)
+    expect(isViolated).toBe(false)
+    const shared = ['take', 'leave', 'unseal', 'drop'].map(step => `shared ${step}`)
+    expect([...replay.seen]).toEqual(expect.arrayContaining(shared))
+  })
+
   if (isLongRun) {
     it.each(['EPOCHS=7', 'EPOCHS=4 SETS=3', 'EPOCHS=6 SPLIT'])('holds with %s', async macros => {
       const { take } = new SlotMoveReplay()
@@ -43,6 +51,16 @@ describe('the model of slot moves', { timeout }, () => {
   ]
   it.each(sample(errors, 2))('fails with the error %s', async error => {
     expect(await search('slot-move', `EPOCHS=6 ${error}`)).toMatchObject({ isViolated: true })
+  })
+
+  const batchErrors = [
+    'ONE_SEAL_FREEZES_BATCH',
+    'ONE_REPORT_ENDS_BATCH',
+    'FIRST_SLOT_DECIDES_BATCH'
+  ]
+  it.each(sample(batchErrors, 1))('fails with the error %s', async error => {
+    const macros = `EPOCHS=3 SLOTS=2 ${error}`
+    expect(await search('slot-move', macros)).toMatchObject({ isViolated: true })
   })
 })
 

@@ -1,7 +1,7 @@
 import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import type { PlannedMove } from '@ringset/operations/operators/slot-operator.ts'
+import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { HistoryRecorder, judgementText } from '../../src/verify/traffic/history-recorder.ts'
@@ -66,7 +66,7 @@ describe('the sets of a cluster with traffic', () => {
 
   /** Runs a command, interrupts it after some slots have moved, and runs it again. */
   async function inTwo(signal: NodeJS.Signals, ...words: string[]): Promise<Report> {
-    const first = ringset.start('set', ...words)
+    const first = ringset.start('set', ...words, '--at-once', '2')
     await expect
       .poll(() => first.stderr, { timeout: 60_000 })
       .toMatch(/[1-9]\d* of \d+ slots moved/)

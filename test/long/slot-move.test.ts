@@ -1,11 +1,8 @@
 import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
-import {
-  type MoveReport,
-  type PlannedMove,
-  SlotOperator
-} from '@ringset/operations/operators/slot-operator.ts'
+import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
+import { type MoveReport, SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { HistoryRecorder, judgementText } from '../../src/verify/traffic/history-recorder.ts'

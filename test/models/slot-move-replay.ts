@@ -1,21 +1,20 @@
 import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
+import { highestLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { runsOf } from '@ringset/core/protocol/table/runs.ts'
 import type { SlotSpace } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { Ownership, type SlotStep } from '@ringset/core/roles/router/state/ownership.ts'
 import { expect } from 'vitest'
-import { moveOf, withMove, withMoveEnded } from '../../src/core/roles/arbiter/moves.ts'
+import { moveOf, withMoves, withMovesEnded } from '../../src/core/roles/arbiter/moves.ts'
 import { judgeSet } from '../../src/core/roles/arbiter/sets.ts'
 import { withTenant } from '../../src/core/roles/arbiter/tenants/tenants.ts'
-import { firstStep, lastStep } from '../../src/core/roles/router/moves/next-step.ts'
+import { firstStep, lastSteps } from '../../src/core/roles/router/moves/next-step.ts'
 import { RowCatalog } from '../../src/core/roles/router/state/rows/row-kind.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { sampleTable } from '../support/sample-table.ts'
 
 const slotCount = 16
 const tenant = { id: 'acme', prefix: 'acme-' }
-/** The slot of the model: the first one, and after a split the one that was split off it. */
-const slotIn = (space: Pick<SlotSpace, 'splits'>): number => (space.splits ? slotCount : 0)
 const nobody = 9
 const setIds = ['s01', 's02', 's03']
 /** By their numbers in the model: Spin numbers an `mtype` from its end. */
@@ -47,9 +46,13 @@ export class SlotMoveReplay {
   readonly #tables = new Map<string, RoutingTable>()
   readonly #logs = new Map<string, MapRows>()
 
-  constructor() {
+  readonly #slots: readonly number[]
+
+  /** @param count the macro SLOTS. */
+  constructor(count = 1) {
+    this.#slots = Array.from({ length: count }, (_, slot) => slot)
     const runs = runsOf(Array(slotCount).fill(setIds[0]), Array(slotCount).fill(1))
-    this.#keepTable({ ...sampleTable(setIds.length, slotCount), level: 5, runs })
+    this.#keepTable({ ...sampleTable(setIds.length, slotCount), level: highestLevel, runs })
     for (const owned of [[], runs]) {
       const rows = new MapRows()
       const ownership = new Ownership(new RowCatalog())
@@ -64,26 +67,33 @@ export class SlotMoveReplay {
     const [kind = '', set, before = '', after = '', proposal = ''] = line.split(' ')
     const setId = setIds[Number(set)]!
     if (kind === 'apply') expect(this.#apply(before, proposal), line).toBe(after)
-    else if (kind === 'decide') expect(this.#decide(setId, before, after), line).toBe(proposal)
+    else if (kind === 'decide')
+      expect(this.#decide(setId, before, after, proposal), line).toBe(proposal)
     else if (kind === 'inherit') expect(this.#inherit(before, proposal), line).toBe(after)
     else if (['begin', 'abort', 'done', 'lose', 'split'].includes(kind)) {
-      expect(this.#changeTable(kind, setId, before), line).toBe(after)
+      expect(this.#changeTable(kind, setId, before, Number(proposal)), line).toBe(after)
     } else return
     this.lines.add(line)
   }
 
-  #changeTable(kind: string, setId: string, before: string): string {
+  /** The slots of the model: the first ones, and after a split the one that was split off. */
+  #slotsIn({ splits }: Pick<SlotSpace, 'splits'>): readonly number[] {
+    return splits ? [slotCount] : this.#slots
+  }
+
+  #changeTable(kind: string, setId: string, before: string, batch: number): string {
     const table = this.#tables.get(before)!
     const epoch = table.epoch + 1
     const routers = [{ replicaId: 1, nodeId: '', address: '' }]
     const loss = { step: 'lose', setId, epoch: 0, zone: '', weight: 0, routers } as const
-    const slot = slotIn(table)
+    const slots = inBatch(this.#slotsIn(table), batch)
+    const moves = slots.map(slot => moveOf(table, slot)!)
     const changes = {
-      begin: () => withMove(table, slot, setId, epoch),
+      begin: () => withMoves(table, slots, setId, epoch),
       lose: () => judgeSet(table, loss, epoch, () => undefined),
       split: () => withTenant(table, tenant, epoch),
-      done: () => withMoveEnded(table, moveOf(table, slot)!, true, epoch),
-      abort: () => withMoveEnded(table, moveOf(table, slot)!, false, epoch)
+      done: () => withMovesEnded(table, moves, true, epoch),
+      abort: () => withMovesEnded(table, moves, false, epoch)
     }
     const changed = changes[kind as keyof typeof changes]()
     if (typeof changed === 'string') return changed
@@ -91,29 +101,33 @@ export class SlotMoveReplay {
     return this.#keepTable({ ...('table' in changed ? changed.table : changed), epoch })
   }
 
-  #decide(setId: string, log: string, table: string): string {
+  /** The code decides for all slots at once. @param decision begins with the index of one. */
+  #decide(setId: string, log: string, table: string, decision: string): string {
     const view = compileTable(this.#tables.get(table)!)
     const rows = this.#logs.get(log)!
-    const slot = slotIn(view.table!)
     const ownership = new Ownership(new RowCatalog())
     ownership.expect(view.table!)
-    const logged = loggedSlot(ownership, rows, slot)
+    const all = this.#slotsIn(view.table!).map(slot => loggedSlot(ownership, rows, slot))
+    const index = Number.parseInt(decision, 10)
+    const { slot, state } = all[index]!
     const move = view.move(slot)
-    const first = move?.to === setId ? firstStep(view, slot, logged.state) : undefined
-    if (first !== undefined) return `${steps.indexOf(first)},${move!.epoch},0`
-    const last = lastStep(view, setId, logged)
-    return last === undefined ? '0,0,0' : `${steps.indexOf(last.step)},${logged.move},${last.epoch}`
+    const first = move?.to === setId ? firstStep(view, slot, state) : undefined
+    if (first !== undefined) return `${index},${steps.indexOf(first)},${move!.epoch},0`
+    const last = lastSteps(view, setId, all).find(({ slots }) => slots.includes(slot))
+    if (last !== undefined && last.slots.length > 1) this.seen.add(`shared ${last.step}`)
+    return [index, steps.indexOf(last?.step), last?.move ?? 0, last?.epoch ?? 0].join()
   }
 
   #apply(log: string, proposal: string): string {
-    const [number, move, epoch, isSplit] = proposal.split(',').map(Number)
+    const [batch, number, move, epoch, isSplit] = proposal.split(',').map(Number)
     const rows = this.#logs.get(log)!.copy()
     const ownership = new Ownership(new RowCatalog())
     const step = steps[number!]!
-    const slot = isSplit ? slotCount : 0
     // After the split, the model omits the parent. An import waits until that is forgotten, too.
     if (isSplit) ownership.step(rows, slotCount, 0, 'forget', 0, ownership.slotEpoch(rows, 0))
-    if (ownership.step(rows, slotCount, slot, step, move!, epoch!)) this.seen.add(step)
+    for (const slot of isSplit ? [slotCount] : inBatch(this.#slots, batch!)) {
+      if (ownership.step(rows, slotCount, slot, step, move!, epoch!)) this.seen.add(step)
+    }
     return this.#keepLog(ownership, rows)
   }
 
@@ -126,33 +140,35 @@ export class SlotMoveReplay {
   }
 
   #keepTable(table: RoutingTable): string {
-    const slot = slotIn(table)
     const numberOf = (setId: string | undefined) => (setId ? setIds.indexOf(setId) : nobody)
-    const { setId, slotEpoch } = compileTable(table).owner(slot)!
-    const move = moveOf(table, slot)
+    const view = compileTable(table)
     const lost = numberOf(table.sets.find(({ state }) => state === 'lost')?.id)
-    const fields = [
-      table.epoch,
-      numberOf(setId),
-      slotEpoch,
-      move?.epoch ?? 0,
-      numberOf(move?.to),
-      lost,
-      table.splits?.[0]?.epoch ?? 0
-    ]
-    this.#tables.set(fields.join(), table)
-    return fields.join()
+    const routes = this.#slotsIn(table).map(slot => {
+      const { setId, slotEpoch } = view.owner(slot)!
+      const move = view.move(slot)
+      return [numberOf(setId), slotEpoch, move?.epoch ?? 0, numberOf(move?.to)]
+    })
+    const text = [table.epoch, lost, table.splits?.[0]?.epoch ?? 0, ...routes].join()
+    this.#tables.set(text, table)
+    return text
   }
 
   #keepLog(ownership: Ownership, rows: MapRows): string {
     ownership.flush(rows)
-    const slot = slotIn(ownership.space(rows))
-    const { state, slotEpoch, move } = loggedSlot(ownership, rows, slot)
-    const routeEpoch = ownership.routeEpoch(rows)
-    const text = [states.indexOf(state), slotEpoch, move, routeEpoch, Number(slot > 0)].join()
+    const space = ownership.space(rows)
+    const slots = this.#slotsIn(space).map(slot => {
+      const { state, slotEpoch, move } = loggedSlot(ownership, rows, slot)
+      return [states.indexOf(state), slotEpoch, move]
+    })
+    const text = [ownership.routeEpoch(rows), Number(space.splits !== undefined), ...slots].join()
     this.#logs.set(text, rows)
     return text
   }
+}
+
+/** @param batch has a bit for each of its slots. */
+function inBatch(slots: readonly number[], batch: number): number[] {
+  return slots.filter((_, index) => (batch >> index) & 1)
 }
 
 function loggedSlot(ownership: Ownership, rows: MapRows, slot: number) {

@@ -81,6 +81,14 @@ export const moveMutants: readonly Mutant[] = [
       })
   },
   {
+    name: 'batch-taken-as-plain',
+    breaks: 'A slot with sessions moves with only its rows, like the empty slots of its batch.',
+    noticedBy: ['sending-order', 'liveness', 'loss', 'copies', 'reassigned', 'INTERNAL'],
+    world: moves,
+    tamper: () =>
+      ofReads(read => ({ ...read, slots: read.slots?.map(slot => ({ ...slot, isPlain: true })) }))
+  },
+  {
     name: 'ordinal-left-behind',
     breaks: 'The ordinal of a session does not move with the slot.',
     noticedBy: ['ordinals'],

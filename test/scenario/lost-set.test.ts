@@ -78,7 +78,7 @@ function loseNewestEntries(seed: number) {
       atArbiter(world, ({ changes }, view) => {
         if (view.table === undefined) return
         const slot = view.slotOf(pick(random, world.groups!.keys))
-        changes.move(slot, pick(random, ['s1', 's2', 's3']), () => {})
+        changes.move([slot], pick(random, ['s1', 's2', 's3']), () => {})
       })
     )
     repeatedly(world, { fromMs: atMs + 500, untilMs: 60_000, everyMs: 200 }, () => recover(world))

@@ -152,7 +152,7 @@ if (isLongRun) {
             atArbiter(world, ({ changes }, view) => {
               if (view.move(slot) === undefined) return
               raced++
-              changes.abort(slot, () => {})
+              changes.abort([slot], () => {})
             })
           )
         })

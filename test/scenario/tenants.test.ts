@@ -32,9 +32,9 @@ function addAndMove(world: World, seed: number, untilMs: number): void {
         changes.order({ type: 'addTenant', id, prefix: name }, () => {})
       } else if (moves.length === 0) {
         for (const one of new Set([slot, slot % slotCount])) {
-          if (random.below(3) > 0) changes.move(one, to, () => {})
+          if (random.below(3) > 0) changes.move([one], to, () => {})
         }
-      } else if (random.below(20) === 0) changes.abort(moves[0]!.slot, () => {})
+      } else if (random.below(20) === 0) changes.abort([moves[0]!.slot], () => {})
     })
   )
 }
@@ -87,7 +87,7 @@ describe('tenants that are added while slots move', () => {
               changes.changeSet({ ...change, step: 'lose' }, () => {})
             for (let slot = 0; view.owner(slot) !== undefined; slot++) {
               if (view.owner(slot)!.setId === 's1')
-                changes.move(slot, `s${2 + (slot % 2)}`, () => {})
+                changes.move([slot], `s${2 + (slot % 2)}`, () => {})
             }
             changes.changeSet({ ...change, step: 'remove' }, () => {})
           })

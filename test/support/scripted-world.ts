@@ -89,7 +89,7 @@ export const slotOfSession = (world: World, session: string): number =>
 export function moveSlot(world: World, slot: number): void {
   atArbiter(world, ({ changes }, view) => {
     const { setId } = view.owner(slot)!
-    changes.move(slot, setId === 's1' ? 's2' : 's1', () => {})
+    changes.move([slot], setId === 's1' ? 's2' : 's1', () => {})
   })
 }
 

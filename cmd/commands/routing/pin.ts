@@ -7,6 +7,7 @@ import {
 } from '@ringset/operations/operators/pin-operator.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import type { CarryOptions } from '@ringset/operations/operators/slot-operator.ts'
+import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import type { Command } from 'commander'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
@@ -83,7 +84,10 @@ function pinnedOf(uid: string | undefined, { group, tenant, prefix }: PinOptions
 async function runAdd(pinned: Pinned, options: AddOptions): Promise<void> {
   const { set, dryRun, json, wait } = options
   if (dryRun) {
-    const plan = await withControl(options, control => new PinOperator(control).plan(pinned, set))
+    const plan = await withControl(options, async control => {
+      const planned = await new PinOperator(control).plan(pinned, set)
+      return { ...planned, moves: await new SlotOperator(control).measure(planned.moves) }
+    })
     if (json) return printJson(plan)
     print(`${nameOf(plan)} would be pinned to set ${set}: ${rangeText(plan)}`)
     for (const line of planLines(plan.moves)) print(line)

@@ -12,8 +12,9 @@ import {
 import type { SetLayout } from '@ringset/operations/launch/set-layout.ts'
 import type { DeployedSets } from '@ringset/operations/machines/deployed-sets.ts'
 import type { Change as MachineChange } from '@ringset/operations/machines/machines.ts'
+import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { SetOperator } from '@ringset/operations/operators/set-operator.ts'
-import type { MovePace, PlannedMove } from '@ringset/operations/operators/slot-operator.ts'
+import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
 import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { clientPorts } from '@ringset/server/config/node-ports.ts'
@@ -173,7 +174,10 @@ function runAdd(asked: string | undefined, options: AddOptions): Promise<void> {
       if (options.dryRun) {
         const weight = options.weight ?? 1
         const set = { id, zone: 'default', weight, routers: [] }
-        const moves = options.rebalance === false ? [] : await operator.planFill(id, set)
+        const moves =
+          options.rebalance === false
+            ? []
+            : await operator.measure(await operator.planFill(id, set))
         showAddPlan({ id, weight, layout: undefined, moves, steps: stepsOf(change) }, options)
         return false
       }
@@ -207,7 +211,8 @@ async function addSet(
     throw new RingsetError('USAGE', `set ${id} already has the weight ${weight}`)
   }
   if (options.dryRun) {
-    const moves = options.rebalance === false ? [] : await operator.planFill(id, set)
+    const moves =
+      options.rebalance === false ? [] : await operator.measure(await operator.planFill(id, set))
     showAddPlan({ id, weight, layout, moves }, options)
     return
   }
@@ -240,7 +245,11 @@ async function removeSet(scene: SetScene, id: string, options: SetOptions): Prom
   const moves = known || !leftOver ? await operator.planDrain(id) : []
   const change = await deployed?.planRemoval(id)
   if (options.dryRun) {
-    showRemovePlan({ id, moves, nodes: nodesToStop(scene, id), steps: stepsOf(change) }, options)
+    const measured = await operator.measure(moves)
+    showRemovePlan(
+      { id, moves: measured, nodes: nodesToStop(scene, id), steps: stepsOf(change) },
+      options
+    )
     return
   }
   const carried = known ? await slowOperator.drain(id, work) : undefined

@@ -1,11 +1,11 @@
+import type { PlannedMove } from '@ringset/operations/operators/move-sizes.ts'
 import { readSlots, slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {
   type AbortReport,
+  batchesAtOnce,
   type CarryOptions,
   type MovePace,
   type MoveReport,
-  movesAtOnce,
-  type PlannedMove,
   SlotOperator
 } from '@ringset/operations/operators/slot-operator.ts'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -62,7 +62,8 @@ export function configureSlot(command: Command): void {
   withCluster(rebalance, 'ringset slot rebalance --dry-run', 'ringset slot rebalance --at-once 4')
   rebalance.action((options: MoveOptions) =>
     carry(options, operator => operator.planRebalance(), {
-      atOnce: options.atOnce ?? movesAtOnce,
+      atOnce: options.atOnce,
+      batchesAtOnce,
       perSecond: options.perSecond
     })
   )
@@ -84,7 +85,7 @@ async function carry(
   await withControl(options, async control => {
     const operator = new SlotOperator(control)
     const plan = await planOf(operator)
-    if (options.dryRun) showPlan(plan, options)
+    if (options.dryRun) showPlan(await operator.measure(plan), options)
     else await carryPlan(operator, plan, options, how)
   })
 }

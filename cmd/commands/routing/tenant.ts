@@ -2,6 +2,7 @@ import { counted } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import type { MovePace } from '@ringset/operations/operators/slot-operator.ts'
+import { SlotOperator } from '@ringset/operations/operators/slot-operator.ts'
 import {
   TenantOperator,
   type TenantPlace,
@@ -93,7 +94,8 @@ async function carry(
   const { json, dryRun, yes, atOnce, perSecond } = options
   await withControl(options, async control => {
     const operator = new TenantOperator(control)
-    const plan = await planOf(operator)
+    const planned = await planOf(operator)
+    const plan = { ...planned, moves: await new SlotOperator(control).measure(planned.moves) }
     if (!json) for (const line of tenantPlanLines(plan)) print(line)
     if (dryRun) return json && printJson(plan)
     const report = await withProgress('Ctrl-C stops; the same command continues', (line, signal) =>

@@ -20,6 +20,8 @@ function rolesWith(ticksToNext: () => number): Role[] {
   ]
 }
 
+const follower = rolesWith(() => 8)
+
 /** A plan whose process has had no work for a second. */
 function idlePlan(roles: Iterable<Role>): TickPlan {
   const plan = new TickPlan(tickMs, 500)
@@ -32,8 +34,8 @@ function idlePlan(roles: Iterable<Role>): TickPlan {
 
 describe('the ticks of a process', () => {
   it('are skipped while it has no work, as far as each role permits', () => {
-    const plan = idlePlan([])
-    expect(plan.schedule(1_000, [])).toBe(95)
+    const plan = idlePlan(follower)
+    expect(plan.schedule(1_000, follower)).toBe(95)
     plan.ticked()
     plan.received('RAFT')
     // Until 1,140 ms: the third multiple of a tick from now on.
@@ -45,15 +47,23 @@ describe('the ticks of a process', () => {
     ).toBe(45)
   })
 
-  it('join a turn shortly before they are due, but only after a pause', () => {
+  it('are only the whole ones in an idle process without a replica', () => {
     const plan = idlePlan([])
-    plan.schedule(1_000, [])
+    expect(plan.schedule(1_000, [])).toBe(200)
+    plan.ticked()
+    expect(plan.isWhole(1_199)).toBe(true)
+    expect(plan.schedule(1_199, [])).toBe(241)
+  })
+
+  it('join a turn shortly before they are due, but only after a pause', () => {
+    const plan = idlePlan(follower)
+    plan.schedule(1_000, follower)
     expect(plan.joins(1_040)).toBe(false)
     expect(plan.joins(1_050)).toBe(true)
     plan.ticked()
     expect(plan.joins(1_050)).toBe(false)
     plan.worked()
-    plan.schedule(1_050, [])
+    plan.schedule(1_050, follower)
     expect(plan.joins(1_069)).toBe(false)
   })
 
@@ -66,10 +76,10 @@ describe('the ticks of a process', () => {
   })
 
   it('are regular again as soon as there is work', () => {
-    const plan = idlePlan([])
-    plan.schedule(1_000, [])
+    const plan = idlePlan(follower)
+    plan.schedule(1_000, follower)
     plan.received('APPEND')
-    expect(plan.schedule(1_010, [])).toBe(tickMs)
+    expect(plan.schedule(1_010, follower)).toBe(tickMs)
     expect(plan.pausing).toBe(false)
   })
 

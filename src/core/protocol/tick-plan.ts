@@ -107,7 +107,16 @@ export class TickPlan {
   #waitMs(nowMs: number, roles: Iterable<Role>): number {
     if (this.#busyTicks > 0) return this.#tickMs
     let ticks = Math.ceil(pauseMaxMs / this.#tickMs)
-    for (const role of roles) ticks = Math.min(ticks, role.ticksToNext?.() ?? ticks)
+    let hasReplica = false
+    for (const role of roles) {
+      hasReplica ||= role.ticksToNext !== undefined
+      ticks = Math.min(ticks, role.ticksToNext?.() ?? ticks)
+    }
+    // Only Raft uses the ticks between whole ones. A timer may fire a little early.
+    const periodMs = this.#wholeTickMs
+    if (!hasReplica && periodMs > this.#tickMs) {
+      return periodMs + this.#tickMs / 2 - ((nowMs + this.#tickMs / 2) % periodMs)
+    }
     if (ticks <= 1) return this.#tickMs
     return Math.min(ticks * this.#tickMs - (nowMs % this.#tickMs), pauseMaxMs)
   }

@@ -1,6 +1,6 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
-import type { PlannedMove } from '../operators/slot-operator.ts'
+import type { PlannedMove } from '../operators/move-sizes.ts'
 
 export type ScaleSettings = Pick<ClusterConfig, 'autoscale' | 'watermarks'>
 

@@ -19,7 +19,7 @@ import type { Step } from './advice.ts'
 const operatorTimeoutMs = 60_000
 const commandTimeoutMs = 30 * 60_000
 /** Fewer than by hand, because the cluster is busy. */
-const atOnce = 8
+const batchesAtOnce = 8
 
 export interface ApplyOptions extends SetWork {
   /** A shell command that provides and removes nodes: see docs/operate/autoscale.md. */
@@ -38,7 +38,7 @@ export async function applyStep(
   options: ApplyOptions
 ): Promise<void> {
   const { control, local } = target
-  const work = { atOnce, ...options }
+  const work = { batchesAtOnce, ...options }
   const sets = new SetOperator(control, operatorTimeoutMs)
   const call = (set = '', node = '') => runCommand(options, { action: step.do, set, node })
   switch (step.do) {

@@ -13,10 +13,11 @@ import {
   type SetTarget
 } from '../launch/set-change.ts'
 import { KeyOperator } from '../operators/key-operator.ts'
+import type { PlannedMove } from '../operators/move-sizes.ts'
 import { ReplicaOperator } from '../operators/replica-operator.ts'
 import { type CarriedSlots, SetOperator, type SetWork } from '../operators/set-operator.ts'
 import { readSlots } from '../operators/slot-list.ts'
-import { movesAtOnce, type PlannedMove, SlotOperator } from '../operators/slot-operator.ts'
+import { batchesAtOnce, SlotOperator } from '../operators/slot-operator.ts'
 import { TraceOperator } from '../operators/trace-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
 import type { Plan } from './api/console-api.ts'
@@ -166,7 +167,7 @@ async function moveSlots({ place }: Scene, action: Of<'move' | 'rebalance'>): Pr
     run: progress =>
       place.withControl(async control => {
         const { onMoves: onProgress = () => {}, ...work } = workOf(progress, action)
-        const options = { ...work, atOnce: movesAtOnce, onProgress }
+        const options = { ...work, batchesAtOnce, onProgress }
         return movedText(
           await new SlotOperator(control, longTimeoutMs).carry(moves, options),
           progress

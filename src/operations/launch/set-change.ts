@@ -44,7 +44,8 @@ export interface SetPlan {
 }
 
 const serveTimeoutMs = 60_000
-const pollMs = 200
+/** Each poll asks all nodes for their status, and so takes CPU time from those that start. */
+const pollMs = 500
 
 /**
  * A set of a configuration, in the form for the routing table. Replicas with `join` are added later

@@ -8,15 +8,10 @@ import {
   type TableCluster
 } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { Callable } from '@ringset/server/services/control/control-source.ts'
-import {
-  type CarryOptions,
-  type MoveReport,
-  type PlannedMove,
-  SlotOperator,
-  targetsOf
-} from './slot-operator.ts'
+import type { PlannedMove } from './move-sizes.ts'
+import { type CarryOptions, type MoveReport, SlotOperator, targetsOf } from './slot-operator.ts'
 
-type PinNode = Callable<'addPin' | 'removePin' | 'moveSlots' | 'abortMoves'>
+type PinNode = Callable<'addPin' | 'removePin' | 'moveSlots' | 'abortMoves' | 'measureSlots'>
 
 /** Whose slots a pin holds: a user, or a tenant by its id or prefix. */
 export type Pinned =

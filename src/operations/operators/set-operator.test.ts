@@ -36,6 +36,7 @@ class FakeCluster implements SetCluster {
 
   node(): ReturnType<SetCluster['node']> {
     const calls: ReturnType<SetCluster['node']>['calls'] = {
+      measureSlots: async () => ({ slots: [], sizesBytes: [] }),
       moveSlots: async ({ slots, to }) => {
         const known = this.table.moves.map(({ slot }) => slot)
         const fresh = slots.filter(slot => !known.includes(slot))

@@ -12,22 +12,22 @@ import {
 } from '@ringset/server/services/control/arbiter-calls.ts'
 import { clusterStatus, type SetView } from '@ringset/server/services/control/cluster-status.ts'
 import type { Callable, RequestOf } from '@ringset/server/services/control/control-source.ts'
+import type { PlannedMove } from './move-sizes.ts'
 import { outboxWait, remainsOf } from './move-waits.ts'
 import { type RecoveryPlan, ReplicaReports } from './set-recovery.ts'
 import type { MoveReport } from './slot-operator.ts'
 import {
+  batchesAtOnce,
   type CarryOptions,
   type MovePace,
   type MoveProgress,
-  movesAtOnce,
-  type PlannedMove,
   SlotOperator,
   targetsOf
 } from './slot-operator.ts'
 
 /** The part of `ClusterControl` that changes of sets need. */
 export type SetCluster = TableCluster<
-  Callable<'moveSlots' | 'abortMoves' | 'changeSet' | 'drainTransfer'>
+  Callable<'moveSlots' | 'abortMoves' | 'measureSlots' | 'changeSet' | 'drainTransfer'>
 >
 
 /** A set to add to the routing table. */
@@ -45,8 +45,9 @@ export interface NewSet {
 
 export type CarriedSlots = Omit<MoveReport, 'seconds'>
 
-/** Default of `atOnce`: `movesAtOnce`. */
 export interface SetWork extends MovePace {
+  /** Without `atOnce`: limit of the batches in progress. Default: `batchesAtOnce`. */
+  readonly batchesAtOnce?: number | undefined
   /** Aborted: stop waiting, and start no more moves. */
   readonly signal?: AbortSignal | undefined
   readonly onMoves?: ((progress: MoveProgress) => void) | undefined
@@ -105,6 +106,11 @@ export class SetOperator {
   async planFill(id: string, planned?: NewSet): Promise<PlannedMove[]> {
     const table = await this.table()
     return fillOf(planned === undefined ? table : withPlanned(table, planned), id)
+  }
+
+  /** See `SlotOperator.measure`. */
+  measure(moves: readonly PlannedMove[]): Promise<PlannedMove[]> {
+    return this.#slots.measure(moves)
   }
 
   /** Moves its share of the slots to the set. Repeats aborted moves while others succeed. */
@@ -218,7 +224,7 @@ export class SetOperator {
   }
 
   async #carry(plan: () => Promise<PlannedMove[]>, work: SetWork): Promise<CarriedSlots> {
-    const { atOnce = movesAtOnce, perSecond, signal, onMoves } = work
+    const { atOnce, perSecond, signal, onMoves } = work
     let moved = 0
     for (;;) {
       const due = await plan()
@@ -227,6 +233,7 @@ export class SetOperator {
       const before = moved
       const options: CarryOptions = {
         atOnce,
+        batchesAtOnce: work.batchesAtOnce ?? batchesAtOnce,
         perSecond,
         signal,
         onProgress: progress => {

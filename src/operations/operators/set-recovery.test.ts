@@ -43,6 +43,7 @@ class FakeCluster implements SetCluster {
 
   node(): ReturnType<SetCluster['node']> {
     const calls: ReturnType<SetCluster['node']>['calls'] = {
+      measureSlots: async () => ({ slots: [], sizesBytes: [] }),
       moveSlots: async ({ slots, to }) => {
         const epoch = this.table.epoch + 1
         const moves = [...this.table.moves, ...slots.map(slot => ({ slot, to, epoch }))]

@@ -58,6 +58,7 @@ class FakeCluster implements SlotCluster {
 
   node(id: string): ReturnType<SlotCluster['node']> {
     const calls: ReturnType<SlotCluster['node']>['calls'] = {
+      measureSlots: async () => ({ slots: [], sizesBytes: [] }),
       moveSlots: async ({ slots, to }) => {
         this.#called(id, `move ${slots.length} ${to}`)
         this.epoch++
@@ -263,8 +264,8 @@ describe('moving slots from outside', () => {
     cluster.leader = 'n2'
     cluster.refusals.push(new RingsetError('NOT_LEADER'))
     cluster.calls.length = 0
-    await operator.carry(await operator.plan([4], 's2'))
-    expect(cluster.calls).toEqual(['n1 move 1 s2', 'n2 move 1 s2'])
+    await operator.abort([4])
+    expect(cluster.calls).toEqual(['n1 abort 4', 'n2 abort 4'])
   })
 
   it('detects ended moves although the polled node is behind', async () => {

@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { TokenBucket } from '@ringset/core/base/token-bucket.ts'
+import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import { pinNames, pinnedSlots } from '@ringset/core/protocol/table/pins.ts'
 import { targetOwners } from '@ringset/core/protocol/table/ring/ring.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
@@ -18,16 +18,11 @@ import {
 } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import { MovePoller } from './move-poller.ts'
+import { bytesOf, type PlannedMove, usualMs, withSizes } from './move-sizes.ts'
+import { MoveWindow } from './move-window.ts'
 
 /** The part of `ClusterControl` that moves of slots need. */
-export type SlotCluster = TableCluster<Callable<'moveSlots' | 'abortMoves'>>
-
-/** A slot that is not in its target set. */
-export interface PlannedMove {
-  readonly slot: number
-  readonly from: string
-  readonly to: string
-}
+export type SlotCluster = TableCluster<Callable<'moveSlots' | 'abortMoves' | 'measureSlots'>>
 
 export interface MoveProgress {
   /** Slots that have arrived. */
@@ -35,6 +30,11 @@ export interface MoveProgress {
   /** Slots whose moves were aborted. */
   readonly aborted: number
   readonly total: number
+  /** The sizes of the slots that have arrived, and of all. Both are 0 if none is known. */
+  readonly movedBytes: number
+  readonly totalBytes: number
+  /** An estimate from the speed so far. Missing until a slot has arrived. */
+  readonly remainingMs?: number
   /** Reasons why moving slots are waiting. */
   readonly waits: readonly string[]
 }
@@ -59,14 +59,15 @@ export interface AbortReport {
 
 /** Limits of moves, which compete with the traffic of the cluster for its processors. */
 export interface MovePace {
-  /** Limit of moves in progress. */
+  /** Limit of the slots that move at the same time. */
   readonly atOnce?: number | undefined
   /** Limit of moves started per second; may be a fraction. Default: no limit except `atOnce`. */
   readonly perSecond?: number | undefined
 }
 
-/** Default of `atOnce`: no limit except that of one call. */
 export interface CarryOptions extends MovePace {
+  /** Without `atOnce`: limit of the batches in progress. Default: none. */
+  readonly batchesAtOnce?: number | undefined
   /** False: return as soon as all moves have started. */
   readonly wait?: boolean
   /** Aborted: stop waiting, and start no more moves. Moves in progress continue. */
@@ -74,20 +75,21 @@ export interface CarryOptions extends MovePace {
   readonly onProgress?: ((progress: MoveProgress) => void) | undefined
 }
 
-/** Limit per command and per call. */
+/** Limit of the slots that a command names, and of `atOnce`. */
 export const slotsAtOnce = 1_024
 
 /**
- * Default limit of moves in progress for large plans. It is low, so that the moves end soon after
+ * Default limit of batches in progress for large plans. It is low, so that the moves end soon after
  * the command is stopped.
  */
-export const movesAtOnce = 64
+export const batchesAtOnce = 64
 
 /**
  * Moves slots between the sets of a running cluster. The result of a move is in the routing table,
  * so nothing is lost when a command ends.
  */
 export class SlotOperator {
+  readonly #cluster: SlotCluster
   readonly #arbiters: ArbiterCalls<ReturnType<SlotCluster['node']>>
 
   /**
@@ -95,6 +97,7 @@ export class SlotOperator {
    * @param over aborted: stop waiting.
    */
   constructor(cluster: SlotCluster, timeoutMs = operatorTimeoutMs, over?: AbortSignal) {
+    this.#cluster = cluster
     this.#arbiters = new ArbiterCalls(cluster, timeoutMs, over)
   }
 
@@ -122,43 +125,56 @@ export class SlotOperator {
     return planned(table, new Map(targetsOf(table).map((to, slot) => [slot, to])))
   }
 
+  /** The moves with the sizes of their slots, as far as the sets give them. */
+  async measure(plan: readonly PlannedMove[]): Promise<PlannedMove[]> {
+    return plan.length === 0 ? [] : (await this.#measure(plan)).moves
+  }
+
   /**
    * Starts the moves and waits until all have ended. Throws the errors of the arbiters; moves that
    * have started then continue.
    */
   async carry(plan: readonly PlannedMove[], options: CarryOptions = {}): Promise<MoveReport> {
-    const { atOnce = slotsAtOnce, wait = true, signal, onProgress } = options
-    const { perSecond = Number.POSITIVE_INFINITY } = options
+    const { wait = true, signal, onProgress } = options
     const startMs = performance.now()
-    const waiting = [...plan]
+    const { moves, hasBatches } = await this.#measure(plan)
+    const window = new MoveWindow(moves, { ...options, hasBatches })
     let underWay: PlannedMove[] = []
-    let moved = 0
+    const arrived: PlannedMove[] = []
     const aborted: number[] = []
     const poller = new MovePoller(this.#arbiters, signal)
-    // One move starts at once, and a pause is not followed by a burst.
-    const rate = { perSecond, capacity: Math.max(1, perSecond) }
-    const bucket = new TokenBucket(rate, startMs, Number.isFinite(perSecond) ? 1 : perSecond)
+    const all = { total: moves.length, totalBytes: bytesOf(moves) }
     for (;;) {
-      const wanted = Math.min(slotsAtOnce, atOnce - underWay.length, waiting.length)
-      const room = bucket.take(performance.now(), wanted)
-      const next = signal?.aborted ? [] : waiting.splice(0, room)
+      const next = signal?.aborted ? [] : window.take(underWay)
       if (next.length > 0) poller.began(await this.#begin(next))
-      underWay.push(...next)
-      onProgress?.({ moved, aborted: aborted.length, total: plan.length, waits: poller.waits })
-      const through = (underWay.length === 0 || !wait) && waiting.length === 0
+      underWay = [...underWay, ...next]
+      const slowdown = (performance.now() - startMs) / usualMs(arrived)
+      const remainingMs = (usualMs(underWay) + usualMs(window.waiting)) * slowdown
+      const done = { moved: arrived.length, movedBytes: bytesOf(arrived), aborted: aborted.length }
+      onProgress?.({ ...all, ...done, ...(done.moved > 0 && { remainingMs }), waits: poller.waits })
+      const through = (underWay.length === 0 || !wait) && window.waiting.length === 0
       if (through || signal?.aborted) break
       const table = await poller.next(underWay.length)
       if (table === undefined) continue
       const owners = ownersOf(table.runs)
-      const still = underWay.filter(move => isUnderWay(table, move))
-      for (const { slot, to } of underWay.filter(move => !still.includes(move))) {
-        if (owners[slot] === to) moved++
-        else aborted.push(slot)
+      const targets = new Map(table.moves.map(({ slot, to }) => [slot, to]))
+      for (const move of underWay.filter(({ slot, to }) => targets.get(slot) !== to)) {
+        if (owners[move.slot] === move.to) arrived.push(move)
+        else aborted.push(move.slot)
       }
-      underWay = still
+      underWay = underWay.filter(({ slot, to }) => targets.get(slot) === to)
     }
     const seconds = Math.round(performance.now() - startMs) / 1_000
-    return { moved, total: plan.length, seconds, aborted: aborted.sort((a, b) => a - b) }
+    aborted.sort((a, b) => a - b)
+    return { moved: arrived.length, total: plan.length, seconds, aborted }
+  }
+
+  async #measure(plan: readonly PlannedMove[]) {
+    if (plan.length === 0) return { moves: [], hasBatches: false }
+    const { table, status } = await this.#arbiters.look()
+    this.#arbiters.useLeaderOf(status)
+    const moves = await withSizes(plan, status, id => this.#cluster.node(id))
+    return { moves, hasBatches: hasLevel(table, featureLevels.batches) }
   }
 
   /**
@@ -168,14 +184,15 @@ export class SlotOperator {
   async abort(slots?: readonly number[]): Promise<AbortReport> {
     const before = await this.#arbiters.table()
     mustHave(before, slots ?? [])
-    const moves = before.moves.filter(({ slot }) => slots?.includes(slot) ?? true)
+    const named = slots && new Set(slots)
+    const moves = before.moves.filter(({ slot }) => named?.has(slot) ?? true)
     const { epoch } = await this.#arbiters.ask(({ calls }) =>
       calls.abortMoves({ slots: [...(slots ?? [])] })
     )
     const owners = ownersOf((await this.#arbiters.table(epoch)).runs)
     const arrived = moves.filter(({ slot, to }) => owners[slot] === to)
     return {
-      aborted: moves.filter(move => !arrived.includes(move)).map(({ slot }) => slot),
+      aborted: moves.filter(({ slot, to }) => owners[slot] !== to).map(({ slot }) => slot),
       moved: arrived.map(({ slot }) => slot)
     }
   }
@@ -246,8 +263,4 @@ export function planned(table: RoutingTable, targets: ReadonlyMap<number, string
     .map(([slot, to]) => ({ slot, from: owners[slot]!, to }))
     .filter(({ from, to }) => from !== to)
     .sort((a, b) => a.slot - b.slot)
-}
-
-function isUnderWay({ moves }: RoutingTable, { slot, to }: PlannedMove): boolean {
-  return moves.some(move => move.slot === slot && move.to === to)
 }

@@ -22,18 +22,18 @@ import {
 } from '@ringset/server/services/control/arbiter-calls.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { Callable } from '@ringset/server/services/control/control-source.ts'
+import type { PlannedMove } from './move-sizes.ts'
 import {
+  batchesAtOnce,
   type CarryOptions,
   type MoveReport,
-  movesAtOnce,
-  type PlannedMove,
   planned,
   SlotOperator,
   targetsOf
 } from './slot-operator.ts'
 
 type TenantNode = Callable<
-  'changeTenant' | 'visitTenant' | 'getSettings' | 'moveSlots' | 'abortMoves'
+  'changeTenant' | 'visitTenant' | 'getSettings' | 'moveSlots' | 'abortMoves' | 'measureSlots'
 >
 
 /** The sets for a tenant: these, or those whose home is a site. With neither, all shared sets. */
@@ -194,8 +194,7 @@ export class TenantOperator {
     )
     const table = await this.#arbiters.table(epoch)
     const moves = orders.some(movesSlots) ? movesOf(table, id) : []
-    const atOnce = options.atOnce ?? movesAtOnce
-    const report = await this.#slots.carry(moves, { ...options, atOnce })
+    const report = await this.#slots.carry(moves, { batchesAtOnce, ...options })
     return { ...report, newHandles, isComplete: isDone && report.moved === report.total }
   }
 

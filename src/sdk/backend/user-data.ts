@@ -19,6 +19,7 @@ import {
   keyIn
 } from '@ringset/core/protocol/records/declaration.ts'
 import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
+import { EmptySlots } from '@ringset/core/protocol/work/empty-slots.ts'
 import pRetry from 'p-retry'
 import { statusOf } from '../client/conversations/amendments.ts'
 import { groupEventOf } from '../client/groups/group-state.ts'
@@ -80,7 +81,7 @@ type PartPage = Partial<ExportPage> & { readonly place: string | undefined }
 /** A page ends after one of these limits. */
 const pageMessages = 1_000
 const pageBytes = 512 * 1024
-const pageSlots = 256
+const pageRequests = 256
 
 /** See `LogicClient.exportUser`. */
 export async function exportPage(
@@ -163,15 +164,28 @@ async function readRooms(
   let after = position
   let bytes = 0
   let isPartial = false
+  let requests = 0
+  const empty = new EmptySlots()
   // A split may add slots between two calls.
   while (slot < (slots ? slots.first + slots.count : calls.slotCount())) {
-    if (slot >= first + pageSlots || bytes >= pageBytes) {
+    if (empty.has(slot)) {
+      slot++
+      continue
+    }
+    if (requests++ === pageRequests || bytes >= pageBytes) {
       return { roomMessages, isPartial, place: `${slot}/${after}` }
     }
     const page = await calls
-      .call(slot, 'USER_ROOMS', { uid, slot, after, erases: false })
+      .call(slot, 'USER_ROOMS', {
+        uid,
+        slot,
+        after,
+        erases: false,
+        scansAhead: empty.scansAhead(slot)
+      })
       .catch(ignoreOutage)
     isPartial ||= page === undefined
+    if (page !== undefined) empty.take(page)
     for (const { room, message } of page?.messages ?? []) {
       roomMessages.push({ room, id: message.id, at: timeOf(message.atMs), ...bodyJson(message) })
       bytes += message.body.length

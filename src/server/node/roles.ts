@@ -59,6 +59,7 @@ import type { MqttOptions, MqttService } from '#services/adapters/mqtt/mqtt.ts'
 import { GatewayLoads } from '#services/entry/gateway-loads.ts'
 import { type ForwardedProtocol, Forwarder } from '#services/foundation/devices/forwarder.ts'
 import type { Database } from '#storage/database.ts'
+import type { MeasuredStore } from '#storage/group-store.ts'
 import { OutputGate } from './backup/output-gate.ts'
 import { reportTakeover } from './backup/report-takeover.ts'
 import { NodeDirectory } from './control/node-directory.ts'
@@ -91,6 +92,7 @@ export interface NodeRoles {
     readonly setId: string
     readonly replica: ReplicaApi
     readonly role: Router
+    readonly store: MeasuredStore
     readonly gate: OutputGate
     readonly counts: RoleMetrics
   }[]
@@ -331,7 +333,7 @@ class RoleBuilder implements NodeRoles {
         return replica
       }
     })
-    this.routers.push({ setId: set, replica: replica!, role, gate, counts })
+    this.routers.push({ setId: set, replica: replica!, role, store, gate, counts })
     this.#add(endpoint, role)
   }
 

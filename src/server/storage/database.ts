@@ -2,12 +2,11 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { assert, type RingsetError } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
-import type { GroupStore } from '@ringset/core/raft/replica/store.ts'
 import { prepareFormat } from './data-format.ts'
 import type { DiskFaults } from './disk-faults.ts'
 import { type BatchSource, DiskWriter, type WriteTimes } from './disk-writer.ts'
 import type { GroupState } from './group-state.ts'
-import { type GroupStoreParts, LevelGroupStore } from './group-store.ts'
+import { type GroupStoreParts, LevelGroupStore, type MeasuredStore } from './group-store.ts'
 import { HeldFiles } from './held-files.ts'
 import { identityKey, superKey, superRange } from './keys.ts'
 import { checkBinding, type Level } from './level.ts'
@@ -77,7 +76,7 @@ export interface Database {
    * group return the same store.
    * @param groupId at most 200 bytes of UTF-8
    */
-  group(groupId: string): Promise<GroupStore>
+  group(groupId: string): Promise<MeasuredStore>
   /**
    * Deletes the log and the rows of a group, if it exists. No replica may use its store. Its term
    * and its vote stay.
@@ -270,7 +269,7 @@ class LevelDatabase implements Database {
     this.#parts?.meta.markDatabaseDamaged()
   }
 
-  async group(groupId: string): Promise<GroupStore> {
+  async group(groupId: string): Promise<MeasuredStore> {
     const known = this.#stores.get(groupId)
     if (known !== undefined) return known
     const parts = this.#parts

@@ -164,6 +164,12 @@ export class LevelGroupStore implements GroupStore, BatchSource {
     this.#reads.read(this.#rows.prefix, range, done)
   }
 
+  /** The size of the rows between two keys in the files of the database, without recent writes. */
+  estimateBytes(after: string, before: string): Promise<number> {
+    const keyOf = (key: string): Buffer => Buffer.concat([this.#rows.prefix, Buffer.from(key)])
+    return this.#parts.level.approximateSize(keyOf(after), keyOf(before))
+  }
+
   write(write: GroupWrite, done: () => void): void {
     const state = this.#state
     const dirty = this.#dirty
@@ -452,3 +458,6 @@ function endOf({ log, applied }: Remains): RecoveredGroup['remains'] {
   const lastIndex = log.lastIndex()
   return { applied, lastIndex, lastTerm: log.term(lastIndex) ?? 0 }
 }
+
+/** The store of a group in the database. */
+export type MeasuredStore = GroupStore & Pick<LevelGroupStore, 'estimateBytes'>

@@ -29,7 +29,7 @@ import { LogMeter } from './observe/log-growth.ts'
 import { PresenceLog } from './observe/presence-log.ts'
 import { PresenceWatch } from './observe/presence-watch.ts'
 import { ProcessDeaths } from './observe/process-deaths.ts'
-import { ProcessorMeter, type ProcessorUse } from './observe/processor-use.ts'
+import { lookEveryMs, ProcessorMeter, type ProcessorUse } from './observe/processor-use.ts'
 import { readEachReplica } from './observe/read-back.ts'
 import { RecentRate } from './observe/recent-rate.ts'
 import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
@@ -119,6 +119,7 @@ class ChaosRun {
   #left: Promise<void> | undefined
   #healedMs = 0
   #processors: ProcessorUse | null = null
+  #loadMeter: ProcessorMeter | undefined
   #processorsAtEnd: ProcessorUse | null = null
   #room: LoadShare = { share: 1, hasRoom: true }
   #users = 0
@@ -411,6 +412,7 @@ class ChaosRun {
     this.#phase = 'load'
     const { processes } = this.#arena
     const processors = this.#meter()
+    this.#loadMeter = processors
     const ids = this.#arena.cluster.config.nodes.map(({ id }) => id)
     this.#logs = processes && new LogMeter(processes, ids)
     const startMs = performance.now()
@@ -419,9 +421,9 @@ class ChaosRun {
     this.#schedule.start(quietSeconds)
     const ticker = setInterval(() => {
       this.#progress()
-      processors.look()
       void this.#followTable(workload)
     }, progressMs)
+    const looker = setInterval(() => processors.look(), lookEveryMs)
     try {
       const over = new AbortController()
       if (scenario.untilDone) void this.#schedule.over().then(() => over.abort())
@@ -441,6 +443,7 @@ class ChaosRun {
       await this.#wait(finalLoadMs)
     } finally {
       clearInterval(ticker)
+      clearInterval(looker)
     }
     return startMs
   }
@@ -656,6 +659,7 @@ class ChaosRun {
       unread: this.#unread,
       failedBaseline: this.#failedBaseline,
       processors: this.#processors,
+      processorsDuring: (fromMs, untilMs) => this.#loadMeter?.during(fromMs, untilMs) ?? null,
       processorsAtEnd: this.#processorsAtEnd,
       hasRoom: this.#room.hasRoom,
       sealedMs: logs && sealedTimes(logs)

@@ -28,6 +28,7 @@ import { hookKinds } from './hook-kinds.ts'
 import { type Kind, kind, type RequestRules } from './kind.ts'
 import {
   base,
+  batchSlots,
   body,
   changeFields,
   cursor,
@@ -313,7 +314,9 @@ export const kinds = {
       after: text(hardLimits.rowKeyBytes),
       ranges: list(sessionRange, 1_000),
       /** The slot's set is lost, and the receiver is asked for its copies of the sessions. */
-      ofCopies: added(optional(bool()), undefined)
+      ofCopies: added(optional(bool()), undefined),
+      /** For the parts `seal`, `sizes` and `plain`. */
+      slots: batchSlots
     })
   ),
   /** `next`: where to continue, empty at the end. */
@@ -337,7 +340,23 @@ export const kinds = {
         hardLimits.listItems
       ),
       /** Precede the messages of sessions whose requested messages have expired. */
-      bases: added(optional(list(record({ session, base }), hardLimits.listItems)), undefined)
+      bases: added(optional(list(record({ session, base }), hardLimits.listItems)), undefined),
+      /** For `sizes` and `plain`: the covered slots. `isHeld`: the slot cannot move yet. */
+      slots: added(
+        optional(
+          list(
+            record({
+              slot: uint(),
+              sizeBytes: uint(),
+              isPlain: bool(),
+              isSealed: bool(),
+              isHeld: bool()
+            }),
+            0xffff
+          )
+        ),
+        undefined
+      )
     })
   ),
   /**
@@ -382,7 +401,12 @@ export const kinds = {
    */
   MOVE_REPORT: kind(
     114,
-    struct({ slot: uint(), epoch: uint(), outcome: oneOf(['imported', 'stuck', 'clean']) })
+    struct({
+      slot: uint(),
+      epoch: uint(),
+      outcome: oneOf(['imported', 'stuck', 'clean']),
+      slots: batchSlots
+    })
   ),
   MOVE_REPORT_OK: kind(115, empty),
   /** A related cluster owns a store. `knownEpoch`: of the table before the store was read. */

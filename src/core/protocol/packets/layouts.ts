@@ -11,6 +11,7 @@ import {
   struct,
   text,
   u8,
+  u16,
   uint,
   type ValueOf
 } from '#base/fields.ts'
@@ -335,7 +336,18 @@ export type UserChange = (typeof userChanges)[number]
  * `sessions`: the list of sessions with their latest msgids · `messages`: those of `ranges` ·
  * `rows`: all other data, once the slot is sealed · `seal` · `journal`: its full blocks.
  */
-export const slotParts = ['sessions', 'messages', 'rows', 'seal', 'journal'] as const
+export const slotParts = [
+  'sessions',
+  'messages',
+  'rows',
+  'seal',
+  'journal',
+  'sizes',
+  'plain'
+] as const
+
+/** The slots of a batch; missing if there is only one. It needs `featureLevels.batches`. */
+export const batchSlots = added(optional(list(u16(), 0xffff)), undefined)
 
 /**
  * Set by a logic: for how long a message has waited for the hook. A gateway does not count that

@@ -30,6 +30,10 @@ export const searchLimits = {
 /** Users or groups in one NAMES. */
 export const namesPage = 100
 
+/** The router also scans its next slots, and answers with `scanned`: see `EmptySlots`. */
+const scansAhead = added(optional(bool()), undefined)
+const scanned = added(optional(list(record({ slot: u16(), isEmpty: bool() }), 0xffff)), undefined)
+
 /** Conversations in one USER_DATA. */
 export const userDataPage = 100
 
@@ -143,10 +147,11 @@ export const userDataKinds = {
   ...request(
     'USER_ROOMS',
     252,
-    struct({ uid, slot: u16(), after: rowKey, erases: bool() }),
+    struct({ uid, slot: u16(), after: rowKey, erases: bool(), scansAhead }),
     struct({
       messages: list(record({ room: name, message: roomMessage }), hardLimits.listItems),
-      next: rowKey
+      next: rowKey,
+      scanned
     }),
     fromBackEnds
   ),
@@ -154,8 +159,8 @@ export const userDataKinds = {
   ...request(
     'NAMES',
     244,
-    struct({ slot: u16(), groups: bool(), after: rowKey }),
-    struct({ names: list(uid, namesPage), next: rowKey }),
+    struct({ slot: u16(), groups: bool(), after: rowKey, scansAhead }),
+    struct({ names: list(uid, namesPage), next: rowKey, scanned }),
     { ...fromBackEnds, clients: false }
   )
 } as const

@@ -54,7 +54,9 @@ export const featureLevels = {
   /** CONVERSATIONS reads given sessions, and routers accept the signals of users from services. */
   syncStates: 7,
   /** The routing table has the stable version of each handler. */
-  stableVersions: 7
+  stableVersions: 7,
+  /** Commands and packets of moves name several slots, and all slots may move at once. */
+  batches: 7
 } as const
 
 /** The highest feature level that this program knows. */

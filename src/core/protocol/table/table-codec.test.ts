@@ -1,9 +1,11 @@
 import { arbitraryTable } from '@ringset/test/support/arbitrary-table.ts'
 import { thrownBy } from '@ringset/test/support/codes.ts'
+import { sampleTable } from '@ringset/test/support/sample-table.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { featureLevels } from './feature-level.ts'
 import { targetOwners } from './ring/ring.ts'
-import { runsOf } from './runs.ts'
+import { ownersOf, runsOf } from './runs.ts'
 import type { GreyRule, RoutingTable, SetEntry, Tenant } from './table.ts'
 import { contentHash, decodeTable, encodeTable, peekTable } from './table-codec.ts'
 
@@ -39,6 +41,15 @@ const tenant = (prefix: string, first: number, count: number, id = `t${first}`):
 const rule = (change: Partial<GreyRule> = {}): GreyRule => {
   return { version: '0.2.0', percent: 5, uids: [], prefixes: [], ...change }
 }
+
+it('a table of the level of batches has any number of moves', () => {
+  const table = { ...sampleTable(2, 4_096), level: featureLevels.batches }
+  const moves = ownersOf(table.runs).map((owner, slot) => {
+    return { slot, to: table.sets.find(({ id }) => id !== owner)!.id, epoch: 1 }
+  })
+  expect(decodeTable(encodeTable({ ...table, moves })).moves).toEqual(moves)
+  expect(() => encodeTable({ ...table, moves, level: table.level - 1 })).toThrow()
+})
 
 describe('table codec', () => {
   it('decodes every table to its original, with one encoding per table', () => {

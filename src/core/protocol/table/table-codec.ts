@@ -199,6 +199,12 @@ function stableVersionsFieldOf(pool: StringPool) {
   return optional(list(entry, tableLimits.stableVersions)) as Field<RoutingTable['stableVersions']>
 }
 
+/** The moves that the lists before this section cannot hold. A back end does not need them. */
+function furtherMovesOf(pool: StringPool) {
+  const move = struct({ slot: uint(), to: pool.text(tableLimits.idBytes), epoch: uint() })
+  return list(move, tableLimits.slotTotal)
+}
+
 /** A section after the lists of a table. It exists only if the table has splits or placements. */
 function additionsLayoutOf(pool: StringPool) {
   const id = pool.text(tableLimits.idBytes)
@@ -307,7 +313,8 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   writer.varint(table.epoch)
   writer.u8(Math.log2(table.slotCount))
   writer.varint(table.level)
-  const { original, additions } = separateAdditions(table)
+  const moves = table.moves.slice(0, tableLimits.moves)
+  const { original, additions } = separateAdditions({ ...table, moves })
   layoutOf(pool, table.level).write(writer, original as Mutable<Required<RoutingTable>>)
   assert(additions === undefined || table.level >= featureLevels.splits, 'splits need their level')
   if (table.level >= featureLevels.splits)
@@ -315,6 +322,9 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   if (table.level >= featureLevels.fencing) recoveryField.write(writer, table.recovery)
   if (table.level >= featureLevels.stableVersions)
     stableVersionsFieldOf(pool).write(writer, table.stableVersions)
+  if (table.level >= featureLevels.batches) {
+    furtherMovesOf(pool).write(writer, table.moves.slice(tableLimits.moves))
+  }
   return writer
 }
 
@@ -336,7 +346,14 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const recovery = level < featureLevels.fencing ? undefined : recoveryField.read(reader)
   const stableVersions =
     level < featureLevels.stableVersions ? undefined : stableVersionsFieldOf(pool).read(reader)
-  return { ...table, ...(recovery && { recovery }), ...(stableVersions && { stableVersions }) }
+  const further = level < featureLevels.batches ? [] : furtherMovesOf(pool).read(reader)
+  const moves = [...table.moves, ...further]
+  return {
+    ...table,
+    moves,
+    ...(recovery && { recovery }),
+    ...(stableVersions && { stableVersions })
+  }
 }
 
 /**

@@ -41,7 +41,7 @@ export const tableLimits = {
   /** Per declared tenant: a pin moves all of them at once. */
   tenantSlots: 1_024,
   tenantPrefixBytes: 32,
-  /** Slots that move at the same time. */
+  /** Slots that move at the same time, below `featureLevels.batches`: see `movesMax`. */
   moves: 1_024,
   /** Rules of grey releases. */
   greyRules: 16,
@@ -276,10 +276,15 @@ export function validPrefix(prefix: string): boolean {
   return prefix !== '' && validText(prefix, tableLimits.tenantPrefixBytes)
 }
 
+/** The limit of the slots that move at the same time. */
+export function movesMax({ level }: Pick<RoutingTable, 'level'>): number {
+  return level >= featureLevels.batches ? tableLimits.slotTotal : tableLimits.moves
+}
+
 function movesFault(table: RoutingTable): string | undefined {
   const { moves, sets, runs, epoch } = table
   if (moves.length === 0) return undefined
-  if (moves.length > tableLimits.moves) return 'too many moves'
+  if (moves.length > movesMax(table)) return 'too many moves'
   if (!ascending(moves, move => move.slot)) return 'moves are not sorted by slot'
   const known = new Set(sets.map(set => set.id))
   const owners = ownersOf(runs)

@@ -322,7 +322,8 @@ class Replica implements ReplicaApi {
         done(page)
         this.#options.wake()
       })
-    this.#rows.whenStored(read, range)
+    if (range.isContinued) read()
+    else this.#rows.whenStored(read, range)
     this.#writeRows()
   }
 

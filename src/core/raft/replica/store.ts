@@ -88,6 +88,11 @@ export interface RowRange {
   readonly before: string
   /** Approximate size of a page. It has at least one row if there is any. */
   readonly maxBytes: number
+  /**
+   * An earlier read of the same caller has covered this range, and the rows need not be newer than
+   * that one's. A replica then does not write its held rows first.
+   */
+  readonly isContinued?: boolean
 }
 
 /**

@@ -103,7 +103,11 @@ const layouts = {
   zone: struct({ change: zoneChange }),
   /** A set has committed an entry of its own log. The table does not change. */
   mark: struct({ setId: text(idBytes), mark: setMark }),
-  stable: struct({ changes: stableChanges })
+  stable: struct({ changes: stableChanges }),
+  /** Like `move`, for all of these slots or for none. */
+  moves: struct({ slots: list(uint()), to: text(idBytes) }),
+  /** Like `endMove`, for each of these moves. */
+  endMoves: struct({ moves: list(struct({ slot: uint(), epoch: uint() })), done: bool() })
 }
 const numbers = {
   settings: 40,
@@ -114,7 +118,9 @@ const numbers = {
   replaced: 51,
   zone: 68,
   mark: 72,
-  stable: 80
+  stable: 80,
+  moves: 81,
+  endMoves: 82
 }
 const commands = list(variant(layouts, numbers))
 export const commandTypes = Object.keys(layouts)
@@ -124,7 +130,9 @@ export type ArbiterCommand = ValueOf<typeof commands>[number]
 export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {
   zone: featureLevels.drains,
   mark: featureLevels.fencing,
-  stable: featureLevels.stableVersions
+  stable: featureLevels.stableVersions,
+  moves: featureLevels.batches,
+  endMoves: featureLevels.batches
 }
 
 /** First byte of every entry. */

@@ -21,7 +21,7 @@ import {
   decodeCommands,
   type PlacedReplica
 } from './arbiter-commands.ts'
-import { type MoveRefusal, withMove, withMoveEnded } from './moves.ts'
+import { type MoveRefusal, withMove, withMoves, withMovesEnded } from './moves.ts'
 import { type OrderRefusal, withOrder } from './orders.ts'
 import { type AnnounceRefusal, bootIdOf, endpointOf, withAnnounced, withDown } from './processes.ts'
 import { recoveredTable } from './recovery.ts'
@@ -166,7 +166,9 @@ function applyCommand(
   if (command.type === 'place') return applyPlace(table, command.router, rows)
   if (command.type === 'set') return applySet(table, command.change, epoch, rows)
   if (command.type === 'move') return withMove(table, command.slot, command.to, epoch)
-  if (command.type === 'endMove') return withMoveEnded(table, command, command.done, epoch)
+  if (command.type === 'endMove') return withMovesEnded(table, [command], command.done, epoch)
+  if (command.type === 'moves') return withMoves(table, command.slots, command.to, epoch)
+  if (command.type === 'endMoves') return withMovesEnded(table, command.moves, command.done, epoch)
   if (command.type === 'order') return withOrder(table, command.order, epoch)
   if (command.type === 'settings') return applySettings(table, command.revision, rows)
   if (command.type === 'addKey') return withKey(table, command.key)

@@ -2,7 +2,7 @@ import { pinnedSlots } from '#protocol/table/pins.ts'
 import { assignRuns, ownersOf } from '#protocol/table/runs.ts'
 import { slotTotal } from '#protocol/table/slot-of.ts'
 import type { RoutingTable, SlotMove } from '#protocol/table/table.ts'
-import { tableLimits } from '#protocol/table/table-rules.ts'
+import { movesMax } from '#protocol/table/table-rules.ts'
 import { placementAgainst } from '#protocol/table/tenants/placements.ts'
 
 /** Why a slot cannot move. */
@@ -40,11 +40,12 @@ export function withMoves(
   if (target === undefined) return 'unknownSet'
   const pinned = pinnedSlots(table)
   const owners = ownersOf(table.runs)
+  const moving = movesBySlot(table)
   const begun: SlotMove[] = []
-  for (const slot of slots) {
+  for (const slot of new Set(slots)) {
     if (slot >= slotTotal(table)) return 'unknownSlot'
     if ((pinned.get(slot) ?? to) !== to || placementAgainst(table, slot, to)) return 'pinned'
-    const move = moveOf(table, slot)
+    const move = moving.get(slot)
     if (move !== undefined && move.to !== to) return 'moving'
     if (move !== undefined || owners[slot] === to) continue
     if (target.state === 'draining') return 'drainingSet'
@@ -52,28 +53,44 @@ export function withMoves(
     begun.push({ slot, to, epoch })
   }
   if (begun.length === 0) return table
-  if (table.moves.length + begun.length > tableLimits.moves) return 'full'
+  if (table.moves.length + begun.length > movesMax(table)) return 'full'
   return { ...table, moves: [...table.moves, ...begun].sort((a, b) => a.slot - b.slot) }
 }
 
+/** What identifies a move. */
+export type MoveId = Pick<SlotMove, 'slot' | 'epoch'>
+
 /**
- * The table after the end of a move. With `done` the slot belongs to its new set from this epoch
- * on; this is the only way in which ownership changes. Otherwise it stays. Returns the same object
- * when that move is over already.
+ * The table after the end of some moves. With `done` their slots belong to the new sets from this
+ * epoch on; this is the only way in which ownership changes. Otherwise they stay. Moves that are
+ * over already are skipped, and the result is the same object if all are.
  */
-export function withMoveEnded(
+export function withMovesEnded(
   table: RoutingTable,
-  { slot, epoch }: Pick<SlotMove, 'slot' | 'epoch'>,
+  ids: readonly MoveId[],
   done: boolean,
   nextEpoch: number
 ): RoutingTable {
-  const move = moveOf(table, slot)
-  if (move === undefined || move.epoch !== epoch) return table
-  const moves = table.moves.filter(other => other !== move)
+  const ended = new Map(listedMoves(table, ids).map(({ slot, to }) => [slot, to]))
+  if (ended.size === 0) return table
+  const moves = table.moves.filter(({ slot }) => !ended.has(slot))
   if (!done) return { ...table, moves }
-  return { ...table, moves, runs: assignRuns(table.runs, new Map([[slot, move.to]]), nextEpoch) }
+  return { ...table, moves, runs: assignRuns(table.runs, ended, nextEpoch) }
+}
+
+/** Those of these moves that are in progress. */
+export function listedMoves(table: RoutingTable, ids: readonly MoveId[]): SlotMove[] {
+  const moving = movesBySlot(table)
+  return ids.flatMap(({ slot, epoch }) => {
+    const move = moving.get(slot)
+    return move?.epoch === epoch ? move : []
+  })
 }
 
 export function moveOf(table: RoutingTable, slot: number): SlotMove | undefined {
   return table.moves.find(move => move.slot === slot)
+}
+
+function movesBySlot({ moves }: RoutingTable): Map<number, SlotMove> {
+  return new Map(moves.map(move => [move.slot, move]))
 }

@@ -25,7 +25,7 @@ import {
   type Refused,
   refused
 } from './callers.ts'
-import { moveOf, withMove } from './moves.ts'
+import { listedMoves, withMoves } from './moves.ts'
 import { type Order, subjectOf, withOrder } from './orders.ts'
 import { judgeSet } from './sets.ts'
 import { type SettingsRevision, settingsHistory, withSettings } from './settings.ts'
@@ -66,11 +66,17 @@ export class OperatorChanges {
     this.#apply(change, table => judgePlace(table, router, this.#ports.getRow))
   }
 
-  /** Starts the move of a slot to another set; the table shows when it is complete. */
-  move(slot: number, to: string, done: Done): void {
-    const command = { type: 'move', slot, to } as const
-    const change = { endpoint: `move/${slot}`, command, caller: done }
-    this.#apply(change, table => withMove(table, slot, to, table.epoch + 1))
+  /**
+   * Starts the moves of all these slots to another set, or of none; the table shows when they are
+   * complete. Several slots need `featureLevels.batches`.
+   */
+  move(slots: readonly number[], to: string, done: Done): void {
+    const command: Change['command'] =
+      slots.length === 1
+        ? { type: 'move', slot: slots[0]!, to }
+        : { type: 'moves', slots: [...slots], to }
+    const change = { endpoint: subjectOfMoves(slots), command, caller: done }
+    this.#apply(change, table => withMoves(table, slots, to, table.epoch + 1))
   }
 
   /** Pins, and rules for grey releases. */
@@ -165,11 +171,15 @@ export class OperatorChanges {
     return { settings, history: settingsHistory(table, this.#ports.getRow) }
   }
 
-  /** Cancels the move of a slot, if it is not complete yet; the table shows the result. */
-  abort(slot: number, done: Done): void {
+  /**
+   * Cancels the moves of slots that are not complete yet; the table shows the result. Several slots
+   * need `featureLevels.batches`.
+   */
+  abort(slots: readonly number[], done: Done): void {
+    const named = new Set(slots)
     this.#request(done, table => {
-      const move = moveOf(table, slot)
-      return move && ended(move, false, done)
+      const moves = table.moves.filter(({ slot }) => named.has(slot))
+      return ended(moves, false, done)
     })
   }
 
@@ -185,12 +195,12 @@ export class OperatorChanges {
   }
 
   /**
-   * A router's report about a moving slot. Only the new set may report that the data has arrived,
+   * A router's report about moving slots. Only the new set may report that the data has arrived,
    * only the old one that the move is stuck.
    */
   onReport(from: EndpointId, request: Packet<'MOVE_REPORT'>): void {
     const caller: Caller = { from, request, ok: 'MOVE_REPORT_OK' }
-    const { slot, epoch, outcome } = request.payload
+    const { slot, epoch, outcome, slots = [slot] } = request.payload
     if (outcome === 'clean') {
       const [role, setId = ''] = from.split('/')
       if (role !== 'router') this.#refuse(caller, refused('FORBIDDEN'))
@@ -200,12 +210,13 @@ export class OperatorChanges {
       return
     }
     this.#request(caller, table => {
-      const move = moveOf(table, slot)
-      if (move === undefined || move.epoch !== epoch) return undefined
+      const ids = slots.map(slot => ({ slot, epoch }))
+      const moves = listedMoves(table, ids)
       const done = outcome === 'imported'
-      const entitled = done ? move.to : ownersOf(table.runs)[slot]
-      if (!from.startsWith(`router/${entitled}/`)) return refused('FORBIDDEN')
-      return ended(move, done, caller)
+      const owners = done ? [] : ownersOf(table.runs)
+      const isEntitled = (move: SlotMove): boolean =>
+        from.startsWith(`router/${done ? move.to : owners[move.slot]}/`)
+      return moves.every(isEntitled) ? ended(moves, done, caller) : refused('FORBIDDEN')
     })
   }
 
@@ -246,6 +257,15 @@ export class OperatorChanges {
  * A cancellation and a completion have the same key: the later request is proposed, and the log
  * decides.
  */
-function ended({ slot, epoch }: SlotMove, done: boolean, caller: Caller): Change {
-  return { endpoint: `move/${slot}`, command: { type: 'endMove', slot, epoch, done }, caller }
+function ended(all: readonly SlotMove[], done: boolean, caller: Caller): Change | undefined {
+  const moves = all.map(({ slot, epoch }) => ({ slot, epoch }))
+  if (moves.length === 0) return undefined
+  const command: Change['command'] =
+    moves.length === 1 ? { type: 'endMove', ...moves[0]!, done } : { type: 'endMoves', moves, done }
+  return { endpoint: subjectOfMoves(moves.map(({ slot }) => slot)), command, caller }
+}
+
+/** Two batches may have the same subject. The earlier caller then gets CANCELLED, and retries. */
+function subjectOfMoves(slots: readonly number[]): string {
+  return `move/${slots[0]}${slots.length === 1 ? '' : `+${slots.length}`}`
 }

@@ -32,6 +32,7 @@ import {
 import type { PendingDeletion } from './leader/retention/grace.ts'
 import { SetCalls } from './leader/set-calls.ts'
 import { defaultRouterLimits } from './limits.ts'
+import { type SlotContents, scanSlots } from './moves/batches/slot-scan.ts'
 import type { RouterOptions, RouterStatus } from './router-options.ts'
 import { SlotLoads } from './slot-loads.ts'
 import { RouterMachine } from './state/router-machine.ts'
@@ -348,6 +349,14 @@ export class Router implements Role {
 
   measureDeletion(limits: DeletionLimits, done: (extent: DeletionExtent) => void): void {
     measureDeletion(this.#parts, limits, done)
+  }
+
+  /** Reads some of those of these slots that are in this set; none if there is no such slot. */
+  measureSlots(slots: readonly number[], done: (found: readonly SlotContents[]) => void): void {
+    const { machine, rows } = this.#parts
+    const isHere = (slot: number): boolean =>
+      ['owned', 'sealed'].includes(machine.ownership.state(rows, slot))
+    scanSlots(this.#parts, slots.filter(isHere), done)
   }
 
   /** The health of the archive; undefined unless this replica leads, and the set has an archive. */

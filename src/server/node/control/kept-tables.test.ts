@@ -13,7 +13,8 @@ it('the table before an operation outlasts the many epochs of that operation', a
     nowMs += afterMs
     keeper.adopt(encodeTable({ ...exampleTable, epoch: ++epoch }))
   }
-  const read = (wanted: number) => tables.read({ epoch: wanted, newerThan: undefined, waitMs: 0 })
+  const read = (wanted: number) =>
+    tables.read({ epoch: wanted, newerThan: undefined, waitMs: 0, knownHash: undefined })
   const stable = async () => {
     const { tables: listed } = await tables.list({ newerThan: 0 })
     return listed.filter(({ wasStable }) => wasStable).map(table => table.epoch)

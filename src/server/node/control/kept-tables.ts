@@ -101,7 +101,8 @@ export class KeptTables {
   }
 
   /** Throws EPOCH_NOT_KEPT, NO_TABLE, OVERLOADED. */
-  async read({ epoch, newerThan, waitMs }: RequestOf<'table'>): Promise<ResponseOf<'table'>> {
+  async read(request: RequestOf<'table'>): Promise<ResponseOf<'table'>> {
+    const { epoch, newerThan, waitMs, knownHash } = request
     if (newerThan !== undefined && this.#keeper.view().epoch <= newerThan) {
       await this.#waits.newer(newerThan, waitMs)
     }
@@ -112,6 +113,9 @@ export class KeptTables {
     if (table === undefined) {
       throw new RingsetError('EPOCH_NOT_KEPT', `this node does not have epoch ${epoch}`)
     }
-    return { epoch: table.epoch, json: JSON.stringify(table) }
+    const contentHash = table === newest ? this.#keeper.view().contentHash : undefined
+    // With 16,384 slots the text has 600 KB, and commands ask several times a second.
+    const isKnown = contentHash !== undefined && contentHash === knownHash
+    return { epoch: table.epoch, json: isKnown ? '' : JSON.stringify(table), contentHash }
   }
 }

@@ -23,6 +23,7 @@ import { GroupOperator } from './group-operator.ts'
 import { KeptTables } from './kept-tables.ts'
 import { NodeReport, type Steering } from './node-report.ts'
 import type { RouteHandler } from './route-handler.ts'
+import { measureSlots } from './slot-sizes.ts'
 import { TableHandler } from './table-handler.ts'
 import { hopTraces, traceCalls } from './trace-calls.ts'
 
@@ -109,6 +110,7 @@ export function nodeControlSource(
     getSettings: async () => changes.settings.get(),
     getSettingsHistory: async () => changes.settings.history(),
     changeSettings: request => changes.settings.change(request),
+    measureSlots: request => measureSlots(parts, roles, request),
     measureDeletion: request => measureSettings(parts, roles, request),
     setApiKeyScopes: async key => ({ epoch: await changes.setKeyScopes(key) }),
     addApiKey: async key => ({ epoch: await changes.addKey(key) }),

@@ -1,3 +1,4 @@
+import { firstWhere } from '@ringset/core/base/collections/lookup.ts'
 import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type ApiKey, validApiKey } from '@ringset/core/protocol/table/api-keys.ts'
@@ -6,8 +7,10 @@ import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-codec.ts'
 import { validStableVersion } from '@ringset/core/protocol/table/table-rules.ts'
+import { inBatches } from '@ringset/core/protocol/work/batch-sizes.ts'
 import type { Arbiter } from '@ringset/core/roles/arbiter/arbiter.ts'
 import type { PlacedReplica, SetChange } from '@ringset/core/roles/arbiter/arbiter-commands.ts'
+import { withMoves } from '@ringset/core/roles/arbiter/moves.ts'
 import { skippedEpochs } from '@ringset/core/roles/arbiter/recovery.ts'
 import { arbiterGroupId } from '@ringset/core/roles/arbiter/replicas.ts'
 import { changeOf, type RequestOf, setChanges } from '#services/control/control-source.ts'
@@ -102,9 +105,9 @@ export class TableHandler {
   async move({ slots, to }: RequestOf<'moveSlots'>): Promise<number> {
     const { changes } = this.#leading()
     await this.#changed(
-      [...new Set(slots)],
-      (slot, done) => changes.move(slot, to, done),
-      (refusal, slot) => this.#moveText(refusal, slot, to)
+      this.#batchesOf(slots),
+      (batch, done) => changes.move(batch, to, done),
+      (refusal, batch) => this.#moveText(refusal, batch, to)
     )
     return this.#parts.keeper.view().epoch
   }
@@ -120,15 +123,23 @@ export class TableHandler {
     // Without slots, sends an abort without effect: a node that is not the leader must not report
     // that there are no moves.
     await this.#changed(
-      named.length === 0 ? [0] : [...new Set(named)],
-      (slot, done) => changes.abort(slot, done),
+      named.length === 0 ? [[]] : this.#batchesOf(named),
+      (batch, done) => changes.abort(batch, done),
       () => undefined
     )
     return this.#parts.keeper.view().epoch
   }
 
-  #moveText(refusal: ErrorCode, slot: number, to: string): string | undefined {
+  #batchesOf(slots: readonly number[]): number[][] {
+    return inBatches(this.#parts.keeper.view(), [...new Set(slots)])
+  }
+
+  /** The text names the first slot that causes the refusal. */
+  #moveText(refusal: ErrorCode, slots: readonly number[], to: string): string | undefined {
     const { table } = this.#parts.keeper.view()
+    const isRefused = (count: number): boolean =>
+      table !== undefined && typeof withMoves(table, slots.slice(0, count), to, 0) === 'string'
+    const slot = slots[firstWhere([...slots.keys()], at => isRefused(at + 1))] ?? slots[0]!
     if (refusal === 'SLOT_PINNED' && table !== undefined) return pinnedText(table, slot, to)
     return moveText(refusal, slot, to)
   }

@@ -66,6 +66,11 @@ export class ArbiterCalls<N> {
     return this.#plainTimeoutMs * (this.#cluster.slowdown?.() ?? 1)
   }
 
+  /** The next request goes to the leader in this status, and needs no further sample. */
+  useLeaderOf({ arbiter }: ClusterStatus): void {
+    this.#leader = arbiter.leader ?? undefined
+  }
+
   /** Throws the errors of the arbiters. */
   ask<T>(ask: (node: N) => Promise<T>): Promise<T> {
     const look = async () => {

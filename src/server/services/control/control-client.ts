@@ -6,6 +6,7 @@ import { parseDialed } from '@ringset/net/address.ts'
 import { idempotencyHeader } from '@ringset/net/rpc/api-calls.ts'
 import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { decodePlain, encodePlain, grpcPathOf } from '@ringset/net/rpc/plain.ts'
+import type { RequestOf } from './control-source.ts'
 import {
   type CallName,
   type ControlCalls,
@@ -72,6 +73,7 @@ const changes: ReadonlySet<CallName> = new Set([
   'transferLeadership',
   'eraseReplica',
   'visitTenant',
+  'measureSlots',
   'measureDeletion'
 ])
 export const defaultTimeoutMs = 5_000
@@ -106,6 +108,8 @@ export class ControlClient {
   readonly calls: ControlCalls
   readonly #timeoutMs: number
   readonly #slowdown: () => number
+  /** The newest table that this node has given. It is not transferred again. */
+  #lastTable: { readonly hash: number; readonly table: RoutingTable } | undefined
   readonly #onTableChange: (() => void) | undefined
   readonly #credentials: NodeCredentials
   #client: Client
@@ -183,12 +187,21 @@ export class ControlClient {
 
   /** The routing table of the node. Throws NO_TABLE if it has none. */
   async table(epoch?: number): Promise<RoutingTable> {
-    return tableOf(await this.calls.table({ epoch, newerThan: undefined, waitMs: 0 }))
+    return await this.#table({ epoch, newerThan: undefined, waitMs: 0 })
   }
 
   /** Waits up to `waitMs` for a table newer than `epoch`, then returns the newest one. */
   async tableAfter(epoch: number, waitMs: number): Promise<RoutingTable> {
-    return tableOf(await this.calls.table({ epoch: undefined, newerThan: epoch, waitMs }))
+    return await this.#table({ epoch: undefined, newerThan: epoch, waitMs })
+  }
+
+  async #table(request: Omit<RequestOf<'table'>, 'knownHash'>): Promise<RoutingTable> {
+    const known = this.#lastTable
+    const answer = await this.calls.table({ ...request, knownHash: known?.hash })
+    const { contentHash: hash } = answer
+    if (hash === undefined) return tableOf(answer)
+    this.#lastTable = hash === known?.hash ? known : { hash, table: tableOf(answer) }
+    return this.#lastTable.table
   }
 
   async stop(graceful = true): Promise<void> {

@@ -7,6 +7,7 @@ import {
 } from '@grpc/grpc-js'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Log } from '@ringset/core/base/ports.ts'
+import { tableLimits } from '@ringset/core/protocol/table/table-rules.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 import {
   type ApiOperator,
@@ -55,7 +56,7 @@ const maxConcurrentCalls = 100
 const maxDrainMs = 86_400_000
 const maxWaitMs = 10_000
 /** Limit per call. */
-const maxSlots = 1_024
+const maxSlots = tableLimits.slotTotal
 const closeGraceMs = 1000
 const unauthenticatedMax = 256
 /** A starved command makes its handshakes with all nodes at once. */
@@ -128,6 +129,7 @@ const checks: { readonly [Name in CallName]?: (request: RequestOf<Name>) => void
     mustBe(overMs <= maxDrainMs, `a drain takes at most ${maxDrainMs} ms`)
   },
   moveSlots: ({ slots }) => mustBeSlots(slots, 1),
+  measureSlots: ({ slots }) => mustBeSlots(slots, 1),
   abortMoves: ({ slots }) => mustBeSlots(slots, 0),
   changeSet: ({ routers }) => routers.forEach(mustBeReplica)
 }

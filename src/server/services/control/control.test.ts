@@ -127,7 +127,7 @@ describe('control', () => {
     const server = await started()
     const { calls } = client(server.port)
     const slots = Array.from({ length: 1_024 }, (_, slot) => slot)
-    const tooMany = [...slots, 1_024]
+    const tooMany = Array.from({ length: 65_536 }, (_, slot) => slot)
     expect(await calls.moveSlots({ slots, to: 's2' })).toEqual({ epoch: 12 })
     await calls.abortMoves({ slots: [] })
     expect(server.calls).toHaveLength(2)

@@ -30,6 +30,19 @@ describe('the use of processors', () => {
     expect(useText(use)).toBe(text)
   })
 
+  it('is known for a period, from the looks that enclose it', () => {
+    let [nowMs, busyMs] = [0, 0]
+    const processors = () => [processor(busyMs, nowMs - busyMs)]
+    const meter = new ProcessorMeter({ nodes: () => [], processors, nowMs: () => nowMs })
+    for (const addedMs of [0, 100, 50, 0]) {
+      nowMs += 100
+      busyMs += addedMs
+      meter.look()
+    }
+    expect(meter.during(110, 290)?.busyShare).toBe(0.75)
+    expect(meter.during(300, 450)).toBeNull()
+  })
+
   it('is unknown if the system does not report it', () => {
     const use = (processors: ReturnType<typeof processor>[]) => {
       const looks = [[processor(0, 0)], processors]

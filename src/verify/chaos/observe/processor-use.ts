@@ -19,12 +19,17 @@ export interface ProcessorMeterOptions {
   /** Process ids of the nodes on this machine. */
   nodes(): readonly number[]
   processors?(): Processors
+  /** Default: `performance.now`. */
+  nowMs?(): number
   /**
    * Content of `/proc/PID/schedstat` for the main thread: nanoseconds on a processor, and
    * nanoseconds runnable but waiting for one.
    */
   read?(pid: number | 'self'): string | undefined
 }
+
+/** The interval of `look` that resolves a recovery, which takes a few hundred milliseconds. */
+export const lookEveryMs = 200
 
 /** From this on, the processors have no idle time. */
 const fullBusyShare = 0.97
@@ -36,20 +41,30 @@ const contendedWaitShare = 0.5
 /** Counts also with idle time: a quota or an affinity may keep the drill from using it. */
 const starvedWaitShare = 0.8
 
+/** The busy shares from which a recovery counts as contended, and below which as calm. */
+const recoveryShares = { contended: 0.85, calm: 0.6 }
+
+/** The counters at one time. */
+interface Reading {
+  readonly atMs: number
+  readonly count: number
+  readonly idle: number
+  readonly total: number
+  readonly ranNs: number
+  readonly waitedNs: number
+}
+
 /** Measures the use of the processors from its creation on. */
 export class ProcessorMeter {
   readonly #options: ProcessorMeterOptions
-  readonly #before: Processors
+  readonly #readings: Reading[] = []
   readonly #last = new Map<number | 'self', readonly [ranNs: number, waitedNs: number]>()
   #ranNs = 0
   #waitedNs = 0
 
   constructor(options: ProcessorMeterOptions) {
     this.#options = options
-    this.#before = this.#processors()
     this.look()
-    this.#ranNs = 0
-    this.#waitedNs = 0
   }
 
   /** Call it often: the wait of a process since the last call is lost when it ends. */
@@ -63,27 +78,54 @@ export class ProcessorMeter {
       this.#ranNs += ranNs - ranBefore
       this.#waitedNs += waitedNs - waitedBefore
     }
+    const { processors = cpus, nowMs = () => performance.now() } = this.#options
+    const all = processors()
+    const waits = { ranNs: this.#ranNs, waitedNs: this.#waitedNs }
+    this.#readings.push({ atMs: nowMs(), count: all.length, ...processorTimes(all), ...waits })
   }
 
   /** Null if the system reports nothing. */
   use(): ProcessorUse | null {
     this.look()
-    const then = processorTimes(this.#before)
-    const after = this.#processors()
-    const now = processorTimes(after)
-    const total = now.total - then.total
-    if (total <= 0) return null
-    const readyNs = this.#ranNs + this.#waitedNs
-    return {
-      count: after.length,
-      busyShare: 1 - (now.idle - then.idle) / total,
-      waitShare: readyNs === 0 ? null : this.#waitedNs / readyNs
-    }
+    return useBetween(this.#readings[0]!, this.#readings.at(-1)!)
   }
 
-  #processors(): Processors {
-    return (this.#options.processors ?? cpus)()
+  /** The use between the calls of `look` that enclose a period. Null if there are none. */
+  during(fromMs: number, untilMs: number): ProcessorUse | null {
+    const first = this.#readings.findLast(({ atMs }) => atMs <= fromMs)
+    const last = this.#readings.find(({ atMs }) => atMs >= untilMs)
+    return first && last ? useBetween(first, last) : null
   }
+}
+
+function useBetween(first: Reading, last: Reading): ProcessorUse | null {
+  const total = last.total - first.total
+  if (total <= 0) return null
+  const waitedNs = last.waitedNs - first.waitedNs
+  const readyNs = last.ranNs - first.ranNs + waitedNs
+  return {
+    count: last.count,
+    busyShare: 1 - (last.idle - first.idle) / total,
+    waitShare: readyNs === 0 ? null : waitedNs / readyNs
+  }
+}
+
+/**
+ * What the use during a late recovery says about its cause (ADR 353). `busy`: the machine explains
+ * the delay. `calm`: it does not. Undefined: the use decides nothing.
+ * @param excess the time of the recovery, divided by its limit.
+ */
+export function machineDuring(
+  use: ProcessorUse | null,
+  excess: number
+): 'busy' | 'calm' | undefined {
+  if (use === null) return undefined
+  const { busyShare, waitShare } = use
+  if (isSaturated(use)) return 'busy'
+  if (busyShare < recoveryShares.calm) return 'calm'
+  const isContended =
+    busyShare >= recoveryShares.contended && (waitShare ?? 0) >= contendedWaitShare
+  return isContended && excess * (1 - waitShare!) <= 1 ? 'busy' : undefined
 }
 
 /** Whether measured times say nothing about the build. */

@@ -57,8 +57,10 @@ export function takings({ cluster, nodes, sinceMs }: LogsOfRun): Taking[] {
     for (const line of linesOf(folder.nodeLogFile(node))) {
       const fields = fieldsOf(line, 'slot_step', sinceMs)
       if (fields?.step !== 'take') continue
-      const { atMs, slot, epoch } = fields
-      found.push({ atMs, node, set, slot: Number(slot), epoch: Number(epoch) })
+      const { atMs, slots = fields.slot, epoch } = fields
+      for (const slot of `${slots}`.split(',')) {
+        found.push({ atMs, node, set, slot: Number(slot), epoch: Number(epoch) })
+      }
     }
   }
   return found

@@ -110,6 +110,8 @@ export interface RunFacts {
   readonly processors: ProcessorUse | null
   /** From then until the end of the final reads. */
   readonly processorsAtEnd?: ProcessorUse | null
+  /** The use in a part of the load. */
+  processorsDuring?(fromMs: number, untilMs: number): ProcessorUse | null
   /** False: the calibration found the processors too busy even for its smallest load. */
   readonly hasRoom?: boolean
 }
@@ -120,6 +122,11 @@ export function isTooBusy({ processors, processorsAtEnd = null, hasRoom }: RunFa
 }
 
 export interface ReportCheck extends Pick<Check, 'name' | 'ok' | 'detail' | 'examples'> {
+  /**
+   * For a missed limit of recoveries: whether the machine was busy during the late ones. Without
+   * it, the use during the whole drill counts.
+   */
+  readonly machine?: 'busy' | 'calm'
   /**
    * The check belongs to the verdict on time: a busy machine can make it fail. All other checks
    * belong to the verdict on safety, and fail only because of a wrong result that was observed.

@@ -152,7 +152,10 @@ function harmText({ messages }: ChaosReport): string {
 }
 
 /** Why a missed time limit is no failure. */
-function machineText({ processors }: ChaosReport): string {
+function machineText({ processors, checks }: ChaosReport): string {
+  if (checks.some(({ machine }) => machine === 'busy')) {
+    return 'The machine was saturated during the late recoveries, so the build may not be the cause of the delays.'
+  }
   const use = processors === null ? 'unknown' : useText(processors)
   return `The machine was saturated (processors: ${use}), so the build may not be the cause of the delays.`
 }

@@ -50,6 +50,19 @@ describe('a report', () => {
     expect(report.checks.filter(({ ok }) => ok === false).map(check => check.name)).toEqual([name])
   })
 
+  const use = (busyShare: number, waitShare: number) => ({ count: 2, busyShare, waitShare })
+  it.each([
+    ['inconclusive', use(0.89, 0.63), use(1, 0.7)],
+    ['inconclusive', use(0.5, 0.1), use(0.89, 0.63)],
+    ['fail', use(0.89, 0.63), use(0.7, 0.63)],
+    ['fail', use(1, 0.7), use(0.3, 0.1)]
+  ])('is %s for a late recovery, by the load during it', (verdict, processors, during) => {
+    const processorsDuring = (fromMs: number, untilMs: number) =>
+      fromMs === kill.atMs && untilMs < kill.atMs + 1_000 ? during : processors
+    const samples = traffic(6_000, 6_600, 12_000)
+    expect(buildReport(facts({ samples, processors, processorsDuring })).verdict).toBe(verdict)
+  })
+
   it.each([
     ['serving', { healedMs: 12_000 }],
     ['operations', { scenario: withOperation, faults: [kill, { ...kill, line: 1 }] }],

@@ -159,7 +159,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     proves: scenario.proves,
     seed,
     ...verdictsOf(checks, facts),
-    conditions: conditionsOf(facts),
+    conditions: conditionsOf(facts, checks),
     program: {
       ringset: version,
       node: process.version,
@@ -241,14 +241,14 @@ function beforeFaults({ samples, faults, endMs }: RunFacts) {
   return samples.filter(({ deliveredMs }) => deliveredMs > 0 && deliveredMs < untilMs)
 }
 
-function conditionsOf(facts: RunFacts): RunConditions {
+function conditionsOf(facts: RunFacts, checks: readonly ReportCheck[]): RunConditions {
   const { scenario, rate, users } = facts
   return {
     scenarioCrc32: crc32OfScenario(scenario),
     rate: rate ?? scenario.workload.messagesPerSecond,
     users: users ?? scenario.workload.users,
     machine: machineText(),
-    saturated: isTooBusy(facts)
+    saturated: isTooBusy(facts) || checks.some(({ machine }) => machine === 'busy')
   }
 }
 

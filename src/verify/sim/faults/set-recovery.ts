@@ -23,7 +23,7 @@ export function recoverSet(world: World, setId: string, survivorNodeId: string):
     for (const run of runs) {
       if (run.setId !== setId) continue
       for (let slot = run.first; slot < run.first + run.count; slot++) {
-        changes.move(slot, others[slot % others.length]!.id, () => {})
+        changes.move([slot], others[slot % others.length]!.id, () => {})
       }
     }
     changes.changeSet({ ...change, step: 'remove' }, () => {})

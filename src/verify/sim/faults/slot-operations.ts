@@ -1,13 +1,14 @@
 import type { Prng } from '@ringset/core/base/prng.ts'
 import { routerEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
+import { inBatches } from '@ringset/core/protocol/work/batch-sizes.ts'
 import { Arbiter } from '@ringset/core/roles/arbiter/arbiter.ts'
 import { Router } from '@ringset/core/roles/router/router.ts'
 import type { SimProcess } from '../cluster/sim-process.ts'
 import { simTenant, simVersion } from '../cluster/sim-roles.ts'
 import type { Mark } from '../marks.ts'
 import { pick } from '../swarm.ts'
-import { arbiterGroup } from '../topology.ts'
+import { arbiterGroup, slotCount } from '../topology.ts'
 import type { World } from '../world.ts'
 
 /**
@@ -17,12 +18,20 @@ export function moveSlots(world: World, random: Prng): void {
   const { setIds } = world.topology
   const slots = Array.from({ length: 1 + random.below(4) }, () => slotOf(world, random))
   const targets = slots.map(() => pick(random, setIds))
+  // A range also has slots without users.
+  const rangeSlots = random.below(4) === 0 ? random.below(12) : 0
+  for (let i = 1; i <= rangeSlots; i++) {
+    slots.push((slots[0]! + i) % slotCount)
+    targets.push(targets[0]!)
+  }
   atArbiter(world, (arbiter, view) => {
-    for (const [i, slot] of slots.entries()) {
-      if (view.owner(slot)?.setId === targets[i]) continue
-      arbiter.changes.move(slot, targets[i]!, refusal => {
-        if (refusal === undefined) world.marks.hit('slot sent on its way')
-      })
+    for (const to of new Set(targets)) {
+      const leaving = slots.filter((slot, i) => targets[i] === to && view.owner(slot)?.setId !== to)
+      for (const batch of inBatches(view, leaving)) {
+        arbiter.changes.move(batch, to, refusal => {
+          if (refusal === undefined) world.marks.hit('slot sent on its way')
+        })
+      }
     }
   })
   if (random.below(3) === 0) pinSlot(world, random)
@@ -79,23 +88,25 @@ export function changeSets(world: World, random: Prng): void {
       for (const run of view.table!.runs) {
         if (run.setId !== spare) continue
         for (let slot = run.first; slot < run.first + run.count; slot++) {
-          changes.move(slot, elsewhere, () => {})
+          changes.move([slot], elsewhere, () => {})
         }
       }
       step('remove', 'set removed')
     } else if (set.state === 'draining') step('add')
     else if (choice === 0) step('drain')
-    else for (const slot of wanted) changes.move(slot, spare, () => {})
+    else for (const slot of wanted) changes.move([slot], spare, () => {})
   })
 }
 
-/** Asks the arbiter to abort a move. */
+/** Asks the arbiter to abort one or two moves, which may be a part of a batch. */
 export function abortMove(world: World, random: Prng): void {
   const at = random.float()
+  const count = 1 + random.below(2)
   atArbiter(world, (arbiter, view) => {
     const moves = view.table?.moves ?? []
-    const move = moves[Math.floor(at * moves.length)]
-    if (move !== undefined) arbiter.changes.abort(move.slot, () => {})
+    const aborted = moves.slice(Math.floor(at * moves.length)).slice(0, count)
+    const slots = aborted.map(({ slot }) => slot)
+    for (const batch of inBatches(view, slots)) arbiter.changes.abort(batch, () => {})
   })
 }
 

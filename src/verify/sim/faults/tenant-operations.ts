@@ -49,7 +49,7 @@ export function changeTenants(world: World, random: Prng): void {
         const original = slot % table.slotCount
         const to = tenant ? (placed?.sets[0] ?? setId) : view.owner(original)!.setId
         // Sometimes the other users of the slot leave instead.
-        changes.move(choice === 4 ? original : slot, to, () => {})
+        changes.move([choice === 4 ? original : slot], to, () => {})
       }
     }
   })

@@ -1,4 +1,5 @@
 import HashRing from 'hashring'
+import { getOrInsert } from '#base/collections/lookup.ts'
 import { RingsetError } from '#base/errors.ts'
 import type { SetEntry } from '../table.ts'
 
@@ -11,6 +12,10 @@ export type RingSet = Pick<SetEntry, 'id' | 'weight'>
  */
 const virtualNodes = 100
 
+/** The last results. Each slot needs an MD5 hash, and a command plans several times. */
+const recent = new Map<string, readonly string[]>()
+const recentMax = 4
+
 /**
  * The target set of each slot (index = slot), by a weighted consistent-hash ring with ketama
  * points. The points of a set depend only on its id and weight. A new set therefore receives its
@@ -20,6 +25,12 @@ const virtualNodes = 100
 export function targetOwners(slotCount: number, sets: readonly RingSet[]): string[] {
   if (sets.length === 0) throw new RingsetError('CONFIG_INVALID', 'a ring needs at least one set')
   const sorted = [...sets].sort((a, b) => (a.id < b.id ? -1 : 1))
+  const key = JSON.stringify([slotCount, sorted.map(({ id, weight }) => [id, weight])])
+  if (recent.size >= recentMax && !recent.has(key)) recent.clear()
+  return [...getOrInsert(recent, key, () => ownersInRing(slotCount, sorted))]
+}
+
+function ownersInRing(slotCount: number, sorted: readonly RingSet[]): string[] {
   const servers: Record<string, { vnodes: number }> = {}
   for (const set of sorted) {
     // Without the prefix, ids such as "7" would be sorted as array indexes. A colon would be parsed

@@ -7,7 +7,7 @@ import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
 import { tableFault } from '#protocol/table/table-rules.ts'
 import { separateAdditions } from '#protocol/table/tenants/additions.ts'
-import { withMove, withMoveEnded } from '../moves.ts'
+import { withMove, withMovesEnded } from '../moves.ts'
 import { type Order, withOrder } from '../orders.ts'
 import { judgeSet } from '../sets.ts'
 
@@ -57,7 +57,7 @@ describe('the changes of tenants', () => {
     const epoch = table.epoch + 1
     const next = withMove(table, slot, move.to, epoch)
     if (typeof next === 'string') return next
-    return { ...(move.ends ? withMoveEnded(next, { slot, epoch }, true, epoch) : next), epoch }
+    return { ...(move.ends ? withMovesEnded(next, [{ slot, epoch }], true, epoch) : next), epoch }
   }
 
   it('give valid tables, in which a split has changed no owner and no ownership epoch', () => {

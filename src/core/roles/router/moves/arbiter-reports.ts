@@ -24,8 +24,8 @@ export class ArbiterReports {
   readonly #arbiters: () => readonly EndpointId[]
   readonly #nextSequence: () => number
   readonly #reportedMs = new Map<number, number>()
-  /** Sequence of an unanswered report → its slot. */
-  readonly #open = new Map<number, number>()
+  /** Sequence of an unanswered report → its slots. */
+  readonly #open = new Map<number, readonly number[]>()
   /** Index of the next arbiter. */
   #next = 0
   /** Since when no arbiter has answered. */
@@ -52,23 +52,32 @@ export class ArbiterReports {
     for (const slot of this.#reportedMs.keys()) if (!slots.has(slot)) this.#reportedMs.delete(slot)
   }
 
-  /** Reports the outcome of a move, unless the same was reported a moment ago. */
-  report(slot: number, epoch: number, outcome: PayloadOf<'MOVE_REPORT'>['outcome']): void {
+  /**
+   * Reports the outcome of a move, except for the slots that were reported a moment ago. Several
+   * slots need `featureLevels.batches`.
+   */
+  report(
+    all: readonly number[],
+    epoch: number,
+    outcome: PayloadOf<'MOVE_REPORT'>['outcome']
+  ): void {
     const nowMs = this.#env.nowMs()
-    if (nowMs - (this.#reportedMs.get(slot) ?? Number.NEGATIVE_INFINITY) < reportMs) return
+    const slots = all.filter(slot => nowMs - (this.#reportedMs.get(slot) ?? -reportMs) >= reportMs)
+    if (slots.length === 0) return
     if (nowMs - this.#silentSinceMs >= silenceMs) this.#turn(this.#next + 1)
     const to = this.#current()
     if (to === undefined) return
-    this.#reportedMs.set(slot, nowMs)
+    for (const slot of slots) this.#reportedMs.set(slot, nowMs)
     const sequence = this.#nextSequence()
     const header = { bootId: this.#env.bootId, sequence, deadlineMs: reportMs }
-    const sent = this.#env.send(to, packet('MOVE_REPORT', { slot, epoch, outcome }, header))
+    const report = { slot: slots[0]!, epoch, outcome, ...(slots.length > 1 && { slots }) }
+    const sent = this.#env.send(to, packet('MOVE_REPORT', report, header))
     if (!sent) {
       this.#turn(this.#next + 1)
       return
     }
     if (this.#open.size >= openMost) this.#open.clear()
-    this.#open.set(sequence, slot)
+    this.#open.set(sequence, slots)
     this.#silentSinceMs = Math.min(this.#silentSinceMs, nowMs)
   }
 
@@ -78,8 +87,8 @@ export class ArbiterReports {
    * arbiter immediately.
    */
   onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): boolean | undefined {
-    const slot = this.#open.get(answer.sequence)
-    if (slot === undefined) return undefined
+    const slots = this.#open.get(answer.sequence)
+    if (slots === undefined) return undefined
     this.#open.delete(answer.sequence)
     this.#silentSinceMs = Number.POSITIVE_INFINITY
     if (answer.kind !== 'ERROR') return false
@@ -88,7 +97,7 @@ export class ArbiterReports {
     const leader = arbiterEndpoint(answer.payload.hint?.replicaId ?? 0)
     const at = this.#arbiters().indexOf(leader)
     this.#turn(at < 0 ? this.#next + 1 : at)
-    if (at >= 0) this.#reportedMs.delete(slot)
+    if (at >= 0) for (const slot of slots) this.#reportedMs.delete(slot)
     return at >= 0
   }
 

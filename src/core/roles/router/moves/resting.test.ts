@@ -5,8 +5,8 @@ import { type Packet, packet } from '#protocol/packets/packet.ts'
 import { SetCalls } from '../leader/set-calls.ts'
 import { newState } from '../state/sessions/sessions.ts'
 import { BackgroundWork } from './background-work.ts'
+import { type BatchOrigin, type BatchPorts, SlotBatch } from './batches/slot-batch.ts'
 import type { OutboxScanner } from './outbox-scanner.ts'
-import { type ArrivalPorts, SlotArrival } from './slot-arrival.ts'
 import { SlotCleaner } from './slot-cleaner.ts'
 
 const slot = 7
@@ -19,7 +19,7 @@ class Stage {
   nowMs = 1_000
   readonly asked: Packet<'SLOT_READ'>[] = []
   readonly logged: ((result: unknown) => void)[] = []
-  readonly ports: ArrivalPorts
+  readonly ports: BatchPorts
   /** Slots with messages that wait in an outbox. */
   waiting = new Set<number>()
   #isSealed = false
@@ -53,9 +53,16 @@ class Stage {
       },
       background: new BackgroundWork(),
       maySeal: () => true,
-      turn: () => {}
+      turn: () => {},
+      replan: () => {}
     }
-    this.ports = ports as unknown as ArrivalPorts
+    this.ports = ports as unknown as BatchPorts
+  }
+
+  /** A batch with one slot that has sessions. */
+  batch(origin: Partial<BatchOrigin> = {}, sizeBytes = 50_000): SlotBatch {
+    const slots = [{ slot, sizeBytes }]
+    return new SlotBatch({ setId: 's1', lost: false, move: 3, ...origin }, slots, this.ports)
   }
 
   cleaner(of: number): SlotCleaner {
@@ -111,7 +118,7 @@ const pageOf = (msgid: number) => ({
 describe('copying a slot', () => {
   it('pauses between pages while the slot is served elsewhere', () => {
     const stage = new Stage()
-    const arrival = new SlotArrival({ slot, move: 3 }, { setId: 's1', lost: false }, stage.ports)
+    const arrival = stage.batch()
     arrival.tick()
     stage.answer({
       sessions: [{ session, msgid: latest, state: newState(), senders: Buffer.alloc(0) }]
@@ -130,17 +137,19 @@ describe('copying a slot', () => {
     expect(stage.parts).toEqual(['sessions', 'messages', 'messages'])
   })
 
-  it('shares its turns with the other arriving slots', () => {
+  it.each([
+    [1, 'large', 40_000],
+    [2, 'smaller', 30_000]
+  ])('copies %i of three %s slots at a time', (count, _size, sizeBytes) => {
     const stage = new Stage()
-    const source = { setId: 's1', lost: false }
-    const arrivals = [1, 2].map(move => new SlotArrival({ slot, move }, source, stage.ports))
+    const arrivals = [1, 2, 3].map(move => stage.batch({ move }, sizeBytes))
     for (const arrival of arrivals) {
       arrival.tick()
       stage.answer({
         sessions: [{ session, msgid: latest, state: newState(), senders: Buffer.alloc(0) }]
       })
     }
-    expect(stage.parts.filter(part => part === 'messages')).toHaveLength(1)
+    expect(stage.parts.filter(part => part === 'messages')).toHaveLength(count)
   })
 
   it.each([
@@ -148,7 +157,7 @@ describe('copying a slot', () => {
     ['from a lost set', true]
   ])('does not rest %s', (_when, lost) => {
     const stage = new Stage()
-    const arrival = new SlotArrival({ slot, move: 3 }, { setId: 's1', lost }, stage.ports)
+    const arrival = stage.batch({ lost })
     arrival.tick()
     stage.answer({ sealed: lost })
     if (!lost) {
@@ -173,7 +182,7 @@ describe('copying a slot', () => {
 
   it('accepts no answer after the seal from a replica that does not know of it', () => {
     const stage = new Stage()
-    const arrival = new SlotArrival({ slot, move: 3 }, { setId: 's1', lost: false }, stage.ports)
+    const arrival = stage.batch()
     arrival.tick()
     stage.answer({})
     stage.answer({ sealed: true })

@@ -11,7 +11,6 @@ import { cursorOf } from '../leader/channels/base-pieces.ts'
 import type { Proposals } from '../leader/proposals.ts'
 import type { SessionRoutes } from '../leader/session-routes.ts'
 import type { SetCall } from '../leader/set-calls.ts'
-import { isCommandError } from '../state/commands/command.ts'
 import { canBeStoredAgain } from '../state/commands/recovery-commands.ts'
 import type { ArrivingSlot, MovedSession } from '../state/commands/slot-commands.ts'
 import { writeCommand } from '../state/commands.ts'
@@ -22,7 +21,7 @@ import { copyOf } from '../state/sessions/session-state.ts'
 import { messagesOf } from '../state/sessions/timelines.ts'
 import type { BackgroundWork } from './background-work.ts'
 import { ForkSearch } from './recovery/fork-search.ts'
-import { logSlotStep } from './step-proposal.ts'
+import { isDone } from './step-proposal.ts'
 
 type Answer = PayloadOf<'SLOT_READ_OK'>
 type Part = PayloadOf<'SLOT_READ'>['part']
@@ -50,33 +49,39 @@ export interface ArrivalPorts {
   readonly proposals: Proposals
   readonly background: BackgroundWork
   /**
-   * Whether the slot may be sealed now. Limits the number of sealed slots, because their users
-   * wait.
-   */
-  maySeal(slot: number): boolean
-  /**
    * Reports that a step is complete, so that the next one starts in this turn, not at the next
    * tick.
    */
   turn(): void
+  /** Like `turn`, and all moving slots are compared with the table again. */
+  replan(): void
+}
+
+/** The set that has the slot. */
+interface ArrivalSource {
+  readonly setId: string
+  /** The set is lost: one replica provides its remaining data, which no longer changes. */
+  readonly lost: boolean
+  /** The part of a piece of background work that the first page of a pass fills. Default: 1. */
+  readonly share?: number
 }
 
 const rangesMax = 200
 /** Pause after a failed request or import. */
-const pauseMs = 30
+export const pauseMs = 30
 /** If a pass copied at most this many messages, the next one is made after the seal. */
-const lagMessages = 32
-const passesMax = 8
+export const lagMessages = 32
 /** Maximum number of imports that are being logged; further data waits. */
 const importsMax = 4
 /** Size of the existing rows that one entry changes. */
 const changeBytes = 16 * 1024
 
 /**
- * The receiving side of a slot move, on the leader. It copies the data while the old set still
- * serves the slot, requests the seal, and copies the rest. All data is logged in the order in which
- * it was read; after the seal without waiting for the disk in between. The progress is only in
- * memory. This leader or a new one may start again at any time, because each step can be repeated.
+ * Copies one slot into its new set, on the leader: in passes while the old set still serves the
+ * slot, and the rest after its `SlotBatch` has got the seal. All data is logged in the order in
+ * which it was read; after the seal without waiting for the disk in between. The progress is only
+ * in memory. This leader or a new one may start again at any time, because each step can be
+ * repeated.
  *
  * The slot of a lost set has several sources: first the copies of all other sets, then the survivor
  * (ADR 321).
@@ -87,7 +92,9 @@ export class SlotArrival {
   readonly lost: boolean
   /** The set that has the slot. */
   readonly #source: string
+  readonly #share: number
   readonly #ports: ArrivalPorts
+  readonly #onStage: () => void
   /**
    * Session → newest message that is stored or being logged, for the sessions seen by this arrival.
    */
@@ -97,13 +104,8 @@ export class SlotArrival {
   /** The work in progress. After the seal two tasks run at once. */
   #tasks: Task[] = []
   #imports = 0
-  /** When the old set confirmed the seal; undefined before. */
-  sealedAtMs: number | undefined
-  #sealed = false
-  #passes = 0
+  #sealed: boolean
   #copied = 0
-  /** The seal was postponed since the last pass, because other slots were sealed. */
-  #waited = false
   /** How often a recovered slot was recovered, including this time. */
   #era = 1
   /** The key of the last block of the journal that is stored or being logged. */
@@ -114,13 +116,42 @@ export class SlotArrival {
   #reading = false
   #pausedUntilMs = 0
 
-  /** Begins the arrival of a slot. @param source the set that has the slot. */
-  constructor(head: ArrivingSlot, source: { setId: string; lost: boolean }, ports: ArrivalPorts) {
+  /** Prepares the first pass, which the next `tick` begins. @param onStage `stage` has advanced. */
+  constructor(head: ArrivingSlot, source: ArrivalSource, ports: ArrivalPorts, onStage: () => void) {
     this.head = head
     this.lost = source.lost
+    this.#sealed = source.lost
     this.#source = source.setId
+    this.#share = source.share ?? 1
     this.#ports = ports
+    this.#onStage = onStage
     this.#begin()
+  }
+
+  /**
+   * `copied`: a pass before the seal is on disk. `complete`: all data is being logged. A failed
+   * import sets the arrival back to `copying`.
+   */
+  get stage(): 'copying' | 'copied' | 'complete' {
+    if (this.#tasks.length > 0) return 'copying'
+    return this.#sealed ? 'complete' : 'copied'
+  }
+
+  /** The number of messages that the present pass has copied. */
+  get copied(): number {
+    return this.#copied
+  }
+
+  /** Begins a further pass before the seal. */
+  copyAgain(): void {
+    this.#plan()
+    this.tick()
+  }
+
+  /** Begins the last pass. The old set must have confirmed the seal. */
+  copyRest(): void {
+    this.#sealed = true
+    this.copyAgain()
   }
 
   /** Repeats steps that failed, and continues after waiting for imports. */
@@ -134,6 +165,7 @@ export class SlotArrival {
   /** Cancels the requests in progress. */
   stop(): void {
     for (const { read } of this.#tasks) this.#ports.parts.calls.cancel(read)
+    this.#ports.background.end(this, this.#ports.parts.env.nowMs())
   }
 
   #pause(): void {
@@ -144,17 +176,20 @@ export class SlotArrival {
   #begin(): void {
     this.stop()
     this.#held.clear()
-    this.#passes = 0
-    this.#copied = 0
-    this.#waited = false
-    this.#sealed = this.lost
     this.#era = 1
     this.#journalAfter = ''
     this.#copySets = []
     this.#forks = []
+    this.#plan()
+  }
+
+  /** Prepares the tasks of the next pass. */
+  #plan(): void {
+    this.#copied = 0
     const first = (): void => (this.lost ? this.#discardRows(task) : this.#sessions(task, ''))
     const task: Task = { read: undefined, step: first }
-    this.#tasks = [task]
+    const rows: Task = { read: undefined, step: () => this.#rows(rows, '') }
+    this.#tasks = this.#sealed && !this.lost ? [task, rows] : [task]
   }
 
   #sessions(task: Task, after: string): void {
@@ -332,7 +367,9 @@ export class SlotArrival {
   #mayCopy(): boolean {
     if (this.#sealed) return true
     const { parts, background } = this.#ports
-    return this.#imports === 0 && background.begin(this, parts.env.nowMs())
+    // A small slot has one page, unless its users have long conversations with other slots.
+    const share = this.#copied === 0 ? this.#share : 1
+    return this.#imports === 0 && background.begin(this, parts.env.nowMs(), share)
   }
 
   #heldOf({ slot, session }: MovedSession): number {
@@ -434,34 +471,9 @@ export class SlotArrival {
     })
   }
 
-  /**
-   * Ends a pass of copying. The slot is served while it is copied, and is sealed only when all
-   * copied data is on disk.
-   */
+  /** Ends a pass before the seal, once its data is on disk. */
   #endPass(task: Task): void {
-    if (this.#imports > 0) return
-    const isCaughtUp = this.#copied <= lagMessages || this.#passes + 1 >= passesMax
-    if (isCaughtUp && !this.#ports.maySeal(this.head.slot)) {
-      this.#waited = true
-      return
-    }
-    const seals = isCaughtUp && !this.#waited
-    this.#passes++
-    this.#copied = 0
-    this.#waited = false
-    this.#runStep(task, () => (seals ? this.#seal(task) : this.#sessions(task, '')))
-  }
-
-  #seal(task: Task): void {
-    this.#ask(task, 'seal', '', [], ({ sealed }) => {
-      if (!sealed) return
-      this.#sealed = true
-      this.sealedAtMs ??= this.#ports.parts.env.nowMs()
-      const rows: Task = { read: undefined, step: () => this.#rows(rows, '') }
-      this.#tasks.push(rows)
-      this.#runStep(task, () => this.#sessions(task, ''))
-      rows.step()
-    })
+    if (this.#imports === 0) this.#endTask(task)
   }
 
   #rows(task: Task, after: string): void {
@@ -517,25 +529,9 @@ export class SlotArrival {
     return [...others, { key, value: encodeEra(this.#era) }]
   }
 
-  /**
-   * Ends one task. When both are complete, everything is being logged, and the step `imported` can
-   * follow.
-   */
   #endTask(task: Task): void {
     this.#tasks = this.#tasks.filter(other => other !== task)
-    if (this.#tasks.length > 0) return
-    const last: Task = { read: undefined, step: () => this.#imported(last) }
-    this.#tasks.push(last)
-    last.step()
-  }
-
-  #imported(task: Task): void {
-    const step = { step: 'imported', ...this.head, epoch: 0 } as const
-    const write = (writer: ByteWriter): void => writeCommand(writer, 'slotStep', step)
-    const nextStep = (): void => {
-      this.#tasks = []
-    }
-    this.#import(task, write, nextStep, result => logSlotStep(this.#ports.parts.env, step, result))
+    if (this.#tasks.length === 0) this.#onStage()
   }
 
   #runStep(task: Task, step: () => void): void {
@@ -584,7 +580,7 @@ export class SlotArrival {
     task: Task,
     write: (writer: ByteWriter) => void,
     nextStep: () => void,
-    onResult: (result: unknown) => void = () => {}
+    onResult: () => void = () => {}
   ): void {
     task.step = () => this.#import(task, write, nextStep, onResult)
     if (this.#imports >= importsMax) return
@@ -597,9 +593,8 @@ export class SlotArrival {
     this.#imports++
     this.#ports.proposals.own(result => {
       this.#imports--
-      onResult(result)
-      const done = !isCommandError(result) && (result as { done: boolean }).done
-      if (!done) {
+      onResult()
+      if (!isDone(result)) {
         // The move or the leadership is over, and with it this arrival. Or the log had no room, and
         // the step is repeated.
         this.#pause()

@@ -1,5 +1,4 @@
 import type { RowPage, RowRange } from '#raft/replica/store.ts'
-import { isCommandError } from '../state/commands/command.ts'
 import { writeCommand } from '../state/commands.ts'
 import { slotGroupRows } from '../state/groups/group-copies.ts'
 import { numberOf, slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
@@ -9,7 +8,7 @@ import { getMessage, msgidsOf, timelineKey } from '../state/sessions/timelines.t
 import { sessionsOfPage } from '../state/users/user-index.ts'
 import type { OutboxScanner } from './outbox-scanner.ts'
 import type { ArrivalPorts } from './slot-arrival.ts'
-import { proposeStep } from './step-proposal.ts'
+import { isDone, proposeStep } from './step-proposal.ts'
 
 const keysPerEntry = 500
 const pageBytes = 64 * 1024
@@ -65,7 +64,7 @@ export class SlotCleaner {
     this.#leftOver ??= this.#unlisted.pop()
     this.#gather()
     const drops = this.#keys.length > 0
-    if (drops && !background.begin(this, nowMs)) return
+    if (drops && !background.begin(this, nowMs, this.#keys.length / keysPerEntry)) return
     // An outbox refers to messages in the timelines, so these are not deleted before the outbox is
     // acknowledged.
     if (!this.#outboxes.drained(this.#slots)) this.#restUntilMs = nowMs + restMs
@@ -157,8 +156,7 @@ export class SlotCleaner {
     proposals.own(result => {
       this.#busy = false
       background.end(this, env.nowMs())
-      const done = !isCommandError(result) && (result as { done: boolean }).done
-      if (done) {
+      if (isDone(result)) {
         this.#keys.splice(0, keys.length)
         this.#addLateMessages(keys)
         this.#addUnlisted(keys)
@@ -208,7 +206,7 @@ export class SlotCleaner {
   }
 
   #forget(): void {
-    const step = { step: 'forget', slot: this.slot, move: 0, epoch: this.#epoch } as const
+    const step = { step: 'forget', slots: [this.slot], move: 0, epoch: this.#epoch } as const
     this.#busy = proposeStep(this.#ports, step, () => {
       this.#busy = false
       this.#restUntilMs = this.#ports.parts.env.nowMs() + restMs

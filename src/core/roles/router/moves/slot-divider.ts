@@ -1,17 +1,21 @@
 import { restMs } from '#base/collections/tick-list.ts'
 import { parseSession } from '#protocol/session.ts'
 import { slotOfKey, slotTotal } from '#protocol/table/slot-of.ts'
+import { hasBatches } from '#protocol/work/batch-sizes.ts'
 import type { SharedPorts } from '../leader/shared-ports.ts'
 import { type CommandOf, writeCommand } from '../state/commands.ts'
 import { listingRows, slotGroupRows } from '../state/groups/group-copies.ts'
 import { slotRowKey } from '../state/rows/row-keys.ts'
 import { mayEndDivision } from '../state/splits/division-commands.ts'
 import { divisionPrefix } from '../state/splits/divisions.ts'
+import { mayHaveRows, type SlotContents, scanSlots } from './batches/slot-scan.ts'
 
 /** Divisions in progress at once. Each has one read or one command in progress. */
 const runsMax = 8
 const pageBytes = 16 * 1024
 const needsPerEntry = 200
+/** This many families are scanned together. One command divides those without groups. */
+const familiesPerEntry = 1_024
 /** The pause after a pass over the divisions, in which some had to wait. */
 const passPauseMs = 200
 
@@ -82,18 +86,65 @@ export class SlotDivider {
     }
     const originals = [...(yield* this.#ids(divisionPrefix, id => id))].map(Number)
     if (originals.length === 0) term.dividedTotal = total
-    term.queue = originals.sort((a, b) => a - b)
+    originals.sort((a, b) => a - b)
+    if (!hasBatches(this.#ports.parts.env.table())) term.queue = originals
+    else {
+      while (originals.length > 0) {
+        term.queue.push(...(yield* this.#divideTogether(originals.splice(0, familiesPerEntry))))
+      }
+    }
   }
 
-  *#divide(original: number): Steps {
+  /** The slots of a division; undefined while one of them moves. */
+  #slotsAtRest(original: number): number[] | undefined {
     const { machine, rows } = this.#ports.parts
     const { divisions, ownership } = machine
-    const { parts, changedIndex, hasGroups } = divisions.of(rows, original)
+    const { parts } = divisions.of(rows, original)
     const slots = [...new Set(parts.flatMap(({ parent, slot }) => [parent, slot]))]
     // The settling of a slot finds its groups by the rows that a division changes.
     const isAtRest = (slot: number): boolean =>
       ownership.state(rows, slot) === 'owned' && ownership.move(rows, slot) === 0
-    if (!slots.every(isAtRest)) return
+    return slots.every(isAtRest) ? slots : undefined
+  }
+
+  /** Divides the families that need no correction. @returns the others. */
+  *#divideTogether(originals: readonly number[]): Steps<number[]> {
+    const { machine, rows } = this.#ports.parts
+    const due = originals.flatMap(original => {
+      const { changedIndex, hasGroups } = machine.divisions.of(rows, original)
+      const slots = this.#slotsAtRest(original)
+      if (slots === undefined || (hasGroups && !mayEndDivision(machine, rows, original))) return []
+      return { original, changedIndex, slots: hasGroups ? [] : slots }
+    })
+    const withGroups = yield* this.#mayHaveGroups(due.flatMap(({ slots }) => slots))
+    const families = due.filter(({ slots }) => !slots.some(slot => withGroups.has(slot)))
+    if (families.length > 0) yield* this.#propose('endDivisions', { families })
+    const divided = new Set(families)
+    return due.flatMap(family => (divided.has(family) ? [] : family.original))
+  }
+
+  *#mayHaveGroups(slots: readonly number[]): Steps<Set<number>> {
+    const unread = new Set(slots)
+    const found = new Set<number>()
+    const take = (contents: SlotContents): void => {
+      unread.delete(contents.slot)
+      if (mayHaveRows(contents, [slotGroupRows.name])) found.add(contents.slot)
+    }
+    while (unread.size > 0) {
+      yield resume =>
+        scanSlots(this.#ports.parts, [...unread], scanned => {
+          scanned.forEach(take)
+          resume()
+        })
+    }
+    return found
+  }
+
+  *#divide(original: number): Steps {
+    const { machine, rows } = this.#ports.parts
+    const { changedIndex, hasGroups } = machine.divisions.of(rows, original)
+    const slots = this.#slotsAtRest(original)
+    if (slots === undefined) return
     const needs = hasGroups ? [] : yield* this.#corrections(slots)
     for (let isLast = hasGroups; !isLast; ) {
       const some = needs.splice(0, needsPerEntry)
@@ -148,7 +199,7 @@ export class SlotDivider {
   }
 
   /** @returns whether the command had its effect. */
-  *#propose<K extends 'routeEpoch' | 'divideGroups' | 'endDivision'>(
+  *#propose<K extends 'routeEpoch' | 'divideGroups' | 'endDivision' | 'endDivisions'>(
     name: K,
     command: CommandOf<K>
   ): Steps<boolean> {

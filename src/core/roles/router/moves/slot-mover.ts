@@ -1,28 +1,23 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
 import { restMs } from '#base/collections/tick-list.ts'
 import { stretchedMs } from '#base/retry/recurring-lag.ts'
 import { type EndpointId, routerEndpoint } from '#protocol/endpoint.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
+import { inBatches } from '#protocol/work/batch-sizes.ts'
 import type { GapPuller } from '../leader/channels/gap-puller.ts'
-import type { SlotStep } from '../state/ownership.ts'
+import type { CommandOf } from '../state/commands.ts'
 import { ArbiterReports } from './arbiter-reports.ts'
 import { BackgroundWork } from './background-work.ts'
+import { EndedMoves } from './batches/ended-moves.ts'
+import { IncomingBatches } from './batches/incoming-batches.ts'
+import { batchRead } from './batches/slot-batch.ts'
 import { EmptySetDetector } from './empty-set-detector.ts'
-import { firstStep, lastStep } from './next-step.ts'
-import { OutboxScanner } from './outbox-scanner.ts'
-import { type ArrivalPorts, SlotArrival } from './slot-arrival.ts'
-import { SlotCleaner } from './slot-cleaner.ts'
-import { SlotSettler } from './slot-settler.ts'
+import { type LoggedSlot, lastSteps } from './next-step.ts'
+import type { ArrivalPorts } from './slot-arrival.ts'
 import { SlotSource, type SourcePorts } from './slot-source.ts'
 import { proposeStep } from './step-proposal.ts'
 
-/** Maximum number of slots that arrive at once; the others stay in service at the old set. */
-const arrivalsMax = 4
-/**
- * The limit of the arriving slots that are sealed at once. With more, each would stay sealed for
- * longer.
- */
-const sealsMax = 2
 /**
  * The old set of a sealed slot asks the arbiters to cancel the move if the new set has been silent
  * for the first of these two times, or has requested no data for the second. A move that is only
@@ -32,9 +27,11 @@ const silenceMaxMs = 5_000
 const standstillMaxMs = 60_000
 /** The new set repeats its request for the seal at this interval, as a sign of life. */
 const reminderMs = 1_000
+/** Without an event, all moving slots are visited after a pause, which grows with their number. */
+const comparePause = { leastMs: 50, mostMs: 400, msPerSlot: 0.1 }
 
 export interface MoverPorts
-  extends Omit<ArrivalPorts, 'turn' | 'maySeal' | 'background'>,
+  extends Omit<ArrivalPorts, 'turn' | 'replan' | 'background'>,
     SourcePorts {
   /** Whether an arbiter is reachable that could complete a move. */
   arbiterReachable(): boolean
@@ -48,63 +45,59 @@ export interface MoverPorts
 export class SlotMover {
   /** Answers requests of other sets. */
   readonly source: SlotSource
-  readonly #ports: ArrivalPorts & SourcePorts
+  readonly #ports: ArrivalPorts & MoverPorts
   readonly #puller: GapPuller
   readonly #reports: ArbiterReports
-  readonly #arrivals = new Map<number, SlotArrival>()
-  readonly #settlers = new Map<number, SlotSettler>()
-  readonly #cleaners = new Map<number, SlotCleaner>()
-  readonly #outboxes: OutboxScanner
+  #incoming: IncomingBatches
+  #ended: EndedMoves
   #emptySet: EmptySetDetector
   readonly #stepping = new Set<number>()
   #remindsAtMs = 0
-  /** Slot with complete data → when its old set confirmed the seal. */
-  readonly #waitingSinceMs = new Map<number, number>()
+  #comparesAtMs = 0
+  /** `Ownership.changes` at the last comparison. */
+  #comparedChanges = -1
+  #hasUnsettled = false
   /** A state has changed: the next step starts in this turn, because users of a slot wait. */
   hasWork = false
-  /** Slots that are sealed, or will be, for their move to this set. */
-  readonly #sealing = new Set<number>()
 
   constructor(ports: MoverPorts, puller: GapPuller, arbiters: () => readonly EndpointId[]) {
-    this.#ports = {
-      ...ports,
-      background: new BackgroundWork(),
-      maySeal: slot => {
-        if (this.#sealing.size < sealsMax && ports.arbiterReachable()) this.#sealing.add(slot)
-        return this.#sealing.has(slot)
-      },
-      turn: () => {
-        this.hasWork = true
-      }
+    const turn = (): void => {
+      this.hasWork = true
     }
+    this.#ports = { ...ports, background: new BackgroundWork(), turn, replan: this.#replan }
     this.source = new SlotSource(ports)
-    this.#outboxes = new OutboxScanner(ports.parts)
     this.#puller = puller
     const { env, calls } = ports.parts
     this.#reports = new ArbiterReports(env, arbiters, () => calls.nextSequence())
+    this.#incoming = new IncomingBatches(this.#ports, ports.arbiterReachable)
+    this.#ended = new EndedMoves(this.#ports, puller)
     this.#emptySet = this.#newDetector()
   }
 
   onLeadership(): void {
     this.#emptySet = this.#newDetector()
-    this.#arrivals.clear()
-    this.#settlers.clear()
-    this.#cleaners.clear()
+    this.#incoming.stop()
+    this.#incoming = new IncomingBatches(this.#ports, this.#ports.arbiterReachable)
+    this.onSplit()
     this.#stepping.clear()
     this.source.keep(() => false)
     this.#reports.clear()
-    this.#waitingSinceMs.clear()
-    this.#sealing.clear()
   }
 
   onTable(): void {
+    this.#replan()
+  }
+
+  readonly #replan = (): void => {
+    this.#comparesAtMs = 0
     this.hasWork = true
   }
 
-  /** Begins all cleaning again, because the cleaners know the former slots of sessions. */
+  /** Begins all cleaning and settling again, because these know the former slots of sessions. */
   onSplit(): void {
-    this.#cleaners.clear()
-    this.#outboxes.forget()
+    this.#ended.stop()
+    this.#ended = new EndedMoves(this.#ports, this.#puller)
+    this.#comparesAtMs = 0
   }
 
   /** Takes the steps that have become possible in this turn. True when there may be proposals. */
@@ -115,185 +108,113 @@ export class SlotMover {
 
   tick(): number {
     const { env, machine, rows } = this.#ports.parts
-    this.#takeSteps()
-    const isMoving = env.table().table?.moves.length !== 0
-    return isMoving || machine.ownership.unsettled(rows).length > 0 ? 0 : restMs
-  }
-
-  #takeSteps(): void {
-    this.hasWork = false
-    const { env, machine, rows } = this.#ports.parts
     const view = env.table()
-    if (view.table === undefined) return
+    const hasEvent = machine.ownership.changes !== this.#comparedChanges
+    this.hasWork = false
+    if (view.table === undefined) return 0
     if (view.epoch < machine.ownership.routeEpoch(rows)) {
       this.#reports.pullTable()
-      return
+      return 0
     }
-    const unsettled = machine.ownership.unsettled(rows)
-    for (const slot of unsettled) this.#work(view, slot)
-    this.#prune(new Set(unsettled))
-    this.#remind(view, unsettled)
-    this.#begin(view)
-    for (const arrival of this.#arrivals.values()) arrival.tick()
-    for (const settler of this.#settlers.values()) settler.tick()
-    if (this.#cleaners.size === 0) this.#outboxes.forget()
-    else if (this.#arriving() === 0) this.#clean()
+    if (hasEvent || env.nowMs() >= this.#comparesAtMs) this.#compare(view)
+    this.#incoming.tick()
+    this.#ended.tick()
     this.#emptySet.tick(view)
+    return view.table.moves.length > 0 || this.#hasUnsettled ? 0 : restMs
   }
 
   /** Takes an answer of the arbiters. */
   onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): void {
-    if (this.#reports.onAnswer(answer) === true) this.hasWork = true
+    if (this.#reports.onAnswer(answer) === true) this.#replan()
   }
 
   #newDetector(): EmptySetDetector {
-    return new EmptySetDetector(this.#ports.parts, epoch => this.#reports.report(0, epoch, 'clean'))
+    const report = (epoch: number): void => this.#reports.report([0], epoch, 'clean')
+    return new EmptySetDetector(this.#ports.parts, report)
   }
 
-  #work(view: TableView, slot: number): void {
-    const { machine, rows, setId } = this.#ports.parts
+  #compare(view: TableView): void {
+    const { env, machine, rows, setId } = this.#ports.parts
     const { ownership } = machine
-    const move = ownership.move(rows, slot)
-    const own = ownership.slotEpoch(rows, slot)
-    const listed = view.move(slot)?.epoch === move
-    const state = ownership.state(rows, slot)
-    const last = lastStep(view, setId, { slot, state, slotEpoch: own, move })
-    if (last !== undefined) this.#step(last.step, slot, move, last.epoch)
-    const owner = view.owner(slot)
-    switch (state) {
-      case 'sealed':
-        if (listed) this.#watch(view, slot, move)
-        break
-      case 'importing':
-        if (listed && owner !== undefined) this.#arrive(view, slot, move, owner.setId)
-        break
-      case 'imported':
-        if (listed) this.#reports.report(slot, move, 'imported')
-        break
-      case 'owned':
-        if (!this.#settlers.has(slot)) {
-          this.#settlers.set(slot, new SlotSettler(slot, own, this.#ports, this.#puller))
-        }
-        break
-      case 'gone':
-        if (!this.#cleaners.has(slot)) {
-          this.#cleaners.set(slot, new SlotCleaner(slot, own, this.#ports, this.#outboxes))
-        }
-        break
-      default:
+    this.#comparedChanges = ownership.changes
+    const unsettled = ownership.unsettled(rows).map(slot => ({
+      slot,
+      state: ownership.state(rows, slot),
+      slotEpoch: ownership.slotEpoch(rows, slot),
+      move: ownership.move(rows, slot)
+    }))
+    this.#hasUnsettled = unsettled.length > 0
+    const { leastMs, mostMs, msPerSlot } = comparePause
+    const count = Math.max(unsettled.length, view.table!.moves.length)
+    this.#comparesAtMs = env.nowMs() + Math.min(leastMs + count * msPerSlot, mostMs)
+    const waiting = unsettled.filter(({ slot }) => !this.#stepping.has(slot))
+    for (const step of lastSteps(view, setId, waiting)) this.#propose(step)
+    const listed = unsettled.filter(({ slot, move }) => view.move(slot)?.epoch === move)
+    const imported = listed.flatMap(({ slot, state }) => (state === 'imported' ? slot : []))
+    this.source.keep(slot => ownership.state(rows, slot) === 'sealed')
+    this.#reports.keep(new Set(listed.map(({ slot }) => slot)))
+    this.#report(view, imported, 'imported')
+    this.#report(view, this.#stuck(view, listed), 'stuck')
+    this.#incoming.update(view)
+    this.#remind(view, imported)
+    this.#ended.update(unsettled)
+  }
+
+  #propose(step: CommandOf<'slotSteps'>): void {
+    for (const slots of inBatches(this.#ports.parts.env.table(), step.slots)) {
+      const isProposed = proposeStep(this.#ports, { ...step, slots }, () => {
+        for (const slot of slots) this.#stepping.delete(slot)
+        this.#replan()
+      })
+      if (isProposed) for (const slot of slots) this.#stepping.add(slot)
     }
   }
 
-  #begin(view: TableView): void {
-    const { machine, rows, setId } = this.#ports.parts
-    const { ownership } = machine
-    const clean = ownership.count(rows, 'gone') === 0
-    let arriving = this.#arriving()
-    for (const { slot, to, epoch } of view.table?.moves ?? []) {
-      if (arriving >= arrivalsMax) return
-      if (to !== setId) continue
-      const step = firstStep(view, slot, ownership.state(rows, slot))
-      if (step === undefined || (step === 'import' && !clean)) continue
-      arriving++
-      this.#step(step, slot, epoch, 0)
+  #report(view: TableView, slots: readonly number[], outcome: 'imported' | 'stuck'): void {
+    for (const batch of this.#byOrigin(view, slots)) {
+      this.#reports.report(batch, view.move(batch[0]!)!.epoch, outcome)
     }
   }
 
-  /** Number of arriving slots. While there are any, no rows are deleted. */
-  #arriving(): number {
-    const { machine, rows } = this.#ports.parts
-    return machine.ownership.count(rows, 'importing') + machine.ownership.count(rows, 'imported')
+  /** Divides moving slots into lists that share their move and their old set. */
+  #byOrigin(view: TableView, slots: readonly number[]): number[][] {
+    const groups = new Map<string, number[]>()
+    for (const slot of slots) {
+      const origin = `${view.owner(slot)!.setId} ${view.move(slot)!.epoch}`
+      getOrInsert(groups, origin, () => []).push(slot)
+    }
+    return [...groups.values()].flatMap(group => inBatches(this.#ports.parts.env.table(), group))
   }
 
-  #clean(): void {
-    this.#outboxes.read()
-    for (const cleaner of this.#cleaners.values()) cleaner.tick()
-  }
-
-  #arrive(view: TableView, slot: number, move: number, setId: string): void {
-    const lost = view.set(setId)?.state === 'lost'
-    const known = this.#arrivals.get(slot)
-    if (known?.head.move === move && known.lost === lost) return
-    known?.stop()
-    this.#arrivals.set(slot, new SlotArrival({ slot, move }, { setId, lost }, this.#ports))
-  }
-
-  /** Drops the work on slots that no longer need it. */
-  #prune(unsettled: ReadonlySet<number>): void {
-    const { machine, rows } = this.#ports.parts
-    const state = (slot: number): string =>
-      unsettled.has(slot) ? machine.ownership.state(rows, slot) : ''
-    for (const [slot, arrival] of this.#arrivals) {
-      if (state(slot) === 'importing') continue
-      this.#arrivals.delete(slot)
-      arrival.stop()
-      if (arrival.sealedAtMs !== undefined) this.#waitingSinceMs.set(slot, arrival.sealedAtMs)
-    }
-    for (const [slot, sinceMs] of this.#waitingSinceMs) {
-      if (state(slot) === 'imported') continue
-      this.#waitingSinceMs.delete(slot)
-      if (state(slot) === 'owned') this.#logTaken(slot, sinceMs)
-    }
-    for (const slot of this.#sealing) {
-      if (!['importing', 'imported'].includes(state(slot))) this.#sealing.delete(slot)
-    }
-    for (const [slot, settler] of this.#settlers) {
-      if (state(slot) === 'owned') continue
-      this.#settlers.delete(slot)
-      settler.stop()
-    }
-    for (const slot of this.#cleaners.keys()) {
-      if (state(slot) !== 'gone') this.#cleaners.delete(slot)
-    }
-    this.source.keep(slot => state(slot) === 'sealed')
-    this.#reports.keep(unsettled)
-  }
-
-  /** Logs how long the users of a slot had to wait, without the delay of one packet. */
-  #logTaken(slot: number, sinceMs: number): void {
-    const { env } = this.#ports.parts
-    const sealedMs = Math.round((env.nowMs() - sinceMs) * 10) / 10
-    env.log.info('slot_taken', { slot, sealedMs })
-    env.metrics.observe('router_slot_sealed_ms', sealedMs)
-  }
-
-  #watch(view: TableView, slot: number, move: number): void {
+  /** The sealed slots whose new set does not work on them. */
+  #stuck(view: TableView, listed: readonly LoggedSlot[]): number[] {
     const { env } = this.#ports.parts
     const nowMs = env.nowMs()
-    const { askedAtMs, readAtMs } = this.source.activity(slot)
-    const { to } = view.move(slot)!
-    const routers = view.set(to)?.routers ?? []
-    const lagsMs = routers.map(({ replicaId }) => env.lagMs(routerEndpoint(to, replicaId)))
-    // A starved set also needs longer for an election.
-    const isSilent = nowMs - askedAtMs > stretchedMs(silenceMaxMs, 4 * Math.max(0, ...lagsMs))
-    if (isSilent || nowMs - readAtMs > standstillMaxMs) this.#reports.report(slot, move, 'stuck')
+    return listed.flatMap(({ slot, state }) => {
+      if (state !== 'sealed') return []
+      const { askedAtMs, readAtMs } = this.source.activity(slot)
+      if (nowMs - readAtMs > standstillMaxMs) return slot
+      if (nowMs - askedAtMs <= silenceMaxMs) return []
+      const { to } = view.move(slot)!
+      const routers = view.set(to)?.routers ?? []
+      const lagsMs = routers.map(({ replicaId }) => env.lagMs(routerEndpoint(to, replicaId)))
+      // A starved set also needs longer for an election.
+      return nowMs - askedAtMs > stretchedMs(silenceMaxMs, 4 * Math.max(0, ...lagsMs)) ? slot : []
+    })
   }
 
   /**
    * Repeats the request for the seal, as a sign of life. While this set waits for its disks or for
    * the arbiters, it has nothing else to request.
    */
-  #remind(view: TableView, unsettled: readonly number[]): void {
-    const { env, machine, rows, calls } = this.#ports.parts
+  #remind(view: TableView, imported: readonly number[]): void {
+    const { env, calls } = this.#ports.parts
     if (env.nowMs() < this.#remindsAtMs) return
     this.#remindsAtMs = env.nowMs() + reminderMs
-    for (const slot of unsettled) {
-      const isSealed =
-        machine.ownership.state(rows, slot) === 'imported' ||
-        this.#arrivals.get(slot)?.sealedAtMs !== undefined
-      const epoch = machine.ownership.move(rows, slot)
-      if (!isSealed || view.move(slot)?.epoch !== epoch) continue
-      const seal = { slot, epoch, part: 'seal' as const, after: '', ranges: [] }
+    for (const slots of this.#byOrigin(view, [...imported, ...this.#incoming.sealedSlots()])) {
+      const slot = slots[0]!
+      const seal = batchRead('seal', slots, view.move(slot)!.epoch)
       calls.send(view.owner(slot)!.setId, 'SLOT_READ', seal, { slot }, () => {})
     }
-  }
-
-  #step(step: SlotStep, slot: number, move: number, epoch: number): void {
-    if (this.#stepping.has(slot)) return
-    const proposed = proposeStep(this.#ports, { step, slot, move, epoch }, () => {
-      this.#stepping.delete(slot)
-      this.hasWork = true
-    })
-    if (proposed) this.#stepping.add(slot)
   }
 }

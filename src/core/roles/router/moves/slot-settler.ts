@@ -1,11 +1,10 @@
 import type { GapPuller, RenewalCaller } from '../leader/channels/gap-puller.ts'
-import { isCommandError } from '../state/commands/command.ts'
 import { writeCommand } from '../state/commands.ts'
 import { slotGroupRows } from '../state/groups/group-copies.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import { sessionsOfPage } from '../state/users/user-index.ts'
 import type { ArrivalPorts } from './slot-arrival.ts'
-import { proposeStep } from './step-proposal.ts'
+import { isDone, proposeStep } from './step-proposal.ts'
 
 const pageBytes = 16 * 1024
 const restMs = 100
@@ -101,14 +100,13 @@ export class SlotSettler implements RenewalCaller {
       this.#open++
       proposals.own(result => {
         this.#open--
-        const done = !isCommandError(result) && (result as { done: boolean }).done
-        if (!done) this.#statesToSend.push(session)
+        if (!isDone(result)) this.#statesToSend.push(session)
       })
     }
   }
 
   #settle(): void {
-    const step = { step: 'settle', slot: this.slot, move: 0, epoch: this.#epoch } as const
+    const step = { step: 'settle', slots: [this.slot], move: 0, epoch: this.#epoch } as const
     this.#busy = proposeStep(this.#ports, step, () => {
       this.#busy = false
       this.#restUntilMs = this.#ports.parts.env.nowMs() + restMs

@@ -9,6 +9,7 @@ import { hardLimits, type Message } from '#protocol/packets/layouts.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import { parentSlot, slotTotal } from '#protocol/table/slot-of.ts'
 import { lacksMajority } from '#protocol/table/table.ts'
+import { hasBatches } from '#protocol/work/batch-sizes.ts'
 import type { RowPage } from '#raft/replica/store.ts'
 import { holdExpiry, readBase } from '../leader/channels/base-pieces.ts'
 import { headerOf } from '../leader/replies.ts'
@@ -22,6 +23,7 @@ import { copyOf } from '../state/sessions/session-state.ts'
 import { firstMessage } from '../state/sessions/timelines.ts'
 import { inheritedRows } from '../state/splits/apply-splits.ts'
 import { sessionsOfPage } from '../state/users/user-index.ts'
+import { type SlotContents, scanSlots } from './batches/slot-scan.ts'
 import { proposeStep } from './step-proposal.ts'
 
 type SlotRead = Packet<'SLOT_READ'>
@@ -34,7 +36,10 @@ export interface SourcePorts extends SharedPorts {
   survives(): boolean
 }
 
-/** When the new set of a sealed slot has last shown that it waits for the slot. */
+/**
+ * When the new set of a sealed slot has last shown that it waits for the slot. The slots of a batch
+ * share one object, because most of them need no request of their own.
+ */
 export interface SealActivity {
   /** The time of its last request of any kind, also of a repeated request for the seal. */
   askedAtMs: number
@@ -45,7 +50,12 @@ export interface SealActivity {
 /** Limit for messages, and for each range of rows: the first answer has a page of each range. */
 const pageBytesMax = 64 * 1024
 const pageMessages = 500
-const readsMax = 64
+const readsMax = 128
+/** A slot up to this size is read as a whole, and not by the kinds of its rows. */
+const smallSlotBytes = 16 * 1024
+const fewRanges = 3
+/** The size of one slot in the list of an answer. */
+const measuredSlotBytes = 8
 const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
 
 /**
@@ -69,13 +79,17 @@ export class SlotSource {
       this.#refuse(from, request, refusal)
       return
     }
-    const { slot, part } = request.payload
-    const seal = request.payload.ofCopies ? undefined : this.#seals.get(slot)
-    if (seal !== undefined) seal.askedAtMs = this.#ports.parts.env.nowMs()
-    if (seal !== undefined && part !== 'seal') seal.readAtMs = seal.askedAtMs
+    const { part, ofCopies } = request.payload
+    const nowMs = this.#ports.parts.env.nowMs()
+    for (const slot of ofCopies ? [] : slotsOf(request)) {
+      const seal = this.#seals.get(slot)
+      if (seal !== undefined) seal.askedAtMs = nowMs
+      if (seal !== undefined && part !== 'seal') seal.readAtMs = nowMs
+    }
     if (part === 'messages') this.#answer(from, request, this.#messages(from, request))
     else if (part === 'seal') this.#seal(from, request)
     else if (this.#reading >= readsMax) this.#refuse(from, request, 'OVERLOADED')
+    else if (part === 'sizes' || part === 'plain') this.#scan(from, request)
     else if (part === 'rows') this.#rows(from, request, 'copied')
     else if (part === 'journal') this.#rows(from, request, 'appended')
     else this.#sessions(from, request)
@@ -96,8 +110,10 @@ export class SlotSource {
     return Math.min(limitBytes, this.#ports.parts.env.windowBytes(to))
   }
 
-  #refusal(from: EndpointId, { payload, epoch }: SlotRead): ErrorCode | undefined {
-    const { env, machine, rows } = this.#ports.parts
+  /** A request is refused as a whole. The new set repeats it with the slots that still move. */
+  #refusal(from: EndpointId, request: SlotRead): ErrorCode | undefined {
+    const { env } = this.#ports.parts
+    const { payload } = request
     const survives = this.#ports.survives()
     const view = env.table()
     const own = view.set(this.#ports.parts.setId)
@@ -105,7 +121,31 @@ export class SlotSource {
     const isLeft = survives || (payload.ofCopies && own !== undefined && lacksMajority(own))
     const leadership = isLeft ? undefined : this.#ports.admission.leadership()
     if (leadership !== undefined) return leadership
-    const { slot, part } = payload
+    const isOfBatch = payload.part === 'sizes' || payload.part === 'plain'
+    if (payload.slots !== undefined || isOfBatch) {
+      const isValid = (isOfBatch || payload.part === 'seal') && payload.slots?.length !== 0
+      if (!isValid || payload.ofCopies) return 'BAD_PACKET'
+      // The slots of a lost set arrive one by one. The answer brings the table that says so.
+      if (survives || !hasBatches(view))
+        return request.epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
+    }
+    for (const slot of slotsOf(request)) {
+      const refusal = this.#slotRefusal(from, request, slot)
+      // A slot that waits for its division must not delay the others.
+      if (refusal === 'OVERLOADED' && payload.part === 'sizes') continue
+      if (refusal !== undefined) return refusal
+    }
+    return undefined
+  }
+
+  #slotRefusal(
+    from: EndpointId,
+    { payload, epoch }: SlotRead,
+    slot: number
+  ): ErrorCode | undefined {
+    const { env, machine, rows } = this.#ports.parts
+    const view = env.table()
+    const { part } = payload
     const move = view.move(slot)
     if (move === undefined || move.epoch < payload.epoch) {
       return epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
@@ -117,14 +157,14 @@ export class SlotSource {
       return part === 'sessions' || part === 'messages' ? undefined : 'BAD_PACKET'
     }
     // The state of the slot in the log does not matter: this is the only replica with data.
-    if (survives) return undefined
+    if (this.#ports.survives()) return undefined
     const state = machine.ownership.state(rows, slot)
     if (state === 'sealed' && machine.ownership.move(rows, slot) === move.epoch) return undefined
     if (state !== 'owned') return 'MOVED'
     // Until its division has ended, a slot names groups of which the new set must get no copy.
     const isLogged = slotTotal(machine.ownership.space(rows)) >= slotTotal(view.table!)
     if (!isLogged || machine.divisions.holds(rows, slot)) return 'OVERLOADED'
-    return part === 'rows' ? 'BAD_PACKET' : undefined
+    return part === 'rows' || part === 'plain' ? 'BAD_PACKET' : undefined
   }
 
   #refuse(from: EndpointId, request: SlotRead, code: ErrorCode): void {
@@ -139,10 +179,58 @@ export class SlotSource {
   }
 
   #answer(from: EndpointId, request: SlotRead, answer: Partial<Answer>): void {
-    const { machine, rows } = this.#ports.parts
-    const state = machine.ownership.state(rows, request.payload.slot)
-    const sealed = this.#ports.survives() || state === 'sealed' || request.payload.ofCopies === true
+    const sealed = this.#isFrozen(request) || request.payload.ofCopies === true
     this.#ports.replies.ok(from, request, 'SLOT_READ_OK', { ...empty, ...answer, sealed })
+  }
+
+  /** Whether the data of all slots of a request no longer changes. */
+  #isFrozen(request: SlotRead): boolean {
+    const isSealed = (slot: number): boolean => this.#isSealed(slot, request.payload.epoch)
+    return this.#ports.survives() || slotsOf(request).every(isSealed)
+  }
+
+  #isSealed(slot: number, move: number): boolean {
+    const { machine, rows } = this.#ports.parts
+    const { ownership } = machine
+    return ownership.state(rows, slot) === 'sealed' && ownership.move(rows, slot) === move
+  }
+
+  /** Answers with the sizes of some of the slots, and for `plain` with the rows of plain ones. */
+  #scan(from: EndpointId, request: SlotRead): void {
+    const { parts } = this.#ports
+    const header = {
+      ...headerOf(request),
+      kind: request.kind,
+      payload: request.payload
+    } as SlotRead
+    const { part, epoch: move } = request.payload
+    const maxBytes = this.#pageBytes(from)
+    const answer = (found: readonly SlotContents[]): Partial<Answer> => {
+      const slots: NonNullable<Answer['slots']> = []
+      const rows: Answer['rows'] = []
+      let bytes = 0
+      for (const { slot, sizeBytes, isPlain, rows: all = [] } of found) {
+        if (bytes >= maxBytes) break
+        const isHeld = this.#slotRefusal(from, header, slot) !== undefined
+        slots.push({ slot, sizeBytes, isPlain, isHeld, isSealed: this.#isSealed(slot, move) })
+        bytes += measuredSlotBytes
+        for (const [key, value] of part === 'plain' && isPlain ? all : []) {
+          const { kind } = parts.machine.catalog.slotRows(slotRowName(key).kind)
+          if (kind.move === 'discarded') continue
+          rows.push({ key, value })
+          bytes += key.length + value.length
+        }
+      }
+      return { slots, rows }
+    }
+    const done = (found: readonly SlotContents[]): void => {
+      this.#reading--
+      const refusal = this.#refusal(from, header)
+      if (refusal !== undefined) this.#refuse(from, header, refusal)
+      else this.#answer(from, header, answer(found))
+    }
+    this.#reading++
+    scanSlots(parts, slotsOf(request), done)
   }
 
   #messages(caller: EndpointId, { payload }: SlotRead): Partial<Answer> {
@@ -182,18 +270,26 @@ export class SlotSource {
   }
 
   #seal(from: EndpointId, request: SlotRead): void {
-    const { machine, rows } = this.#ports.parts
-    const { slot, epoch: move } = request.payload
-    if (this.#ports.survives() || machine.ownership.state(rows, slot) === 'sealed') {
-      this.#answer(from, request, {})
+    const header = {
+      ...headerOf(request),
+      kind: request.kind,
+      payload: request.payload
+    } as SlotRead
+    const slots = slotsOf(request)
+    const answer = (): void => {
+      const readAtMs = slots.reduce((ms, slot) => Math.max(ms, this.activity(slot).readAtMs), 0)
+      const activity = { askedAtMs: this.#ports.parts.env.nowMs(), readAtMs }
+      for (const slot of slots) this.#seals.set(slot, activity)
+      this.#answer(from, header, {})
+    }
+    if (this.#isFrozen(request)) {
+      answer()
       return
     }
-    const header = { ...headerOf(request), kind: request.kind, payload: request.payload }
-    const ports = { parts: this.#ports.parts, proposals: this.#ports.proposals }
-    const step = { step: 'seal', slot, move, epoch: 0 } as const
-    const proposed = proposeStep(ports, step, result => {
-      if (isCommandError(result)) this.#refuse(from, header as SlotRead, result.error)
-      else this.#answer(from, header as SlotRead, {})
+    const step = { step: 'seal', slots, move: request.payload.epoch, epoch: 0 } as const
+    const proposed = proposeStep(this.#ports, step, result => {
+      if (isCommandError(result)) this.#refuse(from, header, result.error)
+      else answer()
     })
     if (!proposed) this.#refuse(from, request, 'OVERLOADED')
   }
@@ -338,25 +434,39 @@ export class SlotSource {
       kind: request.kind,
       payload: request.payload
     } as SlotRead
-    const pages: RowPage[] = []
+    const { readRows } = this.#ports.parts
     const maxBytes = this.#pageBytes(from)
-    let open = asked.length
-    const read = (range: string, at: number): void => {
-      const bounds = { after: whole ? range : after, before: endOf(range), maxBytes }
-      this.#ports.parts.readRows(bounds, found => {
-        pages[at] = found
-        open--
-        if (open > 0) return
-        this.#reading--
-        const refusal = this.#refusal(from, header)
-        if (refusal !== undefined) this.#refuse(from, header, refusal)
-        else this.#answer(from, header, page.answer(takeAll(asked, pages, ranges, page.take)))
-      })
+    const done = (pages: readonly RowPage[]): void => {
+      this.#reading--
+      const refusal = this.#refusal(from, header)
+      if (refusal !== undefined) this.#refuse(from, header, refusal)
+      else this.#answer(from, header, page.answer(takeAll(asked, pages, ranges, page.take)))
+    }
+    const readEach = (): void => {
+      const pages: RowPage[] = []
+      let open = asked.length
+      for (const [at, range] of asked.entries()) {
+        readRows({ after: whole ? range : after, before: endOf(range), maxBytes }, found => {
+          pages[at] = found
+          if (--open === 0) done(pages)
+        })
+      }
     }
     this.#reading++
-    for (const [at, range] of asked.entries()) read(range, at)
+    if (asked.length <= fewRanges) {
+      readEach()
+      return
+    }
+    // One read of a small slot costs less than one for each kind of its rows.
+    const all = { after: asked[0]!, before: endOf(asked.at(-1)!) }
+    readRows({ ...all, maxBytes: Math.min(maxBytes, smallSlotBytes) }, ({ rows, more }) => {
+      if (more) readEach()
+      else done(asked.map(range => ({ rows: rows.filter(([key]) => key.startsWith(range)), more })))
+    })
   }
 }
+
+const slotsOf = ({ payload }: SlotRead): readonly number[] => payload.slots ?? [payload.slot]
 
 type TakeRow = (range: string, row: RowPage['rows'][number]) => void
 

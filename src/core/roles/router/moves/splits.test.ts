@@ -121,6 +121,22 @@ describe('after the split of a slot', () => {
     expect([...world.leader('s2').disk.rows.keys()].filter(key => key.includes('acme'))).toEqual([])
   })
 
+  it('a slot that waits for a sink does not delay another one of the same move', () => {
+    const events = { keepMs: 60_000, backlogMs: 60_000, sinks: [{ id: 'hook', isArchive: false }] }
+    const world = new RouterWorld(before, ['s1', 's2'], { events })
+    world.append(leader, 'acme-ann', 'acme-ann', 1)
+    world.adopt(withAcme(before))
+    const held = world.view.slotOf('acme-ann')
+    const isFree = (slot: number): boolean => slot !== before.slotOf('acme-ann')
+    const free = [0, 1].find(isFree)!
+    const epoch = world.view.epoch + 1
+    const moves = [free, held].map(slot => ({ slot, to: 's2', epoch }))
+    world.adopt(compileTable({ ...world.view.table!, epoch, moves }))
+    world.pass(2_000)
+    const reports = world.take('MOVE_REPORT').map(({ payload }) => payload)
+    expect(new Set(reports.flatMap(({ slot, slots = [slot] }) => slots))).toEqual(new Set([free]))
+  })
+
   it('its slots are not sealed while a sink lacks earlier events', () => {
     const events = { keepMs: 60_000, backlogMs: 60_000, sinks: [{ id: 'hook', isArchive: false }] }
     const world = new RouterWorld(before, ['s1', 's2'], { events })

@@ -8,21 +8,28 @@ interface StepPorts {
   readonly proposals: Proposals
 }
 
+/** Whether a command of a move has had its whole effect. */
+export function isDone(result: unknown): boolean {
+  return !isCommandError(result) && (result as { readonly done: boolean }).done
+}
+
 /**
- * Proposes a step of a move.
+ * Proposes a step of a move. Several slots need `hasBatches`.
  * @param onResult gets the result of its command.
  * @returns false when there is no room now; then there is no effect.
  */
 export function proposeStep(
   { parts, proposals }: StepPorts,
-  step: CommandOf<'slotStep'>,
+  command: CommandOf<'slotSteps'>,
   onResult: (result: unknown) => void
 ): boolean {
   const writer = proposals.open()
   if (writer === undefined) return false
-  writeCommand(writer, 'slotStep', step)
+  const { slots, ...step } = command
+  if (slots.length === 1) writeCommand(writer, 'slotStep', { ...step, slot: slots[0]! })
+  else writeCommand(writer, 'slotSteps', command)
   proposals.own(result => {
-    logSlotStep(parts.env, step, result)
+    logSlotStep(parts.env, command, result)
     onResult(result)
   })
   return true
@@ -31,10 +38,12 @@ export function proposeStep(
 /** Logs that a step of a move was applied. @param result the result of its command. */
 export function logSlotStep(
   { log }: RoleEnv,
-  command: CommandOf<'slotStep'>,
+  command: CommandOf<'slotSteps'>,
   result: unknown
 ): void {
-  if (isCommandError(result) || !(result as { readonly done: boolean }).done) return
-  const { step, slot, move, epoch } = command
-  log.info('slot_step', { step, slot, move, epoch })
+  if (!isDone(result)) return
+  const { step, slots, move, epoch } = command
+  // Only the step that changes the owner names all slots, because the list may be long.
+  const all = step === 'take' && slots.length > 1 && { slots: slots.join() }
+  log.info('slot_step', { step, slot: slots[0]!, count: slots.length, ...all, move, epoch })
 }

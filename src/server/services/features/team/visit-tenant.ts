@@ -3,11 +3,12 @@ import { userDataPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
 import { slotOfKey } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import { EmptySlots } from '@ringset/core/protocol/work/empty-slots.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { TeamLinks } from './team-links.ts'
 
-/** A page ends after this many slots, or after this time. */
-const pageSlots = 64
+/** A page ends after this many requests, or after this time. */
+const pageRequests = 128
 const pageMs = 1_000
 const namesAtOnce = 8
 
@@ -48,12 +49,13 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
     const { owner, dissolved } = await context.asBackend().group(name).info()
     if (!dissolved && owner !== '' && !owner.startsWith(prefix)) dividedGroups.push(name)
   }
-  const lastSlot = Math.min(slot + pageSlots, end)
-  for (
-    const endMs = context.clock.nowMs() + pageMs;
-    slot < lastSlot && context.clock.nowMs() < endMs;
-  ) {
-    const found = await context.asBackend().request(slot, 'NAMES', { slot, groups, after })
+  const empty = new EmptySlots()
+  const endMs = context.clock.nowMs() + pageMs
+  for (let left = pageRequests; slot < end && left > 0 && context.clock.nowMs() < endMs; left--) {
+    const scansAhead = groups ? undefined : empty.scansAhead(slot)
+    const request = { slot, groups, after, scansAhead }
+    const found = await context.asBackend().request(slot, 'NAMES', request)
+    empty.take(found)
     const names = found.names.filter(name => name.startsWith(prefix))
     page[groups ? 'groups' : 'users'].push(...names)
     while (names.length > 0) {
@@ -62,6 +64,7 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
     after = found.next
     if (after === '' && groups) slot++
     if (after === '') groups = !groups
+    while (empty.has(slot)) slot++
   }
   const next = slot < end ? `${slot} ${groups ? 'groups' : 'users'} ${after}` : 'links '
   return {

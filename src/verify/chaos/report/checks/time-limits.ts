@@ -1,5 +1,6 @@
 import { counted } from '@ringset/core/base/counted.ts'
 import { firstRate } from '../../fit-load.ts'
+import { machineDuring, useText } from '../../observe/processor-use.ts'
 import { tableSpreads } from '../../observe/table-spread.ts'
 import {
   type AroundFaults,
@@ -59,7 +60,7 @@ function sealed({ sealedMs }: RunFacts, mostMs: number): ReportCheck {
   return {
     name: 'sealed',
     ok: count === 0 ? 'unknown' : p99Ms <= mostMs,
-    detail: `${count} slots were sealed for ${times}; limit: p99 ${mostMs} ms`,
+    detail: `${count} batches of slots were sealed for ${times}; limit: p99 ${mostMs} ms`,
     examples: []
   }
 }
@@ -71,14 +72,14 @@ function acknowledged(
   mostMs: number
 ): ReportCheck {
   const { samples, faults } = facts
-  const times = found.flatMap(({ fault, set, firstAckMs }) =>
-    firstAckMs === null
-      ? []
-      : [Math.max(0, firstAckMs - withoutSendersMs(facts, fault) - idleMs(facts, fault, set))]
-  )
+  const times = found.flatMap(({ fault, set, firstAckMs: tookMs }) => {
+    if (tookMs === null) return []
+    const ms = Math.max(0, tookMs - withoutSendersMs(facts, fault) - idleMs(facts, fault, set))
+    return { fault, tookMs, ms }
+  })
   const isReduced = found.some(({ fault }) => withoutSendersMs(facts, fault) > 0)
   const scope = isReduced ? ', without the time in which most users had no gateway' : ''
-  const { [`${at}Ms` as const]: ms, count } = percentiles(times)
+  const { [`${at}Ms` as const]: ms, count } = percentiles(times.map(({ ms }) => ms))
   // Without new messages, there is nothing to acknowledge.
   const never = found.filter(({ fault, set, firstAckMs }) => {
     const { atMs, inForceMs } = faults[fault]!
@@ -86,14 +87,44 @@ function acknowledged(
     const fromMs = Math.max(atMs, inForceMs)
     return samples.some(sample => sample.homeSet === set && sample.dueMs > fromMs)
   })
+  const { machine, text } = causeOfDelay(facts, never.length > 0 ? [] : times, at, mostMs)
   return {
+    ...(machine && { machine }),
     name: at === 'p99' ? 'first-ack' : 'first-ack-median',
     ok: never.length > 0 ? false : count === 0 ? 'unknown' : ms <= mostMs,
-    detail: `${at} ${Math.round(ms)} ms over ${counted(count, 'recovery', 'recoveries')}${scope}; limit: ${mostMs} ms`,
+    detail: `${at} ${Math.round(ms)} ms over ${counted(count, 'recovery', 'recoveries')}${scope}; limit: ${mostMs} ms${text}`,
     examples: never.slice(0, examplesMax).map(({ fault, set }) => {
       return `${set}: no acknowledgement after ${faults[fault]!.action} ${faults[fault]!.nodes.join(', ')}`
     })
   }
+}
+
+/** A recovery that has ended `tookMs` after its fault. `ms` is the part that counts. */
+interface TimedRecovery {
+  readonly fault: number
+  readonly tookMs: number
+  readonly ms: number
+}
+
+/** Judges a missed limit by the use of the processors during the late recoveries themselves. */
+function causeOfDelay(
+  { faults, processorsDuring }: RunFacts,
+  all: readonly TimedRecovery[],
+  at: 'p50' | 'p99',
+  mostMs: number
+): Pick<ReportCheck, 'machine'> & { readonly text: string } {
+  const judged = all.map(({ fault, tookMs, ms }) => {
+    const { atMs } = faults[fault]!
+    const use = (ms > mostMs && processorsDuring?.(atMs, atMs + tookMs)) || null
+    return { ms, use, machine: machineDuring(use, ms / mostMs) }
+  })
+  const isMissed = (counts: (machine: ReportCheck['machine']) => boolean): boolean =>
+    percentiles(judged.map(({ ms, machine }) => (counts(machine) ? ms : 0)))[`${at}Ms`] > mostMs
+  const use = judged.toSorted((a, b) => b.ms - a.ms)[0]?.use
+  if (!use || !isMissed(() => true)) return { text: '' }
+  const text = `; during the slowest: ${useText(use)}`
+  if (isMissed(machine => machine === 'calm')) return { machine: 'calm', text }
+  return isMissed(machine => machine !== 'busy') ? { text } : { machine: 'busy', text }
 }
 
 /** At a low rate, the wait for the next message is longer than the recovery, and does not count. */
@@ -125,12 +156,17 @@ function wronglyOnline({ wrongOnline }: RunFacts, mostMs: number): ReportCheck {
   }
 }
 
-function reconnected({ usersBack }: RunFacts, mostMs: number): ReportCheck {
-  const { count, p99Ms } = percentiles(usersBack.flatMap(({ ms }) => ms))
+function reconnected(facts: RunFacts, mostMs: number): ReportCheck {
+  const times = facts.usersBack.flatMap(({ fault, ms: all }) =>
+    all.map(ms => ({ fault, tookMs: ms, ms }))
+  )
+  const { count, p99Ms } = percentiles(times.map(({ ms }) => ms))
+  const { machine, text } = causeOfDelay(facts, times, 'p99', mostMs)
   return {
+    ...(machine && { machine }),
     name: 'users-back',
     ok: count === 0 ? 'unknown' : p99Ms <= mostMs,
-    detail: `p99 ${Math.round(p99Ms)} ms over ${counted(count, 'device')} that lost their gateway; limit: ${mostMs} ms`,
+    detail: `p99 ${Math.round(p99Ms)} ms over ${counted(count, 'device')} that lost their gateway; limit: ${mostMs} ms${text}`,
     examples: []
   }
 }

@@ -19,7 +19,10 @@ export function verdictsOf(checks: readonly ReportCheck[], facts: RunFacts): Ver
     facts.judgement.verdict !== 'unknown' &&
     checks.every(check => check.ok === true || !isNeededForSafety(check))
   const safety = ofSafety === 'pass' && !isTested ? 'inconclusive' : ofSafety
-  const isExcused = ofTime === 'fail' && isTooBusy(facts)
+  const missed = checks.filter(({ timeLimit, ok }) => timeLimit && ok === false)
+  const isExcused =
+    ofTime === 'fail' &&
+    missed.every(({ machine }) => (machine === undefined ? isTooBusy(facts) : machine === 'busy'))
   const time = isExcused || facts.failedBaseline !== undefined ? 'inconclusive' : ofTime
   if (safety === 'fail' || time === 'fail') return { verdict: 'fail', safety, time }
   if (facts.interrupted) return { verdict: 'interrupted', safety: 'inconclusive', time }

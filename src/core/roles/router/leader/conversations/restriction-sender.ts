@@ -23,6 +23,8 @@ const newTerm = () => ({
   failed: new Set<string>(),
   open: 0,
   passAtMs: 0,
+  /** Slot → the ownership epoch in which a pass has found no tasks in it. */
+  doneEpochs: new Map<number, number>(),
   ownershipChanges: -1
 })
 type Term = ReturnType<typeof newTerm>
@@ -73,16 +75,20 @@ export class RestrictionSender {
     const { ownership } = machine
     const { tasks } = machine.settings
     const hasMoved = ownership.changes !== term.ownershipChanges
-    for (const slot of hasMoved ? ownership.slotsIn(rows, 'owned') : tasks.grown)
-      term.slots.add(slot)
+    for (const slot of tasks.grown) term.doneEpochs.delete(slot)
+    for (const slot of hasMoved ? ownership.slotsIn(rows, 'owned') : tasks.grown) {
+      if (term.doneEpochs.get(slot) !== ownership.slotEpoch(rows, slot)) term.slots.add(slot)
+    }
     tasks.grown.clear()
     term.failed.clear()
     term.ownershipChanges = ownership.changes
     term.passAtMs = env.nowMs() + passEveryMs
     for (const slot of term.slots) {
-      if (ownership.state(rows, slot) !== 'owned' || tasks.count(rows, slot) === 0)
+      if (ownership.state(rows, slot) !== 'owned') term.slots.delete(slot)
+      else if (tasks.count(rows, slot) === 0) {
         term.slots.delete(slot)
-      else term.pages.push({ slot, after: slotRowKey(slot, taskRows.name, '') })
+        term.doneEpochs.set(slot, ownership.slotEpoch(rows, slot))
+      } else term.pages.push({ slot, after: slotRowKey(slot, taskRows.name, '') })
     }
   }
 

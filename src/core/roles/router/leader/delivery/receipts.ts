@@ -33,6 +33,8 @@ interface Receipt {
 /** A receipt is stored after this time, unless the user has read the messages by then. */
 export const storeAfterMs = 30_000
 const storesPerTick = 64
+/** Messages wait while receipts are stored, so a tick stores fewer unless they are overdue. */
+const timelyStoresPerTick = 12
 /** Receipts are due at multiples of this time, so that they share entries. */
 const gridMs = 500
 /** The time that a connection may take to open, and a difference of clocks. */
@@ -181,10 +183,11 @@ export class Receipts {
 
   tick(nowMs: number): number {
     this.#repeatedNotices = 0
-    let room = storesPerTick
+    let count = 0
     for (const receipt of this.#queue) {
       if (receipt.dueAtMs > nowMs) break
-      if (room-- === 0) return 0
+      const isOverdue = nowMs - receipt.dueAtMs > gridMs
+      if (count++ >= (isOverdue ? storesPerTick : timelyStoresPerTick)) return 0
       if (receipt.waits) {
         receipt.waits = false
         this.#delay(receipt)

@@ -3,6 +3,7 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { p2pSession, parseSession, peerOf } from '#protocol/session.ts'
 import { isProduction } from '#protocol/table/lineage.ts'
 import { lacksMajority } from '#protocol/table/table.ts'
+import { EmptySlots } from '#protocol/work/empty-slots.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
 import { nextVersion, type UserRef } from '../../state/conversations/user-settings.ts'
@@ -52,6 +53,10 @@ export class Eraser {
   readonly #runs = new Map<string, Run>()
   /** Slots that may have an erasure without a run. */
   readonly #unexamined = new Set<number>()
+  /** Slots in which an erasure has begun or ended. They do not wait behind all others. */
+  readonly #urgent = new Set<number>()
+  /** Slot → the ownership epoch in which it was found without any erasure. */
+  readonly #quietEpochs = new Map<number, number>()
   /** A text that changes when a slot arrives, so that the slots are examined again. */
   #ownershipKey = ''
 
@@ -61,18 +66,21 @@ export class Eraser {
   }
 
   examine(slot: number): void {
-    this.#unexamined.add(slot)
+    this.#quietEpochs.delete(slot)
+    this.#urgent.add(slot)
   }
 
   onLeadership(): void {
     this.#runs.clear()
+    this.#urgent.clear()
     this.#unexamined.clear()
+    this.#quietEpochs.clear()
     this.#ownershipKey = ''
   }
 
   tick(): number {
     this.#work()
-    return this.#runs.size + this.#unexamined.size > 0 ? 0 : restMs
+    return this.#runs.size + this.#urgent.size + this.#unexamined.size > 0 ? 0 : restMs
   }
 
   #work(): void {
@@ -91,17 +99,22 @@ export class Eraser {
     if (key === this.#ownershipKey) return
     this.#ownershipKey = key
     for (let slot = 0; view.owner(slot) !== undefined; slot++) {
-      if (view.owner(slot)?.setId === setId) this.examine(slot)
+      const owner = view.owner(slot)!
+      const isQuiet = this.#quietEpochs.get(slot) === owner.slotEpoch
+      if (owner.setId === setId && !isQuiet) this.#unexamined.add(slot)
     }
   }
 
   #startRuns(): void {
     const { env, machine, rows } = this.#parts
-    let count = 0
-    for (const slot of this.#unexamined) {
-      if (count++ === slotsPerTick) return
+    for (const slot of [this.#urgent, this.#unexamined].flatMap(slots => firstOf(slots))) {
       const isOwned = machine.ownership.state(rows, slot) === 'owned'
-      for (const erasure of isOwned ? machine.erasures.ofSlot(rows, slot) : []) {
+      const running = isOwned ? machine.erasures.ofSlot(rows, slot) : []
+      const postponed = isOwned ? machine.erasures.postponedIn(rows, slot) : []
+      if (isOwned && running.length + postponed.length === 0) {
+        this.#quietEpochs.set(slot, machine.ownership.slotEpoch(rows, slot))
+      }
+      for (const erasure of running) {
         const { uid, beginsAtMs } = erasure
         if (this.#runs.get(uid)?.beginsAtMs === beginsAtMs) continue
         if (this.#isFull()) return
@@ -110,7 +123,7 @@ export class Eraser {
         const steps = this.#erase(user, erasure)
         this.#runs.set(uid, { user, beginsAtMs, steps, step: undefined, dueAtMs })
       }
-      for (const { uid, slots } of isOwned ? machine.erasures.postponedIn(rows, slot) : []) {
+      for (const { uid, slots } of postponed) {
         // Rooms whose sets are all down are skipped. A set that returns changes the table, and all
         // slots are then examined again.
         if (this.#runs.has(uid) || slots.every(other => this.#isDown(other))) continue
@@ -119,6 +132,7 @@ export class Eraser {
         const steps = this.#eraseRooms(user, 0, this.#allSlots(slots))
         this.#runs.set(uid, { user, beginsAtMs: 0, steps, step: undefined, dueAtMs: 0 })
       }
+      this.#urgent.delete(slot)
       this.#unexamined.delete(slot)
     }
   }
@@ -202,7 +216,9 @@ export class Eraser {
     const slots: number[] = []
     const silentSets = new Set<string>()
     const setOf = (slot: number): string => env.table().owner(slot)!.setId
+    const empty = new EmptySlots()
     for (const slot of all) {
+      if (empty.has(slot)) continue
       if (silentSets.has(setOf(slot))) {
         slots.push(slot)
         continue
@@ -213,17 +229,19 @@ export class Eraser {
           uid: user.uid,
           slot,
           after,
-          erases: true
+          erases: true,
+          scansAhead: empty.scansAhead(slot)
         })
-        const answer = yield done =>
+        const answer = (yield done =>
           request(result => {
             // The table alone may be outdated.
             if (result || !mayPostpone || !this.#isDown(slot)) return done(result)
             silentSets.add(setOf(slot))
             slots.push(slot)
             done({ next: '' })
-          })
-        after = (answer as { next: string }).next
+          })) as Pick<PayloadOf<'USER_ROOMS_OK'>, 'next' | 'scanned'>
+        empty.take(answer)
+        after = answer.next
       } while (after !== '')
     }
     if (slots.length === 0 && !erasures.isPostponed(rows, user)) return
@@ -301,4 +319,11 @@ export class Eraser {
       this.#proposals.own(result => done(isCommandError(result) ? undefined : (result as object)))
     }
   }
+}
+
+/** The slots that one tick examines. */
+function firstOf(slots: ReadonlySet<number>): number[] {
+  const first: number[] = []
+  for (const slot of slots) if (first.push(slot) === slotsPerTick) break
+  return first
 }

@@ -6,6 +6,7 @@ import { blankChange } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { checkUid, isGroup } from '#protocol/session.ts'
+import { scanAhead } from '../../moves/batches/slot-scan.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { memberRefusal } from '../../state/groups/group-rules.ts'
@@ -17,6 +18,7 @@ import type { SharedPorts } from '../shared-ports.ts'
 import type { Eraser } from './eraser.ts'
 
 type Request = Packet<'ERASE'> | Packet<'USER_ROOMS'>
+type Scanned = PayloadOf<'USER_ROOMS_OK'>['scanned']
 
 interface Ports extends SharedPorts {
   readonly groups: GroupRequests
@@ -46,8 +48,10 @@ export class ErasureRequests {
     if (request.kind === 'USER_ROOMS') {
       // A leader that was replaced must not report that a slot has no messages.
       const refusal = parts.replica.read(confirmed => {
-        if (confirmed) this.#readRooms(from, request)
-        else this.#ports.proposer.refuse(from, request, 'NO_LEADER')
+        const read = (scanned?: Scanned): void => this.#readRooms(from, request, scanned)
+        if (!confirmed) this.#ports.proposer.refuse(from, request, 'NO_LEADER')
+        else if (!request.payload.scansAhead) read()
+        else scanAhead(parts, request.payload.slot, [keepingRoomRows], read)
       })
       if (refusal !== undefined)
         this.#ports.proposer.refuse(from, request, admission.leadership() ?? 'OVERLOADED')
@@ -154,7 +158,7 @@ export class ErasureRequests {
       )
   }
 
-  #readRooms(from: EndpointId, request: Packet<'USER_ROOMS'>): void {
+  #readRooms(from: EndpointId, request: Packet<'USER_ROOMS'>, scanned: Scanned): void {
     const { slot, after } = request.payload
     const prefix = slotRowKey(slot, keepingRoomRows, '')
     // The character `0` follows the slash that ends the prefix, so the range has all keys with that
@@ -162,7 +166,8 @@ export class ErasureRequests {
     const range = { after: prefix + after, before: `${prefix.slice(0, -1)}0`, maxBytes: 1_024 }
     this.#ports.parts.readRows(range, ({ rows, more }) => {
       const rooms = rows.map(([key]) => slotRowName(key).id)
-      if (this.#admitted(from, request, slot)) this.#answerRooms(from, request, rooms, more)
+      if (this.#admitted(from, request, slot))
+        this.#answerRooms(from, request, rooms, { more, scanned })
     })
   }
 
@@ -170,7 +175,7 @@ export class ErasureRequests {
     from: EndpointId,
     request: Packet<'USER_ROOMS'>,
     found: readonly string[],
-    more: boolean
+    { more, scanned }: { readonly more: boolean; readonly scanned: Scanned }
   ): void {
     const { parts, replies } = this.#ports
     const { slot, slotEpoch, payload } = request
@@ -186,7 +191,11 @@ export class ErasureRequests {
     }
     const next = more || count < found.length ? found[count - 1]! : ''
     const answer = (): void =>
-      replies.ok(from, request, 'USER_ROOMS_OK', { messages: erases ? [] : messages, next })
+      replies.ok(from, request, 'USER_ROOMS_OK', {
+        messages: erases ? [] : messages,
+        next,
+        scanned
+      })
     const rooms = erases ? [...new Set(messages.map(({ room }) => room))] : []
     const write = (writer: ByteWriter): void =>
       writeCommand(writer, 'eraseRoomMessages', { slot, slotEpoch, rooms, uid })

@@ -1,5 +1,6 @@
 import { restMs } from '#base/collections/tick-list.ts'
 import { slotTotal } from '#protocol/table/slot-of.ts'
+import { mayHaveRows, type SlotContents, scanSlots } from '../../moves/batches/slot-scan.ts'
 import type { EventOptions } from '../../router-options.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
@@ -15,6 +16,8 @@ const trimStepMs = 250
 /** One command deletes this many events at most. */
 const trimItems = 4_096
 const sweepBytes = 32 * 1024
+/** A slot with more bytes than this is searched without a scan of its other rows. */
+const scannedBytes = 4 * 1024
 
 type Upkeep = 'configureJournal' | 'trimJournal' | 'trimSetAside' | 'reportLostConnections'
 
@@ -30,6 +33,8 @@ export class JournalUpkeep {
   #trimAtMs = 0
   /** The slots in which to search for lost connections. */
   readonly #unswept = new Set<number>()
+  /** Those that have left `#unswept` because a scan has found connections, or could not tell. */
+  #suspected: number[] = []
   #isSweeping = false
   /** Slot → the ownership epoch in which it was searched. */
   readonly #sweptEpochs = new Map<number, number>()
@@ -44,6 +49,7 @@ export class JournalUpkeep {
   /** The settings are logged before the first request of the term, so that it has its event. */
   onLeadership(leading: boolean): void {
     this.#unswept.clear()
+    this.#suspected = []
     this.#sweptEpochs.clear()
     this.#ownershipChanges = -1
     if (leading) this.#configure()
@@ -55,7 +61,7 @@ export class JournalUpkeep {
 
   tick(): number {
     this.#work()
-    return this.#isSweeping || this.#unswept.size > 0 ? 0 : restMs
+    return this.#isSweeping || this.#unswept.size + this.#suspected.length > 0 ? 0 : restMs
   }
 
   #work(): void {
@@ -132,12 +138,30 @@ export class JournalUpkeep {
         if (this.#sweptEpochs.get(slot) !== ownership.slotEpoch(rows, slot)) this.#unswept.add(slot)
       }
     }
-    const [slot] = this.#unswept
-    if (slot === undefined || this.#isSweeping) return
-    this.#unswept.delete(slot)
-    this.#sweptEpochs.set(slot, ownership.slotEpoch(rows, slot))
-    this.#isSweeping = true
-    this.#sweepSlot(slot, slotRowKey(slot, reportedRows.name, ''))
+    if (this.#isSweeping) return
+    const slot = this.#suspected.pop()
+    this.#isSweeping = slot !== undefined || this.#unswept.size > 0
+    if (slot !== undefined) this.#sweepSlot(slot, slotRowKey(slot, reportedRows.name, ''))
+    else if (this.#isSweeping) this.#scan()
+  }
+
+  /** Skips the slots without connections. One read for each would keep an idle leader awake. */
+  #scan(): void {
+    const { parts } = this.#ports
+    const { ownership, transfers } = parts.machine
+    const stateOf = (): string => `${ownership.changes} ${transfers.expiries}`
+    const before = stateOf()
+    const take = (found: readonly SlotContents[]): void => {
+      this.#isSweeping = false
+      if (stateOf() !== before) return
+      for (const contents of found) {
+        const { slot } = contents
+        if (!this.#unswept.delete(slot)) continue
+        this.#sweptEpochs.set(slot, ownership.slotEpoch(parts.rows, slot))
+        if (mayHaveRows(contents, [reportedRows.name])) this.#suspected.push(slot)
+      }
+    }
+    scanSlots(parts, [...this.#unswept], take, scannedBytes)
   }
 
   #sweepSlot(slot: number, after: string): void {

@@ -3,6 +3,7 @@ import { parseRecordKey } from '#protocol/packets/record-kinds.ts'
 import { namesPage } from '#protocol/packets/user-data-kinds.ts'
 import { directoryRecords, probePrefix } from '#protocol/records/directory-records.ts'
 import { isUid, readSession } from '#protocol/session.ts'
+import { scanAhead } from '../../moves/batches/slot-scan.ts'
 import { groupInfoRows } from '../../state/groups/groups.ts'
 import { recordRows, recordSeparator } from '../../state/records/records.ts'
 import { type SlotRowName, slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
@@ -16,6 +17,20 @@ const pageBytes = 64 * 1024
 
 /** The steps of NAMES. It reads the rows that exist anyway, so no write keeps a list (ADR 160). */
 export function* slotNames(
+  parts: RouterParts,
+  request: PayloadOf<'NAMES'>
+): Generator<Wait, PayloadOf<'NAMES_OK'>> {
+  const page = yield* namesOfSlot(parts, request)
+  if (!request.scansAhead) return page
+  yield resume =>
+    scanAhead(parts, request.slot, [groupInfoRows, recordRows.name, userRows], scanned => {
+      page.scanned = scanned
+      resume()
+    })
+  return page
+}
+
+function* namesOfSlot(
   parts: RouterParts,
   { slot, groups, after }: PayloadOf<'NAMES'>
 ): Generator<Wait, PayloadOf<'NAMES_OK'>> {

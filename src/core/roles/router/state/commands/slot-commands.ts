@@ -5,8 +5,9 @@ import { eraMessages, isBreak, isNext } from '#protocol/eras.ts'
 import { base, hardLimits, name, session, sessionState } from '#protocol/packets/layouts.ts'
 import { messageKinds } from '#protocol/packets/message-header.ts'
 import { isGroup } from '#protocol/session.ts'
+import { featureLevels } from '#protocol/table/feature-level.ts'
 import { slotFamily } from '#protocol/table/slot-of.ts'
-import { slotSteps } from '../ownership.ts'
+import { type SlotStep, slotSteps } from '../ownership.ts'
 import { countAsSeen, dropBase } from '../retention/bases.ts'
 import type { RouterState } from '../router-state.ts'
 import { numberOf, type SlotRowName, slotRowName } from '../rows/row-keys.ts'
@@ -30,6 +31,7 @@ export interface ArrivingSlot {
 
 export const arriving = { slot: u16(), move: uint() }
 const rowKey = text(hardLimits.rowKeyBytes)
+const movedRows = list(struct({ key: rowKey, value: blob(hardLimits.frameBytes) }))
 /** The fields of a session in a slot move. `slot` is the home of the session. */
 const movedSession = struct({
   slot: u16(),
@@ -57,24 +59,17 @@ export const slotCommands = {
   slotStep: command({
     number: 10,
     layout: struct({ step: oneOf(slotSteps), slot: u16(), move: uint(), epoch: uint() }),
-    apply(state, { step, slot, move, epoch }, { rows, space }) {
-      const { ownership, gaps, branches, formerLogs, divisions } = state
-      if (step === 'seal' && divisions.holds(rows, slot)) return { done: false }
-      const done = ownership.step(rows, space.slotCount, slot, step, move, epoch)
-      if (done && (step === 'leave' || step === 'drop')) divisions.forget(rows, slot)
-      // The gaps of the slot's sessions are closed: a lost set may have announced messages that
-      // were lost with it.
-      if (done && step === 'take') gaps.closeHome(rows, slot)
-      if (done && step === 'seal') {
-        const slotEpoch = ownership.slotEpoch(rows, slot)
-        formerLogs.sealed(rows, slot, {
-          slotEpoch,
-          sealIndex: state.index,
-          branches: branches.all(rows)
-        })
-      }
-      return { done }
-    }
+    apply: (state, { slot, ...step }, entry) => ({ done: takeStep(state, entry, slot, step) })
+  }),
+
+  /** Each slot takes the step or not, by its own state. `done`: all have taken it. */
+  slotSteps: command({
+    number: 240,
+    level: featureLevels.batches,
+    layout: struct({ step: oneOf(slotSteps), slots: list(u16()), move: uint(), epoch: uint() }),
+    apply: (state, { slots, ...step }, entry) => ({
+      done: slots.filter(slot => !takeStep(state, entry, slot, step)).length === 0
+    })
   }),
 
   routeEpoch: command({
@@ -140,16 +135,28 @@ export const slotCommands = {
   /** Imports all other rows of the slot, unchanged. A row without a value is deleted. */
   importRows: arrivalCommand({
     number: 14,
-    layout: struct({
-      ...arriving,
-      rows: list(struct({ key: rowKey, value: blob(hardLimits.frameBytes) }))
-    }),
+    layout: struct({ ...arriving, rows: movedRows }),
     apply(state, { slot, rows }, entry) {
       for (const { key, value } of rows) {
         const name = slotRowName(key)
         assert(name.slot === slot, 'an imported row belongs to the arriving slot', { slot })
         replaceRow(state, entry, name, value.length === 0 ? undefined : Buffer.from(value))
       }
+    }
+  }),
+
+  /** Like `importRows`, for any slots of one move. It skips a slot that no longer arrives. */
+  importSlots: command({
+    number: 241,
+    level: featureLevels.batches,
+    layout: struct({ move: uint(), rows: movedRows }),
+    apply(state, { move, rows }, entry) {
+      for (const { key, value } of rows) {
+        const name = slotRowName(key)
+        if (!isImporting(state, entry, { slot: name.slot, move })) continue
+        replaceRow(state, entry, name, Buffer.from(value))
+      }
+      return { done: true }
     }
   }),
 
@@ -179,15 +186,70 @@ export const slotCommands = {
     number: 15,
     layout: struct({ slot: u16(), epoch: uint(), keys: list(rowKey) }),
     apply(state, { slot, epoch, keys }, entry) {
-      const { ownership } = state
-      const { rows } = entry
-      const arrivals = ownership.count(rows, 'importing') + ownership.count(rows, 'imported')
-      const isGone = ownership.state(rows, slot) === 'gone'
-      const done = isGone && ownership.slotEpoch(rows, slot) === epoch && arrivals === 0
+      const done = mayDelete(state, entry, slot, epoch)
       if (done) for (const key of keys) dropRow(state, entry, slot, slotRowName(key))
       return { done }
     }
+  }),
+
+  /** `dropRows` and the step `forget`, for slots without sessions. `keys` are all their rows. */
+  forgetSlots: command({
+    number: 242,
+    level: featureLevels.batches,
+    layout: struct({ slots: list(u16()), epoch: uint(), keys: list(rowKey) }),
+    apply(state, { slots, epoch, keys }, entry) {
+      const gone = new Set(slots.filter(slot => mayDelete(state, entry, slot, epoch)))
+      for (const name of keys.map(slotRowName)) {
+        if (gone.has(name.slot)) dropRow(state, entry, name.slot, name)
+      }
+      for (const slot of gone) takeStep(state, entry, slot, { step: 'forget', move: 0, epoch })
+      return { done: gone.size === slots.length }
+    }
   })
+}
+
+/** @returns false if the slot is not in the state where the step begins. */
+function takeStep(
+  state: RouterState,
+  { rows, space }: AppliedEntry,
+  slot: number,
+  { step, move, epoch }: { readonly step: SlotStep; readonly move: number; readonly epoch: number }
+): boolean {
+  const { ownership, gaps, branches, formerLogs, divisions } = state
+  if (step === 'seal' && divisions.holds(rows, slot)) return false
+  if (!ownership.step(rows, space.slotCount, slot, step, move, epoch)) return false
+  if (step === 'leave' || step === 'drop') divisions.forget(rows, slot)
+  // The gaps of the slot's sessions are closed: a lost set may have announced messages that were
+  // lost with it.
+  if (step === 'take') gaps.closeHome(rows, slot)
+  if (step === 'seal') {
+    const slotEpoch = ownership.slotEpoch(rows, slot)
+    formerLogs.sealed(rows, slot, {
+      slotEpoch,
+      sealIndex: state.index,
+      branches: branches.all(rows)
+    })
+  }
+  return true
+}
+
+function isImporting(
+  { ownership }: RouterState,
+  { rows }: AppliedEntry,
+  { slot, move }: ArrivingSlot
+): boolean {
+  return ownership.state(rows, slot) === 'importing' && ownership.move(rows, slot) === move
+}
+
+/** Whether a slot has left in this epoch, and no slot arrives that could lose rows. */
+function mayDelete(
+  { ownership }: RouterState,
+  { rows }: AppliedEntry,
+  slot: number,
+  epoch: number
+): boolean {
+  if (ownership.count(rows, 'importing') + ownership.count(rows, 'imported') > 0) return false
+  return ownership.state(rows, slot) === 'gone' && ownership.slotEpoch(rows, slot) === epoch
 }
 
 /** Declares a command that has an effect only while its slot arrives with its move. */
@@ -199,9 +261,7 @@ export function arrivalCommand<T extends ArrivingSlot>(
   return command<T>({
     ...declared,
     apply(state, fields, entry) {
-      const { ownership } = state
-      const isImporting = ownership.state(entry.rows, fields.slot) === 'importing'
-      const done = isImporting && ownership.move(entry.rows, fields.slot) === fields.move
+      const done = isImporting(state, entry, fields)
       if (done) declared.apply(state, fields, entry)
       return { done }
     }

@@ -51,10 +51,11 @@ export function inheritedRows(
   parent: number,
   slot: number
 ): { key: string; value: Buffer }[] {
-  return catalog.slotKinds().flatMap(({ name, inheritedId }) => {
+  const inherited: { key: string; value: Buffer }[] = []
+  for (const { name, inheritedId } of catalog.slotKinds()) {
     const value = inheritedId && rows.get(slotRowKey(parent, name, inheritedId(parent)))
-    return value
-      ? { key: slotRowKey(slot, name, inheritedId(slot)), value: Buffer.from(value) }
-      : []
-  })
+    if (!value) continue
+    inherited.push({ key: slotRowKey(slot, name, inheritedId(slot)), value: Buffer.from(value) })
+  }
+  return inherited
 }

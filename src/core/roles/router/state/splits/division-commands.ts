@@ -43,16 +43,34 @@ export const divisionCommands = {
     number: 231,
     level: featureLevels.splits,
     layout: struct({ original: u16() }),
-    apply(state, { original }, { rows }) {
-      const { divisions, rooms } = state
-      if (!mayEndDivision(state, rows, original)) return { done: false }
-      for (const { slot } of divisions.of(rows, original).parts) {
-        rooms.copyRequests(rows, divisions.sourceOf(rows, slot), slot)
+    apply: (state, { original }, { rows }) => ({ done: endDivision(state, rows, original) })
+  }),
+
+  /** `divideGroups` without corrections, and `endDivision`, for each of these families. */
+  endDivisions: command({
+    number: 243,
+    level: featureLevels.batches,
+    layout: struct({ families: list(struct({ original: u16(), changedIndex: uint() })) }),
+    apply(state, { families }, { rows }) {
+      for (const { original, changedIndex } of families) {
+        const division = state.divisions.of(rows, original)
+        if (division.parts.length === 0 || division.changedIndex !== changedIndex) continue
+        state.divisions.change(rows, original, { hasGroups: true })
+        endDivision(state, rows, original)
       }
-      divisions.change(rows, original, { parts: [] })
       return { done: true }
     }
   })
+}
+
+function endDivision(state: RouterState, rows: RowReader, original: number): boolean {
+  const { divisions, rooms } = state
+  if (!mayEndDivision(state, rows, original)) return false
+  for (const { slot } of divisions.of(rows, original).parts) {
+    rooms.copyRequests(rows, divisions.sourceOf(rows, slot), slot)
+  }
+  divisions.change(rows, original, { parts: [] })
+  return true
 }
 
 /**

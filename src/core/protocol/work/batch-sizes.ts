@@ -1,0 +1,35 @@
+import { featureLevels, hasLevel } from '../table/feature-level.ts'
+import type { TableView } from '../table/table-view.ts'
+
+/** Limits of the slots that move together (ADR 350). */
+export const batchLimits = {
+  /** The rows of all its slots. Users wait while these are copied. */
+  sizeBytes: 64 * 1024,
+  /** A slot with more bytes than this is not measured further, and moves alone. */
+  largeBytes: 32 * 1024,
+  /** Slots with conversations. Each needs requests of its own. */
+  slotsWithSessions: 16,
+  /** Slots without data of users. They never share a batch with other slots. */
+  emptySlots: 4_096
+} as const
+
+/**
+ * The share of a batch that a slot fills, from 0 to 1.
+ * @param sizeBytes 0 for an empty slot; undefined if the size is unknown.
+ */
+export function batchShare(sizeBytes: number | undefined): number {
+  if (sizeBytes === undefined || sizeBytes >= batchLimits.largeBytes) return 1
+  if (sizeBytes === 0) return 1 / batchLimits.emptySlots
+  return Math.max(sizeBytes / batchLimits.sizeBytes, 1 / batchLimits.slotsWithSessions)
+}
+
+/** Whether commands and packets may name several slots. */
+export function hasBatches({ table }: TableView): boolean {
+  return hasLevel(table, featureLevels.batches)
+}
+
+/** The slots in lists that one command or packet may name. */
+export function inBatches(view: TableView, slots: readonly number[]): number[][] {
+  if (slots.length === 0) return []
+  return hasBatches(view) ? [[...slots]] : slots.map(slot => [slot])
+}

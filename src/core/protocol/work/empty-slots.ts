@@ -1,0 +1,30 @@
+import type { PayloadOf } from '../packets/kinds.ts'
+
+/** After an answer without an empty slot, this many requests ask for no further slots. */
+const pauseRequests = 64
+
+/**
+ * Lets a visit of all slots skip those without the rows that it looks for. A router that answers
+ * NAMES or USER_ROOMS for one slot can also scan its next slots (ADR 350).
+ */
+export class EmptySlots {
+  /** Slot → whether it was empty. */
+  readonly #scanned = new Map<number, boolean>()
+  #pausedRequests = 0
+
+  /** Whether the owner of the slot has found nothing in it since the visit began. */
+  has(slot: number): boolean {
+    return this.#scanned.get(slot) === true
+  }
+
+  /** The field `scansAhead` for the next request. Call it once for each request. */
+  scansAhead(slot: number): true | undefined {
+    return (this.#pausedRequests-- <= 0 && !this.#scanned.has(slot)) || undefined
+  }
+
+  take({ scanned }: Pick<PayloadOf<'NAMES_OK'>, 'scanned'>): void {
+    if (scanned === undefined) return
+    for (const { slot, isEmpty } of scanned) this.#scanned.set(slot, isEmpty)
+    if (!scanned.some(({ isEmpty }) => isEmpty)) this.#pausedRequests = pauseRequests
+  }
+}

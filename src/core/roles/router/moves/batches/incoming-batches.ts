@@ -1,0 +1,193 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import type { TableView } from '#protocol/table/table-view.ts'
+import { hasBatches } from '#protocol/work/batch-sizes.ts'
+import type { SetCall } from '../../leader/set-calls.ts'
+import { firstStep } from '../next-step.ts'
+import type { ArrivalPorts } from '../slot-arrival.ts'
+import { proposeStep } from '../step-proposal.ts'
+import { nextBatch } from './next-batch.ts'
+import {
+  type BatchedSlot,
+  type BatchOrigin,
+  type BatchPorts,
+  batchRead,
+  type MeasuredSlot,
+  SlotBatch
+} from './slot-batch.ts'
+
+/** Maximum number of batches that arrive at once; other slots stay in service at the old set. */
+const batchesMax = 4
+/** The limit of the batches that are sealed at once. With more, each would be sealed for longer. */
+const sealsMax = 2
+/** The pause after a request for sizes has failed. */
+const retryMs = 100
+/** A slot that could not move is measured again after this time. */
+const heldMs = 500
+
+/** Slots without a batch that need the same first step, or have taken it. */
+interface Waiting extends BatchOrigin {
+  readonly step: 'import' | 'rescue' | undefined
+  slots: number[]
+}
+
+/** A batch and all its first slots. It ends when none of them is on its way into this set. */
+interface Running {
+  readonly batch: SlotBatch
+  readonly slots: readonly number[]
+}
+
+/** Forms the slots that move into this set into batches, and runs these. It lasts for one term. */
+export class IncomingBatches {
+  readonly #ports: BatchPorts
+  readonly #running = new Set<Running>()
+  /** The batches that are sealed, or will be. */
+  readonly #sealing = new Set<SlotBatch>()
+  /** The slots of each batch whose first step is being logged. */
+  readonly #beginning = new Set<readonly BatchedSlot[]>()
+  /** What the old sets have said about waiting slots, and for which move. */
+  readonly #measured = new Map<
+    number,
+    MeasuredSlot & { readonly move: number; readonly atMs: number }
+  >()
+  /** For each old set, the request for sizes, or the time of the next one. */
+  readonly #surveys = new Map<string, SetCall | number>()
+  #isStopped = false
+
+  /** @param arbiterReachable whether an arbiter could complete a move. */
+  constructor(ports: ArrivalPorts, arbiterReachable: () => boolean) {
+    const maySeal = (batch: SlotBatch): boolean => {
+      if (this.#sealing.size < sealsMax && arbiterReachable()) this.#sealing.add(batch)
+      return this.#sealing.has(batch)
+    }
+    this.#ports = { ...ports, maySeal }
+  }
+
+  /** Follows the table and the log, and begins further batches. */
+  update(view: TableView): void {
+    for (const running of this.#running) this.#prune(view, running)
+    const nowMs = this.#ports.parts.env.nowMs()
+    for (const [slot, { move, isHeld, atMs }] of this.#measured) {
+      const isOutdated = view.move(slot)?.epoch !== move || (isHeld && nowMs - atMs > heldMs)
+      if (isOutdated) this.#measured.delete(slot)
+    }
+    if (this.#hasRoom()) for (const waiting of this.#waiting(view)) this.#beginBatches(waiting)
+  }
+
+  tick(): void {
+    for (const { batch } of this.#running) batch.tick()
+  }
+
+  /** The slots that are still being copied although they are sealed. */
+  sealedSlots(): number[] {
+    return [...this.#running].flatMap(({ batch }) =>
+      batch.sealedAtMs === undefined ? [] : [...batch.slots]
+    )
+  }
+
+  /** The term has ended. */
+  stop(): void {
+    this.#isStopped = true
+    for (const { batch } of this.#running) for (const slot of batch.slots) batch.remove(slot)
+  }
+
+  #hasRoom(): boolean {
+    return this.#running.size + this.#beginning.size < batchesMax
+  }
+
+  #prune(view: TableView, running: Running): void {
+    const { env, machine, rows } = this.#ports.parts
+    const { batch, slots } = running
+    const { move, setId, lost } = batch.origin
+    const stateOf = (slot: number) =>
+      machine.ownership.move(rows, slot) === move ? machine.ownership.state(rows, slot) : undefined
+    const isCurrent = (view.set(setId)?.state === 'lost') === lost
+    for (const slot of batch.slots) {
+      const isListed = view.move(slot)?.epoch === move
+      if (!isCurrent || !isListed || stateOf(slot) !== 'importing') batch.remove(slot)
+    }
+    if (batch.slots.size > 0 || slots.some(slot => stateOf(slot) === 'imported')) return
+    this.#running.delete(running)
+    this.#sealing.delete(batch)
+    const taken = slots.filter(slot => stateOf(slot) === 'owned')
+    if (batch.sealedAtMs === undefined || taken.length === 0) return
+    // The users of the slots have waited for this time, and for the delay of one packet.
+    const sealedMs = Math.round((env.nowMs() - batch.sealedAtMs) * 10) / 10
+    env.log.info('slot_taken', { slot: taken[0]!, count: taken.length, sealedMs })
+    env.metrics.observe('router_slot_sealed_ms', sealedMs)
+  }
+
+  /** Slots that an earlier leader has begun to import are first, because they may be sealed. */
+  #waiting(view: TableView): Waiting[] {
+    const { machine, rows, setId: ownSet } = this.#ports.parts
+    const { ownership } = machine
+    const isClean = ownership.count(rows, 'gone') === 0
+    const busy = new Set([...this.#running].flatMap(({ batch }) => [...batch.slots]))
+    for (const slots of this.#beginning) for (const { slot } of slots) busy.add(slot)
+    const groups = new Map<string, Waiting>()
+    for (const { slot, to, epoch: move } of view.table!.moves) {
+      if (to !== ownSet || busy.has(slot) || this.#measured.get(slot)?.isHeld) continue
+      const state = ownership.state(rows, slot)
+      const step = firstStep(view, slot, state)
+      const hasBegun = state === 'importing' && ownership.move(rows, slot) === move
+      if (step === undefined ? !hasBegun : step === 'import' && !isClean) continue
+      const { setId } = view.owner(slot)!
+      const group = getOrInsert(groups, `${setId} ${move} ${step}`, () => {
+        return { setId, move, step, lost: view.set(setId)?.state === 'lost', slots: [] }
+      })
+      group.slots.push(slot)
+    }
+    const rank = ({ step }: Waiting): number => Number(step !== undefined)
+    return [...groups.values()].sort((a, b) => rank(a) - rank(b) || a.move - b.move)
+  }
+
+  /** The slots of a lost set have several sources, and arrive one by one. */
+  #beginBatches(waiting: Waiting): void {
+    const isMeasured = !waiting.lost && hasBatches(this.#ports.parts.env.table())
+    while (waiting.slots.length > 0 && this.#hasRoom()) {
+      const slots = isMeasured ? this.#choose(waiting) : [{ slot: waiting.slots[0]! }]
+      if (slots.length === 0) return
+      const chosen = new Set(slots.map(({ slot }) => slot))
+      waiting.slots = waiting.slots.filter(slot => !chosen.has(slot))
+      this.#begin(waiting, slots)
+    }
+  }
+
+  #choose(waiting: Waiting): MeasuredSlot[] {
+    const measured = waiting.slots.flatMap(slot => this.#measured.get(slot) ?? [])
+    const slots = nextBatch(measured, measured.length === waiting.slots.length)
+    if (slots.length === 0) this.#survey(waiting)
+    return slots
+  }
+
+  #survey({ setId, move, slots }: Waiting): void {
+    const { env, calls } = this.#ports.parts
+    const last = this.#surveys.get(setId) ?? 0
+    if (typeof last !== 'number' || env.nowMs() < last) return
+    const unmeasured = slots.filter(slot => !this.#measured.has(slot))
+    const request = batchRead('sizes', unmeasured, move)
+    const call = calls.send(setId, 'SLOT_READ', request, { slot: request.slot }, result => {
+      const found = typeof result === 'string' ? [] : (result.slots ?? [])
+      for (const slot of found) this.#measured.set(slot.slot, { ...slot, move, atMs: env.nowMs() })
+      this.#surveys.set(setId, found.length > 0 || result === 'redirected' ? 0 : retryAtMs())
+      this.#ports.replan()
+    })
+    const retryAtMs = (): number => env.nowMs() + retryMs
+    this.#surveys.set(setId, call ?? retryAtMs())
+  }
+
+  #begin({ move, setId, lost, step }: Waiting, batched: readonly BatchedSlot[]): void {
+    const slots = batched.map(({ slot }) => slot)
+    // If the step has failed for a slot, the next `update` removes it from the batch.
+    const run = (): void => {
+      this.#beginning.delete(batched)
+      if (this.#isStopped) return
+      const batch = new SlotBatch({ move, setId, lost }, batched, this.#ports)
+      this.#running.add({ batch, slots })
+      this.#ports.replan()
+    }
+    if (step === undefined) run()
+    else if (proposeStep(this.#ports, { step, slots, move, epoch: 0 }, run)) {
+      this.#beginning.add(batched)
+    }
+  }
+}

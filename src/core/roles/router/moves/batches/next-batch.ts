@@ -1,0 +1,32 @@
+import { batchLimits } from '#protocol/work/batch-sizes.ts'
+import type { MeasuredSlot } from './slot-batch.ts'
+
+/**
+ * Chooses the slots of the next batch (ADR 350).
+ * @param measured waiting slots of one move from one set.
+ * @param isAll no further slot of that move is waiting to be measured.
+ * @returns no slots if more must be measured first.
+ */
+export function nextBatch(measured: readonly MeasuredSlot[], isAll: boolean): MeasuredSlot[] {
+  const sealed = measured.filter(({ isSealed }) => isSealed)
+  if (sealed.length > 0) return sealed
+  const empty = measured.filter(({ sizeBytes }) => sizeBytes === 0)
+  if (empty.length >= batchLimits.emptySlots || (isAll && empty.length > 0)) {
+    return empty.slice(0, batchLimits.emptySlots)
+  }
+  const large = measured.find(({ sizeBytes }) => sizeBytes >= batchLimits.largeBytes)
+  if (large !== undefined) return [large]
+  const batch: MeasuredSlot[] = []
+  let sizeBytes = 0
+  let withSessions = 0
+  for (const slot of measured) {
+    if (slot.sizeBytes === 0) continue
+    sizeBytes += slot.sizeBytes
+    withSessions += Number(!slot.isPlain)
+    if (sizeBytes > batchLimits.sizeBytes || withSessions > batchLimits.slotsWithSessions) {
+      return batch
+    }
+    batch.push(slot)
+  }
+  return isAll ? batch : []
+}

@@ -1,0 +1,211 @@
+import type { PayloadOf } from '#protocol/packets/kinds.ts'
+import { batchShare } from '#protocol/work/batch-sizes.ts'
+import type { SetCall } from '../../leader/set-calls.ts'
+import { writeCommand } from '../../state/commands.ts'
+import { type ArrivalPorts, lagMessages, pauseMs, SlotArrival } from '../slot-arrival.ts'
+import { isDone, proposeStep } from '../step-proposal.ts'
+
+type Answer = PayloadOf<'SLOT_READ_OK'>
+
+/** A slot as its old set has measured it: see `SlotContents`. */
+export type MeasuredSlot = NonNullable<Answer['slots']>[number]
+
+/** The slots of one move from one set. */
+export interface BatchOrigin {
+  readonly move: number
+  readonly setId: string
+  /** The set is lost: one replica provides its remaining data, which no longer changes. */
+  readonly lost: boolean
+}
+
+export interface BatchPorts extends ArrivalPorts {
+  /**
+   * Whether a batch may be sealed now. Limits the number of sealed batches, because their users
+   * wait.
+   */
+  maySeal(batch: SlotBatch): boolean
+}
+
+const passesMax = 8
+/** One request names this many plain slots. Their rows fill about a page. */
+const plainSlotsMax = 1_024
+
+/** The request for a part that concerns whole slots. One slot has the form of version 1.1.0. */
+export function batchRead(
+  part: 'seal' | 'sizes' | 'plain',
+  slots: readonly number[],
+  move: number
+): PayloadOf<'SLOT_READ'> {
+  const request = { slot: slots[0]!, epoch: move, part, after: '', ranges: [] }
+  return slots.length === 1 ? request : { ...request, slots: [...slots] }
+}
+
+/**
+ * Slots that arrive together, on the leader of their new set (ADR 350). They share the seal and the
+ * step `imported`, and so one epoch. Each slot with sessions is copied by its own `SlotArrival`.
+ * The rows of all others are requested together, after the seal.
+ *
+ * A batch is only in memory. The log and the table know single slots, so a slot may leave its batch
+ * at any time, and the next leader may form other batches.
+ */
+export class SlotBatch {
+  readonly origin: BatchOrigin
+  /** The slots that still arrive with this batch. The log must have them as `importing`. */
+  readonly slots: Set<number>
+  /** When the old set confirmed the seal; undefined before. */
+  sealedAtMs: number | undefined
+  readonly #ports: BatchPorts
+  readonly #arrivals = new Map<number, SlotArrival>()
+  /** The slots without an arrival whose rows are not being logged yet. */
+  readonly #unread = new Set<number>()
+  #phase: 'copying' | 'sealing' | 'finishing' | 'imported'
+  #call: SetCall | undefined
+  #passes = 0
+  /** The seal was postponed since the last pass, because other batches were sealed. */
+  #waited = false
+  #pausedUntilMs = 0
+
+  /** @param slots a slot without a size is copied by its own arrival. */
+  constructor(origin: BatchOrigin, slots: readonly BatchedSlot[], ports: BatchPorts) {
+    this.origin = origin
+    this.slots = new Set(slots.map(({ slot }) => slot))
+    this.#ports = ports
+    // The users of slots that an earlier leader has had sealed are waiting already.
+    const isSealed = slots.some(({ isSealed }) => isSealed)
+    this.#phase = origin.lost ? 'finishing' : isSealed ? 'sealing' : 'copying'
+    for (const { slot, isPlain, sizeBytes } of slots) {
+      if (isPlain) this.#unread.add(slot)
+      else this.#addArrival(slot, sizeBytes)
+    }
+  }
+
+  /** Repeats steps that failed, and continues after waiting. */
+  tick(): void {
+    if (this.#phase !== 'sealing') for (const arrival of this.#arrivals.values()) arrival.tick()
+    this.#advance()
+  }
+
+  /** Ends the work on a slot, because it is complete or its move is over. */
+  remove(slot: number): void {
+    this.slots.delete(slot)
+    this.#unread.delete(slot)
+    this.#arrivals.get(slot)?.stop()
+    this.#arrivals.delete(slot)
+    if (this.slots.size === 0) this.#ports.parts.calls.cancel(this.#call)
+  }
+
+  #addArrival(slot: number, sizeBytes?: number): SlotArrival {
+    const { move, setId, lost } = this.origin
+    const source = { setId, lost, share: batchShare(sizeBytes) }
+    const arrival = new SlotArrival({ slot, move }, source, this.#ports, this.#advance)
+    this.#arrivals.set(slot, arrival)
+    return arrival
+  }
+
+  readonly #advance = (): void => {
+    const isPaused = this.#ports.parts.env.nowMs() < this.#pausedUntilMs
+    if (this.#call !== undefined || isPaused || this.slots.size === 0) return
+    if (this.#phase === 'copying') this.#endPass()
+    else if (this.#phase === 'sealing') this.#seal()
+    else if (this.#phase !== 'finishing') return
+    else if (this.#unread.size > 0) this.#readPlain()
+    else if (this.#allAre('complete')) this.#finish()
+  }
+
+  #allAre(stage: SlotArrival['stage']): boolean {
+    return [...this.#arrivals.values()].every(arrival => arrival.stage === stage)
+  }
+
+  /** The slots are served while they are copied, and sealed only when all copies are on disk. */
+  #endPass(): void {
+    if (!this.#allAre('copied')) return
+    const arrivals = [...this.#arrivals.values()]
+    const copied = arrivals.reduce((sum, arrival) => sum + arrival.copied, 0)
+    const isCaughtUp = copied <= lagMessages || this.#passes + 1 >= passesMax
+    if (isCaughtUp && !this.#ports.maySeal(this)) {
+      this.#waited = arrivals.length > 0
+      return
+    }
+    const seals = isCaughtUp && !this.#waited
+    this.#passes++
+    this.#waited = false
+    if (seals) {
+      this.#phase = 'sealing'
+      this.#seal()
+    } else for (const arrival of arrivals) arrival.copyAgain()
+  }
+
+  #seal(): void {
+    this.#ask('seal', [...this.slots], () => {
+      this.#phase = 'finishing'
+      this.sealedAtMs = this.#ports.parts.env.nowMs()
+      for (const arrival of [...this.#arrivals.values()]) arrival.copyRest()
+      this.#advance()
+    })
+  }
+
+  /** A slot that has got a session since it was measured gets its own arrival now. */
+  #readPlain(): void {
+    this.#ask('plain', [...this.#unread].slice(0, plainSlotsMax), ({ slots = [], rows }) => {
+      const read = slots.filter(({ slot }) => this.#unread.has(slot))
+      const plain = read.flatMap(({ slot, isPlain }) => (isPlain ? slot : []))
+      if (!this.#importPlain(plain, rows)) return
+      const added = read.flatMap(({ slot, isPlain }) => (isPlain ? [] : this.#addArrival(slot)))
+      for (const { slot } of read) this.#unread.delete(slot)
+      for (const arrival of added) arrival.copyRest()
+      this.#advance()
+    })
+  }
+
+  /** @returns false if the log has no room. */
+  #importPlain(slots: readonly number[], rows: Answer['rows']): boolean {
+    if (rows.length === 0) return true
+    const writer = this.#ports.proposals.open()
+    if (writer === undefined) return false
+    writeCommand(writer, 'importSlots', { move: this.origin.move, rows })
+    this.#ports.proposals.own(result => {
+      if (isDone(result)) return
+      for (const slot of slots) if (this.slots.has(slot)) this.#unread.add(slot)
+      this.#pause()
+    })
+    return true
+  }
+
+  /**
+   * The step follows the imports directly. A command is logged only together with all earlier ones
+   * that have not failed yet, and a failure makes its slot incomplete again.
+   */
+  #finish(): void {
+    const step = { step: 'imported', slots: [...this.slots], move: this.origin.move } as const
+    const isProposed = proposeStep(this.#ports, { ...step, epoch: 0 }, result => {
+      if (!isDone(result)) {
+        this.#phase = 'finishing'
+        this.#pause()
+      }
+      this.#ports.replan()
+    })
+    if (isProposed) this.#phase = 'imported'
+    else this.#pause()
+  }
+
+  /** @param onSealed gets only an answer of a replica in which all these slots are sealed. */
+  #ask(part: 'seal' | 'plain', slots: number[], onSealed: (answer: Answer) => void): void {
+    const { calls } = this.#ports.parts
+    const { setId, move } = this.origin
+    const request = batchRead(part, slots, move)
+    this.#call = calls.send(setId, 'SLOT_READ', request, { slot: request.slot }, (result, call) => {
+      this.#call = undefined
+      if (typeof result !== 'string' && result.sealed) return onSealed(result)
+      if (typeof result !== 'string' && part === 'plain') calls.avoid(call)
+      this.#pause()
+    })
+    if (this.#call === undefined) this.#pause()
+  }
+
+  #pause(): void {
+    this.#pausedUntilMs = this.#ports.parts.env.nowMs() + pauseMs
+  }
+}
+
+/** A slot of a batch. Only its number is known if it has not been measured. */
+export type BatchedSlot = Pick<MeasuredSlot, 'slot'> & Partial<MeasuredSlot>

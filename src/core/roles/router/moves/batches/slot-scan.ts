@@ -1,0 +1,181 @@
+import { getOrInsert } from '#base/collections/lookup.ts'
+import { slotOfKey } from '#protocol/table/slot-of.ts'
+import { batchLimits } from '#protocol/work/batch-sizes.ts'
+import type { RowPage } from '#raft/replica/store.ts'
+import type { RouterParts } from '../../leader/admission.ts'
+import { listingRows, slotGroupRows } from '../../state/groups/group-copies.ts'
+import { slotPrefix, slotRowName } from '../../state/rows/row-keys.ts'
+import { importedCopyRows } from '../../state/sessions/imported-copies.ts'
+
+type Row = RowPage['rows'][number]
+type ScanParts = Pick<RouterParts, 'machine' | 'rows' | 'readRows'>
+
+/** What a scan has found in one slot. */
+export interface SlotContents {
+  readonly slot: number
+  /** All rows of the slot; undefined if they exceed a page. */
+  readonly rows: readonly Row[] | undefined
+  /** The size of the rows; 0 if the slot has only a few rows about itself, such as its era. */
+  readonly sizeBytes: number
+  /**
+   * The slot has no session, and refers to none. So `rows` is all that a move copies or deletes.
+   */
+  readonly isPlain: boolean
+}
+
+/** One scan reads this many pages, and as many again for split slots. */
+const pagesMax = 8
+const emptyBytesMax = 1_024
+/** These kinds of rows lead to copies of sessions, which are stored in the slots of their homes. */
+const referringKinds = [slotGroupRows.name, listingRows, 'user-page', importedCopyRows.name]
+
+/**
+ * Reads many slots at once, so that the work follows their rows and not their number. The rows are
+ * at least as new as the call.
+ * @param pageBytes the limit for the rows of one slot.
+ * @param done gets the contents of some of the slots, and of at least one.
+ */
+export function scanSlots(
+  parts: ScanParts,
+  slots: readonly number[],
+  done: (found: SlotContents[]) => void,
+  pageBytes: number = batchLimits.largeBytes
+): void {
+  const space = parts.machine.ownership.newestSpace(parts.rows)
+  const originalOf = (slot: number): number => slot % space.slotCount
+  const finish = (covered: readonly number[], stored: StoredRows): void => {
+    const found: SlotContents[] = []
+    const mixed: number[] = []
+    for (const slot of covered) {
+      const pages = [...new Set([originalOf(slot), slot])].map(prefix => stored.get(prefix))
+      const rows = pages.includes(undefined) ? undefined : pages.flatMap(page => page!)
+      if (space.splits === undefined) found.push(contentsOf(parts, slot, rows))
+      else if (rows === undefined) mixed.push(slot)
+      else found.push(contentsOf(parts, slot, rowsOfSlot(parts, slot, rows)))
+    }
+    readEach(parts, mixed, pageBytes, found, done)
+  }
+  // The rows of a name are stored under its original slot: see `StoredKeys`.
+  readPrefixes(parts, slots.map(originalOf), { pageBytes, pagesMax }, originals => {
+    const covered = slots.filter(slot => originals.has(originalOf(slot)))
+    const split = covered.filter(slot => slot >= space.slotCount)
+    readPrefixes(parts, split, { pageBytes, pagesMax }, own => {
+      const read = covered.filter(slot => slot < space.slotCount || own.has(slot))
+      finish(read, new Map([...originals, ...own]))
+    })
+  })
+}
+
+/** Whether a slot may have a row of one of these kinds. */
+export function mayHaveRows({ rows }: SlotContents, kinds: readonly string[]): boolean {
+  return rows?.some(([key]) => kinds.includes(slotRowName(key).kind)) ?? true
+}
+
+/** The number at the beginning of stored keys → their rows; undefined if they exceed a page. */
+type StoredRows = Map<number, Row[] | undefined>
+
+/** Reads the lowest prefixes. Each page begins at a prefix that is not read yet. */
+function readPrefixes(
+  { readRows }: ScanParts,
+  wanted: readonly number[],
+  limits: { readonly pageBytes: number; readonly pagesMax: number },
+  done: (stored: StoredRows) => void
+): void {
+  const prefixes = [...new Set(wanted)].sort((a, b) => a - b)
+  const stored: StoredRows = new Map()
+  const readPage = (pages: number): void => {
+    const first = prefixes[stored.size]
+    if (first === undefined || pages === limits.pagesMax) {
+      done(stored)
+      return
+    }
+    const [after, before] = [`${slotPrefix(first)}/`, slotPrefix(prefixes.at(-1)! + 1)]
+    readRows({ after, before, maxBytes: limits.pageBytes, isContinued: pages > 0 }, page => {
+      const byPrefix = new Map<number, Row[]>()
+      for (const row of page.rows) getOrInsert(byPrefix, prefixOf(row), () => []).push(row)
+      const cut = page.more ? prefixOf(page.rows.at(-1)!) : Number.POSITIVE_INFINITY
+      if (cut === first) stored.set(first, undefined)
+      for (let next = prefixes[stored.size]!; next < cut; next = prefixes[stored.size]!) {
+        stored.set(next, byPrefix.get(next) ?? [])
+      }
+      readPage(pages + 1)
+    })
+  }
+  readPage(0)
+}
+
+const prefixOf = ([key]: Row): number => Number.parseInt(key.slice(0, 4), 16)
+
+/** Reads slots one by one, because their rows are among many of another slot of their family. */
+function readEach(
+  parts: ScanParts,
+  [slot, ...rest]: readonly number[],
+  maxBytes: number,
+  found: SlotContents[],
+  done: (found: SlotContents[]) => void
+): void {
+  if (slot === undefined) {
+    done(found)
+    return
+  }
+  const prefix = slotPrefix(slot)
+  parts.readRows({ after: `${prefix}/`, before: `${prefix}0`, maxBytes }, ({ rows, more }) => {
+    found.push(contentsOf(parts, slot, more ? undefined : rows))
+    readEach(parts, rest, maxBytes, found, done)
+  })
+}
+
+/** Those stored rows of a family that belong to one of its slots, with the keys of that slot. */
+function rowsOfSlot({ machine, rows }: ScanParts, slot: number, stored: readonly Row[]): Row[] {
+  const space = machine.ownership.newestSpace(rows)
+  return stored.flatMap(([key, value]): Row[] => {
+    const name = slotRowName(key)
+    const { of } = machine.catalog.slotRows(name.kind).kind
+    const owner = of === 'slot' ? name.slot : slotOfKey(of.nameOf(name.id), space)
+    return owner === slot ? [[slotPrefix(slot) + key.slice(4), value]] : []
+  })
+}
+
+function contentsOf(
+  { machine }: ScanParts,
+  slot: number,
+  rows: readonly Row[] | undefined
+): SlotContents {
+  if (rows === undefined) return { slot, rows, sizeBytes: batchLimits.largeBytes, isPlain: false }
+  let sizeBytes = 0
+  let isPlain = true
+  let hasNames = false
+  for (const [key, value] of rows) {
+    const { name, move, of } = machine.catalog.slotRows(slotRowName(key).kind).kind
+    const isOfSession = move === 'session' || move === 'message' || move === 'derived'
+    if (isOfSession || referringKinds.includes(name)) isPlain = false
+    hasNames ||= of !== 'slot'
+    sizeBytes += key.length + value.length
+  }
+  const isEmpty = isPlain && !hasNames && sizeBytes <= emptyBytesMax
+  return { slot, rows, sizeBytes: isEmpty ? 0 : sizeBytes, isPlain }
+}
+
+/**
+ * Scans the slots of this set that follow a slot, for `EmptySlots`. The caller must have confirmed
+ * its leadership. The result is empty if a slot has moved meanwhile.
+ * @param kinds a slot without rows of these kinds is empty.
+ */
+export function scanAhead(
+  parts: ScanParts,
+  after: number,
+  kinds: readonly string[],
+  done: (scanned: { slot: number; isEmpty: boolean }[]) => void
+): void {
+  const { ownership } = parts.machine
+  const { changes } = ownership
+  const { slotCount } = ownership.space(parts.rows)
+  const end = after - (after % slotCount) + slotCount
+  const owned = ownership.slotsIn(parts.rows, 'owned')
+  // The slot itself is scanned too, so that `done` runs in a later turn.
+  const slots = [after, ...owned.filter(slot => slot > after && slot < end)]
+  scanSlots(parts, slots, found => {
+    const valid = ownership.changes === changes ? found.filter(({ slot }) => slot > after) : []
+    done(valid.map(contents => ({ slot: contents.slot, isEmpty: !mayHaveRows(contents, kinds) })))
+  })
+}

@@ -1,0 +1,46 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { slotFamily } from '@ringset/core/protocol/table/slot-of.ts'
+import { batchLimits } from '@ringset/core/protocol/work/batch-sizes.ts'
+import { slotPrefix } from '@ringset/core/roles/router/state/rows/row-keys.ts'
+import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
+import type { NodeParts } from '../node-parts.ts'
+import type { NodeRoles } from '../roles.ts'
+
+/** One call measures for this time. */
+const callMs = 1_000
+
+type Size = { readonly slot: number; readonly sizeBytes: number }
+
+/** Reads small slots, and takes the sizes of large ones from the index of the database. */
+export async function measureSlots(
+  { runner, keeper, clock }: NodeParts,
+  { routers }: NodeRoles,
+  { set, slots }: RequestOf<'measureSlots'>
+): Promise<ResponseOf<'measureSlots'>> {
+  const router = routers.find(({ setId }) => setId === set)
+  if (router === undefined) {
+    throw new RingsetError('UNSUPPORTED', 'this node has no router of that set', { set })
+  }
+  const { table } = keeper.view()
+  if (table === undefined) throw new RingsetError('NO_TABLE')
+  const { role, store } = router
+  const estimate = async (slot: number): Promise<number> => {
+    // The slots of a family share the keys of their rows.
+    const family = slotFamily(slot, table)
+    const prefix = slotPrefix(family[0]!)
+    const familyBytes = await store.estimateBytes(`${prefix}/`, `${prefix}0`)
+    return Math.max(batchLimits.largeBytes, Math.round(familyBytes / family.length))
+  }
+  const sizes = new Map<number, number>()
+  for (const endMs = clock.nowMs() + callMs; clock.nowMs() < endMs; ) {
+    const left = slots.filter(slot => !sizes.has(slot))
+    const found = await new Promise<readonly Size[]>(resolve =>
+      runner.run(role, () => role.measureSlots(left, resolve))
+    )
+    if (found.length === 0) break
+    for (const { slot, sizeBytes } of found) {
+      sizes.set(slot, sizeBytes < batchLimits.largeBytes ? sizeBytes : await estimate(slot))
+    }
+  }
+  return { slots: [...sizes.keys()], sizesBytes: [...sizes.values()] }
+}

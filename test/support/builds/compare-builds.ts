@@ -1,0 +1,55 @@
+/**
+ * Compares built checkouts in alternating runs, and prints the medians as a table:
+ *
+ *     node --import tsx test/support/builds/compare-builds.ts ../ringset-2.1.0 . --only sets,idle
+ *
+ * See docs/reference/measurements.md. It needs Linux, and the ports of `npm start`.
+ */
+import { resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { scenarios } from './scenarios.ts'
+
+const { values, positionals: builds } = parseArgs({
+  allowPositionals: true,
+  options: {
+    only: { type: 'string', default: Object.keys(scenarios).join() },
+    rounds: { type: 'string', default: '3' },
+    slots: { type: 'string', default: '1024' },
+    users: { type: 'string', default: '200000' },
+    seconds: { type: 'string', default: '20' }
+  }
+})
+const settings = { slots: +values.slots, users: +values.users, seconds: +values.seconds }
+
+/** Figure → its values for each build. */
+const results = new Map<string, number[][]>()
+for (const name of values.only.split(',')) {
+  const scenario = scenarios[name]
+  if (scenario === undefined) throw new Error(`the scenarios are ${Object.keys(scenarios)}`)
+  for (let round = 0; round < Number(values.rounds); round++) {
+    for (const [at, build] of builds.entries()) {
+      const figures = await scenario(resolve(build), settings)
+      console.error(
+        build,
+        JSON.stringify(figures, (_, value) => value.toPrecision?.(3) ?? value)
+      )
+      for (const [figure, value] of Object.entries(figures)) {
+        if (!results.has(figure))
+          results.set(
+            figure,
+            Array.from(builds, () => [])
+          )
+        results.get(figure)![at]!.push(value)
+      }
+    }
+  }
+}
+
+function medianOf(all: readonly number[]): number {
+  const sorted = [...all].sort((a, b) => a - b)
+  const middle = (sorted.length - 1) / 2
+  return Number(((sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2).toPrecision(3))
+}
+
+console.log(`| | ${builds.join(' | ')} |\n|---|${'---|'.repeat(builds.length)}`)
+for (const [figure, all] of results) console.log(`| ${figure} | ${all.map(medianOf).join(' | ')} |`)
