@@ -31,9 +31,9 @@ it('no key runs again when gateways freeze, or an instance blocks', () => {
   expect(runsOf(played!).filter(({ process }) => process.startsWith('h3'))).toEqual([])
 })
 
-it('the stable version survives the crash of its instances, and ends with their drain', () => {
+it('the stable version survives a crash and a restart, and ends after a minute', () => {
   const seen: unknown[] = []
-  const verdict = play({ seed: 1, seconds: 16, world }, one => {
+  const verdict = play({ seed: 1, seconds: 76, world: { ...world, users: 2 } }, one => {
     const stable = one.handlers!.processes.slice(0, 3)
     const at = (atMs: number, change: (process: (typeof stable)[0]) => void) =>
       one.kernel.schedule(atMs, () => {
@@ -46,9 +46,10 @@ it('the stable version survives the crash of its instances, and ends with their 
       for (const role of roles.values()) (role as SimInstance).isStopping = true
     })
     at(15_000, () => {})
+    at(75_000, () => {})
   })
   expect(verdict.ok, `${verdict.check}: ${verdict.text}`).toBe(true)
-  expect(seen).toEqual(['2', '2', '2', '1'])
+  expect(seen).toEqual(['2', '2', '2', '2', '1'])
 })
 
 it('no request runs again when the connections of clients break', () => {

@@ -22,6 +22,8 @@ const repliesMax = 32
 const userRunsMax = { count: 32, shareOfFree: 1 / 4 } as const
 /** With this share of its places taken, an instance lets another one take a refused request. */
 const fullShare = 3 / 4
+/** A handler hangs if it has not returned this long after its deadline. */
+const hangMs = 10_000
 
 export interface RunPorts {
   /** The largest number of handlers that run at the same time. */
@@ -34,6 +36,7 @@ export interface RunPorts {
 }
 
 interface Running {
+  readonly uid: string
   readonly digest: string
   readonly replies: Reply[]
   readonly deadlineAtMs: number
@@ -58,6 +61,8 @@ export class HandlerRuns {
   readonly #users = new ServedUsers()
   readonly #running = new Map<string, Running>()
   readonly #runningOfUsers = new Tally()
+  /** The users with a handler that hung at the last `report`. */
+  readonly #usersOfHung = new Set<string>()
   #requests = 0
   #failures = 0
   #guests = 0
@@ -83,7 +88,11 @@ export class HandlerRuns {
     const nowMs = this.#ports.nowMs()
     this.#users.sweep(nowMs)
     if (nowMs - this.#guestAtMs > handlerLimits.keepMs + handlerLimits.timeoutMs) this.#guests = 0
-    for (const run of this.#running.values()) if (nowMs >= run.deadlineAtMs) this.#failed(run)
+    this.#usersOfHung.clear()
+    for (const run of this.#running.values()) {
+      if (nowMs >= run.deadlineAtMs) this.#failed(run)
+      if (nowMs >= run.deadlineAtMs + hangMs) this.#usersOfHung.add(run.uid)
+    }
     const counts = { requests: this.#requests, failures: this.#failures, guests: this.#guests }
     return { concurrency, running: this.running, ...counts }
   }
@@ -119,7 +128,7 @@ export class HandlerRuns {
       return undefined
     }
     const deadlineAtMs = nowMs + request.timeoutMs
-    const run = { digest, replies: [reply], deadlineAtMs, hasFailed: false }
+    const run = { uid, digest, replies: [reply], deadlineAtMs, hasFailed: false }
     this.#running.set(runId, run)
     this.#runningOfUsers.add(uid, 1)
     this.#requests++
@@ -146,7 +155,9 @@ export class HandlerRuns {
     const { concurrency } = this.#ports
     const share = (concurrency - this.running) * userRunsMax.shareOfFree
     if (this.#runningOfUsers.get(uid) < Math.min(share, userRunsMax.count)) return undefined
-    return plainResult('busy', this.running >= concurrency * fullShare ? 'full' : 'user')
+    if (this.running >= concurrency * fullShare) return plainResult('busy', 'full')
+    // Handlers that hang are a fault of the instance, which ejection and alerts must count.
+    return plainResult('busy', this.#usersOfHung.has(uid) ? 'later' : 'user')
   }
 
   #failed(run: Running): void {

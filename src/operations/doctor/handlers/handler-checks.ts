@@ -23,7 +23,8 @@ export const handlerRemedies = {
   gone: 'start its instances. If the handler is retired: ringset grey forget NAME',
   failing:
     'read the logs of its instances. If a new version fails: ringset grey undo. The gateways log `handler_user_paused` for a user who crashes instances',
-  saturated: 'start more instances, raise their `concurrency`, or find what makes them slow'
+  saturated:
+    'start more instances, raise their `concurrency`, or find what makes them slow. Restart instances whose handlers hang'
 } as const
 
 const sum = (rows: readonly HandlerFigureView[], outcomes?: readonly string[]): number =>

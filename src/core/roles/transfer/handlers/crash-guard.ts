@@ -8,13 +8,15 @@ import type { SentRequest } from './handler-instance.ts'
 const suspicionMs = 60_000
 /** The requests, the users and the instances that a gateway remembers, of each kind. */
 const entriesMax = 10_000
+/** The weight of a loss that may have another cause than the user. */
+const doubtfulWeight = 0.5
 
 interface Loss {
   readonly atMs: number
-  /** 1 if the instance ran the requests of only one user, otherwise a half. */
-  readonly weight: number
-  /** The instance has returned, so it had not crashed. */
-  isCleared: boolean
+  /** 1 if the instance ran the requests of only one user, and has not returned. */
+  weight: number
+  /** The instance had not crashed, so the loss counts against no key. */
+  hasReturned: boolean
 }
 
 type Suspect = Omit<SentRequest, 'sentAtMs'>
@@ -28,6 +30,8 @@ export class CrashGuard {
   readonly #settings: HandlerSettings
   readonly #ofRequests = new Map<string, Loss[]>()
   readonly #ofUsers = new Map<string, Loss[]>()
+  /** When the pause of each paused user ends. */
+  readonly #pausedUntilMs = new Map<string, number>()
   readonly #ofInstances = new Map<number, Loss>()
 
   constructor(env: RoleEnv, settings: HandlerSettings) {
@@ -39,23 +43,26 @@ export class CrashGuard {
   stopOf(request: Suspect): RingsetError | undefined {
     if (request.key === undefined || this.#ofRequests.size === 0) return undefined
     const losses = this.#recent(this.#ofRequests, requestIdOf(request), handlerLimits.keepMs)
-    return losses.length > this.#settings.retries ? new RingsetError('HANDLER_CRASHED') : undefined
+    const crashes = losses.filter(({ hasReturned }) => !hasReturned)
+    return crashes.length > this.#settings.retries ? new RingsetError('HANDLER_CRASHED') : undefined
   }
 
   /** RATE_LIMITED while the user may not call the handler. */
   pauseOf(request: Suspect): RingsetError | undefined {
-    if (this.#ofUsers.size === 0) return undefined
-    const losses = this.#recent(this.#ofUsers, userIdOf(request), suspicionMs)
-    const weight = losses.reduce((sum, loss) => sum + loss.weight, 0)
-    if (weight < Math.max(this.#settings.retries, 1) + 1) return undefined
-    const retryAfterMs = Math.ceil(losses[0]!.atMs + suspicionMs - this.#env.nowMs())
+    if (this.#pausedUntilMs.size === 0) return undefined
+    const id = userIdOf(request)
+    const retryAfterMs = Math.ceil((this.#pausedUntilMs.get(id) ?? 0) - this.#env.nowMs())
+    if (retryAfterMs <= 0 || this.#blameOf(request) < this.#blameMax) {
+      this.#pausedUntilMs.delete(id)
+      return undefined
+    }
     const text = 'instances of this handler were lost while they ran requests of this user'
     return new RingsetError('RATE_LIMITED', text, { retryAfterMs })
   }
 
   /**
    * An instance, or one connection to an HTTP endpoint, was lost.
-   * @param requests those that it may have begun.
+   * @param requests those that it may have begun, or has just answered.
    * @param running the number of its handlers that are known to have run, also for other gateways.
    * @param instanceId of an instance that can return.
    */
@@ -63,7 +70,11 @@ export class CrashGuard {
     if (requests.length === 0) return
     const { log } = this.#env
     const isAlone = running <= requests.length && requests.every(r => r.uid === requests[0]!.uid)
-    const loss = { atMs: this.#env.nowMs(), weight: isAlone ? 1 : 0.5, isCleared: false }
+    const loss = {
+      atMs: this.#env.nowMs(),
+      weight: isAlone ? 1 : doubtfulWeight,
+      hasReturned: false
+    }
     if (instanceId !== undefined) remember(this.#ofInstances, instanceId, loss)
     for (const request of requests) {
       const { uid, name, key, sentAtMs } = request
@@ -73,22 +84,50 @@ export class CrashGuard {
         if (this.stopOf(request)) log.warn('handler_request_stopped', { name, uid })
       }
       // The losses of one outage count once: a user must have sent a request after the last one.
-      const ofUser = this.#recent(this.#ofUsers, userIdOf(request), suspicionMs)
+      const ofUser = this.#lossesOf(request)
       if (ofUser.some(({ atMs }) => atMs >= sentAtMs)) continue
       remember(this.#ofUsers, userIdOf(request), [...ofUser, loss])
-      if (this.pauseOf(request)) log.warn('handler_user_paused', { name, uid })
     }
+    this.#pauseOne(requests)
   }
 
-  /** The same start of an instance has connected again. */
+  /** The same start of an instance has connected again. A request may still have blocked it. */
   returned(instanceId: number): void {
     const loss = this.#ofInstances.get(instanceId)
-    if (loss !== undefined) loss.isCleared = true
+    if (loss === undefined) return
+    loss.hasReturned = true
+    loss.weight = doubtfulWeight
+  }
+
+  get #blameMax(): number {
+    return Math.max(this.#settings.retries, 1) + 1
+  }
+
+  #lossesOf(request: Suspect): Loss[] {
+    return this.#recent(this.#ofUsers, userIdOf(request), suspicionMs)
+  }
+
+  #blameOf(request: Suspect): number {
+    return this.#lossesOf(request).reduce((sum, loss) => sum + loss.weight, 0)
+  }
+
+  /**
+   * A loss has one cause, so it pauses at most one user: the one with the most blame, and among
+   * equals the sender of the latest request.
+   */
+  #pauseOne(requests: readonly SentRequest[]): void {
+    const [first] = requests
+      .map(request => ({ request, blame: this.#blameOf(request) }))
+      .sort((a, b) => b.blame - a.blame || b.request.sentAtMs - a.request.sentAtMs)
+    if (first === undefined || first.blame < this.#blameMax) return
+    const { request } = first
+    remember(this.#pausedUntilMs, userIdOf(request), this.#lossesOf(request)[0]!.atMs + suspicionMs)
+    this.#env.log.warn('handler_user_paused', { name: request.name, uid: request.uid })
   }
 
   #recent(all: Map<string, Loss[]>, id: string, withinMs: number): Loss[] {
     const sinceMs = this.#env.nowMs() - withinMs
-    const losses = all.get(id)?.filter(loss => !loss.isCleared && loss.atMs > sinceMs) ?? []
+    const losses = all.get(id)?.filter(loss => loss.atMs > sinceMs) ?? []
     if (losses.length === 0) all.delete(id)
     return losses
   }

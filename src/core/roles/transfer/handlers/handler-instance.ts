@@ -13,6 +13,8 @@ const quietMs = 2_000
 const ejection = { failures: 5, users: 3, firstMs: 10_000, longestMs: 80_000 } as const
 /** Requests of one instance that are remembered after their deadlines. */
 const overdueMax = 64
+/** A handler can crash its instance soon after its answer, for example by a forgotten `await`. */
+const lateCrash = { withinMs: 250, requestsMax: 32 } as const
 
 /** From the best to the worst. An instance gets a request only if no better one has room. */
 export const instanceStates = ['up', 'full', 'ejected', 'silent'] as const
@@ -65,6 +67,7 @@ export class HandlerInstance {
   failures = 0
   /** The next offer may have left before a guest arrived. */
   #offersUntilGuest = 0
+  readonly #answered: { readonly request: SentRequest; readonly atMs: number }[] = []
   #failuresInRow = 0
   readonly #failedUsers = new Set<string>()
   #ejectedUntilMs = 0
@@ -120,6 +123,17 @@ export class HandlerInstance {
   heard(nowMs: number): void {
     this.heardAtMs = nowMs
     if (this.overdue.length > 0) this.overdue = []
+  }
+
+  answered({ uid, name, sentAtMs }: SentRequest, atMs: number): void {
+    // The request has its result, so its key is no suspect.
+    const request = { uid, name, key: undefined, sentAtMs }
+    if (this.#answered.push({ request, atMs }) > lateCrash.requestsMax) this.#answered.shift()
+  }
+
+  /** The requests that it has answered just before this time. */
+  answeredBefore(nowMs: number): SentRequest[] {
+    return this.#answered.flatMap(one => (nowMs - one.atMs < lateCrash.withinMs ? one.request : []))
   }
 
   missedDeadline(request: SentRequest): void {

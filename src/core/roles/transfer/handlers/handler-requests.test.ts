@@ -249,6 +249,46 @@ it.for([
   expect(h.take('HANDLE')).toEqual([])
 })
 
+const uidsOfSet = (h: Harness): string[] =>
+  Array.from({ length: 40 }, (_, i) => `u${i}`).filter(
+    uid => h.view.owner(h.view.slotOf(uid))?.setId === 's1'
+  )
+
+it('a user whose requests crash instances after their answers is paused, and nobody else', () => {
+  const h = new Harness()
+  const connIds = uidsOfSet(h)
+    .slice(0, 4)
+    .map(uid => h.online(uid))
+  const [culprit = 0, ...others] = connIds
+  for (let id = 1; id <= 4; id++) {
+    h.offer(id, { report })
+    for (const connId of others) h.request(connId)
+    h.take('HANDLE')
+    h.pass(20)
+    h.request(culprit)
+    asked(h, 'done')
+    h.transfer.onPeer(`client/${id}`, false)
+    h.pass(100)
+  }
+  h.offer(5, { report })
+  for (const connId of connIds) h.errors(connId)
+  for (const connId of connIds) h.request(connId)
+  expect(connIds.map(connId => h.errors(connId))).toEqual([['RATE_LIMITED'], [], [], []])
+})
+
+it('a user whose requests block an instance again and again is paused', () => {
+  const h = new Harness()
+  const connId = h.online()
+  for (let i = 0; i < 4; i++) {
+    h.offer(1, { report })
+    h.request(connId)
+    h.pass(6_000)
+  }
+  h.offer(1, { report })
+  h.request(connId)
+  expect(h.errors(connId)).toEqual([...Array(4).fill('TIMEOUT'), 'RATE_LIMITED'])
+})
+
 it('a request overflows from a full instance, and its retry finds the result', () => {
   const { h, connId } = withInstances()
   h.request(connId, { mode: 'keyed' })
@@ -270,9 +310,7 @@ it('a request overflows from a full instance, and its retry finds the result', (
 it('failures of several users eject an instance, and those of one user do not', () => {
   const h = new Harness()
   h.offer(1, { report })
-  const uids = Array.from({ length: 40 }, (_, i) => `u${i}`).filter(
-    uid => h.view.owner(h.view.slotOf(uid))?.setId === 's1'
-  )
+  const uids = uidsOfSet(h)
   const states = uids.slice(0, 3).map(uid => {
     const connId = h.online(uid)
     for (let i = 0; i < 6; i++) {

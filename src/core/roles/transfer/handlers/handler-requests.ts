@@ -371,6 +371,7 @@ export class HandlerRequests implements Ticking {
     } else {
       if (outcome === 'done' || outcome === 'refused') this.#judge(pending, true)
       else if (outcome === 'failed' || detail?.cause === 'later') this.#judge(pending, false)
+      if (outcome !== 'busy' && !isLookUp) instance.answered(pending, this.#env.nowMs())
       this.#end(pending, resultOf(payload))
     }
   }
@@ -392,12 +393,14 @@ export class HandlerRequests implements Ticking {
   }
 
   #lost(instance: HandlerInstance): void {
-    if (instance.pending + instance.overdue.length === 0) return
-    const own = [...this.#pending.values()].filter(pending => pending.instance === instance)
+    const all = instance.pending === 0 ? [] : [...this.#pending.values()]
+    const own = all.filter(pending => pending.instance === instance)
     const begun = [...instance.overdue, ...own.filter(({ isLookUp }) => !isLookUp)].filter(
       ({ sentAtMs }) => sentAtMs <= instance.heardAtMs + unreadAfterMs
     )
-    this.#guard.lost(begun, instance.report?.running ?? 0, instance.instanceId)
+    // The last answers of a drain precede the end of each instance that stops.
+    const answered = instance.isStopping ? [] : instance.answeredBefore(this.#env.nowMs())
+    this.#guard.lost([...begun, ...answered], instance.report?.running ?? 0, instance.instanceId)
     for (const pending of own) {
       if (pending.isLookUp) this.#passOn(pending, instance)
       else this.#endLost(pending)

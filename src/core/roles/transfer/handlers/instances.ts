@@ -76,7 +76,7 @@ export class Instances {
     if (known?.instanceId === offer.instanceId) {
       const isLeaving = offer.isStopping && !known.isStopping
       known.renew(offer, nowMs)
-      if (isLeaving) this.#changed(known)
+      if (isLeaving) this.#changed()
       return known
     }
     // A client whose start has failed can begin again on the same link.
@@ -92,7 +92,7 @@ export class Instances {
     const admission = { endpoint, key, tenant: key?.tenant ?? tenant, nowMs }
     const instance = new HandlerInstance(offer, admission)
     this.#byEndpoint.set(endpoint, instance)
-    this.#changed(instance)
+    this.#changed()
     this.#ports.onAdmitted(instance)
     if (earlier !== undefined) this.remove(earlier.endpoint)
     return instance
@@ -185,8 +185,7 @@ export class Instances {
     strangers.set(instance, instance.guestEpoch)
   }
 
-  #changed(instance?: HandlerInstance): void {
-    if (instance?.isStopping) this.stable.stopping(instance)
+  #changed(): void {
     this.#isIndexed = false
     this.#checkAtMs = 0
   }

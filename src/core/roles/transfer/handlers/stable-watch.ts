@@ -9,7 +9,7 @@ import { poolIdOf, validStableVersion } from '#protocol/table/table-rules.ts'
 import type { HandlerInstance } from './handler-instance.ts'
 import type { Pool } from './pool.ts'
 
-/** A stable version whose instances were lost has this time to return. */
+/** A stable version has this time to return, so that a restart does not replace it. */
 const returnMs = 60_000
 
 /** Numbers in a version are compared by their values: 1.9 precedes 1.10. */
@@ -25,8 +25,6 @@ export class StableWatch {
   #stored = new Map<string, StableVersion>()
   /** The stored versions of which no instance serves here, and since when. */
   #absences = new Map<string, { readonly version: string; readonly sinceMs: number }>()
-  /** The stored versions whose last instance has begun to drain. */
-  readonly #drained = new Map<string, string>()
 
   constructor(env: RoleEnv) {
     this.#env = env
@@ -40,14 +38,6 @@ export class StableWatch {
   onTable(): void {
     const entries = this.#env.table().table?.stableVersions ?? []
     this.#stored = new Map(entries.map(entry => [poolIdOf(entry), entry]))
-  }
-
-  /** The instance has begun to drain. */
-  stopping({ tenant, names, version }: HandlerInstance): void {
-    for (const name of names) {
-      const id = poolIdOf({ tenant, name })
-      if (this.#stored.get(id)?.version === version) this.#drained.set(id, version)
-    }
   }
 
   /**
@@ -73,7 +63,7 @@ export class StableWatch {
     const absence = this.#absences.get(id)
     if (absence === undefined || absence.version !== change.from) return false
     if (pools.get(id)?.members.version === change.from) return false
-    return this.#drained.get(id) === change.from || this.#env.nowMs() - absence.sinceMs >= returnMs
+    return this.#env.nowMs() - absence.sinceMs >= returnMs
   }
 
   /** Notes which stored versions do not run, and reports the changes that the table needs. */
@@ -105,9 +95,6 @@ export class StableWatch {
       if (pools.get(id)?.members.version === version) continue
       const known = before.get(id)
       this.#absences.set(id, known?.version === version ? known : { version, sinceMs: nowMs })
-    }
-    for (const [id, version] of this.#drained) {
-      if (this.#absences.get(id)?.version !== version) this.#drained.delete(id)
     }
   }
 
