@@ -27,9 +27,18 @@ export function proxyFor(url: URL, env = process.env): URL | undefined {
     .split(/[\s,]+/)
   if (exceptions.some(entry => entry !== '' && covers(entry, url))) return undefined
   const address = given.includes('://') ? given : `http://${given}`
-  if (/^https?:/.test(address) && URL.canParse(address)) return new URL(address)
+  if (/^https?:/.test(address) && isDecodable(address)) return new URL(address)
   // The value may contain a password.
-  throw new Error(`${name} is not an http or https URL`)
+  throw new Error(`${name} is not an http or https URL. Percent-encode its password`)
+}
+
+function isDecodable(address: string): boolean {
+  try {
+    userOf(new URL(address))
+    return true
+  } catch {
+    return false
+  }
 }
 
 /**

@@ -120,7 +120,6 @@ export class PollingLinks {
           if (stream.writableLength > linkBacklogBytes) stream.destroy()
           else write(stream, id, status, body)
         },
-        abort: () => reply.send(pollingStatuses.unreachable),
         hold: () => replies.get(id) === reply && write(stream, id, linkCodes.held)
       }
       replies.set(id, reply)

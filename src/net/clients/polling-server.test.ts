@@ -95,6 +95,19 @@ describe('a gateway with clients by long polling', () => {
     expect((await call('send', 10_000, bye)).status).toBe(400)
   })
 
+  // A load balancer takes a socket that closes without a response for a failure of the gateway.
+  it('answers an upload that its repetition has replaced', async () => {
+    const { ports, open, kinds } = await start()
+    const { bodyOf, call } = await open()
+    const body = bodyOf('send', 0, connect, bye)
+    const socket = connectTo(ports.ws, '127.0.0.1')
+    socket.write(`POST / HTTP/1.1\r\nhost: a\r\ncontent-length: ${body.length}\r\n\r\n`)
+    socket.write(body.subarray(0, -1))
+    await until('the first part', () => kinds().includes('CONNECT'))
+    await call('send', 0, connect, bye)
+    expect(await text(socket)).toMatch('HTTP/1.1 502')
+  })
+
   it('repeats a response until its bytes are confirmed', async () => {
     const { signIn, listener } = await start()
     const { call, connId } = await signIn()

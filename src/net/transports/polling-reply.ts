@@ -5,10 +5,8 @@ import { pollingContentType, pollingHeader } from './polling-protocol.ts'
 export interface PollingReply {
   /** Called if the client or a proxy gives the request up before its response. */
   onAborted: (() => void) | undefined
-  /** Has no effect after the first response, or after `abort`. */
+  /** Has no effect after the first response. */
   send(status: number, body?: Buffer): void
-  /** Ends the request without a response of the protocol. */
-  abort(): void
 }
 
 /** Answers a request that has arrived at this gateway. */
@@ -47,11 +45,5 @@ export class HttpReply implements PollingReply {
     ]
     if (status >= 400) headers.push('Connection', 'close')
     this.#response.writeHead(status, headers).end(body)
-  }
-
-  abort(): void {
-    if (this.#isOver) return
-    this.#isOver = true
-    this.#response.destroy()
   }
 }

@@ -117,7 +117,7 @@ export class PollingTransport implements Transport {
       reply.send(pollingStatuses.invalid)
       return
     }
-    this.#abortUpload()
+    this.#abortUpload(pollingStatuses.unreachable)
     const upload = { body, reply, offset }
     this.#upload = upload
     this.#ports.charge(requestCostBytes)
@@ -175,7 +175,7 @@ export class PollingTransport implements Transport {
     clearTimeout(this.#timer)
     this.#poll?.reply.send(pollingStatuses.ended)
     this.#poll = undefined
-    this.#abortUpload()
+    this.#abortUpload(pollingStatuses.ended)
     this.#unconfirmed.length = 0
     this.#ports.onClosed()
     // As with a socket, the owner is not called from its own call.
@@ -213,9 +213,10 @@ export class PollingTransport implements Transport {
     if (fresh.length > 0) this.owner.received(fresh)
   }
 
-  #abortUpload(): void {
-    this.#upload?.reply.abort()
-    this.#upload?.body.destroy()
+  /** Without a response, a load balancer would count the request as a failure of this gateway. */
+  #abortUpload(status: number): void {
+    this.#upload?.reply.send(status)
+    this.#upload?.body.off('readable', this.#read).resume()
     this.#upload = undefined
   }
 

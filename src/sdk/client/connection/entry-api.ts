@@ -237,5 +237,10 @@ function refusal(url: string, status: number, answer: unknown): RingsetError {
     return new RingsetError(code as ErrorCode, String(message ?? ''), facts)
   }
   const proxyCode = proxyCodes[status] ?? 'NO_ENTRY_POINT'
-  return new RingsetError(proxyCode, `a proxy at ${url} answered with status ${status}`, facts)
+  const hint = status === 407 ? ': it needs another user name or password' : ''
+  return new RingsetError(
+    proxyCode,
+    `a proxy at ${url} answered with status ${status}${hint}`,
+    facts
+  )
 }

@@ -175,7 +175,7 @@ describe('a client', () => {
     expect(packets).toMatchObject([{ kind: 'CONNECT' }])
   })
 
-  it('reports the error of the WebSocket if a sign-in page answers its requests', async () => {
+  it('reports the errors of both transports if a sign-in page answers its requests', async () => {
     const page: Send = async () => ({
       status: 200,
       contentType: 'text/html',
@@ -183,7 +183,8 @@ describe('a client', () => {
     })
     const { proxy, dial } = await start({}, page)
     proxy.upgrades = 'refuse'
-    expect((await dial()).error).toMatchObject({ code: 'UNREACHABLE', message: 'no upgrade' })
+    const message = expect.stringMatching(/^no upgrade; by long polling: .* status 200/)
+    expect((await dial()).error).toMatchObject({ code: 'UNREACHABLE', message })
   })
 
   it('follows its option', async () => {

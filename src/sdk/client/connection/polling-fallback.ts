@@ -75,7 +75,7 @@ export class PollingFallback {
     this.#pauseMs = times.firstPauseMs
   }
 
-  /** See `Network.dial`. Reports the error of the WebSocket if both transports fail. */
+  /** See `Network.dial`. Reports both errors if both transports fail. */
   readonly dial = (routes: readonly Route[], events: DialEvents): void => {
     const polled = routes.filter(route => typeof route === 'string' && isWebSocket(route))
     const untried = polled.length > 0 ? this.#order() : [this.#sockets]
@@ -106,7 +106,7 @@ export class PollingFallback {
           if (errors.size < count) tryNext()
           else {
             this.#onOutage()
-            events.onClose(errors.get(this.#sockets) ?? error ?? new RingsetError('UNREACHABLE'))
+            events.onClose(errorOfBoth(errors.get(this.#sockets), errors.get(this.#polling)))
           }
         }
       }
@@ -235,6 +235,15 @@ export class PollingFallback {
       endProbe()
     }
   }
+}
+
+/** Where a proxy forbids WebSocket, only the error of polling shows the fault. */
+function errorOfBoth(ofSockets?: RingsetError, ofPolling?: RingsetError): RingsetError {
+  if (ofSockets === undefined || ofPolling === undefined) {
+    return ofSockets ?? ofPolling ?? new RingsetError('UNREACHABLE')
+  }
+  const text = `${ofSockets.message}; by long polling: ${ofPolling.message}`
+  return new RingsetError(ofSockets.code, text, ofSockets.facts, ofSockets.cause)
 }
 
 /** Whether the gateway tells with this packet why the connection is going to end. */
