@@ -185,7 +185,11 @@ Future<void> signIns(Directory _) async {
   final second = await online('gus', deviceClass: 'mobile');
   same((await first.reaches(ClientState.stopped)).error?.code.name, 'DEVICE_REPLACED');
   await second.close();
-  first.resume();
+  first
+    ..pause()
+    ..resume();
+  same(first.status.value.state.name, 'stopped');
+  first.resume(takeOver: true);
   await first.reaches(ClientState.online);
 
   // A copy of the store has the same sign-in, so its sign-out revokes that of the first.
@@ -200,7 +204,18 @@ Future<void> signIns(Directory _) async {
   }
   await first.signIn(user: 'gus');
   await first.conversations.until((list) => list.firstOrNull?.latest?.text == 'a note');
+
+  final chat = first.to('gus');
+  await chat.hasText('a note');
+  await first.signOut();
+  same(chat.texts, <String>[]);
+  final cancelled = fails(first.signIn(user: 'gus'), ErrorCode.cancelled);
+  await (first.signOut(), cancelled).wait;
+  same(first.isSignedIn, false);
+  await first.signIn(user: 'gus');
+  await fails(chat.recall(1), ErrorCode.clientClosed);
   await closeAll([first, other]);
+  await fails(first.signIn(user: 'gus'), ErrorCode.clientClosed);
 }
 
 void main() => runTests({

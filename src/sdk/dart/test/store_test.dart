@@ -113,6 +113,7 @@ void main() => runTests({
   'both stores keep their contract': (folder) async {
     await checkContract(MemoryStore());
     await checkContract(await sqliteIn(folder));
+    if (!Platform.isWindows) same(File('${folder.path}/a.db').statSync().modeString(), 'rw-------');
   },
   'a failed transaction of SQLite changes nothing': (folder) async {
     final sqlite = await FfiSqlite.open('${folder.path}/a.db');

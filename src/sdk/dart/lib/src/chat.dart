@@ -117,7 +117,7 @@ abstract interface class Chat {
   /// Pins, archives, mutes, blocks or clears the conversation on all devices. It needs a network.
   Future<void> updateSettings(ConversationSettings settings);
 
-  /// Ends [snapshots]. The outbox continues.
+  /// Ends [snapshots]. The outbox continues. Later calls throw CLIENT_CLOSED.
   void close();
 }
 
@@ -148,7 +148,7 @@ abstract interface class ChatHost {
 /// The side of a [Chat] that the client drives.
 final class OpenChat implements Chat {
   /// Begins to read the stored messages.
-  OpenChat(this._host, this.session, this.thread) : files = Files(_host.calls, session) {
+  OpenChat(this._host, this.session, this.thread) {
     _change(() async {
       final history = await _replica.history(session);
       history
@@ -178,14 +178,21 @@ final class OpenChat implements Chat {
   final int? thread;
 
   @override
-  final Files files;
+  Files get files {
+    _checkOpen();
+    return Files(_host.calls, session);
+  }
 
   @override
   final LiveValue<ChatSnapshot> snapshots = LiveValue(const ChatSnapshot());
 
   Replica get _replica => _host.replica;
 
-  Api get _api => Api(_host.calls.api);
+  /// A closed chat must not act for the next user of the client.
+  Api get _api {
+    _checkOpen();
+    return Api(_host.calls.api);
+  }
 
   /// The other user of a conversation of two.
   String? get peer => peerOf(_replica.device.uid, session);
@@ -227,7 +234,7 @@ final class OpenChat implements Chat {
   }
 
   @override
-  Future<void> edit(Message message, String text) {
+  Future<void> edit(Message message, String text) async {
     final content = message.content?.toJson();
     if (content == null)
       return _api.editMessage(session: session, msgid: message.msgid, text: text);
@@ -237,15 +244,15 @@ final class OpenChat implements Chat {
   }
 
   @override
-  Future<void> recall(int msgid) => _api.recallMessage(session: session, msgid: msgid);
+  Future<void> recall(int msgid) async => _api.recallMessage(session: session, msgid: msgid);
 
   @override
-  Future<void> react(int msgid, String emoji, {bool remove = false}) => (remove
+  Future<void> react(int msgid, String emoji, {bool remove = false}) async => (remove
       ? _api.removeReaction
       : _api.addReaction)(session: session, msgid: msgid, emoji: emoji);
 
   @override
-  Future<void> updateSettings(ConversationSettings settings) =>
+  Future<void> updateSettings(ConversationSettings settings) async =>
       _api.updateConversation(session: session, settings: settings);
 
   @override

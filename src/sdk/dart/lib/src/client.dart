@@ -94,7 +94,7 @@ abstract interface class RingsetClient {
   /// [RingsetException.ticket] of SECOND_FACTOR_REQUIRED. Throws SECOND_FACTOR_REFUSED.
   Future<void> signInWithCode(String ticket, String code);
 
-  /// Signs in with a renewal secret, such as that of OpenID Connect or an invitation.
+  /// Signs in with a renewal secret, such as that of OpenID Connect.
   Future<void> signInWithRenewal(String renewal);
 
   /// Deletes all data of the user from the store, also unsent messages, and closes the chats.
@@ -131,7 +131,9 @@ abstract interface class RingsetClient {
   void pause();
 
   /// Connects at once: after [pause], after a change of the network, or in the state `stopped`.
-  void resume();
+  ///
+  /// After DEVICE_REPLACED it needs [takeOver], which stops the other device.
+  void resume({bool takeOver = false});
 
   /// Ends all streams, and closes the store. The outbox continues with the next client.
   Future<void> close();

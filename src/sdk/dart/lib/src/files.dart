@@ -86,7 +86,8 @@ final class Files {
   }
 
   /// Writes the file or thumbnail with this [id] to [target], which appears only when it is
-  /// complete. Never use the name of an attachment as a path: its sender has chosen it.
+  /// complete. Never use the name of an attachment as a path: its sender has chosen it. Throws
+  /// STORE_FAILED if the file cannot be written.
   Future<void> download(
     String id,
     File target, {
@@ -94,7 +95,9 @@ final class Files {
     Future<void>? cancel,
   }) async {
     final cancellation = _cancellationOf(cancel);
-    final partial = await File('${target.path}.${randomName()}.part').create();
+    final partial = await File(
+      '${target.path}.${randomName()}.part',
+    ).create().catchError(_diskFailed);
     try {
       await _calls.retried(time: _retryTime, () async {
         final uri = await address(id);
@@ -112,7 +115,7 @@ final class Files {
           await written.whenComplete(output.close);
         }
       });
-      await partial.rename(target.path);
+      await partial.rename(target.path).catchError(_diskFailed);
     } catch (_) {
       await partial.delete();
       rethrow;

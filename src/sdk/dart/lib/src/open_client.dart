@@ -54,6 +54,9 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
   String _poller = randomName();
   Timer? _interestsTimer;
   bool _isPaused = false;
+
+  /// Rises with each sign-in and sign-out, so that only the latest one takes effect.
+  int _signInCalls = 0;
   Future<void>? _closing;
 
   @override
@@ -115,7 +118,13 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
 
   Future<void> _begin(Future<(String, SignIn)> Function() exchange) async {
     if (_tokens != null) throw invalidArgument('a client with `tokens` has no sign-in');
+    _checkOpen();
+    final call = ++_signInCalls;
     final (user, signIn) = await exchange();
+    if (call != _signInCalls) {
+      calls.account.logOut(signIn).ignore();
+      throw const RingsetException(ErrorCode.cancelled, 'a later call has replaced this sign-in');
+    }
     final earlier = replica.device.signIn;
     _stop(ClientState.connecting);
     if (user != uid) _closeChats();
@@ -133,10 +142,16 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
 
   @override
   Future<bool> signOut() async {
-    final signIn = replica.device.signIn;
+    _signInCalls++;
     _stop(ClientState.signedOut);
     _closeChats();
-    await replica.change(() => replica.claim(''));
+    // An earlier transaction may still be storing a sign-in.
+    final signIn = await replica.change(() async {
+      final signIn = replica.device.signIn;
+      await replica.claim('');
+      return signIn;
+    });
+    if (!isSignedIn) _stop(ClientState.signedOut);
     if (signIn == null) return true;
     return calls
         .retried(() => calls.account.logOut(signIn))
@@ -145,8 +160,7 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
 
   @override
   Chat chat(ConversationId id, {int? thread}) {
-    if (_closing != null)
-      throw const RingsetException(ErrorCode.clientClosed, 'the client is closed');
+    _checkOpen();
     if (uid.isEmpty) throw notSignedIn;
     final chat = OpenChat(this, sessionOf(uid, id), thread);
     _chats.add(chat);
@@ -197,8 +211,9 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
   }
 
   @override
-  void resume() {
+  void resume({bool takeOver = false}) {
     _isPaused = false;
+    if (status.value.error?.code == ErrorCode.deviceReplaced && !takeOver) return;
     // The server refuses the name of a poller that another one has replaced.
     if (status.value.state == ClientState.stopped) _poller = randomName();
     _start();
@@ -217,6 +232,11 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
       live.close();
     }
     unawaited(_events.close());
+  }
+
+  void _checkOpen() {
+    if (_closing == null) return;
+    throw const RingsetException(ErrorCode.clientClosed, 'the client is closed');
   }
 
   void _start() {
@@ -313,8 +333,10 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     _onInterests();
   }
 
+  /// A screen that is still shown must not keep the texts of this user.
   void _closeChats() {
     for (final chat in _chats.toList()) {
+      chat.snapshots.value = const ChatSnapshot(hasOlder: false, isLoading: false);
       chat.close();
     }
   }

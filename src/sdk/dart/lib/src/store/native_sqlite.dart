@@ -1,5 +1,6 @@
 import 'dart:convert';
 import 'dart:ffi';
+import 'dart:io';
 
 import '../exception.dart';
 import '../generated/error_code.dart';
@@ -61,12 +62,21 @@ final class _Library {
       _library.lookupFunction<Int Function(_Handle), int Function(_Handle)>(name);
 }
 
+/// 0600.
+const _ownerOnlyMode = 0x180;
+
+final _chmod = DynamicLibrary.process()
+    .lookupFunction<Int Function(_Text, UnsignedInt), int Function(_Text, int)>('chmod');
+
 /// A blocking connection to SQLite, whose values are all texts.
 final class NativeSqlite implements Finalizable {
   /// Opens or creates a database.
   NativeSqlite(String library, String path) : _c = _Library(DynamicLibrary.open(library)) {
     final (text, _) = _copy(path);
+    final isNew = !File(path).existsSync();
     final (code, handle) = _receive((output) => _c.open(text, output, _readWriteCreate, nullptr));
+    // The file will have a secret. SQLite gives its journals the same mode.
+    if (isNew && code == _ok && !Platform.isWindows) _chmod(text, _ownerOnlyMode);
     _c.free(text.cast());
     _database = handle;
     // A hot restart of Flutter ends the isolate without `close`. The lock must not outlive it.
