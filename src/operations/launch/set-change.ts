@@ -107,17 +107,24 @@ export async function bringSet(
 ): Promise<CarriedSlots> {
   const { local, control } = target
   const { signal, onWait } = work
-  if (local !== undefined) {
+  const isStarted = local !== undefined
+  if (isStarted) {
     if (isChosen) chooseSetId(dataFolder(local.dataDirectory), id)
     if (layout !== undefined) await placeSet(local, layout)
     onWait?.(`starting the nodes of ${id}`)
     await startSet(local, id)
   }
-  await enlistSet(control, target.config(), id, { signal, onWait, operator })
+  await enlistSet(control, target.config(), id, { signal, onWait, operator, isStarted })
   const carried = movesSlots ? await operator.fill(id, work) : { moved: 0, total: 0, aborted: [] }
   const isComplete = carried.moved === carried.total && !signal?.aborted
   if (isComplete && local !== undefined) forgetSetId(dataFolder(local.dataDirectory), id)
   return carried
+}
+
+interface EnlistOptions extends ServeOptions {
+  readonly operator: Pick<SetOperator, 'table' | 'add'>
+  /** The caller has seen all nodes of the set run. */
+  readonly isStarted?: boolean
 }
 
 /**
@@ -128,9 +135,9 @@ export async function enlistSet(
   control: ClusterControl,
   config: ClusterConfig,
   setId: string,
-  { operator, ...serve }: ServeOptions & { readonly operator: Pick<SetOperator, 'table' | 'add'> }
+  { operator, isStarted, ...serve }: EnlistOptions
 ): Promise<void> {
-  await waitServing(control, config, setId, { ...serve, listed: false })
+  if (!isStarted) await waitServing(control, config, setId, { ...serve, listed: false })
   const listed = (await operator.table()).sets.find(({ id }) => id === setId)
   if (listed?.state !== 'active') await operator.add(newSetOf(config, setId))
   await waitServing(control, config, setId, { ...serve, listed: true })

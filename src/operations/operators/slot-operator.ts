@@ -172,7 +172,6 @@ export class SlotOperator {
   async #measure(plan: readonly PlannedMove[]) {
     if (plan.length === 0) return { moves: [], hasBatches: false }
     const { table, status } = await this.#arbiters.look()
-    this.#arbiters.useLeaderOf(status)
     const moves = await withSizes(plan, status, id => this.#cluster.node(id))
     return { moves, hasBatches: hasLevel(table, featureLevels.batches) }
   }

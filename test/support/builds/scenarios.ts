@@ -29,7 +29,7 @@ async function withCluster(
   }
 }
 
-/** The costs of a command. Its CPU time is that of the first nodes, without the idle rest. */
+/** The costs of a command. Its CPU time is all that the first nodes use meanwhile. */
 async function costsOf(cluster: BuiltCluster, name: string, words = name): Promise<Figures> {
   const epoch = await cluster.epoch()
   const { cpuMs } = cluster.usage()
@@ -42,6 +42,9 @@ async function costsOf(cluster: BuiltCluster, name: string, words = name): Promi
   }
 }
 
+/** The pause before a command, in which the cluster ends its start or deletes moved slots. */
+const restMs = 4_000
+
 /** Runs commands on the cluster of the README's tour, which has one message. */
 const commands =
   (all: Record<string, string>): Scenario =>
@@ -50,6 +53,7 @@ const commands =
       await cluster.run('send --as acme-ann --to bob hello')
       const figures: Figures = {}
       for (const [name, words] of Object.entries(all)) {
+        await sleep(restMs)
         Object.assign(figures, await costsOf(cluster, name, words))
       }
       return figures

@@ -22,11 +22,13 @@ export function runsOf(owners: readonly string[], slotEpochs: readonly number[])
 
 /** The parts of the runs with the slots from `from` up to, but without, `to`. */
 export function runsWithin(runs: readonly SlotRun[], from: number, to: number): SlotRun[] {
-  return runs.flatMap(run => {
+  const within: SlotRun[] = []
+  for (const run of runs) {
     const first = Math.max(run.first, from)
     const count = Math.min(run.first + run.count, to) - first
-    return count > 0 ? { ...run, first, count } : []
-  })
+    if (count > 0) within.push(count === run.count ? run : { ...run, first, count })
+  }
+  return within
 }
 
 /** The runs with further slots after their last one. `first` of the further runs is ignored. */
@@ -36,7 +38,10 @@ export function appendRuns(runs: readonly SlotRun[], further: readonly SlotRun[]
     const last = all.at(-1)
     if (last?.setId === run.setId && last.slotEpoch === run.slotEpoch) {
       all[all.length - 1] = { ...last, count: last.count + run.count }
-    } else all.push({ ...run, first: last === undefined ? 0 : last.first + last.count })
+    } else {
+      const { count, setId, slotEpoch } = run
+      all.push({ first: last === undefined ? 0 : last.first + last.count, count, setId, slotEpoch })
+    }
   }
   return all
 }

@@ -29,6 +29,8 @@ export const pollMs = 200
 /** Time that a change waits for responding nodes. */
 const spreadMs = 3_000
 const spreadPollMs = 50
+/** For this time after a status of all nodes, the node with the newest table speaks for them. */
+const recentLookMs = 5_000
 /**
  * Errors after which a request is repeated. Repeating a change that already took effect is
  * harmless.
@@ -49,8 +51,9 @@ export class ArbiterCalls<N> {
   readonly #cluster: TableCluster<N>
   readonly #plainTimeoutMs: number
   readonly #over: AbortSignal | undefined
-  /** The leader at the last request. */
+  /** The leader at the last request or status. */
   #leader: string | undefined
+  #lookedAtMs = Number.NEGATIVE_INFINITY
 
   /**
    * @param timeoutMs for finding a leader and a responding node.
@@ -64,11 +67,6 @@ export class ArbiterCalls<N> {
 
   get #timeoutMs(): number {
     return this.#plainTimeoutMs * (this.#cluster.slowdown?.() ?? 1)
-  }
-
-  /** The next request goes to the leader in this status, and needs no further sample. */
-  useLeaderOf({ arbiter }: ClusterStatus): void {
-    this.#leader = arbiter.leader ?? undefined
   }
 
   /** Throws the errors of the arbiters. */
@@ -97,7 +95,9 @@ export class ArbiterCalls<N> {
    * @param epoch minimum epoch. Throws UNREACHABLE, NO_TABLE.
    */
   async table(epoch = 1): Promise<RoutingTable> {
-    return (await this.look(epoch)).table
+    const isRecent = performance.now() - this.#lookedAtMs < recentLookMs
+    const table = isRecent ? await this.tableOfNewest(epoch, epoch - 1, spreadPollMs) : undefined
+    return table ?? (await this.look(epoch)).table
   }
 
   /**
@@ -129,7 +129,10 @@ export class ArbiterCalls<N> {
       const { nodes, table } = sample
       const silent = nodes.every(({ status }) => status === undefined)
       if (!silent && table !== undefined && table.epoch >= epoch) {
-        return { table, status: clusterStatus(sample) }
+        const status = clusterStatus(sample)
+        this.#lookedAtMs = performance.now()
+        this.#leader = status.arbiter.leader ?? undefined
+        return { table, status }
       }
       if (isLast) {
         if (!silent) throw new RingsetError('NO_TABLE', `no node has the table of epoch ${epoch}`)

@@ -305,7 +305,12 @@ export class Ownership implements RowCache {
 
   slotsIn(rows: RowReader, state: SlotState): number[] {
     if (!this.#loaded) this.#load(rows)
-    return [...this.#states.keys()].filter(slot => this.#states[slot] === stateNumbers[state])
+    const wanted = stateNumbers[state]
+    const found: number[] = []
+    for (let slot = 0; slot < this.#states.length; slot++) {
+      if (this.#states[slot] === wanted) found.push(slot)
+    }
+    return found
   }
 
   /**
