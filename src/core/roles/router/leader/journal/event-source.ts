@@ -5,6 +5,7 @@ import type { EndpointId } from '#protocol/endpoint.ts'
 import { eventLimits, type SinkProgress } from '#protocol/packets/event-kinds.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { isDrainedService } from '#protocol/table/zones.ts'
+import { mayHaveRows, scanSlots } from '../../moves/batches/slot-scan.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { timelineRows } from '../../state/sessions/timelines.ts'
@@ -210,7 +211,7 @@ export class EventSource {
     }
     // Each slot waits at the end for its next turn, so that a busy one cannot delay the others.
     for (const { slot } of progress) if (due.delete(slot)) due.add(slot)
-    const untilMs = parts.env.runningMs() + scanMs
+    let untilMs = 0
     const scanNext = (): void => {
       const at = scans.shift()
       const hasRoom = !page.isFull && progress.length < eventLimits.pageEvents
@@ -227,7 +228,25 @@ export class EventSource {
         scanNext()
       })
     }
-    scanNext()
+    this.#findEmpty(scans, empty => {
+      untilMs = parts.env.runningMs() + scanMs
+      for (const at of empty.slice(0, Math.max(eventLimits.pageEvents - progress.length, 0))) {
+        progress.push({ ...at, scanAfter: undefined })
+        scans.splice(scans.indexOf(at), 1)
+      }
+      scanNext()
+    })
+  }
+
+  /** A split adds many slots without messages. One scan finds them, instead of three reads each. */
+  #findEmpty(scans: readonly Scan[], done: (empty: Scan[]) => void): void {
+    const fresh = new Map(scans.filter(at => at.scanAfter === '').map(at => [at.slot, at]))
+    if (fresh.size < 2) done([])
+    else {
+      scanSlots(this.#ports.parts, [...fresh.keys()], found => {
+        done(found.filter(one => !mayHaveRows(one, scannedKinds)).map(one => fresh.get(one.slot)!))
+      })
+    }
   }
 
   /** Adds the next stored rows of a slot. Its events follow after the last one. */
