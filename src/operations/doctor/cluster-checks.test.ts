@@ -150,7 +150,8 @@ describe('the checks of a cluster', () => {
         state: 'draining',
         connections: 0,
         relays: [],
-        handlers: []
+        handlers: [],
+        handlerFigures: []
       },
       {
         id: 't2',
@@ -159,7 +160,8 @@ describe('the checks of a cluster', () => {
         state: 'up',
         connections: 0,
         relays: [],
-        handlers: []
+        handlers: [],
+        handlerFigures: []
       }
     ] as unknown as NodeStatus['transfers']
     expect(wrong({ say: onNode(2, { transfers }) })).toMatchObject([

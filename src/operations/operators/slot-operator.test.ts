@@ -38,6 +38,7 @@ class FakeCluster implements SlotCluster {
   async tableOfNewest(epoch: number, waitMs: number) {
     this.looks.push([epoch, waitMs])
     this.onLook()
+    if (this.silent) return undefined
     if (this.behind) return { ...this.#table(), epoch: 1 }
     this.#goOn()
     return this.#table()
@@ -320,7 +321,8 @@ describe('moving slots from outside', () => {
     const cluster = new FakeCluster()
     const operator = new SlotOperator(cluster)
     await cluster.node('n1').calls.moveSlots({ slots: [1, 2, 3, 4], to: 's2' })
-    // The read before the call ends the move of slot 1, the read at the leader that of slot 2.
+    // The read before the call ends the move of slot 1, the search for the leader that of slot 2.
+    cluster.refusals.push(new RingsetError('NOT_LEADER'))
     expect(await operator.abort()).toEqual({ aborted: [3, 4], moved: [2] })
     expect(await operator.abort([3])).toEqual({ aborted: [], moved: [] })
   })

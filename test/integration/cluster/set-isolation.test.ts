@@ -297,6 +297,8 @@ describe.each(outages)('while %s is down, users of %s', (down, up) => {
     const { events } = await call(bob, 'sync', { ...device, since, waitSeconds: 50 })
     expect(events).toMatchObject([{ msgid }])
     expect(await call(bob, 'mark-read', { to: ann, msgid })).toMatchObject({ unread: 0 })
+    await call(bob, 'update-conversation', { to: ann, settings: { pinned: true } })
+    await call(bob, 'send-typing', { to: ann, typing: true })
     const headers = { authorization: `Bearer ${test.token(bob)}` }
     const stream = await fetch(`${apiOrigin}/v1/events?device=phone`, { headers })
     await stream.body!.cancel()

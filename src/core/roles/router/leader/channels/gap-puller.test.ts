@@ -198,14 +198,17 @@ describe('copies to bring up to date with their home set', () => {
     page.string(session)
     let state: SlotState = 'owned'
     const ownership = {
+      changes: 0,
       routeEpoch: () => 0,
       unsettled: () => [1],
       state: () => state,
       move: () => 1,
       slotEpoch: () => 1,
-      count: () => 0
+      count: () => 0,
+      newestSpace: () => table.table
     }
-    Object.assign(stage.parts.machine, { ownership })
+    const catalog = { slotRows: (name: string) => ({ kind: { name } }) }
+    Object.assign(stage.parts.machine, { ownership, catalog })
     Object.assign(stage.parts, {
       readRows: (_: unknown, found: (read: unknown) => void) =>
         found({ rows: [['0001/user-page/0/a', Buffer.from([1, ...page.copy()])]], more: false })
@@ -213,8 +216,11 @@ describe('copies to bring up to date with their home set', () => {
     const { parts, routes, proposals } = stage
     const ports = { parts, routes, proposals }
     const mover = new SlotMover(ports as unknown as ArrivalPorts & never, stage.puller, () => [])
+    // The first tick scans the slot, and the second one requests its copies.
+    mover.tick()
     mover.tick()
     state = 'imported'
+    ownership.changes++
     mover.tick()
     expect(stage.tick()).toEqual([])
   })

@@ -410,6 +410,9 @@ extension type const ErrorCode(String name) {
   /// The connection to the handler was lost, and the result of the request is unknown.
   static const handlerLost = ErrorCode('HANDLER_LOST');
 
+  /// Instances were lost repeatedly while they ran this request, so it is not retried.
+  static const handlerCrashed = ErrorCode('HANDLER_CRASHED');
+
   /// One side of a connection does not accept the certificate of the other.
   static const unauthenticated = ErrorCode('UNAUTHENTICATED');
 
