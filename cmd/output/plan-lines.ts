@@ -27,7 +27,7 @@ export function planLines(plan: readonly PlannedMove[]): string[] {
   if (plan.some(({ sizeBytes }) => sizeBytes === undefined)) return lines
   return [
     ...lines,
-    `these slots hold about ${bytesText(bytesOf(plan))}; moving them takes roughly ${timeText(usualMs(plan))}`
+    `these slots hold about ${bytesText(bytesOf(plan))}, without copies of other slots' conversations; moving them takes roughly ${timeText(usualMs(plan))}`
   ]
 }
 

@@ -127,6 +127,8 @@ async function runAbort(slots: number[] | undefined, options: ClusterOptions): P
   const report = await withControl(options, control => new SlotOperator(control).abort(slots))
   if (options.json) printJson(report)
   else for (const line of abortLines(report)) print(line)
+  if (!options.json && report.aborted.length > 0)
+    note('a running `set add` or `set remove` begins these moves again: stop it with Ctrl-C')
 }
 
 function abortLines({ aborted, moved }: AbortReport): string[] {

@@ -17,6 +17,8 @@ export interface PlannedMove {
 
 /** The speed that a plan assumes. The progress line corrects it by the speed so far. */
 const usual = { batchMs: 100, bytesPerMs: 300 }
+/** An estimate takes this share of the remaining work as done at the usual speed. */
+const assumedShare = 0.1
 
 /** The sum of the known sizes. */
 export function bytesOf(moves: readonly PlannedMove[]): number {
@@ -31,6 +33,20 @@ export function batchesOf(moves: readonly PlannedMove[]): number {
 /** How long these moves usually take. */
 export function usualMs(moves: readonly PlannedMove[]): number {
   return batchesOf(moves) * usual.batchMs + bytesOf(moves) / usual.bytesPerMs
+}
+
+/**
+ * An estimate for the moves that are left. The speed so far counts only as much as the work that is
+ * done: the first slots are often empty, and say little about the others.
+ */
+export function timeLeftMs(
+  arrived: readonly PlannedMove[],
+  left: readonly PlannedMove[],
+  elapsedMs: number
+): number {
+  const leftMs = usualMs(left)
+  const assumedMs = leftMs * assumedShare
+  return leftMs === 0 ? 0 : (leftMs * (elapsedMs + assumedMs)) / (usualMs(arrived) + assumedMs)
 }
 
 /**

@@ -226,18 +226,21 @@ export class SetOperator {
   async #carry(plan: () => Promise<PlannedMove[]>, work: SetWork): Promise<CarriedSlots> {
     const { atOnce, perSecond, signal, onMoves } = work
     let moved = 0
+    let movedBytes = 0
     for (;;) {
       const due = await plan()
       const total = moved + due.length
       if (due.length === 0) return { moved, total, aborted: [] }
-      const before = moved
+      const [before, bytesBefore] = [moved, movedBytes]
       const options: CarryOptions = {
         atOnce,
         batchesAtOnce: work.batchesAtOnce ?? batchesAtOnce,
         perSecond,
         signal,
         onProgress: progress => {
-          onMoves?.({ ...progress, moved: before + progress.moved, total })
+          movedBytes = bytesBefore + progress.movedBytes
+          const bytes = { movedBytes, totalBytes: bytesBefore + progress.totalBytes }
+          onMoves?.({ ...progress, ...bytes, moved: before + progress.moved, total })
         }
       }
       const report = await this.#slots.carry(due, options)

@@ -18,7 +18,7 @@ import {
 } from '@ringset/server/services/control/arbiter-calls.ts'
 import type { Callable } from '@ringset/server/services/control/control-source.ts'
 import { MovePoller } from './move-poller.ts'
-import { bytesOf, type PlannedMove, usualMs, withSizes } from './move-sizes.ts'
+import { bytesOf, type PlannedMove, timeLeftMs, withSizes } from './move-sizes.ts'
 import { MoveWindow } from './move-window.ts'
 
 /** The part of `ClusterControl` that moves of slots need. */
@@ -148,8 +148,8 @@ export class SlotOperator {
       const next = signal?.aborted ? [] : window.take(underWay)
       if (next.length > 0) poller.began(await this.#begin(next))
       underWay = [...underWay, ...next]
-      const slowdown = (performance.now() - startMs) / usualMs(arrived)
-      const remainingMs = (usualMs(underWay) + usualMs(window.waiting)) * slowdown
+      const left = [...underWay, ...window.waiting]
+      const remainingMs = timeLeftMs(arrived, left, performance.now() - startMs)
       const done = { moved: arrived.length, movedBytes: bytesOf(arrived), aborted: aborted.length }
       onProgress?.({ ...all, ...done, ...(done.moved > 0 && { remainingMs }), waits: poller.waits })
       const through = (underWay.length === 0 || !wait) && window.waiting.length === 0
