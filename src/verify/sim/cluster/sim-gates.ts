@@ -86,7 +86,7 @@ export class SimGates {
 
   /** The listener of a gateway since its process started. */
   open(process: SimProcess, transferId: string): Gate {
-    const gate = new Gate(this, process, transferEndpoint(transferId))
+    const gate = new Gate(this, process, transferId)
     this.#gates.set(clientAddressOf(transferId), gate)
     return gate
   }
@@ -134,15 +134,17 @@ export class SimGates {
 export class Gate implements ClientLinks {
   readonly #gates: SimGates
   readonly process: SimProcess
+  readonly #transferId: string
   readonly #endpoint: EndpointId
   readonly #life: number
   readonly #connections = new Map<number, Connection>()
   #lastConnId = 0
 
-  constructor(gates: SimGates, process: SimProcess, endpoint: EndpointId) {
+  constructor(gates: SimGates, process: SimProcess, transferId: string) {
     this.#gates = gates
     this.process = process
-    this.#endpoint = endpoint
+    this.#transferId = transferId
+    this.#endpoint = transferEndpoint(transferId)
     this.#life = process.life
   }
 
@@ -278,12 +280,14 @@ export class Gate implements ClientLinks {
   }
 
   /**
-   * A device is redirected to gateways of its user's set, according to the table of the redirecting
-   * gateway.
+   * A device is redirected to the best gateways of its user's set, according to the table of the
+   * redirecting gateway. A gateway that drains omits itself, even while its table lists it as the
+   * only one outside the drained zones.
    */
   #judgeRedirect({ uid }: ClientEnd, addresses: readonly string[]): void {
     const view = this.process.keeper.view()
-    const right = addressesOf(view, view.owner(view.slotOf(uid))?.setId ?? '', 'tcp')
+    const setId = view.owner(view.slotOf(uid))?.setId ?? ''
+    const right = addressesOf(view, setId, 'tcp', [], ({ id }) => id !== this.#transferId)
     const wrong = addresses.find(address => !right.includes(address))
     if (wrong === undefined) return
     throw new SimFailure(
