@@ -71,7 +71,7 @@ export class Observer {
     const ageMs = performance.now() - (this.#newest?.sample.atMs ?? Number.NEGATIVE_INFINITY)
     // After a pause, the previous result of a slow node would be old.
     const isCold = ageMs > rateWindowMs
-    const sample = await control.sample(isCold)
+    const sample = await control.sample({ isFresh: isCold })
     if (sample.atMs - this.#historyAtMs > historyEveryMs) {
       this.#historyAtMs = sample.atMs
       const fetched = history.fetch(control, sample)

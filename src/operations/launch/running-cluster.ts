@@ -189,7 +189,7 @@ export class RunningCluster {
   async waitReady(options: WaitOptions = {}): Promise<Readiness> {
     const { timeoutMs = this.#readyTimeoutMs, onProgress, signal } = options
     const look = async (isLast: boolean) => {
-      const sample = await this.control.sample()
+      const sample = await this.control.sample({ isBrief: true })
       const unlisted = unlistedSets(this.config, sample)
       const progress = readiness(withoutRolesOf(this.config, unlisted), sample)
       onProgress?.(progress)
@@ -247,7 +247,7 @@ export class RunningCluster {
     })
     const look = async (isLast: boolean) => {
       const status = await this.node(id)
-        .status()
+        .status(true)
         .catch(() => undefined)
       if (nodeRuns(status, started.pid)) return true
       await this.#mustLive(id)

@@ -160,7 +160,7 @@ async function waitServing(
     nodes: nodesOf(config, setId)
   }
   const look = async (isLast: boolean) => {
-    const missing = readiness(part, await control.sample()).waitingFor.filter(
+    const missing = readiness(part, await control.sample({ isBrief: true })).waitingFor.filter(
       text => listed || / runs$/.test(text)
     )
     if (missing.length === 0) return true

@@ -109,7 +109,7 @@ export class ZoneOperator {
   }
 
   async #sample(): Promise<ClusterSample> {
-    const sample = await this.#control.sample(true)
+    const sample = await this.#control.sample({ isFresh: true })
     if (sample.nodes.some(({ status }) => status !== undefined)) return sample
     const code = sample.nodes[0]?.error ?? 'UNREACHABLE'
     throw new RingsetError(code, 'no node of the cluster responds')

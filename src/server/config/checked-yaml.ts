@@ -44,6 +44,8 @@ export interface CheckedYaml<T> {
   /** Ordered by their place in the file. */
   readonly problems: readonly ConfigProblem[]
   readonly locate: Locate
+  /** The content of the file, without defaults; undefined if the text is not valid YAML. */
+  readonly raw?: unknown
 }
 
 type Locate = (path: FieldPath, isKey?: boolean) => [line: number, column: number]
@@ -97,8 +99,8 @@ export function checkValue<T>(
   const parsed = schema.safeParse(raw, { jitless: true })
   const issues = parsed.error?.issues ?? []
   // Unknown fields are removed: they would hide further problems beside them.
-  const written = withoutUnknownKeys(raw, issues)
-  const rest = schema.safeParse(written, { jitless: true })
+  const written = parsed.success ? raw : withoutUnknownKeys(raw, issues)
+  const rest = parsed.success ? parsed : schema.safeParse(written, { jitless: true })
   const unknown = issues.flatMap(issue =>
     issue.code === 'unrecognized_keys' ? unknownFields(issue, schema, raw, locate) : []
   )
@@ -108,7 +110,7 @@ export function checkValue<T>(
     ...violations(written, rest.data).map(violation => problem(locate(violation.path), violation))
   ]
   problems.sort((a, b) => a.line - b.line || a.column - b.column)
-  return { value: problems.length === 0 ? parsed.data : undefined, problems, locate }
+  return { value: problems.length === 0 ? parsed.data : undefined, problems, locate, raw }
 }
 
 /**

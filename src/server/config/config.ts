@@ -1,6 +1,5 @@
 import {
   accepted,
-  type CheckedYaml,
   type ConfigProblem,
   checkValue,
   checkYaml,
@@ -20,6 +19,8 @@ export interface ConfigVerdict {
   readonly problems: readonly ConfigProblem[]
   /** Valid settings that are probably a mistake. Empty while there are problems. */
   readonly warnings: readonly ConfigProblem[]
+  /** The content of the file, without defaults; undefined if the text is not valid YAML. */
+  readonly raw?: unknown
 }
 
 const rules: YamlRules<ClusterConfig> = {
@@ -45,10 +46,11 @@ export function parseConfig(value: unknown, name = '(config)'): ClusterConfig {
 
 /** Checks the text of a configuration file without throwing. */
 export function checkConfigText(text: string): ConfigVerdict {
-  const { value: config, problems, locate }: CheckedYaml<ClusterConfig> = checkYaml(text, rules)
+  const { value: config, problems, locate, raw } = checkYaml(text, rules)
   const warnings = config === undefined ? [] : [...zoneWarnings(config), ...fileWarnings(config)]
   return {
     config,
+    raw,
     problems,
     warnings: warnings.map(warning => problem(locate(warning.path), warning))
   }

@@ -51,8 +51,12 @@ export function judgeConfiguration(facts: ConfigurationFacts): Judgement[] {
 
 /** Equal for files that differ only in comments and layout. The text must be valid YAML. */
 export function configurationId(text: string): string {
-  const content = JSON.stringify(parse(text, { logLevel: 'error' }))
-  return createHash('sha256').update(content).digest('hex').slice(0, 16)
+  return contentId(parse(text, { logLevel: 'error' }))
+}
+
+/** The `configurationId` of a file that has already been parsed. */
+export function contentId(raw: unknown): string {
+  return createHash('sha256').update(JSON.stringify(raw)).digest('hex').slice(0, 16)
 }
 
 /** The names of the fields that differ, except `nodes` and `sets`. */

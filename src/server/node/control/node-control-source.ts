@@ -55,7 +55,7 @@ export function nodeControlSource(
   return {
     ...backups.calls,
     ...fileCalls(parts, routes),
-    status: async () => report.status(),
+    status: async ({ isBrief }) => report.status(isBrief),
     checkPromises: () => parts.promises.checkNow().then(() => ({})),
     eraseReplica: ({ set }) => eraseReplica(parts, database, set).then(() => ({})),
     sight: () => report.sight(),

@@ -9,6 +9,7 @@ import type { NodeSight, NodeStatus } from '#services/control/control-source.ts'
 import { handlerStatus } from '../monitor/handler-metrics.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { ProcessMeter } from '../observe/process-meter.ts'
+import { emptyReport } from '../promises/promise-watch.ts'
 import type { NodeRoles } from '../roles.ts'
 
 const noTable = { epoch: 0, contentHash: 0 }
@@ -39,7 +40,8 @@ export class NodeReport {
     this.#startedMs = parts.clock.nowMs()
   }
 
-  status(): NodeStatus {
+  /** @param isBrief skip the health checks of the deployment. */
+  status(isBrief = false): NodeStatus {
     const { config, node, bootId, clock, keeper } = this.#parts
     const view = keeper.view()
     return {
@@ -75,7 +77,7 @@ export class NodeReport {
       authorityIds: this.#parts.secrets.authorityIds(),
       shortages: this.#parts.shortages.check(),
       limits: this.#parts.metrics.limitedCallers.report(),
-      ...this.#parts.promises.report()
+      ...(isBrief ? emptyReport : this.#parts.promises.report())
     }
   }
 

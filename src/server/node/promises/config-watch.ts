@@ -6,7 +6,7 @@ import { reasonOf } from '@ringset/core/base/errors.ts'
 import { describeProblem, readYaml } from '#config/checked-yaml.ts'
 import { checkConfigText } from '#config/config.ts'
 import { installed } from '#config/data-folder.ts'
-import { changedFields, configurationId } from '#config/promises/configuration.ts'
+import { changedFields, configurationId, contentId } from '#config/promises/configuration.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 
@@ -89,7 +89,7 @@ export class ConfigWatch {
 
   #compare(text: string): PresentFile {
     const { config: started, nodeId, configFile } = this.#options
-    const { config, problems } = checkConfigText(text)
+    const { config, problems, raw } = checkConfigText(text)
     if (config === undefined) {
       const unusable = describeProblem(configFile!, problems[0]!)
       return { config: started, id: '', changed: [], unusable }
@@ -100,7 +100,7 @@ export class ConfigWatch {
     const hasMoved = ({ id }: { id: string }) =>
       started.sets.some(set => set.id === id) && homeZoneOf(started, id) !== homeZoneOf(config, id)
     if (config.sets.some(hasMoved)) changed.push('sets')
-    return { config, id: configurationId(text), changed }
+    return { config, id: contentId(raw), changed }
   }
 }
 

@@ -37,6 +37,16 @@ type Report = Pick<
   'promises' | 'backups' | 'configurationId' | 'installedRevision' | 'restartFault' | 'supervisor'
 >
 
+/** For a status that skips the health checks. */
+export const emptyReport: Report = {
+  promises: [],
+  backups: undefined,
+  configurationId: '',
+  installedRevision: 0,
+  restartFault: '',
+  supervisor: ''
+}
+
 const checkMs = 15_000
 
 /** Collects the facts about the promises of a deployment on one node, and judges them. */

@@ -11,7 +11,7 @@ import { atLeader } from './leader-calls.ts'
  * @typeParam N the calls to a node.
  */
 export interface TableCluster<N> {
-  sample(): Promise<ClusterSample>
+  sample(options?: { readonly isBrief?: boolean }): Promise<ClusterSample>
   /**
    * The table of the node that had the newest one in the last sample; undefined if that node does
    * not respond. Much cheaper than a sample.
@@ -69,12 +69,16 @@ export class ArbiterCalls<N> {
     return this.#plainTimeoutMs * (this.#cluster.slowdown?.() ?? 1)
   }
 
+  #sample(): Promise<ClusterSample> {
+    return this.#cluster.sample({ isBrief: true })
+  }
+
   /** Throws the errors of the arbiters. */
   ask<T>(ask: (node: N) => Promise<T>): Promise<T> {
     const look = async () => {
       const leader = this.#leader
       this.#leader = undefined
-      return leader === undefined ? clusterStatus(await this.#cluster.sample()).arbiter : { leader }
+      return leader === undefined ? clusterStatus(await this.#sample()).arbiter : { leader }
     }
     const arbiters = {
       look,
@@ -114,7 +118,7 @@ export class ArbiterCalls<N> {
   async spread(epoch: number): Promise<string[]> {
     let behind: readonly NodeSample[] = []
     const hasSpread = async (): Promise<boolean> => {
-      const { nodes } = await this.#cluster.sample()
+      const { nodes } = await this.#sample()
       behind = nodes.filter(({ status }) => (status?.epoch ?? 0) < epoch)
       return behind.every(({ status }) => status === undefined)
     }
@@ -125,7 +129,7 @@ export class ArbiterCalls<N> {
   /** Like `table`, with the status of all nodes at the same time. */
   async look(epoch = 1): Promise<{ table: RoutingTable; status: ClusterStatus }> {
     const look = async (isLast: boolean) => {
-      const sample = await this.#cluster.sample()
+      const sample = await this.#sample()
       const { nodes, table } = sample
       const silent = nodes.every(({ status }) => status === undefined)
       if (!silent && table !== undefined && table.epoch >= epoch) {

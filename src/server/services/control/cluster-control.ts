@@ -32,6 +32,13 @@ export interface ClusterSample {
   readonly table: RoutingTable | undefined
 }
 
+interface SampleOptions {
+  /** Accept no previous result, in spite of `staleAfterMs`. */
+  readonly isFresh?: boolean
+  /** The nodes may skip the health checks of the deployment. Callers that poll should set it. */
+  readonly isBrief?: boolean
+}
+
 interface ClusterControlOptions {
   readonly nodes: readonly NodePlace[]
   readonly credential: string
@@ -194,11 +201,10 @@ export class ClusterControl {
   /**
    * Reads the status of all nodes at once. A node that does not respond is part of the result; it
    * causes no error.
-   * @param isFresh accept no previous result, in spite of `staleAfterMs`.
    */
-  async sample(isFresh = false): Promise<ClusterSample> {
+  async sample({ isFresh = false, isBrief = false }: SampleOptions = {}): Promise<ClusterSample> {
     if (isFresh) this.#previous.clear()
-    const nodes = await this.#samplePatiently()
+    const nodes = await this.#samplePatiently(isBrief)
     const epochOf = (node: NodeSample) => node.status?.epoch ?? 0
     const newest = nodes.reduce((best, node) => (epochOf(node) > epochOf(best) ? node : best))
     this.#newest = newest.status && newest.id
@@ -214,10 +220,10 @@ export class ClusterControl {
   }
 
   /** Asks again with longer timeouts if the responses show that the first ones were too short. */
-  async #samplePatiently(): Promise<NodeSample[]> {
+  async #samplePatiently(isBrief: boolean): Promise<NodeSample[]> {
     const before = this.slowdown()
     const fromMs = Date.now()
-    const nodes = await this.#sampleAll()
+    const nodes = await this.#sampleAll(isBrief)
     const hasTimedOut = Date.now() - fromMs >= this.#timeoutMs * before
     const timesMs = nodes
       .flatMap(({ status, receivedAtMs = fromMs }) =>
@@ -229,17 +235,17 @@ export class ClusterControl {
       this.#nodesSlowdown = boundedSlowdown((timeoutsPerAnswer * usualMs) / this.#timeoutMs)
     } else if (hasTimedOut) this.#nodesSlowdown = Math.max(this.#nodesSlowdown, silentSlowdown)
     const isIncomplete = hasTimedOut && timesMs.length < nodes.length
-    return isIncomplete && this.slowdown() > 1.5 * before ? await this.#sampleAll() : nodes
+    return isIncomplete && this.slowdown() > 1.5 * before ? await this.#sampleAll(isBrief) : nodes
   }
 
-  async #sampleAll(): Promise<NodeSample[]> {
+  async #sampleAll(isBrief: boolean): Promise<NodeSample[]> {
     const found = new Map<string, NodeSample>()
     let due = [...this.#clients.keys()]
     while (due.length > 0) {
       const nodes = await Promise.all(
         due.map(id => {
           const absent = this.#absent.get(id)
-          const asked = this.#sampleOrPrevious(id)
+          const asked = this.#sampleOrPrevious(id, isBrief)
           return absent === undefined ? asked : within(absentMs, asked).then(node => node ?? absent)
         })
       )
@@ -250,12 +256,13 @@ export class ClusterControl {
     return [...found.values()]
   }
 
-  #sampleOrPrevious(id: string): Promise<NodeSample> {
-    if (this.#staleAfterMs === undefined) return this.#sampleNode(id)
+  #sampleOrPrevious(id: string, isBrief: boolean): Promise<NodeSample> {
+    if (this.#staleAfterMs === undefined) return this.#sampleNode(id, isBrief)
+    // Other callers reuse this result, so it is never brief.
     const previous = this.#previous.get(id)
     const pending = this.#asking.get(id)
     if (pending !== undefined) return Promise.resolve(previous ?? pending)
-    const asked = this.#sampleNode(id).then(sample => {
+    const asked = this.#sampleNode(id, false).then(sample => {
       this.#previous.set(id, sample)
       this.#asking.delete(id)
       return sample
@@ -267,10 +274,10 @@ export class ClusterControl {
   }
 
   /** Asks all known addresses of a node at once. */
-  async #sampleNode(id: string): Promise<NodeSample> {
+  async #sampleNode(id: string, isBrief: boolean): Promise<NodeSample> {
     const clients = this.#clients.get(id)!
     try {
-      const asked = clients.map(async client => ({ client, status: await client.status() }))
+      const asked = clients.map(async client => ({ client, status: await client.status(isBrief) }))
       const { client, status } = await Promise.any(asked)
       clients.unshift(...clients.splice(clients.indexOf(client), 1))
       return {
@@ -304,7 +311,7 @@ export class ClusterControl {
   async awaitChanges(): Promise<string[]> {
     if (!this.#hasChangedTable) return []
     this.#hasChangedTable = false
-    const { nodes, table } = await this.sample(true)
+    const { nodes, table } = await this.sample({ isFresh: true, isBrief: true })
     const epoch = table?.epoch ?? 0
     const untilMs = performance.now() + spreadMs * this.slowdown()
     const waits = nodes.map(async ({ id, status }) => {

@@ -150,8 +150,9 @@ export class ControlClient {
     })
   }
 
-  status(): Promise<NodeStatus> {
-    return this.calls.status({})
+  /** @param isBrief skip the health checks of the deployment. */
+  status(isBrief = false): Promise<NodeStatus> {
+    return this.calls.status({ isBrief })
   }
 
   /**
